@@ -1,8 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { HEADERS } from '../http/paths.ts';
-import { applyFailure } from '../lib/apply-failure.ts';
 import { strictTextOf } from '../lib/bytes.ts';
-import { asRaftError, RaftError } from '../lib/errors.ts';
+import { applyFailure, asRaftError, RaftError } from '../lib/errors.ts';
 import { logIndex, parseSessionId, term } from '../raft/model/brands.ts';
 import { problemWithPlace, type SessionPlace } from '../raft/model/session-command.ts';
 import type { CommandResult } from '../raft/service.ts';

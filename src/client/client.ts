@@ -1,9 +1,8 @@
 import { sessionHeaders } from '../api/command-headers.ts';
 import { indexResultIn, membershipJson, transferResultIn, upgradeResultIn } from '../api/membership.ts';
 import type { NodeStatus, WatchEvent } from '../api/schema.ts';
-import { Agents } from '../http/agents.ts';
+import { Agents, ExpectedCluster } from '../http/agents.ts';
 import type { Exchange } from '../http/exchange.ts';
-import { ExpectedCluster } from '../http/expected-cluster.ts';
 import { PATHS } from '../http/paths.ts';
 import { bytesOf, utf8 } from '../lib/bytes.ts';
 import type { RaftError } from '../lib/errors.ts';
@@ -15,6 +14,7 @@ import {
   RESPONSE_BYTES_MAX,
   SESSION_TRY_TIMEOUT_MS,
 } from '../lib/limits.ts';
+import { baseUrl, baseUrls, schemeWith } from '../lib/node-url.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type {
   CommandResult,
@@ -23,13 +23,10 @@ import type {
   TransferResult,
   UpgradeResult,
 } from '../raft/service.ts';
-import { askStatus } from './ask-status.ts';
-import { baseUrl, baseUrls } from './base-url.ts';
-import { ClientSession, type SequenceLease } from './client-session.ts';
+import { ClientSession, SentCommand, type SequenceLease } from './client-session.ts';
 import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient } from './client-types.ts';
 import { batchesOf, type CommandBatch, type Commands, checkLength } from './command-batches.ts';
-import { Deadline } from './deadline.ts';
-import { type Call, cancelled, giveUpError } from './give-up-error.ts';
+import { type Call, cancelled, Deadline, giveUpError } from './deadline.ts';
 import { httpCall } from './http-call.ts';
 import { LeaderWatchdog } from './leader-watchdog.ts';
 import {
@@ -40,8 +37,8 @@ import {
   queryOutcome,
   seriesOutcome,
 } from './response-outcome.ts';
-import { SentCommand } from './sent-command.ts';
 import {
+  askStatus,
   assertAdmitted,
   lastAppliedAmong,
   leaderAmong,
@@ -71,7 +68,6 @@ const PAUSES_MS: readonly number[] = [20, 50, 100, 200];
 interface PostRequest {
   readonly path: string;
   readonly body: Uint8Array;
-  /** In milliseconds. */
   readonly timeoutMs: number;
   readonly headers?: Readonly<Record<string, string>>;
 }
@@ -86,7 +82,7 @@ interface CommandRequest extends CommandBatch {
  * invalid.
  */
 export function createClient(options: ClientOptions): RaftClient {
-  return new HttpClient(baseUrls(options), options);
+  return new HttpClient(baseUrls(options?.servers, schemeWith(options?.credentials)), options);
 }
 
 class HttpClient implements RaftClient {

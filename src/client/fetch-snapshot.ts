@@ -1,6 +1,5 @@
-import { Agents } from '../http/agents.ts';
+import { Agents, ExpectedCluster } from '../http/agents.ts';
 import { errorIn } from '../http/error-body.ts';
-import { ExpectedCluster } from '../http/expected-cluster.ts';
 import { PATHS } from '../http/paths.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { WATCH_SILENCE_MS } from '../lib/limits.ts';

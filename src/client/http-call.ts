@@ -1,8 +1,7 @@
 import { type ClientRequest, type IncomingMessage, request as openRequest } from 'node:http';
-import type { Socket } from 'node:net';
-import type { Agents } from '../http/agents.ts';
+import { isIP, type Socket } from 'node:net';
+import type { Agents, ExpectedCluster } from '../http/agents.ts';
 import type { Exchange, ExchangeRequest, FailureCause } from '../http/exchange.ts';
-import type { ExpectedCluster } from '../http/expected-cluster.ts';
 import { tlsProblem } from '../http/tls-problem.ts';
 import { concatBytes } from '../lib/bytes.ts';
 
@@ -10,7 +9,11 @@ import { concatBytes } from '../lib/bytes.ts';
  * Sends one request with `node:http`, and resolves when it is answered or has failed. The command line uses this
  * instead of undici, which takes longer to load than most commands run.
  */
-export function httpCall(agents: Agents, server: string, call: ExchangeRequest): Promise<Exchange> {
+export function httpCall(
+  agents: Pick<Agents, 'for' | 'cluster'>,
+  server: string,
+  call: ExchangeRequest,
+): Promise<Exchange> {
   const { method, headers, body } = call;
   const agent = agents.for(server);
   if (agent === undefined) return Promise.resolve(NO_CERTIFICATE);
@@ -42,6 +45,8 @@ function perform(
 ): Promise<Exchange> {
   return new Promise((resolve) => {
     let sent = false;
+    // Only a name has to be looked up.
+    let missing: 'address' | 'connection' | 'answer' = isIP(request.host) === 0 ? 'address' : 'connection';
     const { body, signal } = call;
     const end = (outcome: Exchange): void => {
       clearTimeout(timer);
@@ -49,7 +54,7 @@ function perform(
       resolve(outcome);
     };
     const fail = (cause: FailureCause, reason: string, code?: string): void => {
-      end({ type: 'failed', sent, cause, reason, code });
+      end({ type: 'failed', sent, cause, reason, code, missing });
       request.destroy();
     };
     const onAbort = (): void => fail('cancelled', 'the request was cancelled');
@@ -58,13 +63,19 @@ function perform(
       call.timeoutMs,
     );
     signal?.addEventListener('abort', onAbort, { once: true });
-    request.once('socket', (socket) => whenConnected(socket, () => (sent = true)));
+    request.once('socket', (socket) => {
+      if (socket.connecting) {
+        socket.once('lookup', () => (missing = 'connection'));
+        socket.once('connect', () => (missing = 'answer'));
+      } else missing = 'answer';
+      whenConnected(socket, () => (sent = true));
+    });
     // Keep this listener: a destroyed request may still emit an error.
     request.on('error', (error: NodeJS.ErrnoException) => {
       // Without a route, connecting fails so soon that the socket looks like one that was kept open.
       if (error.syscall === 'connect') sent = false;
       const problem = sent ? undefined : tlsProblem(error);
-      fail(problem === undefined ? 'connection' : 'certificate', problem ?? reasonOf(error), error.code);
+      fail(problem === undefined ? 'connection' : 'certificate', problem ?? reasonOf(error), codeOf(error));
     });
     request.once('response', (response) => {
       const other = cluster?.otherIn(response.headers);
@@ -110,6 +121,15 @@ function collect(
     });
   });
   response.on('error', (error) => fail('connection', reasonOf(error)));
+}
+
+/** The code of an answer that is not HTTP/1, but begins as HTTP/2 does: that of a server for gRPC only. */
+export const ONLY_HTTP2 = 'HPE_HTTP2';
+
+function codeOf(error: NodeJS.ErrnoException & { readonly rawPacket?: Uint8Array }): string | undefined {
+  // Three bytes of length, then the type of a frame with settings, which a server sends first.
+  const isSettings = error.rawPacket?.[0] === 0 && error.rawPacket[3] === 4;
+  return error.code?.startsWith('HPE_') && isSettings ? ONLY_HTTP2 : error.code;
 }
 
 /** If a host has several addresses and all refuse, the message of Node's error is empty, but its code is not. */

@@ -1,4 +1,3 @@
-import { nodeStatusIn } from '../api/node-status.ts';
 import { NO_REPORT, type NoReport, type PeerAnswer } from '../api/peer-answer.ts';
 import type { NodeReport } from '../api/schema.ts';
 import { Agents } from '../http/agents.ts';
@@ -11,8 +10,8 @@ import type { ServiceStats } from '../raft/stats.ts';
 import type { Credentials } from '../tls/credentials.ts';
 import type { Validity } from '../tls/validity.ts';
 import { httpCall } from './http-call.ts';
-import { nameProgram } from './other-program.ts';
 import { notTrusted } from './response-outcome.ts';
+import { nodeStatusIn } from './survey.ts';
 
 /** A report has about 10 KB. */
 const REPORT_BYTES_MAX = 4 * 1024 * 1024;
@@ -43,7 +42,8 @@ export class NodeProbe {
     if (exchange.headers[HEADERS.firstRelease] !== undefined)
       return { type: 'incompatible', reason: 'it runs the first release' };
     const error = errorIn(exchange.body);
-    if (error?.code === 'not-permitted') return { type: 'forbidden', reason: error.message, error };
+    if (error?.code === 'not-permitted')
+      return { type: 'forbidden', reason: error.message.replace(/\.$/, ''), error };
     if (error !== undefined) return { type: 'starting', reason: 'it is reading its log' };
     const program = await nameProgram(this.#agents, url, endMs);
     return { type: 'stranger', reason: `${program} answers at ${withoutScheme(url)}` };
@@ -70,15 +70,20 @@ export class NodeProbe {
   }
 }
 
-function failureAt(
+/** Why there is no answer at an address. */
+export function failureAt(
   url: string,
-  { cause, code, sent, reason }: Extract<Exchange, { type: 'failed' }>,
+  { cause, code, sent, reason, missing }: Extract<Exchange, { type: 'failed' }>,
 ): NoReport {
   const address = withoutScheme(url);
   if (cause === 'certificate') return { type: 'forbidden', reason, error: notTrusted(url, reason) };
   // Its response is not HTTP.
   if (code?.startsWith('HPE_')) return { type: 'stranger', reason: `another program answers at ${address}` };
-  if (sent) return { type: 'silent', reason: `it accepts connections at ${address}, but does not answer` };
+  const isSilent = sent || (cause === 'time' && missing === 'answer');
+  if (isSilent)
+    return { type: 'silent', reason: `it accepts connections at ${address}, but does not answer` };
+  if (cause === 'time' && missing === 'address')
+    return { type: 'unresolved', reason: `there is no answer about the name ${new URL(url).hostname}` };
   switch (code) {
     case 'ECONNREFUSED':
       return { type: 'refused', reason: `nothing listens at ${address}` };
@@ -116,4 +121,30 @@ function isStats(value: unknown): value is ServiceStats {
   return ['latencies', 'queues', 'peers', 'history', 'events'].every(
     (name) => field(value, name) !== undefined,
   );
+}
+
+const RESPONSE_BYTES_MAX = 64 * 1024;
+
+/** Programs that often use the same ports. Each is identified by the response to one path. */
+const PROGRAMS: readonly (readonly [name: string, path: string, isTheirs: (json: unknown) => boolean])[] = [
+  ['etcd', '/version', (json) => field(json, 'etcdserver') !== undefined],
+  ['Vault', '/v1/sys/seal-status', (json) => field(json, 'sealed') !== undefined],
+  ['Consul or Nomad', '/v1/status/leader', (json) => typeof json === 'string'],
+];
+
+/** The name of the program at an address that is not a node. It asks until `endMs`, by the monotonic clock. */
+async function nameProgram(agents: Agents, url: string, endMs: number): Promise<string> {
+  for (const [name, path, isTheirs] of PROGRAMS) {
+    const timeoutMs = endMs - performance.now();
+    if (timeoutMs <= 0) break;
+    const exchange = await httpCall(agents, url, {
+      method: 'GET',
+      path,
+      headers: {},
+      timeoutMs,
+      responseBytesMax: RESPONSE_BYTES_MAX,
+    });
+    if (exchange.type === 'answered' && isTheirs(jsonIn(exchange.body))) return name;
+  }
+  return 'another program';
 }

@@ -1,9 +1,15 @@
 import { newestConfiguration, newestLeader } from '../api/leadership.ts';
 import type { NodeStatus } from '../api/schema.ts';
+import type { Agents } from '../http/agents.ts';
+import { errorIn } from '../http/error-body.ts';
+import { field, jsonIn } from '../http/json.ts';
+import { PATHS } from '../http/paths.ts';
 import { RaftError } from '../lib/errors.ts';
+import { RESPONSE_BYTES_MAX } from '../lib/limits.ts';
 import type { Turnout } from './deadline.ts';
+import { httpCall } from './http-call.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
-import { allDown } from './response-outcome.ts';
+import { allDown, noNode, notTrusted, unreachable } from './response-outcome.ts';
 
 /** The response of one server to a status request. */
 export type ServerReport =
@@ -180,4 +186,47 @@ export function membersIn(reports: readonly ServerReport[]): readonly string[] |
 
 function statusesIn(reports: readonly ServerReport[]): readonly NodeStatus[] {
   return reports.flatMap((report) => (report.type === 'status' ? report.status : []));
+}
+
+/** Asks a server for its status. Never rejects. */
+export async function askStatus(
+  agents: Agents,
+  server: string,
+  { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal | undefined },
+): Promise<ServerReport> {
+  const exchange = await httpCall(agents, server, {
+    method: 'GET',
+    path: PATHS.status,
+    headers: {},
+    timeoutMs,
+    responseBytesMax: RESPONSE_BYTES_MAX,
+    ...(signal === undefined ? {} : { signal }),
+  });
+  if (exchange.type === 'failed' && exchange.cause === 'certificate')
+    return { server, type: 'no-status', error: notTrusted(server, exchange.reason) };
+  if (exchange.type === 'failed' && exchange.cause === 'cluster')
+    return { server, type: 'no-status', error: new OtherClusterError(server, exchange.reason) };
+  if (exchange.type === 'failed') {
+    const error = unreachable(server, exchange.reason);
+    const isRefused = !exchange.sent && exchange.cause === 'connection';
+    return { server, type: 'silent', isRefused, error };
+  }
+  const status = exchange.status === 200 ? nodeStatusIn(jsonIn(exchange.body)) : undefined;
+  if (status !== undefined) return { server, type: 'status', status };
+  return { server, type: 'no-status', error: errorIn(exchange.body) ?? noNode(server, exchange.status) };
+}
+
+/** The status in a JSON value; undefined if another program answered. */
+export function nodeStatusIn(value: unknown): NodeStatus | undefined {
+  return isNodeStatus(value) ? value : undefined;
+}
+
+/** Checks only a few fields, which no other program has together. */
+function isNodeStatus(value: unknown): value is NodeStatus {
+  return (
+    typeof field(value, 'id') === 'string' &&
+    Number.isSafeInteger(field(value, 'term')) &&
+    Array.isArray(field(value, 'members')) &&
+    typeof field(field(value, 'configuration'), 'phase') === 'string'
+  );
 }

@@ -8,7 +8,7 @@ import { present } from '../lib/assert.ts';
 import { utf8 } from '../lib/bytes.ts';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { WATCH_SILENCE_MS, WATCH_STALE_MS } from '../lib/limits.ts';
-import { giveUpError } from './give-up-error.ts';
+import { giveUpError } from './deadline.ts';
 import { openStream, type StreamResponse } from './line-stream.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
 import { allDown, noNode, unreachable } from './response-outcome.ts';

@@ -3,7 +3,6 @@ import { type FileHandle, mkdir, open, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { systemCodeOf } from '../lib/fs-errors.ts';
 
-/** The owner of a file. */
 export type Owner = Pick<Stats, 'uid' | 'gid'>;
 
 /**

@@ -1,7 +1,8 @@
-import { Agent, type AgentOptions } from 'node:http';
+import { Agent, type AgentOptions, type IncomingHttpHeaders } from 'node:http';
 import { type Scheme, schemeWith } from '../lib/node-url.ts';
 import type { Credentials } from '../tls/credentials.ts';
-import type { ExpectedCluster } from './expected-cluster.ts';
+import { findName } from './name-lookup.ts';
+import { HEADERS } from './paths.ts';
 
 /** The connections of a client to nodes, with and without TLS. */
 export class Agents {
@@ -10,7 +11,8 @@ export class Agents {
   /** Undefined if nodes of any cluster may answer. */
   readonly cluster: ExpectedCluster | undefined;
 
-  constructor(options: AgentOptions, credentials: Credentials | undefined, cluster?: ExpectedCluster) {
+  constructor(given: AgentOptions, credentials: Credentials | undefined, cluster?: ExpectedCluster) {
+    const options = { ...given, lookup: findName };
     this.cluster = cluster;
     this.#plain = new Agent(options);
     this.#secure = credentials?.agent(options);
@@ -29,5 +31,31 @@ export class Agents {
   destroy(): void {
     this.#plain.destroy();
     this.#secure?.destroy();
+  }
+}
+
+/** The cluster that a client talks to: a given one, or that of the first node that answers. */
+export class ExpectedCluster {
+  #id: string | undefined;
+
+  constructor(id?: string) {
+    this.#id = id;
+  }
+
+  get isKnown(): boolean {
+    return this.#id !== undefined;
+  }
+
+  /** A node of another cluster refuses a request with these headers. */
+  get headers(): Readonly<Record<string, string>> {
+    return this.#id === undefined ? {} : { [HEADERS.clusterId]: this.#id };
+  }
+
+  /** The cluster of a response, if it is another one. Nodes that are starting, and other programs, do not name any. */
+  otherIn(headers: IncomingHttpHeaders): string | undefined {
+    const id = headers[HEADERS.clusterId];
+    if (typeof id !== 'string') return undefined;
+    this.#id ??= id;
+    return id === this.#id ? undefined : id;
   }
 }

@@ -1,11 +1,11 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
-import type { TLSSocket } from 'node:tls';
+import { TLSSocket } from 'node:tls';
 import { RaftError } from '../lib/errors.ts';
 import type { Identity } from '../tls/credentials.ts';
-import { type Caller, callerIn, includesRole } from '../tls/roles.ts';
+import { type Caller, callerIn, includesRole, type Role } from '../tls/roles.ts';
 import { callerInToken, type TokenCaller } from '../tls/token.ts';
-import { certificateProblem, issueFor, tokenProblem } from './caller-problem.ts';
+import { validityOf } from '../tls/validity.ts';
 import type { AnyRoute, Route } from './route.ts';
 import type { TlsOptions } from './tls-connections.ts';
 
@@ -76,4 +76,65 @@ export class Authorizer {
     if (signed !== undefined) this.#tokens.set(token, signed);
     return signed;
   }
+}
+
+/** Why a request does not have the role that it needs. */
+export interface CallerProblem {
+  /** A clause about the caller. */
+  readonly what: string;
+  readonly suggestion: string;
+}
+
+/** The command that creates a certificate with a role. */
+function issueFor(role: Role): string {
+  return role === 'peer' ? 'raft tls issue --node ID' : `raft tls issue NAME --role ${role}`;
+}
+
+/** `signed` is the content of the token if an authority that this node trusts has signed it. */
+function tokenProblem(signed: TokenCaller | undefined, needed: Role): CallerProblem {
+  const what =
+    signed === undefined
+      ? 'The token is not from an authority that this node trusts'
+      : expired(`The token of ${signed.name}`, signed.expiresMs);
+  return { what, suggestion: `${issueFor(needed)}${needed === 'peer' ? '' : ' --token'}` };
+}
+
+/** What is wrong with the certificate of a connection, or that it has none. */
+function certificateProblem(socket: Socket, needed: Role): CallerProblem {
+  const suggestion = issueFor(needed);
+  const tls = socket instanceof TLSSocket ? socket : undefined;
+  const certificate = tls?.getPeerX509Certificate();
+  if (certificate === undefined) return { what: 'The request has no certificate or token', suggestion };
+  const { subject } = certificate.toLegacyObject();
+  const whose = `The certificate of ${callerIn({ ...subject })?.name ?? 'the client'}`;
+  const { startsMs, endsMs } = validityOf(certificate);
+  const nowMs = Date.now();
+  if (endsMs < nowMs)
+    return {
+      what: expired(whose, endsMs),
+      suggestion: 'raft tls renew   # if that clock is right; then copy the new file over the old one',
+    };
+  if (startsMs > nowMs)
+    return {
+      what: `${whose} is not valid before ${timeOf(startsMs)}`,
+      suggestion: `Check the clocks: the clock of the node shows ${timeOf(nowMs)}.`,
+    };
+  if (tls?.authorized === true) return { what: `${whose} does not name a role`, suggestion };
+  // The type is wrong: Node has the code here, not an error.
+  return String(tls?.authorizationError) === 'INVALID_PURPOSE'
+    ? { what: `${whose} is not for clients (clientAuth)`, suggestion }
+    : { what: `${whose} is not from an authority that this node trusts`, suggestion };
+}
+
+/** The clock of the node can be the one that is wrong. */
+function expired(what: string, endedMs: number): string {
+  return `${what} expired on ${dayOf(endedMs)}, by the clock of the node (${dayOf(Date.now())})`;
+}
+
+function dayOf(ms: number): string {
+  return new Date(ms).toISOString().slice(0, 10);
+}
+
+function timeOf(ms: number): string {
+  return `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 }

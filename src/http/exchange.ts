@@ -32,6 +32,8 @@ export type Exchange =
       readonly reason: string;
       /** The code of the system or of Node for it, such as `ECONNREFUSED`. */
       readonly code?: string | undefined;
+      /** What had not come when the time limit was reached; undefined if that is not known. */
+      readonly missing?: 'address' | 'connection' | 'answer' | undefined;
     };
 
 /**

@@ -12,9 +12,8 @@ import type { Logger } from '../lib/logger.ts';
 import type { Caller } from '../tls/roles.ts';
 import { type AccessTarget, Authorizer, TokenMissingError } from './authorizer.ts';
 import { answerClientError, refuseConnection, refuseTunnel } from './client-error.ts';
-import { Connections } from './connections.ts';
-import { connectionsMax } from './connections-max.ts';
-import { discardRest } from './discard-rest.ts';
+import { Connections, connectionsMax } from './connections.ts';
+import { discardRest } from './end-connection.ts';
 import { listenError } from './listen-error.ts';
 import { STREAM_TARGET } from './paths.ts';
 import { Pipelines } from './pipelines.ts';
@@ -121,7 +120,7 @@ export class HttpServer {
     const idleTimeoutMs = options.idleTimeoutMs ?? IDLE_CONNECTION_TIMEOUT_MS;
     this.#server = createServer({
       headersTimeout,
-      // `readBody` has a timeout. A stream may take any time.
+      // `RequestBodies` has a timeout. A stream may take any time.
       requestTimeout: 0,
       keepAliveTimeout: idleTimeoutMs,
       connectionsCheckingInterval: CONNECTIONS_CHECK_INTERVAL_MS,

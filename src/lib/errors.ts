@@ -124,3 +124,14 @@ export function asRaftError(error: unknown): RaftError {
   const message = error instanceof Error ? error.message : String(error);
   return new RaftError('unexpected', message, { cause: error });
 }
+
+/**
+ * The error for the caller of a command at which `apply` failed. It is `outcome-unknown`, because the command is
+ * committed: servers whose `apply` works have applied it, and the others will. `reason` (`machine-error`) is the cause.
+ */
+export function applyFailure(reason: RaftError): RaftError {
+  return new RaftError('outcome-unknown', reason.message, {
+    suggestions: reason.suggestions,
+    cause: reason,
+  });
+}

@@ -68,3 +68,28 @@ export function refuseNumbers(address: string): void {
     `The numbers in "${host}" begin with 0, which can mean octal. Use ${decimal} if they are decimal.`,
   );
 }
+
+/** As `nodeUrl`, but throws a `RaftError` (`usage`) if the address is invalid. */
+export function baseUrl(text: string, scheme?: Scheme): string {
+  const url = nodeUrl(text, scheme);
+  if (url !== undefined) return url;
+  throw new RaftError('usage', `"${text}" is not the address of a node.`, {
+    suggestions: [`Use an address such as http://${exampleFor(text)}.`],
+  });
+}
+
+/**
+ * The base URLs of the servers that a user has passed: plain JavaScript can pass anything. Throws a `RaftError` (`usage`) if
+ * there is none, or if one is invalid.
+ */
+export function baseUrls(servers: unknown, scheme: Scheme): readonly string[] {
+  const urls = [servers ?? []]
+    .flat()
+    .flatMap((server) => addressesIn(String(server)))
+    .filter((text) => text !== '')
+    .map((text) => baseUrl(text, scheme));
+  if (urls.length > 0) return urls;
+  throw new RaftError('usage', 'A client needs the address of at least one server.', {
+    suggestions: ["createClient({ servers: 'http://127.0.0.1:7600' })"],
+  });
+}

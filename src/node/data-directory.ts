@@ -1,6 +1,9 @@
 import { randomUUID } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../lib/limits.ts';
+import { decodeIdentity, type NodeIdentity } from '../logfmt/identity.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { OpenedStore } from '../raft/ports.ts';
@@ -84,4 +87,11 @@ function derived(members: readonly PeerAddress[] | undefined): string | undefine
 
 async function isBlank(disk: Disk): Promise<boolean> {
   return (await readSmallFile(disk, NODE_FILE, SMALL_BODY_BYTES_MAX)) === undefined;
+}
+
+/** The identity of the node in a data directory; undefined if its `node.json` is lost or damaged. */
+export async function identityIn(dataDir: string): Promise<NodeIdentity | undefined> {
+  const bytes = await readFile(join(dataDir, NODE_FILE)).catch(() => undefined);
+  const identity = bytes === undefined ? undefined : decodeIdentity(bytes);
+  return identity?.type === 'value' ? identity.value : undefined;
 }

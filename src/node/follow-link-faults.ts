@@ -1,4 +1,5 @@
 import { readFileSync, watchFile } from 'node:fs';
+import { counted } from '../lib/counted.ts';
 import { LINK_FAULTS_POLL_MS, NO_LINK_FAULTS, parseLinkFaults } from '../lib/link-faults.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { FaultyLinks } from '../raft/transport/faulty-links.ts';
@@ -17,12 +18,11 @@ export function followLinkFaults(file: string, links: FaultyLinks, logger: Logge
     }
     links.set(faults);
     const { cuts, delayMs } = faults;
-    const isWhole = cuts.length === 0 && delayMs === 0;
-    logger.info(
-      isWhole
-        ? 'for a test: the network is whole again'
-        : `for a test: ${cuts.length} links are cut, delay ${delayMs} ms`,
-    );
+    const news = [
+      ...(cuts.length > 0 ? [`${counted(cuts.length, 'link is', 'links are')} cut`] : []),
+      ...(delayMs > 0 ? [`messages take ${delayMs} ms longer`] : []),
+    ];
+    logger.info(`for a test: ${news.length === 0 ? 'the network is whole again' : news.join(', ')}`);
   };
   watchFile(file, { interval: LINK_FAULTS_POLL_MS, persistent: false }, read);
   read();

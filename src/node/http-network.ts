@@ -12,7 +12,6 @@ import { isTooOpen, type TlsOptions } from '../http/tls-connections.ts';
 import { isAboutCertificate } from '../http/tls-problem.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { MEMBERS_MAX } from '../lib/limits.ts';
-import type { Logger } from '../lib/logger.ts';
 import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';
 import { systemClock } from '../raft/clock.ts';
 import { type NodeId, parseNodeId } from '../raft/model/brands.ts';
@@ -22,7 +21,7 @@ import type { Server } from '../raft/server.ts';
 import type { FaultyLinks } from '../raft/transport/faulty-links.ts';
 import { refuseFirstRelease } from '../raft/transport/first-release.ts';
 import { HttpWire, idRoute, peerRoutes, type Receive } from '../raft/transport/http-wire.ts';
-import { PeerTransport } from '../raft/transport/peer-transport.ts';
+import { PeerTransport, type PeerTransportOptions } from '../raft/transport/peer-transport.ts';
 import { socketDial, socketStream } from '../raft/transport/socket-stream.ts';
 import { StreamWire, serveStream } from '../raft/transport/stream-wire.ts';
 import type { Credentials } from '../tls/credentials.ts';
@@ -33,15 +32,13 @@ const CLOSE_GRACE_MS = 1_000;
 /** Shorter than a client waits for the answer, in milliseconds. */
 const PEER_REPORT_TIMEOUT_MS = 1_500;
 
-export interface HttpNetworkOptions {
+export interface HttpNetworkOptions
+  extends Pick<PeerTransportOptions, 'machine' | 'logger' | 'moved' | 'dataDir'> {
   /** Default: 127.0.0.1, so that other machines can reach a node only if its user wants that. */
   readonly host?: string | undefined;
   /** 0 selects a free port. */
   readonly port: number;
-  /** The name of a built-in state machine, or null. */
-  readonly machine: string | null;
   readonly version: string;
-  readonly logger: Logger;
   /**
    * How this node sends messages to the others. With `http`, each is a request in JSON, for proxies that pass nothing
    * else. Nodes accept both. Default: `stream`.
@@ -51,10 +48,6 @@ export interface HttpNetworkOptions {
   readonly tls?: TlsOptions | undefined;
   /** Whether simple requests of clients take a shorter way than through `node:http`. Default: true. */
   readonly quickHttp?: boolean | undefined;
-  /** New addresses of members that have moved, by their ids. Each holds until the configuration has another one than now. */
-  readonly moved?: ReadonlyMap<NodeId, string>;
-  /** For suggested commands. Undefined if `raft node run` cannot start this node. */
-  readonly dataDir?: string;
   /** For tests. It does not affect `http`. */
   readonly links?: FaultyLinks | undefined;
 }
@@ -182,6 +175,7 @@ export class HttpNetwork implements Network {
     return userRoutes({
       service: this.#server,
       askPeer: (id) => this.#askPeer(id),
+      checkDisk: () => this.#server.checkDisk(),
       certificate: () => tls?.credentials.validity,
       node: { clusterId, incarnation, version, pid: process.pid, machine: machine ?? 'embedded' },
     });

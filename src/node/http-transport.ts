@@ -1,8 +1,7 @@
-import { baseUrl } from '../client/base-url.ts';
 import { askIdentity } from '../client/node-identity.ts';
 import type { TlsOptions } from '../http/tls-connections.ts';
 import type { Logger } from '../lib/logger.ts';
-import { schemeWith } from '../lib/node-url.ts';
+import { baseUrl, schemeWith } from '../lib/node-url.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { Server } from '../raft/server.ts';

@@ -12,44 +12,27 @@ import type { Disk } from '../raft/storage/disk.ts';
 import { acquireLock, type HeldLock } from '../raft/storage/lock.ts';
 import { FaultyLinks } from '../raft/transport/faulty-links.ts';
 import type { Credentials } from '../tls/credentials.ts';
-import { createDisk, openDataDirectory } from './data-directory.ts';
+import { createDisk, identityIn, openDataDirectory } from './data-directory.ts';
 import { followLinkFaults } from './follow-link-faults.ts';
 import { handOverBeforeExpiry } from './hand-over-before-expiry.ts';
 import { HttpNetwork } from './http-network.ts';
-import { identityIn } from './identity-in.ts';
-import { findClusterId, type JoinOptions, joinCluster } from './join-cluster.ts';
+import { findClusterId, joinCluster } from './join-cluster.ts';
 import { makeServer } from './make-server.ts';
-import { type NodeTls, openTls } from './node-tls.ts';
+import { openTls } from './node-tls.ts';
 import { saveAddresses } from './save-addresses.ts';
 import { type Startup, saveStartup } from './startup.ts';
 import { VERSION } from './version.ts';
 
-export interface NodeOptions {
-  readonly id: NodeId;
-  readonly name: string;
+export interface NodeOptions extends Startup {
   /** Undefined to derive it from the peers. */
   readonly clusterId: string | undefined;
   readonly dataDir: string;
-  readonly listen: { readonly host: string; readonly port: number };
   /** The initial configuration, including this node; undefined to read it from the data directory. */
   readonly peers: readonly PeerAddress[] | undefined;
   /** New addresses of members, if they have moved while no node ran. */
   readonly moved?: readonly PeerAddress[] | undefined;
-  /** How to join a running cluster; undefined for an initial member. */
-  readonly join: JoinOptions | undefined;
-  /** The node's base URL for the other nodes. Default: the address that it listens on. */
-  readonly advertise: string | undefined;
-  /** One of `MACHINE_NAMES`. */
-  readonly machine: string;
-  readonly electionTimeoutMsMin: number;
-  readonly electionTimeoutMsMax: number;
-  readonly heartbeatMs: number;
   /** `refuse` if the node has had data before: then an empty directory means that the data was lost. */
   readonly blankDirectory?: 'initialize' | 'refuse';
-  /** Default: no TLS, and every request is allowed. */
-  readonly tls?: NodeTls | undefined;
-  /** Whether its user accepts that other machines can connect without TLS. It is only saved for the next start. */
-  readonly insecure?: boolean;
   /** See `HttpNetworkOptions`. */
   readonly quickHttp?: boolean;
   /** The `network.json` of a local cluster, with faults of its network. */
@@ -144,20 +127,9 @@ function movedIn({ moved = [] }: NodeOptions): ReadonlyMap<NodeId, string> {
 
 /** What is saved for the next start. */
 export function startupOf(options: NodeOptions): Startup {
-  const { id, name, machine, listen, advertise, join, tls, insecure, electionTimeoutMsMin, heartbeatMs } =
+  const { id, name, machine, listen, advertise, join, tls, insecure, electionTimeoutMs, heartbeatMs } =
     options;
-  return {
-    id,
-    name,
-    machine,
-    listen,
-    advertise,
-    join,
-    tls,
-    insecure,
-    electionTimeoutMs: electionTimeoutMsMin,
-    heartbeatMs,
-  };
+  return { id, name, machine, listen, advertise, join, tls, insecure, electionTimeoutMs, heartbeatMs };
 }
 
 interface JoinStart {
@@ -209,7 +181,7 @@ function serverOf(
   { credentials, opened }: Pick<JoinStart, 'credentials'> & { opened(store: OpenedStore): void },
 ): Server {
   const { id, name, clusterId, dataDir: directory, logger, blankDirectory = 'initialize' } = options;
-  const { electionTimeoutMsMin, electionTimeoutMsMax, heartbeatMs, join } = options;
+  const { electionTimeoutMs, heartbeatMs, join } = options;
   const nodeData = {
     disk,
     directory,
@@ -225,7 +197,11 @@ function serverOf(
     name,
     machine: createMachine(options.machine),
     logger,
-    timing: { electionTimeoutMsMin, electionTimeoutMsMax, heartbeatMs },
+    timing: {
+      electionTimeoutMsMin: electionTimeoutMs,
+      electionTimeoutMsMax: 2 * electionTimeoutMs,
+      heartbeatMs,
+    },
     openStore: async (members) => {
       const store = await openDataDirectory(nodeData, members);
       opened(store);

@@ -17,11 +17,15 @@ export interface Startup {
   /** One of `MACHINE_NAMES`. The log means nothing to another machine, so this never changes. */
   readonly machine: string;
   readonly listen: { readonly host: string; readonly port: number };
-  /** Base URL for the other nodes, if it was given. */
+  /** The node's base URL for the other nodes. Default: the address that it listens on. */
   readonly advertise?: string | undefined;
+  /** How to join a running cluster; undefined for an initial member. */
   readonly join?: JoinOptions | undefined;
+  /** Default: no TLS, and every request is allowed. */
   readonly tls?: NodeTls | undefined;
+  /** Whether its user accepts that other machines can connect without TLS. It only matters for the next start. */
   readonly insecure?: boolean | undefined;
+  /** The minimum; the maximum is twice that. */
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;
 }

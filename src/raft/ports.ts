@@ -33,6 +33,8 @@ export interface LogStore {
    * store remains usable, and the next call tries again.
    */
   saveCommitHint(index: LogIndex): Promise<void>;
+  /** Writes what is there already, to see whether the disk takes writes. Missing in stores for earlier releases. */
+  writeAgain?(): Promise<void>;
   /** Whether the files of the log are where the next start looks for them. Missing in stores for earlier releases. */
   isFindable?(): Promise<boolean>;
   /** The index of the first entry, or of the next one if the log is empty. Earlier ones are in a snapshot. */

@@ -1,5 +1,6 @@
 import { assert } from '../lib/assert.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
+import { unfailing } from '../lib/logger.ts';
 import { isQuorum } from './core/configuration.ts';
 import { lastTerm } from './core/log.ts';
 import { SessionMachine } from './machine/sessions.ts';
@@ -15,7 +16,6 @@ import { restoreCore } from './runtime/restore-core.ts';
 import { RunningServer } from './runtime/running-server.ts';
 import type { ServerOptions } from './runtime/server-options.ts';
 import { StateHashes } from './runtime/state-hashes.ts';
-import { unfailing } from './runtime/unfailing-logger.ts';
 import { waitLimitsOf } from './runtime/waiting.ts';
 import type {
   ClientCommand,
@@ -204,6 +204,11 @@ export class Server implements RaftService {
 
   stats(): ServiceStats {
     return this.#requireRunning().stats();
+  }
+
+  /** Makes sure that `stats` knows whether the disk takes writes. It takes a second at most. */
+  checkDisk(): Promise<void> {
+    return this.#requireRunning().checkDisk();
   }
 
   async #open(network: Network): Promise<void> {

@@ -1,5 +1,5 @@
-import type { Role } from './core/effects.ts';
-import type { LogIndex, NodeId, Term } from './model/brands.ts';
+import type { CoreEvent } from './core/effects.ts';
+import type { LogIndex, NodeId } from './model/brands.ts';
 
 /** Measurements of a node about itself and its peers. Times are in milliseconds. */
 export interface ServiceStats {
@@ -125,6 +125,8 @@ export interface Restarts {
   readonly withinMs: number | null;
   /** How long ago the last one was. */
   readonly lastMs: number | null;
+  /** How long the peer had not been heard then; missing if it has not restarted. */
+  readonly lastAwayMs?: number;
 }
 
 /** The way from this node to the address of another member, which it greets every second. */
@@ -161,6 +163,8 @@ export interface DiskStats {
   readonly isAlmostFull: boolean;
   /** The log was deleted or replaced while the node runs: what it knows is gone when it stops. Missing in d840308. */
   readonly isLogLost?: boolean;
+  /** Why the disk refuses writes, if a test has shown it. Missing in d840308. */
+  readonly failure?: string;
 }
 
 /** The estimated memory of the state. A leader with more than `bytesMax` refuses commands that add to it. */
@@ -183,14 +187,7 @@ export interface ProcessStats extends ProcessUsage {
 /** An event on this node. `atMs` is in milliseconds since 1970. */
 export type ServiceEvent = { readonly atMs: number } & (
   | { readonly type: 'started' }
-  | {
-      readonly type: 'role';
-      readonly role: Role;
-      readonly previous: Role;
-      readonly term: Term;
-      readonly reason: string;
-    }
-  | { readonly type: 'leader'; readonly leaderId: NodeId; readonly term: Term }
+  | Exclude<CoreEvent, { readonly type: 'configuration' }>
   | {
       readonly type: 'configuration';
       readonly index: LogIndex;
@@ -199,11 +196,6 @@ export type ServiceEvent = { readonly atMs: number } & (
       readonly oldVoters: readonly NodeId[] | null;
       readonly learners: readonly NodeId[];
     }
-  /** The node votes again, after it had lost the end of its log and recovered it. */
-  | { readonly type: 'caughtUp'; readonly index: LogIndex }
-  /** Node `by` has seen newer data from this node, which therefore does not vote. */
-  | { readonly type: 'outdated'; readonly by: NodeId }
-  | { readonly type: 'removed'; readonly index: LogIndex }
   /** A disk write took this long, or the process was paused for this long. */
   | { readonly type: 'slow'; readonly what: 'disk' | 'process'; readonly tookMs: number }
 );

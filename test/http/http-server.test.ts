@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { connectionsMax } from '../../src/http/connections-max.ts';
+import { connectionsMax } from '../../src/http/connections.ts';
 import { HttpServer } from '../../src/http/http-server.ts';
 import { type Route, TEXT } from '../../src/http/route.ts';
 import { RaftError } from '../../src/lib/errors.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { SortedKeys } from '../../src/raft/machine/sorted-keys.ts';
+import { SortedKeys } from '../../src/lib/sorted-keys.ts';
 import { scaled } from '../support/scale.ts';
 
 /** More than a chunk holds, in an order that is far from sorted. */

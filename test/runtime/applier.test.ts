@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { utf8 } from '../../src/lib/bytes.ts';
-import { EchoMachine } from '../../src/raft/machine/echo.ts';
+import { EchoMachine } from '../../src/raft/machine/machines.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { type LogIndex, logIndex, term } from '../../src/raft/model/brands.ts';
 import { configurationOf } from '../../src/raft/model/configuration.ts';

@@ -18,7 +18,7 @@ it('restarts count from the last sign of the process before, also those that nob
   starts.heard(run(8), 12_000);
   starts.heard(run(11), 20_000);
 
-  expect(starts.report(21_000)).toEqual({ count: 4, withinMs: 11_000, lastMs: 1_000 });
+  expect(starts.report(21_000)).toEqual({ count: 4, withinMs: 11_000, lastMs: 1_000, lastAwayMs: 8_000 });
 });
 
 it('a start with new data is one restart, and after five minutes it is forgotten', () => {

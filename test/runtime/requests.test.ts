@@ -4,7 +4,7 @@ import { RaftError, type RaftErrorCode } from '../../src/lib/errors.ts';
 import { REQUEST_TIMEOUT_MS } from '../../src/lib/limits.ts';
 import type { Outcome } from '../../src/raft/core/effects.ts';
 import { step } from '../../src/raft/core/step.ts';
-import { EchoMachine } from '../../src/raft/machine/echo.ts';
+import { EchoMachine } from '../../src/raft/machine/machines.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { logIndex, type NodeId, nodeId, term } from '../../src/raft/model/brands.ts';
 import type { SessionPlace } from '../../src/raft/model/session-command.ts';

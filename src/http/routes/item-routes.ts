@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from 'node:http';
 import { strictTextOf } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, LIST_ITEMS_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
@@ -11,7 +12,6 @@ import {
   type RouteResponse,
   TEXT,
 } from '../route.ts';
-import { allowsReading, type Condition, conditionIn, hasVersion, tagOf } from './item-condition.ts';
 
 /** The key-value store behind the service, for requests with their options. The answers are those of the store. */
 export interface ItemStore {
@@ -149,4 +149,51 @@ function otherVersion(key: string, index: number | undefined): RouteResponse {
   const error = new RaftError('answered-no', `The condition for "${key}" does not hold.${now}`);
   const answer = errorResponse(error, PRECONDITION_FAILED);
   return index === undefined ? answer : { ...answer, headers: { etag: tagOf(index) } };
+}
+
+/** What a write demands of the item (RFC 9110, section 13.1). `index`: that it was written there; null if it must only exist. */
+export type Condition =
+  | { readonly type: 'none' | 'absent' | 'never' }
+  | { readonly type: 'index'; readonly index: number | null };
+
+/** An index as an entity tag. */
+function tagOf(index: number): string {
+  return `"${index}"`;
+}
+
+/** Throws `bad-request` for conditions that one command cannot express. */
+function conditionIn(headers: IncomingHttpHeaders): Condition {
+  const [match, noneMatch] = [headers['if-match']?.trim(), headers['if-none-match']?.trim()];
+  if (match !== undefined && noneMatch !== undefined)
+    throw new RaftError('bad-request', 'Use If-Match or If-None-Match, not both.');
+  if (noneMatch !== undefined) {
+    if (noneMatch === '*') return { type: 'absent' };
+    throw new RaftError('bad-request', 'For a write, If-None-Match takes only *, which creates the key.');
+  }
+  if (match === undefined) return { type: 'none' };
+  if (match === '*') return { type: 'index', index: null };
+  if (tagsIn(match).length !== 1) throw new RaftError('bad-request', 'If-Match takes one ETag, or *.');
+  const index = /^"([1-9]\d{0,15})"$/.exec(match)?.[1];
+  // A weak tag or one of another server never matches.
+  return index === undefined ? { type: 'never' } : { type: 'index', index: Number(index) };
+}
+
+/** Whether a client that reads has this version of the item already. */
+function hasVersion({ 'if-none-match': noneMatch }: IncomingHttpHeaders, index: number): boolean {
+  return noneMatch !== undefined && (noneMatch.trim() === '*' || tagsIn(noneMatch).includes(tagOf(index)));
+}
+
+/** Whether the condition of a read holds for an item; undefined if there is no item. */
+function allowsReading({ 'if-match': match }: IncomingHttpHeaders, index: number | undefined): boolean {
+  if (match === undefined) return true;
+  return index !== undefined && (match.trim() === '*' || strongTagsIn(match).includes(tagOf(index)));
+}
+
+function strongTagsIn(header: string): readonly string[] {
+  return tagsIn(header.replace(/W\/"[^"]*"/g, ''));
+}
+
+/** Weak tags count like strong ones. */
+function tagsIn(header: string): readonly string[] {
+  return header.match(/"[^"]*"/g) ?? [];
 }

@@ -20,7 +20,6 @@ import {
 } from '../route.ts';
 import { administrationRoutes } from './administration-routes.ts';
 import { commandsRoute } from './commands-route.ts';
-import { contentTypeOf } from './content-type.ts';
 import { type ItemStore, itemRoutes } from './item-routes.ts';
 import { METRICS_TYPE, metricsText } from './metrics.ts';
 import { snapshotRoutes } from './snapshot-route.ts';
@@ -30,15 +29,17 @@ export interface UserRoutesOptions {
   readonly service: RaftService;
   /** Asks another member for its report. Undefined if there is no member with this id. */
   askPeer?(id: string): Promise<PeerAnswer> | undefined;
+  /** Makes sure that the report knows whether the disk takes writes. */
+  checkDisk?(): Promise<void>;
   /** The part of the node's status that its service does not know. */
   readonly node: Pick<NodeStatus, 'clusterId' | 'incarnation' | 'version' | 'pid' | 'machine'>;
   /** How long the certificate of the node is valid; undefined without TLS. */
   certificate?(): Validity | undefined;
 }
 
-/** The routes for users of a node. */
 export function userRoutes(options: UserRoutesOptions): readonly AnyRoute[] {
   const { service, node } = options;
+  const optionsHere = (request: RouteRequest) => optionsOf(refuseOtherCluster(node.clusterId, request));
   return [
     {
       method: 'POST',
@@ -68,12 +69,15 @@ export function userRoutes(options: UserRoutesOptions): readonly AnyRoute[] {
       bodyBytesMax: SMALL_BODY_BYTES_MAX,
       handle: (request) => handleQuery(service, refuseOtherCluster(node.clusterId, request)),
     },
-    ...administrationRoutes(service, (request) => refuseOtherCluster(node.clusterId, request)),
-    ...snapshotRoutes(service, (request) => optionsOf(refuseOtherCluster(node.clusterId, request))),
+    ...administrationRoutes(service, optionsHere),
+    ...snapshotRoutes(service, optionsHere),
     ...(node.machine === 'kv' ? itemRoutes(itemStore(service, node.clusterId)) : []),
     watchRoute(service, (request) => refuseOtherCluster(node.clusterId, request)),
     get(PATHS.status, 'read', () => jsonResponse(200, statusOf(options))),
-    get(PATHS.stats, 'read', () => jsonResponse(200, reportOf(options))),
+    get(PATHS.stats, 'read', async () => {
+      await options.checkDisk?.();
+      return jsonResponse(200, reportOf(options));
+    }),
     get(PATHS.peer, 'read', (request) => peerAnswer(options, request)),
     get(PATHS.metrics, 'read', () => ({
       status: 200,
@@ -202,14 +206,34 @@ function reportOf(options: UserRoutesOptions): NodeReport {
   };
 }
 
-async function peerAnswer({ askPeer }: UserRoutesOptions, { query }: RouteRequest): Promise<RouteResponse> {
+async function peerAnswer(options: UserRoutesOptions, { query }: RouteRequest): Promise<RouteResponse> {
   const id = query.get('id') ?? '';
-  const answer = await askPeer?.(id);
-  if (answer === undefined)
-    throw new RaftError('bad-request', `There is no other member with the id "${id}".`);
+  const report = reportOf(options);
+  // Behind a load balancer, the request for one member can reach this node.
+  const isSelf = report.status.id === id;
+  const answer = isSelf ? { type: 'report' as const, report } : await options.askPeer?.(id);
+  if (answer === undefined) throw new RaftError('bad-request', `There is no member with the id "${id}".`);
   return jsonResponse(200, answer.type === 'report' ? answer : { type: answer.type, reason: answer.reason });
 }
 
 function statusOf({ service, node }: UserRoutesOptions): NodeStatus {
   return { ...service.status(), ...node };
+}
+
+/** Go examines this many bytes. */
+const SNIFFED_BYTES = 512;
+
+/**
+ * The content type that Go's server would detect: text, unless one of the first bytes is a control character that does
+ * not occur in text. HTML and images are not detected, because no response here is for a browser.
+ */
+function contentTypeOf(bytes: Uint8Array): string {
+  const length = Math.min(bytes.length, SNIFFED_BYTES);
+  for (let i = 0; i < length; i++) if (isBinary(bytes[i] ?? 0)) return 'application/octet-stream';
+  return TEXT;
+}
+
+/** A "binary data byte" of the WHATWG MIME sniffing standard, which Go implements. */
+function isBinary(byte: number): boolean {
+  return byte <= 0x08 || byte === 0x0b || (byte >= 0x0e && byte <= 0x1a) || (byte >= 0x1c && byte <= 0x1f);
 }

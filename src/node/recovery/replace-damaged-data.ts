@@ -12,7 +12,7 @@ import { systemProcesses } from '../../raft/processes.ts';
 import { LOG_DIRECTORY, NODE_FILE, STATE_FILE } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import { Credentials } from '../../tls/credentials.ts';
-import { identityIn } from '../identity-in.ts';
+import { identityIn } from '../data-directory.ts';
 import { type NodeOptions, startupOf } from '../start-node.ts';
 import { prepareRejoin } from './rejoin.ts';
 

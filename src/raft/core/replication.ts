@@ -1,4 +1,5 @@
 import { assert, present } from '../../lib/assert.ts';
+import { patienceMs } from '../../lib/transfer-time.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 import type { Draft } from './draft.ts';
@@ -79,8 +80,11 @@ export function sendDueHeartbeats(draft: Draft): void {
 export function expireFlights(draft: Draft): void {
   const { state } = draft;
   for (const progress of state.peers.values()) {
+    let bytes = 0;
     for (const [requestId, flight] of progress.flights) {
-      if (state.nowMs - flight.sentAtMs < state.options.requestTimeoutMs) continue;
+      // It waits behind those that were sent before.
+      bytes += flight.bytes;
+      if (state.nowMs - flight.sentAtMs < patienceMs(state.options.requestTimeoutMs, bytes)) continue;
       progress.flights.delete(requestId);
       goBackTo(state, progress, flight);
     }

@@ -3,13 +3,13 @@ import { utf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { hashText } from '../../lib/hash.ts';
 import { LIST_BYTES_MAX } from '../../lib/limits.ts';
+import { SortedKeys } from '../../lib/sorted-keys.ts';
 import type { LogIndex } from '../model/brands.ts';
 import type { BuiltInMachine, ChangeHistory } from '../state-machine.ts';
 import { parseAtLevel } from './format-1-command.ts';
 import { type KvCommand, type KvProblem, neededLevelOf, parseKvCommand } from './kv-command.ts';
 import { KvHistory } from './kv-history.ts';
 import { decodeKvSnapshot, encodeKvSnapshot, type KvItem } from './kv-snapshot.ts';
-import { SortedKeys } from './sorted-keys.ts';
 import { asMeant, type TypedProblem } from './typed-command.ts';
 
 /** The memory for an item besides its key and value, in bytes, as measured with a million items. */

@@ -1,6 +1,6 @@
 import { RaftError } from '../../lib/errors.ts';
-import type { BuiltInMachine } from '../state-machine.ts';
-import { EchoMachine } from './echo.ts';
+import type { LogIndex } from '../model/brands.ts';
+import type { BuiltInMachine, StateMachine } from '../state-machine.ts';
 import { KvMachine } from './kv.ts';
 
 /** The built-in machines, by the names that `--machine` accepts. The first is the default. */
@@ -17,5 +17,24 @@ export function createMachine(name: string): BuiltInMachine {
       throw new RaftError('usage', `Unknown state machine "${name}".`, {
         suggestions: MACHINE_NAMES.map((known) => `--machine ${known}`),
       });
+  }
+}
+
+/** Returns each command as its response, and has no state. */
+export class EchoMachine implements StateMachine {
+  apply(_index: LogIndex, command: Uint8Array): Uint8Array {
+    return command;
+  }
+
+  query(query: Uint8Array): Uint8Array {
+    return query;
+  }
+
+  snapshot(): Iterable<Uint8Array> {
+    return [];
+  }
+
+  restore(): void {
+    // There is no state to restore.
   }
 }

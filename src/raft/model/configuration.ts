@@ -2,7 +2,6 @@ import { strictTextOf, utf8 } from '../../lib/bytes.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { compareNodeIds, type NodeId, parseNodeId } from './brands.ts';
 
-/** The address of a node. */
 export interface PeerAddress {
   readonly id: NodeId;
   /** Base URL without a trailing slash; undefined for a node in this process. */

@@ -94,9 +94,13 @@ export class ClusterLevel {
     if (this.current >= level) return;
     throw (
       this.#whyNot(level) ??
-      new RaftError('unsupported', 'The last upgrade of this cluster is not finished. Nothing was done.', {
-        suggestions: ['raft upgrade finish   # turns on new features; there is no way back'],
-      })
+      new RaftError(
+        'unsupported',
+        'This needs a feature that is still off in this cluster. Nothing was done.',
+        {
+          suggestions: ['raft upgrade finish   # turns on new features; cannot be undone'],
+        },
+      )
     );
   }
 

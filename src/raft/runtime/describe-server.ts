@@ -2,6 +2,7 @@ import type { LeaderHint } from '../../lib/errors.ts';
 import { blockingVoters } from '../core/change.ts';
 import { contains } from '../core/configuration.ts';
 import { isConfigurationCommitted, knownMembers, latestConfiguration } from '../core/configuration-log.ts';
+import type { CoreEvent } from '../core/effects.ts';
 import { isHeard } from '../core/peers.ts';
 import type { CoreState } from '../core/state.ts';
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
@@ -109,4 +110,32 @@ export function progressOf(core: CoreState, stateHashes: NodeProgress['stateHash
 /** The members that this node must know: those in force, and those of later entries. */
 export function membersOfCore(core: CoreState): KnownMembers {
   return { inForce: membersOf(core.configuration), all: knownMembers(core) };
+}
+
+/** An event as a log line. */
+export function describeEvent(event: CoreEvent): string {
+  switch (event.type) {
+    case 'role':
+      return `${event.role} in term ${event.term}: ${event.reason}`;
+    case 'leader':
+      return `node ${event.leaderId} is the leader of term ${event.term}`;
+    case 'caughtUp':
+      return `recovered the lost entries up to index ${event.index}: this node votes again`;
+    case 'outdated':
+      return `node ${event.by} has seen newer data from this node: this node does not vote`;
+    case 'configuration':
+      return `using the configuration at index ${event.index}: ${configurationWords(event.configuration)}`;
+    case 'removed':
+      return `removed from the cluster by the configuration at index ${event.index}`;
+  }
+}
+
+function configurationWords({ voters, oldVoters, learners }: Configuration): string {
+  const parts = [oldVoters === null ? '' : `voters ${ids(oldVoters)} and`, `voters ${ids(voters)}`];
+  if (learners.length > 0) parts.push(`and learners ${ids(learners)}`);
+  return parts.filter((part) => part !== '').join(' ');
+}
+
+function ids(members: readonly Member[]): string {
+  return members.map(({ id }) => id).join(', ');
 }

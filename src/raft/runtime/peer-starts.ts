@@ -46,6 +46,7 @@ export class PeerStarts {
       count: counted.reduce((sum, { count }) => sum + count, 0),
       withinMs: first === undefined ? null : nowMs - first.sinceMs,
       lastMs: last === undefined ? null : nowMs - last.atMs,
+      ...(last === undefined ? {} : { lastAwayMs: last.atMs - last.sinceMs }),
     };
   }
 }

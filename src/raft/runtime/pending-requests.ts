@@ -1,6 +1,5 @@
-import { applyFailure } from '../../lib/apply-failure.ts';
 import { assertNever } from '../../lib/assert.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { applyFailure, RaftError } from '../../lib/errors.ts';
 import type { Outcome } from '../core/effects.ts';
 import type { ApplyError } from '../machine/apply-error.ts';
 import { type ApplyResult, refusalError } from '../machine/sessions.ts';

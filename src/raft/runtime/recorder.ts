@@ -74,6 +74,7 @@ export class Recorder {
   #secondMs: number;
   #leaderSinceMs: number | null = null;
   #writingSinceMs: number | null = null;
+  #writtenMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, usage: () => ProcessUsage | null) {
     this.#clock = clock;
@@ -97,6 +98,11 @@ export class Recorder {
     if (this.#logEnds.length > LOG_ENDS_MAX) this.#logEnds.shift();
   }
 
+  /** The time since the disk last wrote; 0 while it writes. */
+  get diskIdleForMs(): number {
+    return this.#writingSinceMs === null ? this.#clock.nowMs() - this.#writtenMs : 0;
+  }
+
   writeBegan(): void {
     this.#writingSinceMs = this.#clock.nowMs();
   }
@@ -104,6 +110,7 @@ export class Recorder {
   writeEnded({ hardState, entries }: Pick<Persist, 'hardState' | 'entries'>): void {
     const tookMs = this.#writingForMs();
     this.#writingSinceMs = null;
+    this.#writtenMs = this.#clock.nowMs();
     this.#latencies.disk.record(hardState === undefined ? tookMs : tookMs / HARD_STATE_SYNCS);
     if (entries.length > 0) {
       this.#written.count++;

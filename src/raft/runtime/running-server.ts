@@ -7,23 +7,21 @@ import { ApplyError } from '../machine/apply-error.ts';
 import type { ApplyResult, SessionMachine } from '../machine/sessions.ts';
 import { membersOf } from '../model/configuration.ts';
 import type { Entry } from '../model/entry.ts';
-import type { Connection, OpenedStore } from '../ports.ts';
+import type { Clock, Connection, OpenedStore } from '../ports.ts';
 import type { RequestOptions, ServiceStatus } from '../service.ts';
 import type { ServiceStats } from '../stats.ts';
 import { Applier, type ApplierHandlers, emptyPosition } from './applier.ts';
 import { removed } from './checks.ts';
 import { ClusterLevel } from './cluster-level.ts';
-import { CommitHintSaver } from './commit-hint-saver.ts';
 import { CoreDriver, type DriverHandlers } from './core-driver.ts';
-import { describeEvent } from './describe-event.ts';
-import { describeServer, leaderHint } from './describe-server.ts';
+import { describeEvent, describeServer, leaderHint } from './describe-server.ts';
+import { DiskCheck } from './disk-check.ts';
 import { FreeSpace } from './free-space.ts';
-import { LostLog } from './lost-log.ts';
+import { LogUpkeep } from './log-upkeep.ts';
 import { noteOutdated, OUTDATED } from './outdated.ts';
 import { PeerRequests } from './peer-requests.ts';
 import { PendingRequests } from './pending-requests.ts';
 import type { Recorder } from './recorder.ts';
-import { repeat } from './repeat.ts';
 import { Requests } from './requests.ts';
 import { Scrubber } from './scrubber.ts';
 import { type ServerOptions, stateBytesMaxIn } from './server-options.ts';
@@ -65,8 +63,8 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly #applier: Applier;
   readonly #snapshotter: Snapshotter;
   readonly #peerRequests: PeerRequests;
-  readonly #commitHint: CommitHintSaver;
-  readonly #lostLog: LostLog;
+  readonly #logUpkeep: LogUpkeep;
+  readonly #diskCheck: DiskCheck;
   readonly #scrubber: Scrubber;
   #stopChecks: readonly (() => void)[] = [];
 
@@ -117,8 +115,8 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       snapshots: new SnapshotTransfer(common),
       failed,
     });
-    this.#commitHint = new CommitHintSaver(core, store, logger);
-    this.#lostLog = new LostLog(store, logger);
+    this.#logUpkeep = new LogUpkeep(core, store, logger);
+    this.#diskCheck = new DiskCheck(common);
     this.#scrubber = new Scrubber({ ...common, snapshotter: this.#snapshotter, failed });
   }
 
@@ -132,10 +130,10 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     connection.transport.start(this.#peerRequests);
     this.#driver.start();
     const checks = [
-      () => this.#commitHint.saveIfMoved(),
+      () => this.#logUpkeep.saveHintIfMoved(),
       () => this.#snapshotter.checkSpace(),
       () => this.clusterLevel.raiseIfNew(),
-      () => this.#lostLog.check(),
+      () => this.#logUpkeep.checkFiles(),
     ];
     this.#stopChecks = checks.map((check) => repeat(options.clock, CHECK_INTERVAL_MS, check));
     void this.#scrubber.start();
@@ -162,17 +160,26 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     return describeServer({ name: options.name, core, self, peerMemory, applier: this.#applier });
   }
 
+  /** Makes sure that `stats` knows whether the disk takes writes. */
+  async checkDisk(): Promise<void> {
+    await this.#diskCheck.run(this.#parts.recorder.diskIdleForMs);
+  }
+
   stats(): ServiceStats {
     const { options, machine, recorder, core, opened, connection, stateHashes } = this.#parts;
+    const { failure, forMs } = this.#diskCheck;
     const disk = {
       logBytes: opened.store.logBytes(),
       ...this.#snapshotter.space,
-      isLogLost: this.#lostLog.isLost,
+      isLogLost: this.#logUpkeep.isLost,
+      ...(failure === undefined ? {} : { failure }),
     };
     const links = connection.transport.links?.();
     const { stateBytes: bytes } = machine;
+    const report = recorder.report(core, this.#applier.lastApplied, disk);
     return {
-      ...recorder.report(core, this.#applier.lastApplied, disk),
+      ...report,
+      writingForMs: Math.max(report.writingForMs, forMs),
       electionTimeoutMs: core.options.electionTimeoutMsMin,
       differences: stateHashes.differences,
       watches: this.watches.count,
@@ -250,7 +257,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   /** After a clean stop, saves the commit hint and trims the log. After a failure, nothing more may be written. */
   async #closeStore(reason: RaftError | null): Promise<void> {
     const { opened, options } = this.#parts;
-    if (reason === null) await this.#commitHint.save();
+    if (reason === null) await this.#logUpkeep.saveHint();
     try {
       await opened.store.close();
     } catch (error) {
@@ -258,4 +265,19 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       options.logger.warn(`The log was not closed cleanly: ${asRaftError(error).message}`);
     }
   }
+}
+
+/** Does something now, and again after each pause, until the returned function is called. */
+function repeat(clock: Clock, pauseMs: number, work: () => Promise<void>): () => void {
+  let isStopped = false;
+  let cancel = (): void => {};
+  const next = async (): Promise<void> => {
+    await work();
+    if (!isStopped) cancel = clock.after(pauseMs, () => void next());
+  };
+  void next();
+  return () => {
+    isStopped = true;
+    cancel();
+  };
 }

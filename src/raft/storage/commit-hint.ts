@@ -54,6 +54,13 @@ export class CommitHint {
     await this.#writing;
   }
 
+  /** Writes the hint as it is, to see whether the disk takes writes. */
+  async writeAgain(): Promise<void> {
+    assert(this.#file !== undefined, 'The commit hint is not open');
+    this.#writing ??= this.#writeAll(this.#file);
+    await this.#writing;
+  }
+
   /** Waits for the current write, then closes the file. */
   async close(): Promise<void> {
     await Promise.allSettled([this.#writing]);
@@ -62,12 +69,12 @@ export class CommitHint {
 
   async #writeAll(file: DiskFile): Promise<void> {
     try {
-      while (this.#index < this.#wanted) {
+      do {
         const next = this.#wanted;
         await file.pwrite(0, encodeCommitHint(next));
         await file.fdatasync();
         this.#index = next;
-      }
+      } while (this.#index < this.#wanted);
     } finally {
       // Reset in the same turn as the last check of the loop, so that no caller waits for a loop that has ended.
       this.#writing = undefined;

@@ -75,6 +75,11 @@ export class DurableStore implements LogStore {
     if (durable > INDEX_ZERO) await this.#parts.hint.save(durable);
   }
 
+  async writeAgain(): Promise<void> {
+    this.#refuseAfterEnd();
+    await this.#parts.hint.writeAgain();
+  }
+
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;

@@ -24,7 +24,6 @@ const CLAIM_DIGITS = 16;
 
 /** What the holder of a data directory records besides its process identity. */
 export interface LockDetails {
-  /** The node's id. */
   readonly id: string;
   /** The node's base URL, once it is listening. */
   readonly url?: string;

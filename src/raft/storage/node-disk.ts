@@ -79,7 +79,6 @@ export class NodeDisk implements Disk {
   }
 }
 
-/** One open file. */
 class NodeDiskFile implements DiskFile {
   readonly #fd: number;
   /** The same file, opened so that a write returns when it is durable. */

@@ -1,3 +1,4 @@
+import { present } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { otherVersion } from '../../lib/other-version.ts';
@@ -6,8 +7,7 @@ import type { LoggedConfiguration } from '../core/configuration.ts';
 import { INDEX_ZERO, type LogIndex, logIndex } from '../model/brands.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { CommitHint } from './commit-hint.ts';
-import { cutTail } from './cut-tail.ts';
-import type { Disk } from './disk.ts';
+import type { Disk, DiskFile } from './disk.ts';
 import { rejoin } from './identity.ts';
 import { deleteUnfinishedSnapshots } from './install-snapshot.ts';
 import { LOG_DIRECTORY, STATE_FILE } from './layout.ts';
@@ -150,4 +150,59 @@ function repairState(found: StateRecord, scanned: ScannedLog, warnings: string[]
 function lastIndexCut(scanned: ScannedLog): LogIndex {
   const firstCut = (scanned.segments.at(-1)?.lastIndex ?? INDEX_ZERO) + 1;
   return logIndex(Math.max(firstCut, Number(scanned.last?.tornTail?.lastIndex ?? 0n)));
+}
+
+const COPY_BYTES = 1024 * 1024;
+
+export interface KeptTail {
+  readonly path: string;
+  /** The number of bytes, without trailing zeros. */
+  readonly bytes: number;
+}
+
+/**
+ * Moves everything after the last valid frame to a file next to the log, so that nothing is lost. The copy is durable
+ * before the log is cut.
+ */
+async function cutTail(disk: Disk, open: OpenSegment): Promise<KeptTail> {
+  const kept = await copyTail(disk, open);
+  await open.cutToEnd();
+  return kept;
+}
+
+async function copyTail(disk: Disk, open: OpenSegment): Promise<KeptTail> {
+  const path = await unusedName(disk, open.segment.path);
+  const copy = present(await disk.open(path, { create: true }), path);
+  try {
+    const bytes = await copyNonZeros(open, copy);
+    await copy.fdatasync();
+    await disk.fsyncDir(LOG_DIRECTORY);
+    return { path, bytes };
+  } finally {
+    await copy.close();
+  }
+}
+
+/** Copies everything after the last frame, without trailing zeros. Returns the number of bytes. */
+async function copyNonZeros(open: OpenSegment, copy: DiskFile): Promise<number> {
+  const start = open.segment.endBytes;
+  let copiedBytes = 0;
+  for (let offset = 0; ; offset += COPY_BYTES) {
+    const chunk = await open.pread(start + offset, COPY_BYTES);
+    const end = chunk.findLastIndex((byte) => byte !== 0) + 1;
+    if (end > 0) {
+      await copy.pwrite(offset, chunk.subarray(0, end));
+      copiedBytes = offset + end;
+    }
+    if (chunk.length < COPY_BYTES) return copiedBytes;
+  }
+}
+
+/** `<segment>.cut-<n>`, with the first unused n. */
+async function unusedName(disk: Disk, segmentPath: string): Promise<string> {
+  const names = new Set(await disk.list(LOG_DIRECTORY));
+  for (let number = 1; ; number++) {
+    const path = `${segmentPath}.cut-${number}`;
+    if (!names.has(path.slice(LOG_DIRECTORY.length + 1))) return path;
+  }
 }

@@ -6,12 +6,11 @@ import { logIndex, type NodeId, term } from '../model/brands.ts';
 import type { Member, PeerAddress } from '../model/configuration.ts';
 import type { Clock, Hello, KnownMembers, NetworkNode, Transport, TransportHandlers } from '../ports.ts';
 import type { LinkStats } from '../stats.ts';
-import { unconfirmedMove, wrongAddress } from './address-advice.ts';
 import { type Admission, admit, type Problem, type View } from './admission.ts';
 import { differenceOf, groupOf, isOutnumbered } from './foreign-cluster.ts';
 import { HELLO_TEXT_LENGTH_MAX } from './hello-header.ts';
 import { Links } from './links.ts';
-import { type Greet, MemberAddresses, movesOf } from './member-addresses.ts';
+import { type Greet, MemberAddresses, movesOf, unconfirmedMove, wrongAddress } from './member-addresses.ts';
 import { senderOf } from './message-json.ts';
 import { OwnAddress } from './own-address.ts';
 
@@ -53,6 +52,7 @@ export interface Wire {
 
 export interface PeerTransportOptions extends NetworkNode {
   readonly format: number;
+  /** The name of a built-in state machine, or null. */
   readonly machine: string | null;
   readonly run: string;
   readonly wire: Wire;

@@ -6,6 +6,7 @@ import {
   PEER_TIMEOUT_MS,
   SMALL_BODY_BYTES_MAX,
 } from '../../lib/limits.ts';
+import { patienceMs } from '../../lib/transfer-time.ts';
 import { decodeEntries } from '../../logfmt/frame.ts';
 import { framesOf, keepFrames } from '../../logfmt/frame-cache.ts';
 import type { Request, Response } from '../core/messages.ts';
@@ -75,7 +76,7 @@ export class StreamWire implements Wire {
       this.#clock.soon(() => answered(LOST));
       return;
     }
-    stream.send(parcel, { answered, untilMs: this.#clock.nowMs() + PEER_TIMEOUT_MS });
+    stream.send(parcel, { answered, sentMs: this.#clock.nowMs() });
     this.#stopSweeping ??= this.#clock.after(SWEEP_INTERVAL_MS, () => this.#sweep());
   }
 
@@ -112,8 +113,14 @@ export class StreamWire implements Wire {
   }
 }
 
-interface PendingReply {
+interface SentParcel {
   readonly answered: (reply: Reply) => void;
+  readonly sentMs: number;
+}
+
+interface PendingReply extends Pick<SentParcel, 'answered'> {
+  readonly type: RequestType | undefined;
+  readonly bytes: number;
   readonly untilMs: number;
 }
 
@@ -124,7 +131,8 @@ class PeerStream {
   readonly #stream: Stream;
   readonly #reader = new StreamFrameReader(PEER_FRAME_BYTES_MAX);
   /** By request id, the oldest first. */
-  readonly #pending = new Map<number, PendingReply & { readonly type: RequestType | undefined }>();
+  readonly #pending = new Map<number, PendingReply>();
+  #pendingBytes = 0;
   readonly #writer: FrameWriter;
   #peerHello: Hello | undefined;
   #nextId = 1;
@@ -139,15 +147,20 @@ class PeerStream {
     return this.#pending.size < PEER_REQUESTS_MAX && this.#stream.waitingBytes < WAITING_BYTES_MAX;
   }
 
-  send({ hello, message }: Parcel, pending: PendingReply): void {
+  send({ hello, message }: Parcel, { answered, sentMs }: SentParcel): void {
     // Introduce this node first: peers reject long frames from nodes that they have not admitted. Only leaders send long
     // messages.
     const greeting = isBulk(message) ? 'leaderGreeting' : 'greeting';
     if (this.#nextId === 1 && message !== null) this.#writer.write(hello, frame(greeting, 0));
     const id = this.#nextId;
     this.#nextId = (id % 0xffff_ffff) + 1;
-    this.#pending.set(id, { answered: pending.answered, untilMs: pending.untilMs, type: message?.type });
-    this.#writer.write(hello, message === null ? frame('greeting', id) : requestFrame(id, message));
+    const next = message === null ? frame('greeting', id) : requestFrame(id, message);
+    const bytes = next.data.length;
+    // It waits behind those that were sent before.
+    this.#pendingBytes += bytes;
+    const untilMs = sentMs + patienceMs(PEER_TIMEOUT_MS, this.#pendingBytes);
+    this.#pending.set(id, { answered, untilMs, type: message?.type, bytes });
+    this.#writer.write(hello, next);
   }
 
   /**
@@ -179,6 +192,7 @@ class PeerStream {
     }
     const pending = this.#pending.get(each.id);
     this.#pending.delete(each.id);
+    this.#pendingBytes -= pending?.bytes ?? 0;
     pending?.answered(replyIn(kind, each, pending.type, this.#peerHello));
     return true;
   }

@@ -1,9 +1,16 @@
 import type { NoReport, PeerAnswer } from '../../../api/peer-answer.ts';
 import type { CommandLine, MemberStatus, NodeReport, NodeStatus, WatchLine } from '../../../api/schema.ts';
 import type { TransferResult, UpgradeResult } from '../../../raft/service.ts';
+import type {
+  Latency,
+  LinkStats,
+  PeerStats,
+  RecentLatency,
+  ServiceEvent,
+  ServiceStats,
+} from '../../../raft/stats.ts';
 import type { ErrorBody } from '../../error-body.ts';
-import { about, choice, flag, integer, list, nullable, object, optional, string } from './schema.ts';
-import { STATS_SCHEMAS, serviceStats } from './stats-schemas.ts';
+import { about, choice, flag, integer, list, nullable, number, object, optional, string } from './schema.ts';
 
 /** The id of a node. Many are above 2^53, so it is not a number. */
 const id = about('An integer up to 2^64-1 in decimal.', string);
@@ -54,6 +61,96 @@ export const nodeStatus = object<NodeStatus>({
     phase: choice('stable', 'adjusting', 'catching-up', 'joint', 'new'),
     waitsFor: list(id),
   }),
+});
+
+const recentLatency = object<RecentLatency>({
+  count: integer,
+  p50Ms: nullable(number),
+  p99Ms: nullable(number),
+  maxMs: nullable(number),
+});
+
+const latency = object<Latency>({
+  count: integer,
+  sumMs: number,
+  buckets: list(integer),
+  recent: recentLatency,
+});
+
+const peerStats = object<PeerStats>({
+  id: string,
+  lastContactMs: number,
+  roundTrip: recentLatency,
+  lagMs: nullable(number),
+  snapshotBytes: nullable(integer),
+  restarts: optional(
+    object({
+      count: integer,
+      withinMs: nullable(number),
+      lastMs: nullable(number),
+      lastAwayMs: optional(number),
+    }),
+  ),
+});
+
+const linkStats = object<LinkStats>({
+  id: string,
+  greetedForMs: number,
+  reachedMs: nullable(number),
+  acceptedMs: nullable(number),
+});
+
+const role = choice('follower', 'pre-candidate', 'candidate', 'leader');
+
+const serviceEvent = object<ServiceEvent>({
+  atMs: number,
+  type: choice('started', 'role', 'leader', 'configuration', 'caughtUp', 'outdated', 'removed', 'slow'),
+  role: optional(role),
+  previous: optional(role),
+  term: optional(integer),
+  reason: optional(string),
+  leaderId: optional(string),
+  index: optional(integer),
+  voters: optional(list(string)),
+  oldVoters: optional(nullable(list(string))),
+  learners: optional(list(string)),
+  by: optional(string),
+  what: optional(choice('disk', 'process')),
+  tookMs: optional(number),
+});
+
+const serviceStats = object<ServiceStats>({
+  atMs: number,
+  uptimeMs: number,
+  leaderForMs: nullable(number),
+  totals: object({
+    commands: integer,
+    refused: integer,
+    applied: integer,
+    appliedBytes: integer,
+    elections: integer,
+    leaderChanges: integer,
+  }),
+  latencies: object({ disk: latency, commit: latency, apply: latency, loopDelay: latency }),
+  queues: object({ proposals: integer, reads: integer, applies: integer, refused: integer }),
+  writingForMs: number,
+  writes: optional(object({ count: integer, entries: integer, bytes: integer })),
+  peers: list(peerStats),
+  links: optional(list(linkStats)),
+  watches: optional(integer),
+  electionTimeoutMs: optional(number),
+  differences: list(object({ id: string, after: integer, through: integer })),
+  history: object({ commandsPerSecond: list(number), commitP99Ms: list(nullable(number)) }),
+  disk: object({
+    logBytes: integer,
+    freeBytes: nullable(integer),
+    isAlmostFull: flag,
+    isLogLost: optional(flag),
+    failure: optional(string),
+  }),
+  state: optional(object({ bytes: integer, bytesMax: integer })),
+  process: nullable(object({ cpuMs: number, cpu: number, memoryBytes: integer })),
+  events: list(serviceEvent),
 });
 
 export const nodeReport = object<NodeReport>({
@@ -129,5 +226,10 @@ export const SCHEMAS = {
   CommandLine: commandLine,
   WatchLine: watchLine,
   Membership: membership,
-  ...STATS_SCHEMAS,
+  RecentLatency: recentLatency,
+  Latency: latency,
+  PeerStats: peerStats,
+  LinkStats: linkStats,
+  ServiceEvent: serviceEvent,
+  ServiceStats: serviceStats,
 };

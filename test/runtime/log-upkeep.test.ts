@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { logIndex } from '../../src/raft/model/brands.ts';
-import { CommitHintSaver } from '../../src/raft/runtime/commit-hint-saver.ts';
+import { LogUpkeep } from '../../src/raft/runtime/log-upkeep.ts';
 import { unused } from '../support/unused-store.ts';
 
 it('the commit index is noted each time that it has moved, also after a failure', async () => {
@@ -11,10 +11,10 @@ it('the commit index is noted each time that it has moved, also after a failure'
     if (index === 1) throw new Error('The disk is full');
   };
   const logger = { info: unused, warn: () => noted.push('warns') };
-  const saver = new CommitHintSaver(core, { saveCommitHint }, logger);
+  const upkeep = new LogUpkeep(core, { saveCommitHint }, logger);
   for (const index of [1, 2, 2, 3]) {
     core.reportedCommitIndex = logIndex(index);
-    await saver.saveIfMoved();
+    await upkeep.saveHintIfMoved();
   }
   expect(noted).toEqual(['saves 1', 'warns', 'saves 2', 'saves 3']);
 });

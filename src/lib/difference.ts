@@ -1,0 +1,62 @@
+/** A line of two texts, or of one of them. */
+export interface ComparedLine {
+  readonly is: 'same' | 'removed' | 'added';
+  readonly text: string;
+}
+
+/** Texts that differ in more than this are not compared line by line: the product of their numbers of lines. */
+const COMPARISONS_MAX = 1_000_000;
+
+/** The lines of two texts in order, with as many as possible the same. */
+export function compareLines(before: readonly string[], after: readonly string[]): readonly ComparedLine[] {
+  const shorter = Math.min(before.length, after.length);
+  let head = 0;
+  while (head < shorter && before[head] === after[head]) head++;
+  let tail = 0;
+  while (tail < shorter - head && before.at(-1 - tail) === after.at(-1 - tail)) tail++;
+  return [
+    ...marked('same', before.slice(0, head)),
+    ...compareMiddle(before.slice(head, before.length - tail), after.slice(head, after.length - tail)),
+    ...marked('same', before.slice(before.length - tail)),
+  ];
+}
+
+function marked(is: ComparedLine['is'], texts: readonly string[]): readonly ComparedLine[] {
+  return texts.map((text) => ({ is, text }));
+}
+
+/** By their longest common subsequence. */
+function compareMiddle(before: readonly string[], after: readonly string[]): readonly ComparedLine[] {
+  const [rows, columns] = [before.length, after.length];
+  if (rows * columns > COMPARISONS_MAX) return [...marked('removed', before), ...marked('added', after)];
+  // How many lines can be the same from line `i` of the first text and line `j` of the second on.
+  const width = columns + 1;
+  const common = new Uint32Array((rows + 1) * width);
+  const commonAt = (i: number, j: number) => common[i * width + j] ?? 0;
+  for (let i = rows - 1; i >= 0; i--)
+    for (let j = columns - 1; j >= 0; j--)
+      common[i * width + j] =
+        before[i] === after[j]
+          ? commonAt(i + 1, j + 1) + 1
+          : Math.max(commonAt(i + 1, j), commonAt(i, j + 1));
+  const lines: ComparedLine[] = [];
+  let [i, j] = [0, 0];
+  while (i < rows || j < columns) {
+    const [old = '', now = ''] = [before[i], after[j]];
+    if (i < rows && j < columns && old === now) {
+      lines.push({ is: 'same', text: old });
+      i++;
+      j++;
+    } else if (i < rows && commonAt(i + 1, j) >= commonAt(i, j + 1)) {
+      lines.push({ is: 'removed', text: old });
+      i++;
+    } else if (j < columns) {
+      lines.push({ is: 'added', text: now });
+      j++;
+    } else {
+      lines.push({ is: 'removed', text: old });
+      i++;
+    }
+  }
+  return lines;
+}
