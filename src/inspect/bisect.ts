@@ -2,8 +2,9 @@ import type { LogEntry } from '../systems/foreign-entry.ts';
 import { EntryValues } from './expression/entry-values.ts';
 import { Expression, type ExpressionSubject } from './expression/expression.ts';
 import type { LogLocation } from './locate.ts';
-import { beginReplay, type Replay, type ReplayedChange, type ReplayOptions, replayLog } from './replay.ts';
-import { type InspectRow, inspectRow } from './rows.ts';
+import { type InspectRow, inspectRow, withSecrets } from './rows.ts';
+import { sourceOf } from './source-of.ts';
+import type { StateWalk, WalkedChange, WalkOptions } from './state-walk.ts';
 
 const WHEN_SUBJECT: ExpressionSubject = {
   flag: '--when',
@@ -26,14 +27,23 @@ interface Moment extends Pick<EntryValues, 'index' | 'term' | 'kind' | 'op' | 'k
 
 export type BisectResult =
   /** The condition is true after this entry and false before it. */
-  | {
-      readonly type: 'found';
-      readonly row: InspectRow;
-      readonly change: ReplayedChange | null;
-      readonly keys: number;
-    }
-  /** No entry makes the condition true: it always is, or it never is. */
-  | { readonly type: 'none'; readonly lastIndex: bigint; readonly holdsThroughout: boolean };
+  (
+    | {
+        readonly type: 'found';
+        readonly row: InspectRow;
+        readonly changes: readonly WalkedChange[];
+        readonly keys: number;
+      }
+    /** No entry makes the condition true: it always is, or it never is. */
+    | {
+        readonly type: 'none';
+        readonly lastIndex: bigint;
+        readonly holdsThroughout: boolean;
+        /** It was true where the state became known. */
+        readonly heldBefore: boolean;
+      }
+  ) &
+    Pick<StateWalk, 'gaps'>;
 
 /** Parses a condition for `bisectLog`. Errors: `usage`. */
 export function compileWhen(text: string): Promise<Expression<Moment>> {
@@ -47,33 +57,43 @@ export function compileWhen(text: string): Promise<Expression<Moment>> {
 export async function bisectLog(
   location: LogLocation,
   when: Expression<Moment>,
-  options: ReplayOptions = {},
+  options: WalkOptions = {},
 ): Promise<BisectResult> {
-  const replay = await beginReplay(location, options);
+  const { secrets } = options;
+  const walk = await sourceOf(location).walk(options);
   const beforeFirst = {
-    index: replay.startIndex,
+    index: walk.startIndex,
     term: 0n,
     kind: '',
     op: '',
     key: '',
     value: '',
-    state: replay.values,
+    state: walk.values,
   };
   let lastIndex = 0n;
   let held = when.holds(beforeFirst);
   let holdsThroughout = held;
-  for await (const { found, frame, change } of replayLog(location, replay, options)) {
+  let heldBefore = held;
+  for await (const { found, frame, changes, isRestored } of walk.steps) {
+    if (isRestored === true) {
+      held = when.holds({ ...beforeFirst, index: frame.index - 1n });
+      holdsThroughout &&= held;
+      heldBefore ||= held;
+      continue;
+    }
     lastIndex = frame.index;
-    const holds = when.holds(momentAfter(frame, replay));
-    if (holds && !held)
-      return { type: 'found', row: inspectRow(found), change: change ?? null, keys: replay.values.size };
+    const holds = when.holds(momentAfter(frame, walk));
+    if (holds && !held) {
+      const row = inspectRow(secrets === undefined ? found : withSecrets(found, secrets));
+      return { type: 'found', row, changes: changes(), keys: walk.values.size, gaps: walk.gaps };
+    }
     held = holds;
     holdsThroughout &&= holds;
   }
-  return { type: 'none', lastIndex, holdsThroughout };
+  return { type: 'none', lastIndex, holdsThroughout, heldBefore, gaps: walk.gaps };
 }
 
-function momentAfter(frame: LogEntry, { values: state }: Replay): Moment {
+function momentAfter(frame: LogEntry, { values: state }: StateWalk): Moment {
   const { index, term, kind, op, key, value } = new EntryValues(frame);
   return { state, index, term, kind, op, key, value };
 }

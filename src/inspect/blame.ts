@@ -1,7 +1,16 @@
+import type { LogEntry } from '../systems/foreign-entry.ts';
 import { EntryValues } from './expression/entry-values.ts';
 import type { LogLocation } from './locate.ts';
 import { callerOf, timeOf } from './payload.ts';
-import { type Replay, type ReplayOptions, replayLog } from './replay.ts';
+import {
+  beginReplay,
+  type Replay,
+  type ReplayedChange,
+  type ReplayedItem,
+  type ReplayOptions,
+  replayLog,
+} from './replay.ts';
+import type { Secrets } from './secrets.ts';
 import { utcTime } from './time-text.ts';
 
 /** A line of `raft log blame`. Every uint64 is a decimal string. */
@@ -18,19 +27,49 @@ export interface KeyChange {
   readonly after: string | null;
 }
 
-/** The changes in a replay, the oldest first. For those of one key, begin the replay with that key. */
+/** The changes of a key, the oldest first. */
+export interface KeyHistory {
+  /** Changes by entries up to this index are gone. 0n if none are. */
+  readonly startIndex: bigint;
+  /** Entries are missing before this one, behind the start. What they changed is not known. */
+  readonly resumedAt?: bigint | undefined;
+  readonly changes: AsyncIterable<KeyChange>;
+  /** The key after the last change, also if it changed before the log begins. Undefined if it does not exist or is not known. */
+  current(): ReplayedItem | undefined;
+}
+
+export interface HistoryOptions extends Omit<ReplayOptions, 'at'> {
+  /** By default, values are as they are in the log. */
+  readonly secrets?: Secrets | undefined;
+}
+
+/** From a log of this program. */
+export async function historyOf(
+  location: LogLocation,
+  key: string,
+  options: HistoryOptions = {},
+): Promise<KeyHistory> {
+  const replay = await beginReplay(location, { key });
+  return {
+    startIndex: replay.startIndex,
+    changes: changesIn(location, replay, options),
+    current: () => [...replay.items()].find(([name]) => name === key)?.[1],
+  };
+}
+
 export async function* changesIn(
   location: LogLocation,
   replay: Replay,
   options: ReplayOptions = {},
 ): AsyncGenerator<KeyChange, void> {
-  for await (const { frame, change } of replayLog(location, replay, options)) {
-    if (change === undefined) continue;
-    const { op, payload } = new EntryValues(frame);
-    const timeMs = timeOf(payload);
-    const time = timeMs === undefined ? null : utcTime(timeMs);
-    const { before, after } = change;
-    const caller = callerOf(frame) ?? null;
-    yield { index: String(frame.index), term: String(frame.term), time, op, caller, before, after };
-  }
+  for await (const { frame, change } of replayLog(location, replay, options))
+    if (change !== undefined) yield keyChange(frame, change);
+}
+
+export function keyChange(frame: LogEntry, { before, after }: ReplayedChange): KeyChange {
+  const { op, payload } = new EntryValues(frame);
+  const timeMs = timeOf(payload);
+  const time = timeMs === undefined ? null : utcTime(timeMs);
+  const caller = callerOf(frame) ?? null;
+  return { index: String(frame.index), term: String(frame.term), time, op, caller, before, after };
 }

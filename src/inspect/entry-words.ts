@@ -2,6 +2,7 @@ import { assertNever } from '../lib/assert.ts';
 import { strictTextOf } from '../lib/bytes.ts';
 import { counted, nounFor } from '../lib/counted.ts';
 import { SEARCH_TEXT_CHARACTERS_MAX } from '../lib/limits.ts';
+import { quotedValue } from '../lib/quoted-value.ts';
 import type { KvCommand } from '../raft/machine/kv-command.ts';
 import type { Configuration, Member } from '../raft/model/configuration.ts';
 import { kvCommandOf } from './expression/entry-values.ts';
@@ -58,18 +59,18 @@ export function kvWords(command: KvCommand): string {
   const quoted = (text: string) => JSON.stringify(text);
   switch (command.op) {
     case 'put':
-      return `put ${quoted(command.key)} = ${quoted(command.value)}`;
+      return `put ${quoted(command.key)} = ${quotedValue(command.value)}`;
     case 'get':
     case 'delete':
       return `${command.op} ${quoted(command.key)}`;
     case 'cas': {
-      const expect = command.expect === null ? 'does not exist' : `is ${quoted(command.expect)}`;
-      return `cas ${quoted(command.key)} = ${quoted(command.value)} if it ${expect}`;
+      const expect = command.expect === null ? 'does not exist' : `is ${quotedValue(command.expect)}`;
+      return `cas ${quoted(command.key)} = ${quotedValue(command.value)} if it ${expect}`;
     }
     case 'replace': {
       const whose = command.index === null ? 'exists' : `has index ${command.index}`;
       const what = command.value === null ? 'delete' : 'put';
-      const value = command.value === null ? '' : ` = ${quoted(command.value)}`;
+      const value = command.value === null ? '' : ` = ${quotedValue(command.value)}`;
       return `${what} ${quoted(command.key)}${value} if it ${whose}`;
     }
     case 'list':

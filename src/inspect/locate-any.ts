@@ -4,10 +4,12 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { isMissing } from '../lib/fs-errors.ts';
 import { BOLT_HEAD_BYTES } from '../logfmt/bbolt-pages.ts';
-import { FOREIGN_FORMATS, STATE_FORMATS } from '../systems/formats.ts';
+import { FOREIGN_FORMATS, WITHOUT_LOG } from '../systems/formats.ts';
 import type { FileNames, ForeignFormat } from '../systems/log-format.ts';
+import { serverFiles } from './foreign/server-files.ts';
 import { type LogLocation, locateLog, type SegmentFile } from './locate.ts';
 import { readBytes } from './log-file.ts';
+import { fileBytes } from './progress.ts';
 import { unreadableLog } from './unreadable.ts';
 
 /** Finds a log as `locateLog` does, or one that another system has written. */
@@ -19,22 +21,33 @@ export async function locateAnyLog(path: string): Promise<LogLocation> {
         : await locateFiles(path, format, format.names);
     if (found !== undefined) return found;
   }
-  return await locateLog(path).catch((error: unknown) => {
-    const state = STATE_FORMATS.find(({ withoutLog }) => existsSync(join(path, withoutLog.file)));
-    if (state === undefined) throw error;
-    const { file, advice } = state.withoutLog;
-    throw new RaftError('damaged', `${path} has ${file}, but no log.`, {
-      suggestions: advice(path),
-      cause: error,
-    });
+  if (FOREIGN_FORMATS.some(({ file }) => file === basename(path)) && (await fileBytes(path)) === 0)
+    await refuseWithoutLog(join(path, '../..'));
+  return await locateLog(path).catch(async (error: unknown) => {
+    await refuseWithoutLog(path);
+    throw error;
   });
+}
+
+/** Throws if a directory is that of a server whose log is gone. */
+async function refuseWithoutLog(path: string): Promise<void> {
+  const server = WITHOUT_LOG.find(({ file }) => existsSync(join(path, file)));
+  if (server === undefined) return;
+  const { file, isHarmless, advice } = server;
+  const [code, message] = isHarmless
+    ? (['no-such-file', `The server in ${path} has no log.`] as const)
+    : (['damaged', `${path} has ${file}, but no log.`] as const);
+  const suggestions = await advice(serverFiles(join(path, dirname(file))));
+  throw new RaftError(code, message, { suggestions });
 }
 
 /** A log in a single file. */
 async function locateFile(path: string, format: ForeignFormat): Promise<LogLocation | undefined> {
   for (const place of format.places) {
     const file = join(path, place);
-    if (!format.isStart(await headOf(file))) continue;
+    const head = await headOf(file);
+    const isDamaged = head.length > 0 && basename(file) === format.file;
+    if (!format.isStart(head) && !isDamaged) continue;
     const segment = { path: file, name: basename(file), firstIndex: undefined, format };
     return { kind: 'file', path, segments: [segment], end: 'last' };
   }
@@ -80,12 +93,15 @@ async function namesIn(directory: string): Promise<readonly string[]> {
   });
 }
 
-/** The first bytes of a file, enough for each format; none if it cannot be read, which `locateLog` reports. */
+/**
+ * The first bytes of a file, enough for each format; none if it cannot be read, as a directory. Errors: `not-permitted`,
+ * because a log that may not be read is not missing.
+ */
 async function headOf(path: string): Promise<Uint8Array> {
   try {
     return await readBytes(path, 0, BOLT_HEAD_BYTES);
   } catch (error) {
-    asRaftError(error);
+    if (asRaftError(error).code === 'not-permitted') throw error;
     return new Uint8Array(0);
   }
 }

@@ -6,6 +6,7 @@ import { FOLD_CHUNK_BYTES, type FrameFold } from '../logfmt/fold.ts';
 import { rawFrameAt } from '../logfmt/frame.ts';
 import { type ScanOptions, type ScanResult, scanLog } from '../logfmt/scan.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
+import type { TimeHint } from '../systems/foreign-replay.ts';
 import type { SegmentFile } from './locate.ts';
 import { unreadableLog } from './unreadable.ts';
 
@@ -17,6 +18,8 @@ export type LogItem =
       readonly frame: LogEntry;
       /** Only in logs of other systems: a later entry of the log has replaced it. */
       readonly isOverwritten?: true;
+      /** Only if the log has no times, and the selection needed them. */
+      readonly time?: TimeHint | undefined;
     }
   | { readonly type: 'problem'; readonly problem: Problem };
 

@@ -16,7 +16,12 @@ export interface IndexedEntry extends Position {
   readonly offset: number;
   /** Only in logs of other systems: a later entry has replaced it. */
   readonly isOverwritten?: true;
+  /** Only of the last part of a command that is in several entries. */
+  readonly earlierParts?: readonly RowPlace[];
 }
+
+/** Where the record of an entry begins. */
+export type RowPlace = Pick<IndexedEntry, 'segment' | 'offset'>;
 
 export interface IndexedDamage {
   readonly type: 'damage';
@@ -42,7 +47,7 @@ export interface Extent extends Position {
 /** A log index without the methods that change it. */
 export type LogLookup = Omit<
   LogIndex,
-  'startSegment' | 'addEntry' | 'addForeign' | 'passEntry' | 'addDamage' | 'truncate'
+  'startSegment' | 'addEntry' | 'addForeign' | 'passEntry' | 'addDamage' | 'truncate' | 'onCut'
 >;
 
 interface SegmentRows {
@@ -77,6 +82,11 @@ export class LogIndex {
   /** Of the last row in the current segment; 0 if it has none. */
   #lastOffset = 0;
   #passed = 0;
+  /** By the row of the last part. */
+  readonly #earlierParts = new Map<number, readonly RowPlace[]>();
+
+  /** Called before `truncate` with the number of rows that stay. */
+  readonly onCut = new Set<(rowCount: number) => void>();
 
   get rowCount(): number {
     return this.#offsets.length;
@@ -122,9 +132,10 @@ export class LogIndex {
   /** Adds or counts an entry of another system. It can replace earlier ones, even if the selection leaves it out. */
   addForeign(
     entry: Position & { readonly offset: number },
-    { isShown }: { readonly isShown: boolean },
+    { isShown, earlierParts }: { readonly isShown: boolean } & Pick<IndexedEntry, 'earlierParts'>,
   ): void {
     this.#overwrites.see(this.rowCount, entry.index);
+    if (isShown && earlierParts !== undefined) this.#earlierParts.set(this.rowCount, earlierParts);
     if (isShown) this.#add(entry.offset, entry);
     else this.passEntry();
   }
@@ -153,14 +164,26 @@ export class LogIndex {
 
   /** Keeps the first `rowCount` rows, of a log of which `passed` entries were left out up to there. */
   truncate(rowCount: number, passed: number): void {
+    for (const cut of this.onCut) cut(rowCount);
     this.#offsets.truncate(rowCount);
     this.#indexes.truncate(rowCount);
     this.#terms.truncate(rowCount);
     this.#damages = this.#damages.filter(({ row }) => row < rowCount);
     this.#countedDamages = this.#countedDamages.filter(({ row }) => row < rowCount);
     this.#segments = this.#segments.filter(({ firstRow }) => firstRow < rowCount);
+    for (const row of this.#earlierParts.keys()) if (row >= rowCount) this.#earlierParts.delete(row);
     this.#passed = passed;
     this.#lastOffset = rowCount === 0 ? 0 : this.#offsets.at(rowCount - 1);
+  }
+
+  /** The number of a row in the whole log. It differs where only some rows are shown, as in `FilteredLog`. */
+  placeOf(row: number): number {
+    return row;
+  }
+
+  /** The first row at a place in the whole log or after it. */
+  rowFrom(place: number): number {
+    return place;
   }
 
   rowAt(row: number): IndexedRow {
@@ -174,7 +197,16 @@ export class LogIndex {
     const offset = this.#offsets.at(row);
     const index = this.#indexes.at(row);
     const isOverwritten = this.#overwrites.isOverwritten(row, index);
-    return { type: 'entry', segment, offset, index, term, ...(isOverwritten ? { isOverwritten } : {}) };
+    const earlierParts = this.#earlierParts.get(row);
+    return {
+      type: 'entry',
+      segment,
+      offset,
+      index,
+      term,
+      ...(isOverwritten ? { isOverwritten } : {}),
+      ...(earlierParts === undefined ? {} : { earlierParts }),
+    };
   }
 
   /** Whether there is counted damage in the rows from `from` to before `to`. */

@@ -16,6 +16,8 @@ export type Writer = 'none' | 'running' | 'unknown';
 export interface ReadOptions {
   /** The default is `none`. */
   readonly writer?: Writer;
+  /** Whether it matters which entries later ones have replaced: logs of other systems are then read twice. Default: true. */
+  readonly marksOverwritten?: boolean;
 }
 
 /**

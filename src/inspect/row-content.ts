@@ -7,7 +7,7 @@ import { briefWords } from './entry-words.ts';
 import { headerOf } from './frame-at.ts';
 import type { SegmentFile } from './locate.ts';
 import { readBytes } from './log-file.ts';
-import type { IndexedEntry, IndexedRow } from './log-index.ts';
+import type { IndexedEntry, IndexedRow, RowPlace } from './log-index.ts';
 import { kindOf, payloadOf, timeOf } from './payload.ts';
 import type { Secrets } from './secrets.ts';
 
@@ -33,21 +33,24 @@ export type RowContent = EntryContent | ChangedContent;
 export interface RowBytes<Row extends IndexedRow = IndexedRow> {
   readonly row: Row;
   readonly bytes: Uint8Array;
+  /** The records of `row.earlierParts`. */
+  readonly earlier?: readonly Uint8Array[];
 }
 
 /** Enough to tell the length of any entry. */
 const HEAD_BYTES = 32;
 
 /** No terminal is wider. */
-const PREVIEW_CHARACTERS_MAX = 400;
+export const PREVIEW_CHARACTERS_MAX = 400;
 
 /** Reads the list's columns of some rows. Damaged rows have none. Errors: `not-permitted`, `disk-failed`. */
 export async function readContents(
   rows: readonly IndexedRow[],
   secrets: Secrets,
+  previewMax = PREVIEW_CHARACTERS_MAX,
 ): Promise<readonly RowContent[]> {
   const contents: RowContent[] = [];
-  for await (const { row, bytes } of readEntries(rows)) contents.push(contentOf(row, bytes, secrets));
+  for await (const found of readEntries(rows)) contents.push(contentOf(found, secrets, previewMax));
   return contents;
 }
 
@@ -69,7 +72,7 @@ export async function* readEntries(
       bytes = await readStart(row, (read) => excerptBytes(row.segment, read));
       block = { row, bytes };
     }
-    yield { row, bytes: bytes.subarray(0, excerptBytes(row.segment, bytes)) };
+    yield { row, bytes: bytes.subarray(0, excerptBytes(row.segment, bytes)), ...(await readEarlier(row)) };
   }
 }
 
@@ -78,13 +81,21 @@ export async function readRowBytes(row: IndexedRow): Promise<RowBytes> {
   const { segment, offset } = row;
   if (row.type === 'damage')
     return { row, bytes: await readBytes(segment.path, offset, Math.min(row.length, EXCERPT_BYTES_MAX)) };
-  const bytes = await readStart(row, (read) => storedLength(segment, read));
-  return { row, bytes: bytes.subarray(0, storedLength(segment, bytes)) };
+  return { row, bytes: await readRecord(row), ...(await readEarlier(row)) };
+}
+
+async function readEarlier({ earlierParts }: IndexedEntry): Promise<Pick<RowBytes, 'earlier'>> {
+  return earlierParts === undefined ? {} : { earlier: await Promise.all(earlierParts.map(readRecord)) };
+}
+
+async function readRecord(place: RowPlace): Promise<Uint8Array> {
+  const bytes = await readStart(place, (read) => storedLength(place.segment, read));
+  return bytes.subarray(0, storedLength(place.segment, bytes));
 }
 
 /** Reads from the start of an entry, until the bytes that are there show that they are enough. */
 async function readStart(
-  { segment, offset }: IndexedEntry,
+  { segment, offset }: RowPlace,
   wanted: (read: Uint8Array) => number,
 ): Promise<Uint8Array> {
   let length = EXCERPT_BYTES_MAX;
@@ -105,10 +116,10 @@ export interface FoundEntry extends Pick<LogEntry, 'command' | 'foreign'> {
 }
 
 /** Undefined if the bytes are not that entry any more. */
-export function entryIn(row: IndexedEntry, bytes: Uint8Array): FoundEntry | undefined {
+export function entryIn({ row, bytes, earlier }: RowBytes<IndexedEntry>): FoundEntry | undefined {
   const { format } = row.segment;
   if (format !== undefined) {
-    const entry = format.entryAt(bytes, row.offset);
+    const entry = format.entryAt(bytes, row.offset, earlier);
     if (entry?.index !== row.index || entry.term !== row.term) return undefined;
     const { command, foreign } = entry;
     return {
@@ -145,8 +156,9 @@ function storedLength({ format }: SegmentFile, bytes: Uint8Array): number {
   return FRAME_HEADER_BYTES + Math.min(headerOf(bytes)?.size ?? 0, FRAME_COMMAND_BYTES_MAX);
 }
 
-function contentOf(row: IndexedEntry, bytes: Uint8Array, secrets: Secrets): RowContent {
-  const entry = entryIn(row, bytes);
+function contentOf(found: RowBytes<IndexedEntry>, secrets: Secrets, previewMax: number): RowContent {
+  const { row } = found;
+  const entry = entryIn(found);
   if (entry === undefined) return { type: 'changed', row };
   const payload = payloadOf(secrets.shown(entry, row.segment));
   const { size, crc } = entry;
@@ -157,6 +169,6 @@ function contentOf(row: IndexedEntry, bytes: Uint8Array, secrets: Secrets): RowC
     timeMs: timeOf(payload),
     size,
     crc,
-    preview: briefWords(payload, PREVIEW_CHARACTERS_MAX),
+    preview: briefWords(payload, previewMax),
   };
 }

@@ -2,6 +2,7 @@ import type { ProblemKind } from '../logfmt/damage.ts';
 import type { Configuration } from '../raft/model/configuration.ts';
 import type { PayloadKind } from '../raft/model/entry.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
+import type { TimeHint } from '../systems/foreign-replay.ts';
 import { configurationWords } from './entry-words.ts';
 import type { LogLocation } from './locate.ts';
 import type { SegmentItem } from './log-file.ts';
@@ -29,6 +30,8 @@ interface DumpEntry {
   readonly kind: PayloadKind;
   /** Only for the kinds `noop` and `session`: the leader's clock, in UTC. */
   readonly time?: string;
+  /** Only if the entry has no time, and some were selected by theirs: `time` is close to it, or before it. */
+  readonly timeIs?: TimeHint['is'];
   /** The client that sent a command, if its certificate or token names it. */
   readonly caller?: string;
   /** Only for the kind `session`, like `sequence`. */
@@ -68,6 +71,7 @@ interface InspectEntry {
   readonly kind: PayloadKind;
   /** See `DumpEntry`. */
   readonly time?: string;
+  readonly timeIs?: TimeHint['is'];
   readonly caller?: string;
   /** Of kind `session`: the client's session, and the command's sequence in it. */
   readonly session?: string;
@@ -97,6 +101,8 @@ export interface RowOptions extends ReadOptions {
   /** Called with every item that is read, selected or not. */
   readonly progress?: LogProgress | undefined;
   readonly matches?: MatchCount;
+  /** The length of the previews. */
+  readonly previewMax?: number | undefined;
   /** By default, entries are as they are in the log. Conditions always see them so. */
   readonly secrets?: Secrets | undefined;
 }
@@ -112,7 +118,7 @@ export async function* inspectLog(
   location: LogLocation,
   options: RowOptions = {},
 ): AsyncGenerator<InspectRow, void> {
-  for await (const item of selectedItems(location, options)) yield inspectRow(item);
+  for await (const item of selectedItems(location, options)) yield inspectRow(item, options.previewMax);
 }
 
 /** The selected items of a log, in order and in bounded memory. */
@@ -125,9 +131,18 @@ export async function* selectedItems(
     progress?.(found);
     const verdict = selector?.see(found.item) ?? { isShown: true, isOver: false };
     matches?.see(found.item, verdict);
-    if (verdict.isShown) yield secrets === undefined ? found : withSecrets(found, secrets);
+    if (verdict.isShown) {
+      const dated = withTime(found, selection);
+      yield secrets === undefined ? dated : withSecrets(dated, secrets);
+    }
     if (verdict.isOver) return;
   }
+}
+
+function withTime(found: SegmentItem, selection: Selection | undefined): SegmentItem {
+  const { segment, item } = found;
+  const time = item.type === 'entry' ? selection?.timeOf(item.frame) : undefined;
+  return time === undefined || item.type !== 'entry' ? found : { segment, item: { ...item, time } };
 }
 
 /** The item as an output may have it. */
@@ -152,7 +167,7 @@ function dumpRow({ segment, item }: SegmentItem, location: Pick<LogLocation, 'ki
     term: term.toString(),
     size: commandBytes(item.frame),
     kind: kindOf(payload),
-    ...timeIn(payload),
+    ...timeIn(payload, item.time),
     ...callerField(item.frame),
     ...placeOf(payload),
     ...checksumOf(item.frame),
@@ -164,7 +179,7 @@ function dumpRow({ segment, item }: SegmentItem, location: Pick<LogLocation, 'ki
   };
 }
 
-export function inspectRow({ segment, item }: SegmentItem): InspectRow {
+export function inspectRow({ segment, item }: SegmentItem, previewMax?: number): InspectRow {
   if (item.type === 'problem') {
     const { kind, offset, length, detail, fatal } = item.problem;
     return { type: 'damage', segment: segment.name, offset, length, problem: kind, detail, fatal };
@@ -178,30 +193,31 @@ export function inspectRow({ segment, item }: SegmentItem): InspectRow {
     index: index.toString(),
     term: term.toString(),
     kind: kindOf(payload),
-    ...timeIn(payload),
+    ...timeIn(payload, item.time),
     ...callerField(item.frame),
     ...placeOf(payload),
     size: commandBytes(item.frame),
     ...checksumOf(item.frame),
     ...(item.isOverwritten === true ? { overwritten: true } : {}),
-    preview: previewOfPayload(payload),
+    preview: previewOfPayload(payload, previewMax),
   };
 }
 
 /** An entry on one line: the command of the client, or a summary of a configuration. */
-export function previewOfPayload(payload: AnyPayload): string {
+export function previewOfPayload(payload: AnyPayload, charactersMax?: number): string {
   if (payload.kind === 'configuration') return configurationWords(payload.configuration);
-  if (payload.kind === 'foreign') return shortText(payload.words);
-  return 'command' in payload ? previewOf(payload.command) : '';
+  if (payload.kind === 'foreign') return shortText(payload.words, charactersMax);
+  return 'command' in payload ? previewOf(payload.command, charactersMax) : '';
 }
 
 function base64(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');
 }
 
-function timeIn(payload: AnyPayload): { readonly time?: string } {
+function timeIn(payload: AnyPayload, hint?: TimeHint): Pick<DumpEntry, 'time' | 'timeIs'> {
   const timeMs = timeOf(payload);
-  return timeMs === undefined ? {} : { time: utcTime(timeMs) };
+  if (timeMs !== undefined) return { time: utcTime(timeMs) };
+  return hint === undefined ? {} : { time: utcTime(hint.timeMs), timeIs: hint.is };
 }
 
 function callerField(frame: LogEntry): { readonly caller?: string } {

@@ -1,4 +1,6 @@
-import type { EntryContent } from '../systems/foreign-entry.ts';
+import { bytesOf } from '../lib/bytes.ts';
+import { type EntryContent, MASK } from '../systems/foreign-entry.ts';
+import type { KeyStateItem } from './key-state.ts';
 import type { SegmentFile } from './locate.ts';
 
 /** Whether an output has the secrets of the entries. Only formats of other systems know any. */
@@ -9,6 +11,19 @@ export class Secrets {
 
   constructor(areMasked: boolean) {
     this.areMasked = areMasked;
+  }
+
+  /** Whether an entry has secrets. They are shown unless they are masked. */
+  isSecret(entry: EntryContent, { format }: Pick<SegmentFile, 'format'>): boolean {
+    const isSecret = format !== undefined && format.withoutSecrets(entry) !== entry;
+    this.hasShown ||= isSecret && !this.areMasked;
+    return isSecret;
+  }
+
+  /** The value of a key as this output may have it. */
+  shownValue({ value, isSecret = false }: Pick<KeyStateItem, 'value' | 'isSecret'>): Uint8Array {
+    this.hasShown ||= isSecret && !this.areMasked;
+    return isSecret && this.areMasked ? MASK : bytesOf(value);
   }
 
   /** The entry as this output may have it. */

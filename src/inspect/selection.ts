@@ -1,9 +1,11 @@
 import { RaftError } from '../lib/errors.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
+import type { TimeHint } from '../systems/foreign-replay.ts';
 import { EntryClock } from './entry-clock.ts';
 import { searchableTexts } from './entry-words.ts';
 import { EntryValues, WHERE_SUBJECT } from './expression/entry-values.ts';
 import { Expression } from './expression/expression.ts';
+import type { DatedRange, LogTimes } from './foreign/log-times.ts';
 import type { LogLocation } from './locate.ts';
 import type { LogItem } from './log-file.ts';
 
@@ -64,10 +66,15 @@ export class Selection {
   readonly #kinds: readonly string[] | undefined;
   readonly #grep: RegExp | undefined;
   readonly #where: Expression<EntryValues> | undefined;
+  /** Only of a log whose entries have no times. */
+  readonly #times: LogTimes | undefined;
+  /** Which entries of it may have been written in the span of time. */
+  readonly dated: DatedRange | undefined;
 
   private constructor(
     { from = 0n, to = UINT64_MAX, term, since, until, kind, grep }: SelectionRequest,
     where: Expression<EntryValues> | undefined,
+    times: LogTimes | undefined,
   ) {
     if (from > to) throw new RaftError('usage', `The range from index ${from} to ${to} is empty.`);
     if (since !== undefined && until !== undefined && since > until)
@@ -80,15 +87,26 @@ export class Selection {
     this.#kinds = kind;
     this.#grep = grep === undefined ? undefined : regularExpression(grep);
     this.#where = where;
+    this.#times = times;
+    this.dated = times?.between(this.#sinceMs, this.#untilMs);
   }
 
-  /** Errors: `usage` for an empty range, an invalid regular expression and an invalid condition. */
-  static async of(request: SelectionRequest): Promise<Selection> {
+  /**
+   * `times` are needed for a log whose entries have none. Errors: `usage` for an empty range, an invalid regular expression
+   * and an invalid condition.
+   */
+  static async of(request: SelectionRequest, times?: LogTimes): Promise<Selection> {
     const { where } = request;
     return new Selection(
       request,
       where === undefined ? undefined : await Expression.compile<EntryValues>(where, WHERE_SUBJECT),
+      times,
     );
+  }
+
+  /** When an entry without a time was written, if that was looked up. */
+  timeOf({ index }: LogEntry): TimeHint | undefined {
+    return this.#times?.timeOf(index);
   }
 
   /** Whether entries are selected by their time. */
@@ -98,9 +116,10 @@ export class Selection {
 
   /** Whether an entry meets all conditions but the range of indexes. `timeMs` is that of `EntryClock`. */
   matches(frame: LogEntry, timeMs: number | undefined): boolean {
-    const isInTime = timeMs !== undefined && timeMs >= this.#sinceMs && timeMs <= this.#untilMs;
-    if (this.hasTimes && !isInTime) return false;
+    if (this.hasTimes && !this.#isInTime(frame, timeMs)) return false;
     if (this.#term !== undefined && frame.term !== this.#term) return false;
+    // To decode entries takes most of the time.
+    if (this.#kinds === undefined && this.#grep === undefined && this.#where === undefined) return true;
     const [values, ...others] = EntryValues.allOf(frame, this.#where?.texts);
     if (values === undefined) return false;
     if (this.#kinds?.includes(values.kind) === false) return false;
@@ -110,14 +129,16 @@ export class Selection {
     return where === undefined || [values, ...others].some((each) => where.holds(each));
   }
 
-  /** The log without the segments that end before the range. Errors: `usage`, if its entries have no times. */
+  #isInTime({ index }: LogEntry, timeMs: number | undefined): boolean {
+    if (this.dated === undefined)
+      return timeMs !== undefined && timeMs >= this.#sinceMs && timeMs <= this.#untilMs;
+    const { from, to } = this.dated;
+    return index >= from && (to === undefined || index <= to);
+  }
+
+  /** The log without the segments that end before the range. */
   segmentsOf(location: LogLocation): LogLocation {
     const { format } = location.segments[0];
-    if (this.hasTimes && format?.hasTimes === false)
-      throw new RaftError(
-        'usage',
-        `The log of ${format.system} has no times. Select its entries by index: --from, --to.`,
-      );
     // An entry can have its time from an earlier segment, and replace one of an earlier segment.
     if (this.hasTimes || format?.isAppendOnly === true) return location;
     const { segments } = location;

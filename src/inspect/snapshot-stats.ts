@@ -4,7 +4,7 @@ import { SessionMachine } from '../raft/machine/sessions.ts';
 import { membersOf } from '../raft/model/configuration.ts';
 import type { Snapshot } from '../raft/model/snapshot.ts';
 import type { GroupStats } from './stats.ts';
-import { byBytes, countPrefix, type Tally } from './tally.ts';
+import { byBytes, countPrefix, prefixOf, type Tally } from './tally.ts';
 
 /** What is in a snapshot, as `raft snapshot inspect --json` prints it. */
 export interface SnapshotStats {
@@ -30,7 +30,7 @@ export function snapshotStats({ info, state, bytes }: Snapshot): SnapshotStats {
   const items = itemsIn(state, info.index);
   const prefixes = new Map<string | null, Tally>();
   for (const [key, { value }] of items ?? [])
-    countPrefix(prefixes, key, Buffer.byteLength(key) + Buffer.byteLength(value), STATS_GROUPS_MAX);
+    countPrefix(prefixes, prefixOf(key), Buffer.byteLength(key) + Buffer.byteLength(value), STATS_GROUPS_MAX);
   return {
     clusterId,
     index,

@@ -9,6 +9,7 @@ import type { LogLocation } from './locate.ts';
 import type { SegmentItem } from './log-file.ts';
 import { MovableState, type StateExcerpt } from './movable-state.ts';
 import { beginReplay, type ReplayStep, replayItems } from './replay.ts';
+import { ShortSteps } from './short-steps.ts';
 
 export type StateAnswer =
   | ({ readonly type: 'state'; readonly index: bigint } & StateExcerpt)
@@ -153,8 +154,10 @@ export class StateTimeline {
   /** Applies entries up to the requested one, which can change meanwhile. */
   async #apply(run: Run): Promise<void> {
     const { signal } = run.ending;
+    const pace = new ShortSteps();
     let toldMs = performance.now();
     while (run.reached < this.#wanted && !signal.aborted) {
+      if (pace.isOver) await pace.giveWay();
       const step = await run.steps.next();
       if (signal.aborted) return;
       if (step.done === true) {

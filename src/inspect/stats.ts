@@ -1,13 +1,30 @@
-import { STATS_GROUPS_MAX, STATS_LARGEST_MAX, STATS_TERMS_MAX } from '../lib/limits.ts';
+import {
+  STATS_CLIENTS_MAX,
+  STATS_GROUPS_MAX,
+  STATS_KEYS_MAX,
+  STATS_LARGEST_MAX,
+  STATS_NAMES_MAX,
+  STATS_TERMS_MAX,
+} from '../lib/limits.ts';
 import { isPreallocated } from '../logfmt/damage.ts';
 import type { Position } from '../logfmt/frame.ts';
 import type { PayloadKind } from '../raft/model/entry.ts';
+import type { EntryWrites } from '../systems/entry-writes.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
-import { EntryValues } from './expression/entry-values.ts';
-import type { LogLocation } from './locate.ts';
+import { type HeavyHitter, HeavyHitters } from './heavy-hitters.ts';
+import type { LogLocation, SegmentFile } from './locate.ts';
 import { commandBytes, kindOf, payloadOf, storedBytes } from './payload.ts';
 import { previewOfPayload, type RowOptions, selectedItems } from './rows.ts';
-import { byBytes, count, countPrefix, type PrefixOptions, type Tally } from './tally.ts';
+import { sourceOf } from './source-of.ts';
+import {
+  byBytes,
+  count,
+  countPrefix,
+  type PrefixOptions,
+  prefixOf,
+  type Tallies,
+  type Tally,
+} from './tally.ts';
 
 /**
  * Statistics of a log, as `raft log stats --json` prints them. Every uint64 is a decimal string; bytes are of frames.
@@ -33,7 +50,17 @@ export interface LogStats {
   /** Of key-value commands. */
   readonly operations: readonly GroupStats[];
   /** Of the keys in key-value commands. Prefixes beyond `STATS_GROUPS_MAX` are one group with the name null. */
-  readonly prefixes: readonly GroupStats[];
+  readonly prefixes: readonly PrefixStats[];
+  /** Who sent the commands. Those that do not show it have the name "". Clients beyond `STATS_GROUPS_MAX` have the name null. */
+  readonly clients: readonly GroupStats[];
+  /** Those with the most bytes. */
+  readonly keys: readonly KeyStats[];
+  /** Those whose values have grown most, from the first to the last that the log has. */
+  readonly growingKeys: readonly KeyStats[];
+  /** So many bytes may be missing in the counts of each key. 0: they are exact. */
+  readonly keyBytesMissedMax: number;
+  /** The same of each client of a prefix. */
+  readonly prefixClientBytesMissedMax: number;
 }
 
 export interface StatsPosition {
@@ -76,18 +103,36 @@ export interface GroupStats extends Tally {
   readonly name: string | null;
 }
 
+export interface PrefixStats extends GroupStats {
+  /** The busiest ones. */
+  readonly clients: readonly GroupStats[];
+}
+
+export interface KeyStats extends Tally {
+  readonly key: string;
+  /** The length of the first and of the last value in the log; null if it has none. */
+  readonly firstValueBytes: number | null;
+  readonly lastValueBytes: number | null;
+}
+
 /** Counts a log, or a selection of it, in one pass and bounded memory. */
 export async function statsOf(
   location: LogLocation,
   options: RowOptions & PrefixOptions = {},
 ): Promise<LogStats> {
-  const counts = new Counts();
-  for await (const { item } of selectedItems(location, options)) {
-    if (item.type === 'entry') counts.add(item.frame, options);
+  // Only the largest entries are shown, so only their secrets are masked.
+  const { secrets: _, ...readOptions } = options;
+  const counts = new Counts(options);
+  const writesOf = await sourceOf(location).writes();
+  const items = selectedItems(location, { ...readOptions, marksOverwritten: false });
+  for await (const { item, segment } of items) {
+    if (item.type === 'entry') counts.add(item.frame, segment, writesOf(item.frame));
     else if (!isPreallocated(item.problem)) counts.problems++;
   }
   return counts.stats(location);
 }
+
+type CountOptions = PrefixOptions & Pick<RowOptions, 'secrets'>;
 
 interface TermCount {
   readonly term: bigint;
@@ -99,11 +144,16 @@ interface TermCount {
 
 class Counts {
   problems = 0;
-  readonly #kinds = new Map<PayloadKind, Tally>();
+  readonly #kinds: Tallies<PayloadKind> = new Map();
   /** By the highest power of two that is not longer; 0 for no bytes. */
-  readonly #sizes = new Map<number, Tally>();
-  readonly #operations = new Map<string, Tally>();
-  readonly #prefixes = new Map<string | null, Tally>();
+  readonly #sizes: Tallies<number> = new Map();
+  readonly #operations: Tallies<string> = new Map();
+  readonly #prefixes: Tallies<string | null> = new Map();
+  readonly #clients: Tallies<string | null> = new Map();
+  readonly #keys = new HeavyHitters(STATS_NAMES_MAX);
+  /** By the prefix and the client, with a zero between them. */
+  readonly #clientsOfPrefixes = new HeavyHitters(STATS_NAMES_MAX);
+  readonly #options: CountOptions;
   readonly #terms: TermCount[] = [];
   #termsLeftOut = 0;
   readonly #emptyTerms: TermRange[] = [];
@@ -115,25 +165,36 @@ class Counts {
   #first: Position | undefined;
   #last: Position | undefined;
 
-  add(frame: LogEntry, options: PrefixOptions): void {
+  constructor(options: CountOptions) {
+    this.#options = options;
+  }
+
+  add(frame: LogEntry, segment: SegmentFile, { kind, client = '', changes }: EntryWrites): void {
     const { index, term } = frame;
     const size = commandBytes(frame);
     const bytes = storedBytes(frame);
     this.#entries++;
     this.#bytes += bytes;
-    count(this.#kinds, kindOf(payloadOf(frame)), bytes);
+    count(this.#kinds, kind, bytes);
     count(this.#sizes, size === 0 ? 0 : 2 ** Math.floor(Math.log2(size)), bytes);
-    for (const { op, key } of EntryValues.allOf(frame)) {
+    if (kind === 'command' || kind === 'session') countPrefix(this.#clients, client, bytes, STATS_GROUPS_MAX);
+    for (const { op, key, group, valueBytes, isRead } of changes) {
       if (op !== '') count(this.#operations, op, bytes);
-      if (key !== '') countPrefix(this.#prefixes, key, bytes, STATS_GROUPS_MAX, options);
+      if (key === '') continue;
+      const prefix = this.#hasOwnPrefix || group === undefined ? prefixOf(key, this.#options) : group;
+      countPrefix(this.#prefixes, prefix, bytes, STATS_GROUPS_MAX);
+      if (client !== '') this.#clientsOfPrefixes.add(`${prefix}\0${client}`, bytes);
+      if (isRead !== true) this.#keys.add(key, bytes, valueBytes);
     }
     this.#countTerm(frame, bytes);
-    this.#keepLargest(frame);
+    this.#keepLargest(frame, segment);
     this.#last = { index, term };
     this.#first ??= this.#last;
   }
 
   stats(location: LogLocation): LogStats {
+    const keys = this.#keys.all();
+    const clientsOf = this.#clientsByPrefix();
     return {
       log: location.path,
       segments: location.segments.length,
@@ -157,8 +218,33 @@ class Counts {
         .map(([from, tally]) => ({ from, to: Math.max(0, 2 * from - 1), ...tally })),
       largest: this.#largest,
       operations: byBytes(this.#operations).map(([name, tally]) => ({ name, ...tally })),
-      prefixes: byBytes(this.#prefixes).map(([name, tally]) => ({ name, ...tally })),
+      prefixes: byBytes(this.#prefixes).map(([name, tally]) => ({
+        name,
+        ...tally,
+        clients: clientsOf.get(name) ?? [],
+      })),
+      clients: byBytes(this.#clients).map(([name, tally]) => ({ name, ...tally })),
+      keys: keys.slice(0, STATS_KEYS_MAX).map(keyStats),
+      growingKeys: keys
+        .filter((key) => growthOf(key) > 0)
+        .sort((a, b) => growthOf(b) - growthOf(a))
+        .slice(0, STATS_KEYS_MAX)
+        .map(keyStats),
+      keyBytesMissedMax: this.#keys.missedMax,
+      prefixClientBytesMissedMax: this.#clientsOfPrefixes.missedMax,
     };
+  }
+
+  #clientsByPrefix(): ReadonlyMap<string | null, readonly GroupStats[]> {
+    const found = new Map<string, GroupStats[]>();
+    for (const { name, entries, bytes } of this.#clientsOfPrefixes.all()) {
+      const end = name.lastIndexOf('\0');
+      const prefix = name.slice(0, end);
+      const clients = found.get(prefix) ?? [];
+      found.set(prefix, clients);
+      if (clients.length < STATS_CLIENTS_MAX) clients.push({ name: name.slice(end + 1), entries, bytes });
+    }
+    return found;
   }
 
   #countTerm({ term, index }: LogEntry, bytes: number): void {
@@ -176,13 +262,28 @@ class Counts {
     else this.#termsLeftOut++;
   }
 
-  #keepLargest(frame: LogEntry): void {
+  get #hasOwnPrefix(): boolean {
+    const { separators, depth } = this.#options;
+    return separators !== undefined || depth !== undefined;
+  }
+
+  #keepLargest(frame: LogEntry, segment: SegmentFile): void {
     const smallest = this.#largest[STATS_LARGEST_MAX - 1];
     if (smallest !== undefined && commandBytes(frame) <= smallest.size) return;
-    this.#largest = [...this.#largest, largeEntry(frame)]
+    const shown = this.#options.secrets?.shown(frame, segment) ?? frame;
+    this.#largest = [...this.#largest, largeEntry(shown)]
       .sort((a, b) => b.size - a.size)
       .slice(0, STATS_LARGEST_MAX);
   }
+}
+
+function growthOf({ firstValueBytes = 0, lastValueBytes = 0 }: HeavyHitter): number {
+  return lastValueBytes - firstValueBytes;
+}
+
+function keyStats({ name, entries, bytes, firstValueBytes, lastValueBytes }: HeavyHitter): KeyStats {
+  const values = { firstValueBytes: firstValueBytes ?? null, lastValueBytes: lastValueBytes ?? null };
+  return { key: name, entries, bytes, ...values };
 }
 
 function positionOf(position: Position | undefined): StatsPosition | null {

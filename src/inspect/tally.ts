@@ -4,9 +4,15 @@ export interface Tally {
   readonly bytes: number;
 }
 
-export function count<Key>(tallies: Map<Key, Tally>, key: Key, moreBytes: number): void {
-  const { entries, bytes } = tallies.get(key) ?? { entries: 0, bytes: 0 };
-  tallies.set(key, { entries: entries + 1, bytes: bytes + moreBytes });
+export type Tallies<Key> = Map<Key, { entries: number; bytes: number }>;
+
+export function count<Key>(tallies: Tallies<Key>, key: Key, moreBytes: number): void {
+  const tally = tallies.get(key);
+  if (tally === undefined) tallies.set(key, { entries: 1, bytes: moreBytes });
+  else {
+    tally.entries++;
+    tally.bytes += moreBytes;
+  }
 }
 
 /** Where the prefix of a key ends. */
@@ -17,15 +23,13 @@ export interface PrefixOptions {
   readonly depth?: number | undefined;
 }
 
-/** Counts by the prefix of a key. Null stands for all prefixes beyond `groupsMax`. */
+/** Counts by a prefix. Null stands for all prefixes beyond `groupsMax`. */
 export function countPrefix(
-  tallies: Map<string | null, Tally>,
-  key: string,
+  tallies: Tallies<string | null>,
+  prefix: string,
   moreBytes: number,
   groupsMax: number,
-  options: PrefixOptions = {},
 ): void {
-  const prefix = prefixOf(key, options);
   count(tallies, tallies.has(prefix) || tallies.size < groupsMax ? prefix : null, moreBytes);
 }
 
@@ -38,7 +42,7 @@ export function byBytes<Key>(tallies: ReadonlyMap<Key, Tally>): readonly (readon
 }
 
 /** Empty if the key has too few separators. */
-function prefixOf(key: string, { separators = '/:', depth = 1 }: PrefixOptions): string {
+export function prefixOf(key: string, { separators = '/:', depth = 1 }: PrefixOptions = {}): string {
   let left = depth;
   for (let at = 0; at < key.length; at++) {
     if (separators.includes(key.charAt(at))) left--;

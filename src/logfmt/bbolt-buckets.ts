@@ -14,6 +14,8 @@ export type BucketRoot = number | Page;
 export interface BucketVisitor {
   /** The items of a page, in the order of their keys. */
   readonly items: (items: readonly Item[]) => void;
+  /** The length of each page that is read. A small bucket has none of its own. */
+  readonly page?: (bytes: number) => void;
   /** A page that is damaged, and with it all that it leads to. 0 is a small bucket, which has no page of its own. */
   readonly damaged: (page: number, why: string) => void;
 }
@@ -69,7 +71,9 @@ export function* readBucket(
     if (number >= meta.pageCount) return { type: 'damaged', why: `page ${number}: out of bounds` };
     if (depth > DEPTH_MAX) return { type: 'damaged', why: 'it is too deep in the tree' };
     seen.add(number);
-    return yield* readPage(number, meta);
+    const page = yield* readPage(number, meta);
+    if (page.type !== 'damaged') visitor.page?.(page.bytes);
+    return page;
   }
   yield* visit(root, [undefined, undefined], 0);
 }

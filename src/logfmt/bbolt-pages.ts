@@ -52,8 +52,8 @@ interface Child {
 }
 
 export type Page =
-  | { readonly type: 'leaf'; readonly items: readonly Item[] }
-  | { readonly type: 'branch'; readonly children: readonly Child[] }
+  | { readonly type: 'leaf'; readonly bytes: number; readonly items: readonly Item[] }
+  | { readonly type: 'branch'; readonly bytes: number; readonly children: readonly Child[] }
   | {
       readonly type: 'damaged';
       /** In the words of bbolt, where it has some. */
@@ -118,7 +118,7 @@ export function pageIn(bytes: Uint8Array, position: number): Page {
       const start = at + uint32At(bytes, at);
       return { key: bytes.subarray(start, start + uint32At(bytes, at + 4)), page: uint64At(bytes, at + 8) };
     });
-    return count > 0 ? { type: 'branch', children } : DAMAGED;
+    return count > 0 ? { type: 'branch', bytes: bytes.length, children } : DAMAGED;
   }
   if (flags !== LEAF) return DAMAGED;
   const items: Item[] = [];
@@ -134,7 +134,7 @@ export function pageIn(bytes: Uint8Array, position: number): Page {
       isBucket: (uint32At(bytes, at) & 1) === 1,
     });
   }
-  return { type: 'leaf', items };
+  return { type: 'leaf', bytes: bytes.length, items };
 }
 
 function metaIn(bytes: Uint8Array): Meta | undefined {

@@ -8,7 +8,6 @@ import {
   isPlausibleSize,
   plausibleFields,
 } from './header.ts';
-import type { Trust } from './resync.ts';
 import type { Disorder } from './run.ts';
 
 /** The kinds of damage. docs/FORMAT.md explains them, and what a node does about each. */
@@ -58,6 +57,9 @@ export interface Problem {
 export function isPreallocated({ kind, fatal }: Pick<Problem, 'kind' | 'fatal'>): boolean {
   return kind === 'zero-tail' && !fatal;
 }
+
+/** `log` if the file has valid frames. Only then can a header with a wrong checksum count as a damaged frame. */
+export type Trust = 'log' | 'unknown';
 
 /** What a scan knows about a damaged place. Offsets are from the start of the file. */
 export interface Evidence {

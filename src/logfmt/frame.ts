@@ -67,7 +67,6 @@ export function encodeFrame(entry: Entry): Uint8Array {
   return encodeFrames([entry]);
 }
 
-/** Encodes entries as consecutive frames. */
 export function encodeFrames(entries: readonly Entry[]): Uint8Array {
   let length = 0;
   for (const entry of entries) length += frameBytes(entry);

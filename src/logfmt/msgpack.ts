@@ -8,9 +8,16 @@ const DEPTH_MAX = 32;
 
 /** Decodes a value in MessagePack (https://github.com/msgpack/msgpack); undefined if the bytes do not begin with one. */
 export function decodeMsgpack(bytes: Uint8Array): Value | undefined {
+  return firstMsgpack(bytes)?.value;
+}
+
+/** The value at the start of some bytes, with its length; undefined if they do not begin with a whole one. */
+export function firstMsgpack(
+  bytes: Uint8Array,
+): { readonly value: Value; readonly length: number } | undefined {
   const reader = new Reader(bytes);
   const value = reader.value(0);
-  return reader.isGood ? value : undefined;
+  return reader.isGood ? { value, length: reader.at } : undefined;
 }
 
 /** The length of the value at the start of some bytes. If it goes beyond them, this is the length that is known so far. */

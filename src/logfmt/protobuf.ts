@@ -29,6 +29,10 @@ export class FieldReader {
     return this.#at;
   }
 
+  get isAtEnd(): boolean {
+    return this.#at === this.#end;
+  }
+
   /** The number of the next field; 0 at the end, or if the bytes are invalid. Read or skip its value before the next call. */
   next(): number {
     if (!this.isGood || this.#at === this.#end) return 0;
@@ -54,10 +58,12 @@ export class FieldReader {
     const start = this.#at;
     const rounded = this.number();
     if (rounded <= Number.MAX_SAFE_INTEGER) return BigInt(rounded);
-    let value = 0n;
-    for (let at = this.#at - 1; at >= start; at--)
-      value = value * 128n + BigInt((this.#bytes[at] ?? 0) & 127);
-    return BigInt.asUintN(64, value);
+    // Two halves that are exact take less time than many small steps.
+    const middle = start + 5;
+    return BigInt.asUintN(
+      64,
+      BigInt(this.#septets(middle, this.#at)) * 2n ** 35n + BigInt(this.#septets(start, middle)),
+    );
   }
 
   /** The length of bytes that follow, and may go beyond the end. */
@@ -68,15 +74,14 @@ export class FieldReader {
 
   /** A view, not a copy. */
   bytes(): Uint8Array {
-    const length = this.length();
-    const start = this.#at;
-    if (!this.isGood || length > this.#end - start) {
-      this.isCut ||= this.isGood;
-      this.isGood = false;
-      return EMPTY_BYTES;
-    }
-    this.#at = start + length;
-    return this.#bytes.subarray(start, this.#at);
+    const start = this.#passBytes();
+    return this.isGood ? this.#bytes.subarray(start, this.#at) : EMPTY_BYTES;
+  }
+
+  /** A reader of the message that follows: much faster than one of a view. */
+  message(): FieldReader {
+    const start = this.#passBytes();
+    return new FieldReader(this.#bytes, start, this.#at);
   }
 
   /** Any value; undefined for the kinds of numbers that these logs do not use. */
@@ -89,11 +94,31 @@ export class FieldReader {
 
   skip(): void {
     if (this.#wire === WIRE_VARINT) this.#varint();
-    else if (this.#wire === WIRE_BYTES) this.bytes();
+    else if (this.#wire === WIRE_BYTES) this.#passBytes();
     else if (this.#wire === WIRE_64_BIT) this.#at += 8;
     else if (this.#wire === WIRE_32_BIT) this.#at += 4;
     else this.isGood = false;
     if (this.#at > this.#end) this.isGood = false;
+  }
+
+  /** The lower 7 bits of each byte, the first one last. */
+  #septets(from: number, to: number): number {
+    let value = 0;
+    for (let at = to - 1; at >= from; at--) value = value * 128 + ((this.#bytes[at] ?? 0) & 127);
+    return value;
+  }
+
+  /** Goes behind the bytes that follow, and returns where they begin. */
+  #passBytes(): number {
+    const length = this.length();
+    const start = this.#at;
+    if (!this.isGood || length > this.#end - start) {
+      this.isCut ||= this.isGood;
+      this.isGood = false;
+      return start;
+    }
+    this.#at = start + length;
+    return start;
   }
 
   #varint(): number {
@@ -143,6 +168,11 @@ export class Message {
     return this.#fields.has(field);
   }
 
+  /** All values of a field: numbers, and bytes that can be a text or a message. */
+  values(field: number): readonly Value[] {
+    return this.#fields.get(field) ?? [];
+  }
+
   uint64(field: number): bigint {
     const value = this.#fields.get(field)?.at(-1);
     return typeof value === 'bigint' ? value : 0n;
@@ -166,6 +196,10 @@ export class Message {
   /** Those that are not messages are left out. */
   messages(field: number): readonly Message[] {
     return this.#all(field).flatMap((bytes) => Message.decode(bytes) ?? []);
+  }
+
+  texts(field: number): readonly string[] {
+    return this.#all(field).map(textOf);
   }
 
   #all(field: number): readonly Uint8Array[] {

@@ -1,14 +1,8 @@
 import { BATCH_BYTES_MAX, FRAME_COMMAND_BYTES_MAX, INDEX_MAX } from '../lib/limits.ts';
 import { crc32 } from './crc.ts';
+import type { Evidence } from './damage.ts';
 import { FRAME_BYTES_MIN, FRAME_FIELDS, FRAME_HEADER_BYTES } from './frame.ts';
-import {
-  type Expectation,
-  type Header,
-  isPlausibleSize,
-  isPlausibleTerm,
-  plausibleFields,
-  readHeader,
-} from './header.ts';
+import { isPlausibleSize, isPlausibleTerm, plausibleFields, readHeader } from './header.ts';
 import type { Reading, Window } from './window.ts';
 
 /** The next valid frame after damage. */
@@ -17,18 +11,8 @@ export interface NextFrame {
   readonly index: bigint;
 }
 
-/** `log` if the file has valid frames. Only then can a header with a wrong checksum count as a damaged frame. */
-export type Trust = 'log' | 'unknown';
-
-export interface ResyncStart {
-  readonly offset: number;
-  /** The bytes at `offset`, read as a header. */
-  readonly header: Header;
-  readonly expected: Expectation;
-  /** The end of the last byte that is not zero. */
-  readonly dataEnd: number;
-  readonly trust: Trust;
-}
+/** Where damage begins, and what is known about it. */
+export type ResyncStart = Pick<Evidence, 'offset' | 'header' | 'expected' | 'dataEnd' | 'trust'>;
 
 /** The next valid frame may be at most this many entries further on. */
 const INDEX_JUMP_MAX = 2 ** 24;

@@ -9,3 +9,17 @@ export function* readSha256(fileBytes: number): Reading<Uint8Array> {
     hash.update(yield { position, length: Math.min(SCAN_CHUNK_BYTES, fileBytes - position) });
   return hash.digest();
 }
+
+/** The SHA-256 of bytes that come in pieces. */
+export class Sha256 {
+  readonly #hash = createHash('sha256');
+
+  add(bytes: Uint8Array): void {
+    this.#hash.update(bytes);
+  }
+
+  /** In hexadecimal digits. Nothing can be added after this. */
+  end(): string {
+    return this.#hash.digest('hex');
+  }
+}

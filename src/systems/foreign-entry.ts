@@ -10,6 +10,16 @@ export interface KeyChange {
   readonly covers?: (key: string) => boolean;
   /** Empty for a delete. */
   readonly value: string;
+  /** The value, if it is no text. */
+  readonly bytes?: Uint8Array;
+  /** It only reads the key, in a transaction. */
+  readonly isRead?: true;
+  /** The value line by line as its operators would read it, if it is no text. */
+  readonly text?: string | undefined;
+  /** What its operators call such keys together, if that is not their first part: `/registry/pods/`. */
+  readonly group?: string;
+  /** It takes place only if this entry was the last that changed the key; 0n if the key must not exist. */
+  readonly ifIndex?: bigint;
 }
 
 /** A member of a cluster of another system. Each entry has a part of this. */
@@ -32,6 +42,8 @@ export interface ForeignPayload {
   readonly words: string;
   /** The keys that it writes or deletes, in order. A condition selects an entry if it holds for one of them. */
   readonly changes: readonly KeyChange[];
+  /** For whom it was written, if it shows that: a node of Consul, or a mount of Vault. */
+  readonly client?: string;
   /** What it says about a member, if it does. */
   readonly member?: ForeignMember;
   /** Wall clock of the leader, if the entry has it. */
@@ -54,14 +66,21 @@ export class ForeignPart {
   readonly crc: number | undefined;
   /** The length of the data in the file, if `command` is a copy without secrets. */
   readonly dataBytes: number | undefined;
+  /** The number of the command, if it is in several entries. */
+  readonly partOf: bigint | undefined;
   readonly #decode: () => ForeignPayload;
   #payload: ForeignPayload | undefined;
 
-  constructor(decode: () => ForeignPayload, recordBytes: number, crc?: number, dataBytes?: number) {
+  constructor(
+    decode: () => ForeignPayload,
+    recordBytes: number,
+    { crc, dataBytes, partOf }: Partial<Pick<ForeignPart, 'crc' | 'dataBytes' | 'partOf'>> = {},
+  ) {
     this.#decode = decode;
     this.recordBytes = recordBytes;
     this.crc = crc;
     this.dataBytes = dataBytes;
+    this.partOf = partOf;
   }
 
   /** Decoded when it is needed. */
@@ -85,5 +104,9 @@ export function maskedEntry<Entry extends EntryContent>(
   const { command, foreign } = entry;
   if (data === command || foreign === undefined) return entry;
   const { recordBytes, crc } = foreign;
-  return { ...entry, command: data, foreign: new ForeignPart(decode, recordBytes, crc, command.length) };
+  return {
+    ...entry,
+    command: data,
+    foreign: new ForeignPart(decode, recordBytes, { crc, dataBytes: command.length }),
+  };
 }

@@ -1,7 +1,8 @@
 import { ETCD, ETCD_STATE } from './etcd/format.ts';
 import { RAFT_BOLTDB } from './hashicorp/format.ts';
 import { RAFT_WAL } from './hashicorp/wal/format.ts';
-import type { ForeignFormat, StateFormat } from './log-format.ts';
+import { WITHOUT_RAFT_DB } from './hashicorp/without-log.ts';
+import type { ForeignFormat, StateFormat, WithoutLog } from './log-format.ts';
 import { VAULT_STATE } from './vault/state.ts';
 
 /** The logs of other systems that raft reads. A server with both `raft.db` and `raft/wal` uses `raft.db`. */
@@ -9,3 +10,9 @@ export const FOREIGN_FORMATS: readonly ForeignFormat[] = [ETCD, RAFT_BOLTDB, RAF
 
 /** The databases of other systems that raft checks. */
 export const STATE_FORMATS: readonly StateFormat[] = [ETCD_STATE, VAULT_STATE];
+
+/** How a server is recognized whose log is gone. */
+export const WITHOUT_LOG: readonly WithoutLog[] = [
+  ...STATE_FORMATS.map(({ withoutLog }) => withoutLog),
+  ...WITHOUT_RAFT_DB,
+];

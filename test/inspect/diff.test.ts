@@ -143,6 +143,16 @@ describe('a comparison of logs', () => {
     expect(apart.summary).toMatchObject({ divergeAt: '5', agreeThrough: '4' });
   });
 
+  it('calls a gap between two logs no difference', async () => {
+    const found = await compare(log('1 1'), log('2 2', 5));
+    expect(found.summary).toMatchObject({ divergeAt: '5', agreeThrough: null, conflicts: 0 });
+    expect(diffSummaryLines(found.summary)).toContain(
+      '\nNothing contradicts, but no entry is in all logs. None has 3 to 4:\n  5 to 6  term 2  b\n',
+    );
+    const apart = await compare(log('1 1'), log('2 2'), log('2', 5));
+    expect(diffSummaryLines(apart.summary)).toContain('The logs diverge at index 1:');
+  });
+
   it('names the logs that cannot be read at an index', async () => {
     const damaged = log('1 1 2 2');
     damaged[(damaged.length / 4) * 2 + 30] = 0;

@@ -1,4 +1,4 @@
-import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { checkStateFile } from '../../src/inspect/foreign/state-file.ts';
@@ -49,7 +49,22 @@ const MEMBERS: readonly (readonly [string, string, Damage, string | undefined])[
     'no state',
     'kubernetes',
     (directory) => rmSync(join(directory, STATE)),
-    'etcd would not start, because it has no member/snap/db: "failed to recover v3 backend from snapshot"',
+    'etcd would not start, because member/snap/db is missing or empty: "failed to recover v3 backend from snapshot"',
+  ],
+  [
+    'an empty state',
+    'kubernetes',
+    (directory) => writeFileSync(join(directory, STATE), ''),
+    'etcd would not start, because member/snap/db is missing or empty: "failed to recover v3 backend from snapshot"',
+  ],
+  [
+    'an empty state and no snapshot, from which etcd begins again',
+    'kubernetes',
+    (directory) => {
+      writeFileSync(join(directory, STATE), '');
+      rmSync(join(directory, SNAPSHOT));
+    },
+    undefined,
   ],
   [
     'a log that ends before its state',
@@ -62,6 +77,12 @@ const MEMBERS: readonly (readonly [string, string, Damage, string | undefined])[
     'kubernetes',
     write(WAL, RECORD + 20, Uint8Array.of(1, 2, 3)),
     'etcd would not start, because its log is damaged: "walpb: crc mismatch"',
+  ],
+  [
+    'an empty log',
+    'kubernetes',
+    (directory) => writeFileSync(join(directory, WAL), ''),
+    'etcd would not start, because its log has no valid beginning: "cannot use none as id"',
   ],
   [
     'a damaged length, at which etcd cuts the log',
@@ -93,11 +114,46 @@ describe('a member of etcd', () => {
     expect(verdict.ok).toBe(failure === undefined);
   });
 
-  it('that has lost its log is no directory without a log', async () => {
+  it('that has lost its log is replaced, or restored from its state', async () => {
     await using dir = await TempDir.make();
     cpSync(join(FIXTURES, 'kubernetes'), dir.path, { recursive: true });
     rmSync(join(dir.path, WAL));
-    await expect(locateAnyLog(dir.path)).rejects.toMatchObject({ code: 'damaged' });
+    await expect(locateAnyLog(dir.path)).rejects.toMatchObject({
+      code: 'damaged',
+      suggestions: expect.arrayContaining([
+        '  etcdctl member remove ID   # see `etcdctl member list`',
+        `  mv ${dir.path}/member ${dir.path}/member.old`,
+        expect.stringContaining(`snapshot restore ${dir.path}/member/snap/db --skip-hash-check`),
+      ]),
+    });
+  });
+
+  it('is moved to a name that is free', async () => {
+    await using dir = await TempDir.make();
+    cpSync(join(FIXTURES, 'end-lost'), dir.path, { recursive: true });
+    for (const name of ['member.old', 'member.old2', 'new']) mkdirSync(join(dir.path, name));
+    const { advice } = await verdictOn(dir.path);
+    expect(advice).toContain(`  mv ${dir.path}/member ${dir.path}/member.old3`);
+    expect(advice).toContain(
+      `  mv ${dir.path}/member ${dir.path}/member.old3 && mv ${dir.path}/new2/member ${dir.path}/`,
+    );
+  });
+
+  it('needs its files in `member`, or etcd starts without them', async () => {
+    await using dir = await TempDir.make();
+    cpSync(join(FIXTURES, 'kubernetes/member'), dir.path, { recursive: true });
+    const { ok, failure, advice } = await verdictOn(dir.path);
+    expect(ok).toBe(false);
+    expect(failure).toContain(`etcd would start empty: it looks for wal and snap in ${dir.path}/member`);
+    const move = `  mkdir -m 700 ${dir.path}/member && mv ${dir.path}/wal ${dir.path}/snap ${dir.path}/member/`;
+    expect(advice).toContain(move);
+
+    // etcd was started on them.
+    cpSync(join(FIXTURES, 'kubernetes/member'), join(dir.path, 'member'), { recursive: true });
+    const started = await verdictOn(dir.path);
+    expect(started.ok).toBe(true);
+    expect(started.advice).toContain(`  mv ${dir.path}/member ${dir.path}/member.old`);
+    expect(started.advice).toContain(move);
   });
 
   it('that was removed can only be added again', async () => {
@@ -105,6 +161,24 @@ describe('a member of etcd', () => {
     expect(failure).toContain('entry 65 removes it from its cluster');
     expect(advice).toContain('  etcdctl member add n4 --peer-urls=http://127.0.0.1:18341');
     expect(advice.join()).not.toContain('member remove');
+  });
+
+  it('that was removed is not restored: etcdutl does not find its name in its own state', async () => {
+    await using dir = await TempDir.make();
+    cpSync(join(FIXTURES, 'member-4/wal'), join(dir.path, 'member/wal'), { recursive: true });
+    cpSync(join(FIXTURES, 'end-lost', STATE), join(dir.path, STATE));
+    const { failure, restorable } = await verdictOn(dir.path);
+    expect(failure).toContain('removes it from its cluster');
+    expect(restorable).toBeUndefined();
+  });
+
+  it('keeps snapshots beside its log that can be checked alone', async () => {
+    await using dir = await TempDir.make();
+    const path = join(dir.path, '0000000000000002-0000000000000029.snap');
+    cpSync(join(FIXTURES, 'kubernetes', SNAPSHOT), path);
+    expect(await checkStateFile(path, path)).toMatchObject({ report: { ok: true, problems: [] } });
+    write('0000000000000002-0000000000000029.snap', 50, Uint8Array.of(0))(dir.path);
+    expect(await checkStateFile(path, path)).toMatchObject({ report: { ok: false } });
   });
 
   it('gets advice with all that its files know', async () => {
@@ -151,6 +225,24 @@ describe('a log of etcd without its state', () => {
     );
   });
 
+  it('can begin after entry 1 only behind a snapshot', async () => {
+    await using dir = await TempDir.make();
+    const log = new WalWriter().begin().snapshot(0, 0).snapshot(84, 1).put(85, 1).state(1, 85).file();
+    const verdictOnFile = async (name: string) => {
+      await dir.write(`wal/${name}`, log);
+      const { failure } = await verdictOn(dir.path);
+      rmSync(join(dir.path, 'wal', name));
+      return failure;
+    };
+    const refusal = 'etcd would not start, because its log lacks entries after 0: ';
+    expect(await verdictOnFile('0000000000000000-0000000000000000.wal')).toBe(
+      `${refusal}"wal: slice bounds out of range"`,
+    );
+    expect(await verdictOnFile('0000000000000001-0000000000000055.wal')).toBe(
+      `${refusal}"wal: file not found"`,
+    );
+  });
+
   it('may have lost its last write together with the power', async () => {
     await using dir = await TempDir.make();
     const writer = new WalWriter().begin().snapshot(0, 0).put(1, 1);
@@ -187,6 +279,7 @@ describe('a backup of etcd', () => {
     expect(state?.report.ok).toBe(problems.length === 0);
     for (const text of problems) expect(state?.report.problems.join()).toContain(text);
     if (problems.length > 0) return;
+    expect(state?.advice).toEqual([]);
     const facts = Object.fromEntries(state?.report.facts.map(({ name, value }) => [name, value]) ?? []);
     expect(facts).toEqual({
       revision: '36',
@@ -195,5 +288,17 @@ describe('a backup of etcd', () => {
       bytes: '36896',
       hash: 'right',
     });
+  });
+
+  it.each([
+    ['a plain copy of a state', join(FIXTURES, 'kubernetes', STATE)],
+    ['without its hash', join(FIXTURES, 'backup.db')],
+  ])('%s is restored without a check of its hash', async (_, source) => {
+    await using dir = await TempDir.make();
+    const bytes = readFileSync(source);
+    const path = await dir.write('backup.db', bytes.subarray(0, bytes.length - (bytes.length % 512)));
+    const state = await checkStateFile(path, path);
+    expect(state?.report.ok).toBe(true);
+    expect(state?.advice).toContain(`  etcdutl snapshot restore ${path} --skip-hash-check`);
   });
 });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { open, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { cp, open, rm } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { continueWith } from '../../src/inspect/continue-with.ts';
 import { diffLogs } from '../../src/inspect/diff.ts';
@@ -14,6 +14,7 @@ import { dumpLog } from '../../src/inspect/rows.ts';
 import { Secrets } from '../../src/inspect/secrets.ts';
 import { Selection, type SelectionRequest } from '../../src/inspect/selection.ts';
 import { sourceOf } from '../../src/inspect/source-of.ts';
+import { statsOf } from '../../src/inspect/stats.ts';
 import { present } from '../../src/lib/assert.ts';
 import { WalWriter } from '../support/etcd-wal.ts';
 import { collect, TempDir } from './temp-dir.ts';
@@ -84,7 +85,7 @@ async function compare(...paths: readonly string[]) {
     paths.map(
       async (path): Promise<NamedLog> => ({
         name: path,
-        location: await locateAnyLog(join(FIXTURES, path)),
+        location: await locateAnyLog(resolve(FIXTURES, path)),
         writer: 'none',
       }),
     ),
@@ -92,7 +93,7 @@ async function compare(...paths: readonly string[]) {
   const comparison = diffLogs(logs);
   let step = await comparison.next();
   while (step.done !== true) step = await comparison.next();
-  return { summary: step.value, next: continueWith(logs, step.value) };
+  return { summary: step.value, ...(await continueWith(logs, step.value)) };
 }
 
 describe('a comparison of the logs of other systems', () => {
@@ -111,14 +112,34 @@ describe('a comparison of the logs of other systems', () => {
   });
 
   it('names the entries of a deposed leader, and with which member to continue', async () => {
-    const { summary, next } = await compare('etcd/overwritten/m3', 'etcd/overwritten/m1');
+    const { summary, best } = await compare('etcd/overwritten/m3', 'etcd/overwritten/m1');
     const deposed = { from: '66', to: '68', terms: ['5'], isReplaced: true };
     expect(summary).toMatchObject({
       newest: ['etcd/overwritten/m1'],
       logs: [{ standing: 'diverged', agreesThrough: '65', deposed }, { standing: 'newest' }],
     });
-    expect(next?.log).toBe('etcd/overwritten/m1');
-    expect(next?.command).toContain('/etcd/overwritten/m1 --force-new-cluster');
+    expect(best?.log).toBe('etcd/overwritten/m1');
+    expect(best?.command).toContain('/etcd/overwritten/m1 --force-new-cluster');
+  });
+
+  it('proposes no member whose state is damaged, although its log is whole', async () => {
+    await using dir = await TempDir.make();
+    const members = ['no-state', 'damaged', 'whole'].map((name) => join(dir.path, name));
+    for (const member of members) await cp(join(FIXTURES, 'etcd/kubernetes'), member, { recursive: true });
+    const [noState = '', damaged = '', whole = ''] = members;
+    await rm(join(noState, 'member/snap/db'));
+    await dir.write('damaged/member/snap/db', new Uint8Array(40_960));
+    const { best, unfit } = await compare(noState, damaged, whole);
+    expect([best?.log, unfit]).toEqual([whole, [noState, damaged]]);
+    expect(await compare(noState, damaged)).toMatchObject({ best: undefined, unfit: [noState, damaged] });
+  });
+
+  it('proposes a whole state beside a damaged log, if no whole member has as much', async () => {
+    // The state of one has entry 80, the log of the other ends with 61.
+    const { best, unfit } = await compare('etcd/kubernetes', 'etcd/end-lost');
+    expect(best).toMatchObject({ log: 'etcd/end-lost', isRestore: true });
+    expect(best?.command).toMatch(/^etcdutl snapshot restore .*end-lost\/member\/snap\/db --skip-hash-check/);
+    expect(unfit).toEqual(['etcd/end-lost']);
   });
 });
 
@@ -126,7 +147,9 @@ describe('a condition about a key', () => {
   it('finds the transactions that change it, whatever else they change', async () => {
     expect(await entriesIn('etcd/member-1', { where: 'key == "config/item-2"' })).toEqual([
       '10 put "config/item-2" = "value 2 of the first round"',
-      expect.stringMatching(/^55 if the value of "config\/item-1" = .*; delete "config\/item-2"/),
+      expect.stringMatching(
+        /^55 put "config\/item-1" = "changed"; delete "config\/item-2", if the value of .*/,
+      ),
     ]);
   });
 
@@ -263,4 +286,15 @@ it('a range of indexes has the entries that are in force, also after damage', as
     '2.1',
     '2.2',
   ]);
+});
+
+it('the keys of Kubernetes are counted by their kind of resource, unless another prefix is asked for', async () => {
+  const location = await locateAnyLog(join(FIXTURES, 'etcd/kubernetes'));
+  const namesOf = async (options: Parameters<typeof statsOf>[1]) =>
+    (await statsOf(location, options)).prefixes.map(({ name }) => name);
+
+  expect(await namesOf({})).toEqual(
+    expect.arrayContaining(['/registry/leases/', '/registry/example.com/widgets/', 'config/']),
+  );
+  expect(await namesOf({ depth: 2 })).toContain('/registry/');
 });

@@ -1,13 +1,16 @@
 import { readFileSync } from 'node:fs';
-import { cp, rm } from 'node:fs/promises';
+import { cp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { followLog } from '../../src/inspect/follow.ts';
+import { serverFiles } from '../../src/inspect/foreign/server-files.ts';
 import { verifyForeignLog } from '../../src/inspect/foreign/verify.ts';
 import { locateAnyLog } from '../../src/inspect/locate-any.ts';
 import type { Verdict } from '../../src/inspect/log-source.ts';
 import { dumpLog } from '../../src/inspect/rows.ts';
 import { sourceOf } from '../../src/inspect/source-of.ts';
+import { replaceLines } from '../../src/systems/hashicorp/advice.ts';
+import { conclude } from '../../src/systems/hashicorp/would-start.ts';
 import { SegmentWriter, segmentFile } from '../support/raft-wal.ts';
 import { collect, TempDir } from './temp-dir.ts';
 
@@ -144,7 +147,10 @@ describe('whether a server would start', () => {
       ok: false,
       failure: 'Consul would not start: its state ends with entry 40, but its log begins with entry 66.',
     });
-    expect(damaged.text).toContain(`  consul operator raft remove-peer -id=${ID}\n`);
+    // The command does nothing if another server has gone on alone, and knows this one no more.
+    expect(damaged.text).toContain(
+      `  consul operator raft list-peers | grep -q ${ID} && consul operator raft remove-peer -id=${ID}\n`,
+    );
     expect(damaged.text).toContain('  mkdir DIR/damaged && mv DIR/raft DIR/damaged/\n');
     expect(damaged.text).not.toMatch(/nomad|vault/i);
   });
@@ -152,6 +158,16 @@ describe('whether a server would start', () => {
   it('is not doubted for an old snapshot', async () => {
     const older = 'raft/snapshots/2-40-1798119119572/state.bin';
     expect(await verdictOn('consul', damage(older, 3_000))).toMatchObject({ ok: true, text: '' });
+  });
+
+  it('is not denied for a snapshot without its description, if the log has all entries', async () => {
+    const { ok, failure, text } = await verdictOn('consul', async (dir) => {
+      await cp(join(FIXTURES, 'raft-boltdb/consul.db'), join(dir.path, 'raft/raft.db'));
+      await rm(join(dir.path, 'raft/snapshots'), { recursive: true });
+      await dir.write(`${NEWEST}/meta.json`, new Uint8Array());
+    });
+    expect([ok, failure]).toEqual([true, undefined]);
+    expect(text).toContain('its meta.json is missing or damaged. The server starts from its log.');
   });
 
   it('depends on vault.db', async () => {
@@ -168,9 +184,122 @@ describe('whether a server would start', () => {
   });
 
   it('cannot be known without vault.db, which is not there in a copy of the log', async () => {
-    const copied = await verdictOn('vault/v1', async (dir) => await rm(join(dir.path, 'vault.db')));
+    const copied = await verdictOn('vault/v1', async (dir) => {
+      await rename(join(dir.path, 'raft/raft.db'), join(dir.path, 'raft.db'));
+      await rm(join(dir.path, 'vault.db'));
+    });
     expect(copied).toMatchObject({ ok: true, failure: undefined });
     expect(copied.text).toMatch(/^Vault also needs vault.db/);
+  });
+
+  it.each(['no', 'an empty'])('is said of Vault with %s vault.db, which stays sealed', async (how) => {
+    const { ok, failure, text } = await verdictOn('vault/v1', async (dir) => {
+      if (how === 'no') await rm(join(dir.path, 'vault.db'));
+      else await dir.write('vault.db', new Uint8Array());
+    });
+    expect(ok).toBe(false);
+    expect(failure).toMatch(/^Vault also needs vault.db, which is missing or empty here/);
+    const files = how === 'no' ? 'DIR/raft' : 'DIR/raft DIR/vault.db';
+    expect(text).toContain(`  mkdir DIR/damaged && mv ${files} DIR/damaged/\n`);
+  });
+
+  it('is denied if raft.db is no database any more, and the damaged files get a new place each time', async () => {
+    const { ok, failure, text } = await verdictOn('consul', async (dir) => {
+      const bytes = readFileSync(join(dir.path, 'raft/raft.db'));
+      await dir.write('raft/raft.db', bytes.fill(0, 0, 8192));
+      await dir.write('damaged/raft/raft.db', bytes);
+      await dir.write('damaged2/raft/raft.db', bytes);
+    });
+    expect({ ok, failure }).toEqual({
+      ok: false,
+      failure: 'Consul would not start, because its log is damaged.',
+    });
+    expect(text).toContain('  mkdir DIR/damaged3 && mv DIR/raft DIR/damaged3/\n');
+  });
+
+  it.each(['no', 'an empty'])('is said of Consul and Nomad with %s raft.db', async (how) => {
+    await using dir = await TempDir.make();
+    await dir.write('server/raft/peers.info', new Uint8Array());
+    if (how === 'an empty') {
+      const file = await dir.write('server/raft/raft.db', new Uint8Array());
+      await expect(locateAnyLog(file)).rejects.toMatchObject({ code: 'no-such-file' });
+    }
+    await expect(locateAnyLog(dir.path)).rejects.toMatchObject({
+      message: `The server in ${dir.path} has no log.`,
+      suggestions: [expect.stringContaining('start this one: they send it everything'), expect.any(String)],
+    });
+  });
+
+  it('is said of the only server of Consul without raft.db, which goes on with a backup of its newest snapshot', async () => {
+    await using dir = await TempDir.make();
+    await cp(join(FIXTURES, 'consul'), dir.path, { recursive: true });
+    await dir.write('raft/peers.info', new Uint8Array());
+    await rm(join(dir.path, 'raft/raft.db'));
+    const moved = `${dir.path}/damaged/${NEWEST}`;
+    await expect(locateAnyLog(dir.path)).rejects.toMatchObject({
+      code: 'no-such-file',
+      suggestions: [
+        expect.stringContaining('If the other servers run, start this one'),
+        expect.stringMatching(
+          /^If it is the only one, do not start it yet, but begin anew with its last snapshot/,
+        ),
+        `  mkdir ${dir.path}/damaged && mv ${dir.path}/raft ${dir.path}/damaged/`,
+        expect.stringContaining(`  (cd ${moved} && sha256sum `),
+        expect.stringContaining('# Start Consul'),
+        expect.stringContaining(`  consul snapshot restore ${moved}/state.snap `),
+      ],
+    });
+  });
+
+  describe('if the log of Vault ends before its state', () => {
+    it('is denied for raft/wal, which accepts no gap', async () => {
+      const segment = `raft/wal/${segmentFile(1, 0)}`;
+      const { ok, failure, text } = await verdictOn('vault/v2', async (dir) => {
+        await cp(join(FIXTURES, 'vault/v1/vault.db'), join(dir.path, 'vault.db'));
+        await dir.write(segment, readFileSync(join(dir.path, segment)).subarray(0, 10_000));
+      });
+      expect(ok).toBe(false);
+      expect(failure).toMatch(
+        /^Vault may stay sealed or without a leader: its log ends with entry \d+, but its/,
+      );
+      // With the others' help, or without it.
+      expect(text).toContain('  mkdir DIR/damaged && mv DIR/raft DIR/vault.db DIR/damaged/\n');
+      expect(text).toContain('  mkdir DIR/damaged && mv DIR/raft DIR/damaged/\n  mkdir DIR/raft && chown ');
+    });
+
+    it('does not take it for the only server because the log ends before others joined', async () => {
+      const position = { index: 1n, term: 1n };
+      const facts = [
+        { name: 'program', value: 'Vault' },
+        { name: 'servers', value: 'v1 at 10.0.0.1:8201' },
+      ];
+      const log = { ok: true, isWhole: true, facts, committedThrough: 0n, first: position, last: position };
+      const { advice } = await conclude(
+        { ...log, members: async () => new Map() },
+        serverFiles(join(FIXTURES, 'vault/v1/raft')),
+        { raftDirectory: '.', onDamage: '', readLast: async () => 1n },
+      );
+      expect(advice[0]).toMatch(/^If most of the other servers run/);
+    });
+
+    it('is not doubted for raft.db', async () => {
+      const shorter = join(FIXTURES, 'raft-boltdb/vault-2.0.1/server-2.db');
+      const verdict = await verdictOn('vault/v1', async (dir) => {
+        await cp(shorter, join(dir.path, 'raft/raft.db'));
+      });
+      expect(verdict).toMatchObject({ ok: true, failure: undefined });
+    });
+  });
+
+  it('does not cost the only server of Vault its data', () => {
+    const names = { id: undefined, isAlone: true, dataDirectory: 'DIR', filesThere: ['raft', 'vault.db'] };
+    expect(replaceLines('Vault', { ...names, ownState: 'vault.db' })).toEqual([
+      'It is the only server, so go on with vault.db, which has its data. With Vault stopped:',
+      '  mkdir DIR/damaged && mv DIR/raft DIR/damaged/',
+      '  # Start Vault.',
+      '  vault operator unseal',
+    ]);
+    expect(replaceLines('Vault', { ...names, ownState: undefined })[1]).toContain('DIR/vault.db');
   });
 
   it('depends on whether its cluster still knows it, if Vault has lost its log', async () => {
@@ -178,6 +307,16 @@ describe('whether a server would start', () => {
     await dir.write('vault.db', new Uint8Array());
     await expect(locateAnyLog(dir.path)).rejects.toMatchObject({
       message: `${dir.path} has vault.db, but no log.`,
+      suggestions: expect.arrayContaining([expect.stringMatching(/^vault.db is empty, too.* sealed/)]),
+    });
+    const state = readFileSync(join(FIXTURES, 'vault/v1/vault.db'));
+    await dir.write('vault.db', state);
+    await expect(locateAnyLog(dir.path)).rejects.toMatchObject({
+      suggestions: [expect.stringContaining('start Vault'), expect.stringContaining('cannot join')],
+    });
+    await dir.write('vault.db', state.fill(0, 2 * 4096, 12 * 4096));
+    await expect(locateAnyLog(dir.path)).rejects.toMatchObject({
+      suggestions: expect.arrayContaining([expect.stringMatching(/^vault.db is damaged, too/)]),
     });
   });
 

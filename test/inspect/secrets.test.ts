@@ -8,11 +8,14 @@ import { locateAnyLog } from '../../src/inspect/locate-any.ts';
 import { dumpLog } from '../../src/inspect/rows.ts';
 import { Secrets } from '../../src/inspect/secrets.ts';
 import { Selection } from '../../src/inspect/selection.ts';
+import { sourceOf } from '../../src/inspect/source-of.ts';
 import { statsOf } from '../../src/inspect/stats.ts';
+import { copiedFrom } from '../../src/tui/copied.ts';
 import { detailOf } from '../../src/tui/detail-view.ts';
 import { type InspectorState, initialState } from '../../src/tui/inspector-state.ts';
 import { textOfLine } from '../../src/tui/line.ts';
 import { readScreen } from '../../src/tui/screen-content.ts';
+import { StoryLoader } from '../../src/tui/story-loader.ts';
 import { collect } from './temp-dir.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures');
@@ -25,6 +28,22 @@ const SECRETS = {
     'fdfc73ef-3c53-5fdc-9b2d-effaba1d1eb9',
     '4a597a8e-2505-1831-231a-ab274da13607',
     'PRIVATE KEY',
+  ],
+  'raft-boltdb/consul-kv.db': [
+    '11111111-aaaa-bbbb-cccc-000000000001',
+    ...['kvpass', 'jsonpass', 'urlpass', 'txn', 'checkurl', 'hdr3', 'hdr4', 'proxy'].map(
+      (end) => `SECRET${end}`,
+    ),
+    'PRIVATE KEY',
+  ],
+  'raft-boltdb/nomad-jobs.db': [
+    '1d57a337-b2a9-2fa9-6121-4535481a3206',
+    '57957cab-74fc-7986-1629-ee4fa4255294',
+    '6b897c5a-1283-9121-0501-aec75f5b60e7',
+    ...['meta', 'hdr', 'env', 'plainenv', 'template', 'arg', 'docker', 'src', 'arthdr', 'ssh'].map(
+      (end) => `SECRET${end}`,
+    ),
+    ...['dispmeta', 'payload', 'oidc'].map((end) => `SECRET${end}`),
   ],
 };
 
@@ -43,9 +62,18 @@ async function onScreen(location: LogLocation, form: InspectorState['form'], are
   const log = indexer.index;
   const state = { ...initialState({ rows: 30, columns: 140 }), form, areSecretsMasked };
   const shown: string[] = [];
+  let hasNews = () => {};
+  const stories = new StoryLoader(location, log, { areSecretsMasked, onNews: () => hasNews() });
   for (let cursor = 0; cursor < log.rowCount; cursor++) {
     const { contents, bytes } = await readScreen({ ...state, cursor }, log);
-    const { lines } = detailOf({ ...state, cursor }, log, bytes, { rows: 500, columns: 140 });
+    const storyNow = () => stories.answer({ ...state, cursor }, bytes);
+    while (storyNow()?.answer.type === 'reading') {
+      await new Promise<void>((resolve) => {
+        hasNews = resolve;
+      });
+    }
+    const size = { rows: 500, columns: 140 };
+    const { lines } = detailOf({ ...state, cursor }, log, { bytes, story: storyNow() }, size);
     const text = lines.map(textOfLine);
     // In a hex dump, the text is in the last 32 columns, cut into pieces.
     const dump = text.filter((line) => /^[0-9a-f]{8} /.test(line));
@@ -72,6 +100,18 @@ describe.each(Object.entries(SECRETS))('the secrets in %s', (path, secrets) => {
     expect(found(await onScreen(location, 'hex', false))).toEqual(secrets);
     expect(found(await onScreen(location, 'hex', true))).toEqual([]);
     expect(found(await onScreen(location, 'text', true))).toEqual([]);
+  });
+
+  it('are masked in what is copied from the full screen', async () => {
+    const location = await locateAnyLog(join(FIXTURES, path));
+    const indexer = sourceOf(location).indexer();
+    await indexer.update();
+    const rows = Array.from({ length: indexer.index.rowCount }, (_, row) => indexer.index.rowAt(row));
+    const copied = await Promise.all(
+      rows.map((row) => copiedFrom(row, { areSecretsMasked: true, keyNumber: 0 })),
+    );
+    expect(copied.some((each) => each !== undefined && each.text !== '')).toBe(true);
+    expect(found(copied.map((each) => each?.text).join('\n'))).toEqual([]);
   });
 
   it('are masked in exports, statistics and comparisons', async () => {

@@ -4,6 +4,7 @@ import { locateLog } from '../../src/inspect/locate.ts';
 import type { RowOptions } from '../../src/inspect/rows.ts';
 import { Selection } from '../../src/inspect/selection.ts';
 import { statsOf } from '../../src/inspect/stats.ts';
+import { utf8 } from '../../src/lib/bytes.ts';
 import { STATS_GROUPS_MAX } from '../../src/lib/limits.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
@@ -130,5 +131,37 @@ describe('statistics', () => {
     expect(largest(80)).toHaveLength(80);
     expect(largest(300)).toContain(voters.map(({ id }) => id).join(','));
     for (const text of [largest(), largest(0)]) expect(text).toMatch(/ configuration {2}.{59}…$/);
+  });
+
+  it('count the clients and the busiest keys, but no reads of keys', async () => {
+    await using dir = await TempDir.make();
+    const put = (text: string, caller?: string) =>
+      [1, encodePayload({ kind: 'command', command: utf8(text) }, caller)] as const;
+    const log = entriesOf([
+      put('put user/ann 31', 'ann'),
+      put('put user/ann 31 and a half', 'ann'),
+      put('put user/bob 27', 'bob'),
+      put('get user/bob', 'bob'),
+      put('delete user/bob'),
+    ]);
+    const found = await statsOf(await locateLog(await dir.write('log', encodeFrames(log))));
+    const counts = (all: readonly { readonly name: string | null; readonly entries: number }[] = []) =>
+      all.map(({ name, entries }) => [name, entries]);
+    expect(counts(found.clients)).toEqual([
+      ['ann', 2],
+      ['bob', 2],
+      ['', 1],
+    ]);
+    expect(counts(found.prefixes[0]?.clients)).toEqual([
+      ['ann', 2],
+      ['bob', 2],
+    ]);
+    expect(found.keys).toMatchObject([
+      { key: 'user/ann', entries: 2, firstValueBytes: 2, lastValueBytes: 13 },
+      { key: 'user/bob', entries: 2, firstValueBytes: 2, lastValueBytes: 2 },
+    ]);
+    expect(found.growingKeys.map(({ key }) => key)).toEqual(['user/ann']);
+    expect(statsLines(found)).toMatch(/\n {2}user\/ann {2}2 writes +\d+ B {2}value 2 B -> 13 B\n/);
+    expect(statsLines(await stats())).not.toContain('by client');
   });
 });

@@ -57,6 +57,7 @@ function inMemory(files: ReadonlyMap<string, Uint8Array>, budget: { bytesLeft: n
   const directory = join(MEMBER, 'wal');
   return {
     directory,
+    absoluteDirectory: directory,
     list: async (path) =>
       [...files.keys()]
         .filter((file) => dirname(file) === join(directory, path))

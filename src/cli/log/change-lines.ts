@@ -1,34 +1,64 @@
 import type { KeyChange } from '../../inspect/blame.ts';
+import type { ForeignKeyChange } from '../../inspect/foreign/key-history.ts';
 import { PREVIEW_CHARACTERS_MAX, shortText } from '../../inspect/preview.ts';
 import { localTime } from '../../inspect/time-text.ts';
 import { harmlessLine } from '../../lib/terminal-escape.ts';
+import { entryTime } from './entry-time.ts';
 
 const ARROW = ' -> ';
 
 /** Two values take this much if there is no terminal. */
 const VALUES_CHARACTERS = 2 * PREVIEW_CHARACTERS_MAX + ARROW.length;
 
-export function changeHeading(): string {
-  return `${columns('index', 'term', 'time', 'op')}change`;
+/** Prints the changes of a key, with a heading before the first. */
+export class ChangeLines {
+  readonly #width: number | undefined;
+  #hasHeading = false;
+
+  /** `width` is that of the terminal, if there is one. Some report 0. */
+  constructor(width: number | undefined) {
+    this.#width = width === 0 ? undefined : width;
+  }
+
+  next(change: KeyChange | ForeignKeyChange): string {
+    const isForeign = 'change' in change;
+    const heading = isForeign
+      ? foreignHead('index', 'revision', 'time', 'by')
+      : head('index', 'term', 'time', 'op');
+    const line = isForeign ? foreignLine(change, this.#width) : changeLine(change, this.#width);
+    const lines = this.#hasHeading ? [line] : [`${heading}change`, line];
+    this.#hasHeading = true;
+    return `${lines.join('\n')}\n`;
+  }
 }
 
-/** A change of a key on one line. `width` is that of the terminal, if there is one. */
-export function changeLine(
-  { index, term, time, op, caller, before, after }: KeyChange,
-  width?: number,
-): string {
-  const head = columns(index, term, time === null ? '' : localTime(Date.parse(time)), op);
-  // Some terminals report a width of 0.
+function changeLine({ index, term, time, op, caller, before, after }: KeyChange, width?: number): string {
+  const start = head(index, term, time === null ? '' : localTime(Date.parse(time)), op);
   const by = caller === null ? '' : ` by ${harmlessLine(caller)}`;
-  const room = width === undefined || width === 0 ? VALUES_CHARACTERS : width - head.length - by.length;
+  const room = width === undefined ? VALUES_CHARACTERS : width - start.length - by.length;
   const old = shortText(valueText(before), Math.max(1, Math.floor((room - ARROW.length) / 2)));
-  return `${head}${old}${ARROW}${shortText(valueText(after), Math.max(1, room - ARROW.length - old.length))}${by}`;
+  return `${start}${old}${ARROW}${shortText(valueText(after), Math.max(1, room - ARROW.length - old.length))}${by}`;
+}
+
+/** The change as the operators of that system would describe it. */
+function foreignLine(change: ForeignKeyChange, width?: number): string {
+  const { index, revision, time, timeIs, program, caller, member } = change;
+  const when = time === null ? '' : entryTime(time, timeIs ?? undefined);
+  const via = member === null ? '' : `via ${member}`;
+  const by = [program ?? caller ?? '', via].filter((part) => part !== '').join(', ');
+  const start = foreignHead(index, revision ?? '', when, harmlessLine(by));
+  const words = harmlessLine(change.change);
+  return `${start}${width === undefined ? words : shortText(words, Math.max(1, width - start.length))}`;
+}
+
+function foreignHead(index: string, revision: string, time: string, by: string): string {
+  return `${index.padStart(8)}  ${revision.padStart(8)}  ${time.padEnd(20)}  ${by.padEnd(22)}  `;
 }
 
 export function valueText(value: string | null): string {
   return value === null ? '(none)' : JSON.stringify(value);
 }
 
-function columns(index: string, term: string, time: string, op: string): string {
+function head(index: string, term: string, time: string, op: string): string {
   return `${index.padStart(8)}  ${term.padStart(6)}  ${time.padEnd(19)}  ${op.padEnd(6)}  `;
 }

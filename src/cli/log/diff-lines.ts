@@ -44,7 +44,8 @@ function logLine({ log, first, last, entries, problems, committedThrough }: Diff
   return `${log}: ${range}${committed}${damage}`;
 }
 
-function agreementLine({ logs, divergeAt, agreeThrough, notCompared }: DiffSummary): string {
+function agreementLine(summary: DiffSummary): string {
+  const { logs, divergeAt, agreeThrough, notCompared } = summary;
   if (logs.every(({ first }) => first === null)) return 'No log has any entries.';
   const isPartial = notCompared > 0 || logs.some(({ problems }) => problems > 0);
   const agree = isPartial ? 'The readable parts of the logs agree' : 'The logs agree';
@@ -52,13 +53,32 @@ function agreementLine({ logs, divergeAt, agreeThrough, notCompared }: DiffSumma
     return agreeThrough === null
       ? 'No entry is readable in every log, so nothing was compared.'
       : `${agree}.`;
-  if (agreeThrough === null) return `The logs diverge at index ${divergeAt}:`;
+  if (agreeThrough === null)
+    return hasTwoVersions(summary)
+      ? `The logs diverge at index ${divergeAt}:`
+      : `Nothing contradicts, but no entry is in all logs.${gapText(logs)}`;
   const isOneHistory = logs.every(({ standing }) => standing === 'newest' || standing === 'behind');
   const rest = isOneHistory ? 'Not all of them have the next entries:' : `They diverge at ${divergeAt}:`;
   return `${agree} up to index ${agreeThrough}. ${rest}`;
 }
 
-function indexText({ from, to }: DiffRange): string {
+/** Whether two logs have, or may have, different entries at one index. */
+function hasTwoVersions({ ranges, rangesLeftOut }: DiffSummary): boolean {
+  return rangesLeftOut > 0 || ranges.some(({ from }, at) => BigInt(ranges[at - 1]?.to ?? 0) >= BigInt(from));
+}
+
+/** The first entries that are missing between two logs. */
+function gapText(logs: readonly DiffLogSummary[]): string {
+  const begins = logs.map(({ first }) => BigInt(first ?? 0)).toSorted((a, b) => Number(a - b));
+  for (const first of begins) {
+    const before = highest(logs.filter((log) => BigInt(log.first ?? 0) < first).map(({ last }) => last));
+    if (before > 0n && first > before + 1n)
+      return ` None has ${indexText({ from: String(before + 1n), to: String(first - 1n) })}:`;
+  }
+  return '';
+}
+
+function indexText({ from, to }: Pick<DiffRange, 'from' | 'to'>): string {
   return from === to ? from : `${from} to ${to}`;
 }
 

@@ -73,7 +73,7 @@ export async function findOwnLog(
     suggestions: [
       `raft log verify ${shellWord(name)}   # says what to do about damage`,
       `raft log inspect ${shellWord(name)}`,
-      `raft log dump ${shellWord(name)} --where 'key == "KEY"'`,
+      `raft log blame KEY ${shellWord(name)}`,
     ],
   });
 }

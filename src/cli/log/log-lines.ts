@@ -1,10 +1,12 @@
 import type { LogSummary, StateFileReport, Verdict } from '../../inspect/log-source.ts';
+import { PREVIEW_CHARACTERS_MAX } from '../../inspect/preview.ts';
 import type { InspectRow } from '../../inspect/rows.ts';
 import type { SnapshotReport } from '../../inspect/snapshot-file.ts';
-import { localTime } from '../../inspect/time-text.ts';
 import type { VerifyProblem, VerifyReport } from '../../inspect/verify.ts';
 import { counted } from '../../lib/counted.ts';
+import { sum } from '../../lib/sum.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
+import { entryTime } from './entry-time.ts';
 
 /**
  * The widths of all columns but the last. A longer value moves the rest of its line, because a stream cannot look
@@ -26,9 +28,15 @@ export function inspectHeading(): string {
   });
 }
 
+/** What a line has for the command in a terminal of this width. Some report 0. */
+export function commandRoom(width: number): number {
+  const before = sum(Object.values(WIDTHS).map((each) => each + 2));
+  return Math.max(PREVIEW_CHARACTERS_MAX, width - before);
+}
+
 export function inspectLine(row: InspectRow): string {
   if (row.type === 'entry') {
-    const time = row.time === undefined ? '' : localTime(Date.parse(row.time));
+    const time = row.time === undefined ? '' : entryTime(row.time, row.timeIs);
     const { index, term, kind, preview, overwritten } = row;
     const command = overwritten === true ? `overwritten: ${preview}` : preview;
     return columns({ offset: String(row.offset), index, term, time, size: String(row.size), kind, command });
@@ -62,7 +70,7 @@ export function summaryLine({ system, facts }: LogSummary): string {
   return `${system}: ${facts.map(({ name, value }) => `${factName(name)} ${value}`).join(', ')}`;
 }
 
-function factName(name: string): string {
+export function factName(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
 }
 
@@ -104,11 +112,15 @@ function problemLine({ problem: kind, offset, length, detail, fatal }: VerifyPro
 
 /** An entry without a time leaves its place empty. */
 function columns({ offset, index, term, time, size, kind, command }: Cells): string {
-  return [
+  // The sign of an estimated time stands before the column.
+  const when = time.length > WIDTHS.time ? time : ` ${time}`;
+  const place = [
     offset.padStart(WIDTHS.offset),
     index.padStart(WIDTHS.index),
     term.padStart(WIDTHS.term),
-    time.padEnd(WIDTHS.time),
+  ].join('  ');
+  return [
+    `${place} ${when.padEnd(WIDTHS.time + 1)}`,
     size.padStart(WIDTHS.size),
     kind.padEnd(WIDTHS.kind),
     command,

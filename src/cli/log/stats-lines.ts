@@ -1,17 +1,22 @@
+import type { SpaceReport } from '../../inspect/log-source.ts';
 import { PREVIEW_CHARACTERS_MAX, shortText } from '../../inspect/preview.ts';
-import type { GroupStats, LogStats } from '../../inspect/stats.ts';
+import type { GroupStats, KeyStats, LogStats, PrefixStats } from '../../inspect/stats.ts';
 import type { Tally } from '../../inspect/tally.ts';
 import { counted, nounFor } from '../../lib/counted.ts';
 import { shellWord } from '../../lib/shell-word.ts';
 import { sum } from '../../lib/sum.ts';
 import { harmlessLine } from '../../lib/terminal-escape.ts';
 import { withProgramName } from '../../operate/local/names.ts';
+import { factName } from './log-lines.ts';
 
 const BAR_CHARACTERS = 30;
 const EIGHTHS = ['', '▏', '▎', '▍', '▌', '▋', '▊', '▉'];
 
 /** Longer lists are cut; --json has all of them. */
 const SHOWN_MAX = 20;
+
+const SHOWN_KEYS_MAX = 10;
+const SHOWN_CLIENTS_MAX = 3;
 
 interface Bar extends Tally {
   readonly label: string;
@@ -34,7 +39,14 @@ export function statsLines(stats: LogStats, columns?: number): string {
       stats.kinds.map((kind) => ({ label: kind.kind, ...kind })),
     ),
     chart('by operation', stats.operations.map(groupBar)),
-    chart('by key prefix', stats.prefixes.map(groupBar)),
+    chart(
+      `by key prefix${stats.prefixClientBytesMissedMax === 0 ? '' : ' (clients have written at least so many entries)'}`,
+      stats.prefixes.map(prefixBar),
+    ),
+    // Without names, this chart would only repeat the total.
+    chart('by client', stats.clients.some(({ name }) => name !== '') ? stats.clients.map(clientBar) : []),
+    keysLines('busiest keys', stats.keys, stats),
+    keysLines('keys that grew most', stats.growingKeys, stats),
     chart(
       'by term',
       stats.terms.map((term) => ({
@@ -55,6 +67,56 @@ export function statsLines(stats: LogStats, columns?: number): string {
 
 function groupBar({ name, ...tally }: GroupStats): Bar {
   return { label: name === null ? '(others)' : name === '' ? '(none)' : harmlessLine(name), ...tally };
+}
+
+function clientBar(client: GroupStats): Bar {
+  return client.name === '' ? { ...client, label: '(unknown)' } : groupBar(client);
+}
+
+/** With its busiest clients. */
+function prefixBar({ clients, ...prefix }: PrefixStats): Bar {
+  if (clients.length === 0) return groupBar(prefix);
+  const names = clients
+    .slice(0, SHOWN_CLIENTS_MAX)
+    .map(({ name, entries }) => `${harmlessLine(name ?? '')} ${entries}`);
+  return {
+    ...groupBar(prefix),
+    note: [...names, ...(clients.length > names.length ? ['…'] : [])].join(', '),
+  };
+}
+
+function keysLines(
+  title: string,
+  keys: readonly KeyStats[],
+  { keyBytesMissedMax }: Pick<LogStats, 'keyBytesMissedMax'>,
+): string {
+  if (keys.length === 0) return '';
+  const limit =
+    keyBytesMissedMax === 0
+      ? ''
+      : ` (at least: up to ${bytesText(keyBytesMissedMax)} of each are not counted)`;
+  const shown = keys.slice(0, SHOWN_KEYS_MAX).map((key) => ({ ...key, label: harmlessLine(key.key) }));
+  const width = Math.max(...shown.map(({ label }) => label.length));
+  const counts = Math.max(...shown.map(({ entries }) => String(entries).length));
+  const lines = shown.map(({ label, entries, bytes, firstValueBytes, lastValueBytes }) => {
+    const writes = `${String(entries).padStart(counts)} ${nounFor(entries, 'write').padEnd('writes'.length)}`;
+    const [first, last] = [firstValueBytes, lastValueBytes].map((value) => bytesText(value ?? 0));
+    const value = firstValueBytes === null ? '' : `  value ${first === last ? first : `${first} -> ${last}`}`;
+    return `  ${label.padEnd(width)}  ${writes}  ${bytesText(bytes).padStart(9)}${value}`;
+  });
+  return [`${title}${limit}`, ...lines].join('\n');
+}
+
+/** Where the space is, and what frees it. */
+export function spaceLines({ file, isExact, parts }: SpaceReport): string {
+  const shown = parts.filter(({ bytes }) => bytes > 0);
+  const width = Math.max(...shown.map(({ name }) => factName(name).length));
+  const lines = shown.map(({ name, bytes, freedBy = '' }) =>
+    `  ${factName(name).padEnd(width)}  ${bytesText(bytes).padStart(9)}  ${freedBy}`.trimEnd(),
+  );
+  return [`space of ${file}${isExact ? '' : ', about: it is being written to, or damaged'}`, ...lines].join(
+    '\n',
+  );
 }
 
 /** A line with a bar for each group. The lengths of the bars show the bytes. */

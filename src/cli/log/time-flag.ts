@@ -44,6 +44,15 @@ export function parseTime(text: string, { nowMs = Date.now(), what = 'a time', i
   throw usage(`Expected ${what}, such as 2026-12-21T14:05:00Z, 14:05 or 15m (ago), not "${text}".`);
 }
 
+/**
+ * The time that somebody means who reads a log, in milliseconds since 1970. A time of day is one of the day on which the
+ * entry there was written. Errors: `usage`.
+ */
+export function timeNear(text: string, nearMs = Date.now()): number {
+  const isOfDay = /^\s*\d{1,2}:\d\d/.test(text);
+  return parseTime(text, { what: 'an index or a time', ...(isOfDay ? { nowMs: nearMs } : {}) }).getTime();
+}
+
 /** Replaces `today` and `yesterday` by the date, and adds it to a time of day. */
 function withDate(text: string, nowMs: number): string {
   const dateOf = (timeMs: number) => localTime(timeMs).replace(/ .*/, '');

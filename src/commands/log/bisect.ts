@@ -2,15 +2,16 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags.ts';
 import { valueText } from '../../cli/log/change-lines.ts';
-import { findOwnLog, logArgument } from '../../cli/log/find-log.ts';
+import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { inspectHeading, inspectLine } from '../../cli/log/log-lines.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
+import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
 import { type BisectResult, bisectLog, compileWhen } from '../../inspect/bisect.ts';
 import { logProgress } from '../../inspect/progress.ts';
-import type { ReplayedChange } from '../../inspect/replay.ts';
 import { requireLog } from '../../inspect/require-log.ts';
+import type { WalkedChange } from '../../inspect/state-walk.ts';
 import { RaftError } from '../../lib/errors.ts';
 
 export class LogBisect extends BaseCommand {
@@ -35,31 +36,44 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
       helpValue: 'CONDITION',
       required: true,
     }),
+    ...secretsFlags,
     ...dirFlags,
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogBisect);
     const when = await compileWhen(flags.when);
-    const { location, writer } = await findOwnLog(args.log, flags.dir, (text) => this.note(text));
+    const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await requireLog(location);
+    const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
     const result = await withProgressBar('Replaying', async ({ update }) =>
-      bisectLog(location, when, { writer, progress: await logProgress(location, update) }),
+      bisectLog(location, when, { writer, secrets, progress: await logProgress(location, update) }),
     );
+    for (const gap of result.gaps) this.note(gap);
     if (result.type === 'none') throw notFound(result);
-    const { row, change, keys } = result;
-    this.printResult({ ...row, change, keys }, () =>
-      [inspectHeading(), inspectLine(row), ...(change === null ? [] : [changeLine(change)])].join('\n'),
+    const { row, changes, keys } = result;
+    this.printResult({ ...row, change: changes[0] ?? null, changes, keys }, () =>
+      [inspectHeading(), inspectLine(row), ...changes.map(changeLine)].join('\n'),
     );
+    this.noteIf(secretsNote(flags, secrets));
   }
 }
 
-function changeLine({ key, before, after }: ReplayedChange): string {
-  return lineFor(`${JSON.stringify(key)}: ${valueText(before)} -> ${valueText(after)}`);
+function changeLine({ key, before, after, words }: WalkedChange): string {
+  return lineFor(`${JSON.stringify(key)}: ${words ?? `${valueText(before)} -> ${valueText(after)}`}`);
 }
 
-function notFound({ lastIndex, holdsThroughout }: Extract<BisectResult, { type: 'none' }>): RaftError {
+function notFound({
+  lastIndex,
+  holdsThroughout,
+  heldBefore,
+}: Extract<BisectResult, { type: 'none' }>): RaftError {
   if (lastIndex === 0n) return new RaftError('answered-no', 'The log has no entries.');
+  if (heldBefore && !holdsThroughout)
+    return new RaftError(
+      'answered-no',
+      `No entry up to index ${lastIndex} made the condition true. It was true when the state became known.`,
+    );
   const how = holdsThroughout ? 'true from the beginning' : 'never true';
   return new RaftError('answered-no', `The condition is ${how}, up to index ${lastIndex}.`);
 }

@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
@@ -10,14 +11,14 @@ import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts'
 import { votersFlag } from '../../cli/old-flags.ts';
 import { prose } from '../../cli/prose.ts';
 import { usage } from '../../cli/values.ts';
-import { refuseDifferentClusters } from '../../inspect/cluster-id.ts';
-import { type ContinueWith, continueWith } from '../../inspect/continue-with.ts';
+import { refuseDifferentClusters, refuseDifferentPrograms } from '../../inspect/cluster-id.ts';
+import { continueWith, type Remaining, verdictOn } from '../../inspect/continue-with.ts';
 import { type DiffEntry, type DiffSummary, diffLogs, isNothingCompared } from '../../inspect/diff.ts';
 import type { NamedLog } from '../../inspect/log-cursor.ts';
 import { jointProgress } from '../../inspect/progress.ts';
 import { requireLog } from '../../inspect/require-log.ts';
 import type { Secrets } from '../../inspect/secrets.ts';
-import { exitCodeOf, type RaftErrorCode } from '../../lib/errors.ts';
+import { asRaftError, exitCodeOf, type RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { shellWord } from '../../lib/shell-word.ts';
 
@@ -60,29 +61,36 @@ common. The command is read-only and works while nodes are writing.`;
     if (names.length < 2 || names.length > MEMBERS_MAX)
       throw usage(`Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`, await example(flags.dir));
     if (new Set(names).size < names.length) throw usage('One log is named twice.', ['Name each log once.']);
-    const logs = await this.#find(names, flags.dir);
-    await refuseDifferentClusters(logs.map(({ location }) => location));
+    const { logs, withoutLog } = await this.#find(names, flags.dir);
+    const locations = logs.map(({ location }) => location);
+    await refuseDifferentPrograms(locations);
+    await refuseDifferentClusters(locations);
     const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
     const summary = await this.#compare(logs, flags.entries ? secrets : undefined);
     this.noteIf(secretsNote(flags, secrets));
     if (!this.jsonEnabled() && flags.entries && summary.divergeAt !== null) await this.write('\n');
-    const next = continueWith(logs, summary);
-    const json = { ...(await withOldKeys(summary, logs)), continueWith: next ?? null };
-    this.printResult(json, () => [diffSummaryLines(summary), ...this.#nextLines(summary, next)].join('\n'));
+    const verify = (log: NamedLog) => withProgressBar('Checking', (bar) => verdictOn(log, bar.update));
+    const remaining = await continueWith(logs, summary, verify, withoutLog);
+    const json = { ...(await withOldKeys(summary, logs)), continueWith: remaining.best ?? null, withoutLog };
+    this.printResult(json, () => [diffSummaryLines(summary), ...this.#nextLines(remaining)].join('\n'));
     const failure = failureIn(summary);
     if (failure !== undefined) this.exit(exitCodeOf(failure));
   }
 
-  #nextLines({ logs, newest }: DiffSummary, next: ContinueWith | undefined): readonly string[] {
-    if (next === undefined || newest.length === logs.length) return [];
-    // Only the logs were compared. Beside that of another system, the state may be damaged.
-    const isChecked = next.command.startsWith('raft ');
-    const check = `  ${this.pasteable(`raft log verify ${shellWord(next.log)}`)}   # first: it must be ok`;
+  #nextLines({ best, unfit }: Remaining): readonly string[] {
+    const checks = unfit.map((log) => `  ${this.pasteable(`raft log verify ${shellWord(log)}`)}`);
+    if (best === undefined)
+      return unfit.length === 0
+        ? []
+        : ['', 'None of them would start on these files. What is missing or wrong:', ...checks];
+    const { log, command, isRestore } = best;
     return [
       '',
-      `If most members are lost, continue with ${next.log}:`,
-      ...(isChecked ? [] : [check]),
-      `  ${this.pasteable(next.command)}`,
+      isRestore
+        ? `If most members are lost, restore the state of ${log}, the newest that is whole:`
+        : `If most members are lost, continue with ${log}:`,
+      ...command.split('\n').map((line) => `  ${this.pasteable(line)}`),
+      ...(unfit.length === 0 ? [] : [`Something is wrong with ${unfit.join(', ')}. What it is:`, ...checks]),
     ];
   }
 
@@ -105,20 +113,41 @@ common. The command is read-only and works while nodes are writing.`;
     });
   }
 
-  async #find(names: readonly string[], dir: string | undefined): Promise<readonly NamedLog[]> {
+  /** Leaves out directories without a usable log, unless fewer than two logs remain. */
+  async #find(names: readonly string[], dir: string | undefined): Promise<FoundLogs> {
     const logs: NamedLog[] = [];
+    const failures = new Map<string, RaftError>();
     for (const name of names) {
-      const found = await findLog(name, dir, (text) => this.note(text));
-      await requireLog(found.location);
-      logs.push({ name, ...found });
+      try {
+        const found = await findLog(name, dir, (text) => this.note(text));
+        await requireLog(found.location);
+        logs.push({ name, ...found });
+      } catch (error) {
+        const failure = asRaftError(error);
+        const hasNoLog = failure.code === 'no-such-file' || failure.code === 'damaged';
+        if (!hasNoLog || !isDirectory(name)) throw error;
+        failures.set(name, failure);
+      }
     }
-    return logs;
+    const [first] = failures.values();
+    if (first !== undefined && logs.length < 2) throw first;
+    for (const { message } of failures.values()) this.note(`${message} Only the others are compared.`);
+    return { logs, withoutLog: [...failures.keys()] };
   }
 
   async #show(entry: DiffEntry): Promise<void> {
     if (this.jsonEnabled()) await this.writeJson({ ...entry, unknown: entry.unreadable });
     else await this.write(`${diffEntryLines(entry)}\n`);
   }
+}
+
+interface FoundLogs {
+  readonly logs: readonly NamedLog[];
+  readonly withoutLog: readonly string[];
+}
+
+function isDirectory(path: string): boolean {
+  return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 }
 
 function failureIn(summary: DiffSummary): RaftErrorCode | undefined {

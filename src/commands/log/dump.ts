@@ -3,10 +3,11 @@ import { dirFlags } from '../../cli/flags.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { maskFlag, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { noMatchLine, selectionFlags } from '../../cli/log/selection.ts';
+import { selectionIn } from '../../cli/log/selection-in.ts';
 import { prose } from '../../cli/prose.ts';
 import { requireLog } from '../../inspect/require-log.ts';
 import { dumpLog } from '../../inspect/rows.ts';
-import { MatchCount, Selection } from '../../inspect/selection.ts';
+import { MatchCount } from '../../inspect/selection.ts';
 
 /** Prints every entry of a log as JSON. */
 export class LogDump extends BaseCommand {
@@ -29,9 +30,9 @@ Index and term are strings, so that no reader rounds them. The command is read-o
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogDump);
-    const selection = await Selection.of(flags);
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await requireLog(location);
+    const selection = await selectionIn(location, flags, (text) => this.note(text));
     const matches = new MatchCount();
     const secrets = secretsFor(flags, 'exact');
     for await (const row of dumpLog(location, { writer, selection, matches, secrets }))

@@ -5,6 +5,7 @@ import { findLog, findOwnLog, logArgument } from '../../cli/log/find-log.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
 import { maskFlag, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { indexFlag, selectionFlags, selectionWords } from '../../cli/log/selection.ts';
+import { selectionIn } from '../../cli/log/selection-in.ts';
 import { writeNewFile } from '../../cli/new-file.ts';
 import { prose } from '../../cli/prose.ts';
 import { refuseTerminal } from '../../cli/standard-streams.ts';
@@ -17,7 +18,6 @@ import type { LogLocation } from '../../inspect/locate.ts';
 import { logProgress } from '../../inspect/progress.ts';
 import { requireLog } from '../../inspect/require-log.ts';
 import type { RowOptions } from '../../inspect/rows.ts';
-import { Selection } from '../../inspect/selection.ts';
 import { assertNever } from '../../lib/assert.ts';
 import { counted } from '../../lib/counted.ts';
 import { shellWord } from '../../lib/shell-word.ts';
@@ -65,7 +65,6 @@ directory that records it. The command is read-only and works while a node is wr
     const { args, flags } = await this.parse(LogExport);
     const { format, committed } = flags;
     const output = flags.output === STREAM ? undefined : flags.output;
-    const selection = await Selection.of(flags);
     if (format === 'original' && selectionWords(flags) !== undefined)
       throw usage(
         '--format original writes all committed entries, so it cannot be combined with a selection.',
@@ -83,6 +82,7 @@ directory that records it. The command is read-only and works while a node is wr
       (text) => this.note(text),
     );
     await requireLog(location);
+    const selection = await selectionIn(location, flags, (text) => this.note(text));
     const secrets = secretsFor(flags, 'exact');
     const count: ExportCount = { entries: 0, problems: 0, foreign: 0 };
     await withProgressBar('Exporting', async ({ update }) => {

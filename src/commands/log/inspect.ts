@@ -2,9 +2,11 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
-import { inspectHeading, inspectLine } from '../../cli/log/log-lines.ts';
+import { commandRoom, inspectHeading, inspectLine } from '../../cli/log/log-lines.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { noMatchLine, selectionFlags, selectionWords } from '../../cli/log/selection.ts';
+import { selectionIn } from '../../cli/log/selection-in.ts';
+import { timeNear } from '../../cli/log/time-flag.ts';
 import { prose } from '../../cli/prose.ts';
 import { signalExitCode } from '../../cli/signals.ts';
 import { hasFullScreen } from '../../cli/terminal.ts';
@@ -14,7 +16,7 @@ import type { LogLocation } from '../../inspect/locate.ts';
 import { requireLog } from '../../inspect/require-log.ts';
 import { type InspectRow, inspectLog, inspectRow, withSecrets } from '../../inspect/rows.ts';
 import type { Secrets } from '../../inspect/secrets.ts';
-import { MatchCount, Selection, Selector } from '../../inspect/selection.ts';
+import { MatchCount, Selector } from '../../inspect/selection.ts';
 import type { InspectRequest } from '../../tui/inspect-on-screen.ts';
 
 /** Shows a log: on the whole terminal, or as a table. */
@@ -52,15 +54,16 @@ and works while a node is writing: an unfinished write does not count as damage.
       throw usage('--follow does not work with standard input.', [
         'raft log inspect -   # shows the whole log',
       ]);
-    const selection = await Selection.of(flags);
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await requireLog(location);
+    const selection = await selectionIn(location, flags, (text) => this.note(text));
     if (hasFullScreen() && !this.jsonEnabled()) {
       const filter = selectionWords(flags);
       const chosen = filter === undefined ? {} : { selection, filter };
       const areSecretsMasked = !flags.secrets;
       const isFollowing = flags.follow;
-      await this.#onScreen({ location, writer, ...chosen, name: args.log, isFollowing, areSecretsMasked });
+      const given = { location, writer, ...chosen, name: args.log };
+      await this.#onScreen({ ...given, isFollowing, areSecretsMasked, timeNear });
       return;
     }
     this.print(inspectHeading());
@@ -72,10 +75,22 @@ and works while a node is writing: an unfinished write does not count as damage.
       return;
     }
     const matches = new MatchCount();
-    for await (const row of inspectLog(location, { writer, selection, matches, secrets }))
+    for await (const row of inspectLog(location, {
+      writer,
+      selection,
+      matches,
+      secrets,
+      previewMax: this.#previewMax,
+    }))
       await this.#show(row);
     noteSecrets();
     this.noteIf(noMatchLine(flags, matches));
+  }
+
+  /** Text is only cut to fit a terminal. In JSON, `log dump` has all of it. */
+  get #previewMax(): number | undefined {
+    if (this.jsonEnabled()) return undefined;
+    return process.stdout.isTTY ? commandRoom(process.stdout.columns) : Number.POSITIVE_INFINITY;
   }
 
   async #onScreen(request: InspectRequest): Promise<void> {
@@ -98,7 +113,7 @@ and works while a node is writing: an unfinished write does not count as damage.
       }
       const { isShown, isOver } = selector.see(event.item);
       const isNoted = secrets.hasShown;
-      if (isShown) await this.#show(inspectRow(withSecrets(event, secrets)));
+      if (isShown) await this.#show(inspectRow(withSecrets(event, secrets), this.#previewMax));
       if (!isNoted) noteSecrets();
       if (isOver) return;
     }

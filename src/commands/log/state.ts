@@ -1,18 +1,23 @@
+import { existsSync } from 'node:fs';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags.ts';
-import { type FoundLog, findOwnLog, logArgument } from '../../cli/log/find-log.ts';
+import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
+import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { indexOrTimeFlag } from '../../cli/log/selection.ts';
 import { prose } from '../../cli/prose.ts';
 import { usage } from '../../cli/values.ts';
-import { readCommitHint } from '../../inspect/commit-hint.ts';
+import { keysInFile } from '../../inspect/foreign/state-file.ts';
+import type { KeyStateItem } from '../../inspect/key-state.ts';
 import { previewOf } from '../../inspect/preview.ts';
 import { logProgress } from '../../inspect/progress.ts';
-import { beginReplay, replayLog } from '../../inspect/replay.ts';
-import { type BoundedReplay, beginReplayToTime } from '../../inspect/replay-to-time.ts';
 import { requireLog } from '../../inspect/require-log.ts';
+import type { Secrets } from '../../inspect/secrets.ts';
+import { sourceOf } from '../../inspect/source-of.ts';
+import { bytesOf, strictTextOf } from '../../lib/bytes.ts';
 import { counted } from '../../lib/counted.ts';
+import { RaftError } from '../../lib/errors.ts';
 
 export class LogState extends BaseCommand {
   static override summary = 'Show the key-value state after an entry.';
@@ -26,6 +31,8 @@ command is read-only and works while a node is writing.`;
     '<%= config.bin %> <%= command.id %> node1 --at 1000',
     '<%= config.bin %> <%= command.id %> node1 --at 15m',
     '<%= config.bin %> <%= command.id %> node1 --prefix user/ --json',
+    '<%= config.bin %> <%= command.id %> backup.db --prefix /registry/configmaps/',
+    '<%= config.bin %> <%= command.id %> /var/lib/etcd --at 27 --value config/db',
   ];
 
   static override args = logArgument;
@@ -33,49 +40,86 @@ command is read-only and works while a node is writing.`;
   static override flags = {
     at: indexOrTimeFlag('Show the state after this index or at this time. By default after the last entry.'),
     prefix: Flags.string({ description: 'Show only keys with this prefix.', helpValue: 'PREFIX' }),
+    value: Flags.string({
+      description: 'Print only the value of this key, byte for byte.',
+      helpValue: 'KEY',
+      exclusive: ['prefix', 'json'],
+    }),
+    ...secretsFlags,
     ...dirFlags,
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogState);
-    const { prefix = '' } = flags;
-    const { location, writer } = await findOwnLog(args.log, flags.dir, (text) => this.note(text));
-    await requireLog(location);
-    const committed = await readCommitHint(location);
-    const { replay, at } =
-      flags.at instanceof Date
-        ? await this.#beginAtTime(flags.at, { location, writer })
-        : { replay: await beginReplay(location, { at: flags.at }), at: flags.at };
-    let index = replay.startIndex;
-    let term = replay.startTerm;
-    await withProgressBar('Replaying', async ({ update }) => {
-      const progress = await logProgress(location, update);
-      for await (const { frame } of replayLog(location, replay, { at, writer, progress }))
-        ({ index, term } = frame);
-    });
-    if (at !== undefined && index < at) throw usage(`--at ${at} is after the last index, ${index}.`);
-    const keys = replay.values.size;
-    const shown = [...replay.values.keys()].filter((key) => key.startsWith(prefix)).length;
-    const document = { type: 'state', index, term, keys, committedThrough: committed };
-    this.printResult(document, () => stateLine({ index, term, keys, prefix, shown }));
-    for (const [key, item] of replay.items()) {
-      if (!key.startsWith(prefix)) continue;
-      if (this.jsonEnabled()) await this.writeJson({ type: 'item', key, ...item });
-      else await this.write(`${oneLine(key)} = ${oneLine(item.value)}  (index ${item.index})\n`);
+    const { prefix = '', value: wanted } = flags;
+    const isWanted = (key: string) => (wanted === undefined ? key.startsWith(prefix) : key === wanted);
+    const found =
+      flags.at === undefined && existsSync(args.log) ? await keysInFile(args.log, isWanted) : undefined;
+    const { index, term, items, committed } =
+      found === undefined
+        ? await this.#replay(args.log, flags, isWanted)
+        : { ...found, committed: found.index };
+    const all = [...items];
+    const shown = all.filter(({ key }) => isWanted(key));
+    const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
+    if (wanted !== undefined) return await this.#writeValue(wanted, shown[0], secrets);
+    const document = { type: 'state', index, term, keys: all.length, committedThrough: committed };
+    this.printResult(document, () =>
+      stateLine({ index, term, keys: all.length, prefix, shown: shown.length }),
+    );
+    for (const item of shown) {
+      const value = secrets.shownValue(item);
+      if (this.jsonEnabled()) await this.writeJson({ type: 'item', ...jsonItem(item, value) });
+      else await this.write(itemLine(item, value));
     }
+    this.noteIf(secretsNote(flags, secrets));
   }
 
-  async #beginAtTime(time: Date, { location, writer }: FoundLog): Promise<BoundedReplay> {
-    const begun = await withProgressBar('Searching', async ({ update }) =>
-      beginReplayToTime(location, time, { writer, progress: await logProgress(location, update) }),
+  async #replay(log: string, { at, dir }: StateFlags, isWanted: (key: string) => boolean) {
+    const { location, writer } = await findLog(log, dir, (text) => this.note(text));
+    await requireLog(location);
+    const source = sourceOf(location);
+    const committed = await source.committedThrough();
+    const state = await withProgressBar('Replaying', async ({ update }) =>
+      source.stateAfter({ at, writer, isWanted, progress: await logProgress(location, update) }),
     );
-    const { at, timedIndex } = begun;
-    if (at > timedIndex)
-      this.note(
-        `The entries from index ${timedIndex + 1n} to ${at} have no time of their own, and may be later.`,
-      );
-    return begun;
+    this.noteIf(state.note);
+    if (typeof at === 'bigint' && state.index < at)
+      throw usage(`--at ${at} is after the last index, ${state.index}.`);
+    return { ...state, committed };
   }
+
+  async #writeValue(key: string, item: KeyStateItem | undefined, secrets: Secrets): Promise<void> {
+    if (item === undefined) throw new RaftError('answered-no', `There is no key "${key}" in this state.`);
+    if (item.isSecret === true && secrets.areMasked)
+      throw usage(`The value of "${key}" is a secret. To print it, add --secrets.`);
+    await this.write(item.value);
+  }
+}
+
+interface StateFlags {
+  readonly at?: bigint | Date | undefined;
+  readonly dir?: string | undefined;
+}
+
+/** A value that is no text is in base64. */
+function jsonItem({ key, index, revision, properties }: KeyStateItem, value: Uint8Array) {
+  const text = strictTextOf(value);
+  return {
+    key,
+    value: text ?? null,
+    ...(text === undefined ? { base64: Buffer.from(value).toString('base64') } : {}),
+    ...(revision === undefined ? { index } : { revision }),
+    ...properties,
+  };
+}
+
+function itemLine(item: KeyStateItem, value: Uint8Array): string {
+  const { key, words, isSecret, index, revision, properties } = item;
+  const facts = Object.entries({ index, revision, ...properties }).filter(([, fact]) => fact !== undefined);
+  const where = facts.map((fact) => fact.join(' ')).join(', ');
+  const shown = oneLine(isSecret === true ? value : (words ?? value));
+  return `${oneLine(key)} = ${shown}${where === '' ? '' : `  (${where})`}\n`;
 }
 
 interface StateSummary {
@@ -99,6 +143,6 @@ function stateLine({ index, term, keys, prefix, shown }: StateSummary): string {
 }
 
 /** A text on one line, whatever is in it. */
-function oneLine(text: string): string {
-  return previewOf(Buffer.from(text), 200);
+function oneLine(text: string | Uint8Array): string {
+  return previewOf(bytesOf(text), 200);
 }

@@ -4,27 +4,36 @@ import { dirFlags, wholeNumber } from '../../cli/flags.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
-import { selectionFlags } from '../../cli/log/selection.ts';
-import { statsLines } from '../../cli/log/stats-lines.ts';
+import { selectionFlags, selectionWords } from '../../cli/log/selection.ts';
+import { selectionIn } from '../../cli/log/selection-in.ts';
+import { spaceLines, statsLines } from '../../cli/log/stats-lines.ts';
 import { prose } from '../../cli/prose.ts';
+import { copyOfInput, requireRedirected } from '../../cli/standard-streams.ts';
+import { STREAM } from '../../cli/values.ts';
+import { spaceInFile } from '../../inspect/foreign/space.ts';
 import { logProgress } from '../../inspect/progress.ts';
 import { requireLog } from '../../inspect/require-log.ts';
-import { Selection } from '../../inspect/selection.ts';
+import { sourceOf } from '../../inspect/source-of.ts';
 import { statsOf } from '../../inspect/stats.ts';
 import { KEY_BYTES_MAX } from '../../lib/limits.ts';
 
 export class LogStats extends BaseCommand {
   static override summary =
-    'Count the entries and bytes of a log by kind, operation, key prefix, term and size.';
+    'Show who writes most to a log, which keys are busiest or grow, and where the space is.';
 
   static override description =
-    prose`Bytes include the 24-byte header of each entry. The prefix of a key ends at its first "/" or ":". The flags
-that select entries are those of raft log dump. The command is read-only and works while a node is writing.`;
+    prose`Counts entries and bytes by kind, operation, key prefix, client, key, term and size. Bytes include the header of
+each entry. The prefix of a key ends at its first "/" or ":", and in Kubernetes after its resource. A client of etcd is a user,
+a program or node of Kubernetes, or "via" the member that took the request. The database beside the log of etcd or Vault, or a
+backup of etcd, shows what takes its space, and the command that frees it. The command is read-only and works while a node is
+writing.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',
     '<%= config.bin %> <%= command.id %> ./node1 --from 100000',
     `<%= config.bin %> <%= command.id %> node1 --where 'op == "put"' --json`,
+    '<%= config.bin %> <%= command.id %> /var/lib/etcd',
+    '<%= config.bin %> <%= command.id %> backup.db',
   ];
 
   static override args = logArgument;
@@ -47,10 +56,17 @@ that select entries are those of raft log dump. The command is read-only and wor
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogStats);
+    if (args.log === STREAM) requireRedirected('A log');
+    const file = args.log === STREAM ? await copyOfInput() : args.log;
+    const state = await withProgressBar('Measuring', ({ update }) => spaceInFile(file, update));
+    if (state !== undefined) {
+      const space = { ...state, file: args.log };
+      return this.printResult({ space }, () => spaceLines(space));
+    }
     const prefix = { separators: flags.separators, depth: flags.depth };
-    const selection = await Selection.of(flags);
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await requireLog(location);
+    const selection = await selectionIn(location, flags, (text) => this.note(text));
     const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
     const stats = await withProgressBar('Counting', async ({ update }) =>
       statsOf(location, {
@@ -61,7 +77,15 @@ that select entries are those of raft log dump. The command is read-only and wor
         progress: await logProgress(location, update),
       }),
     );
-    this.printResult(stats, () => statsLines(stats, process.stdout.columns));
+    // A selection asks about the entries only.
+    const space =
+      selectionWords(flags) === undefined
+        ? await withProgressBar('Measuring', ({ update }) => sourceOf(location).space(update))
+        : undefined;
+    this.printResult({ ...stats, space: space ?? null }, () => {
+      const lines = statsLines(stats, process.stdout.columns);
+      return space === undefined ? lines : `${lines}\n\n${spaceLines(space)}`;
+    });
     this.noteIf(secretsNote(flags, secrets));
   }
 }

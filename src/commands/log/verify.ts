@@ -12,7 +12,10 @@ import {
 import { withProgressBar } from '../../cli/log/progress.ts';
 import { threadsFlag } from '../../cli/old-flags.ts';
 import { prose } from '../../cli/prose.ts';
-import { type CheckedState, checkStateFile } from '../../inspect/foreign/state-file.ts';
+import { copyOfInput, requireRedirected } from '../../cli/standard-streams.ts';
+import { STREAM } from '../../cli/values.ts';
+import { checkStateFile } from '../../inspect/foreign/state-file.ts';
+import type { CheckedState } from '../../inspect/log-source.ts';
 import { sourceOf } from '../../inspect/source-of.ts';
 import { exitCodeOf } from '../../lib/errors.ts';
 import { shellWord } from '../../lib/shell-word.ts';
@@ -37,7 +40,7 @@ The command is read-only and works while a node is writing: an unfinished write 
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogVerify);
-    const state = await checkStateFile(args.log, shellWord(args.log));
+    const state = await this.#checkState(args.log);
     if (state !== undefined) return this.#showState(state);
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     const verdict = await withProgressBar('Checking', async (bar) => {
@@ -55,6 +58,15 @@ The command is read-only and works while a node is writing: an unfinished write 
     if (failure !== undefined) this.print(failure);
     for (const line of advice) this.print(this.pasteable(line));
     if (!ok) this.exit(exitCodeOf('damaged'));
+  }
+
+  /** Undefined if the argument is a log. */
+  async #checkState(log: string): Promise<CheckedState | undefined> {
+    if (log === STREAM) requireRedirected('A log');
+    const path = log === STREAM ? await copyOfInput() : log;
+    const quotedPath = log === STREAM ? 'FILE' : shellWord(log);
+    const state = await withProgressBar('Checking', (bar) => checkStateFile(path, quotedPath, bar.update));
+    return state && { ...state, report: { ...state.report, file: log } };
   }
 
   #showState({ report, advice }: CheckedState): void {

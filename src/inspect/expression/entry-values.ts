@@ -92,6 +92,11 @@ export class EntryValues {
     return command !== null && 'key' in command ? command.key : '';
   }
 
+  /** What such keys are called together. Not available in conditions. */
+  get group(): string | undefined {
+    return this.#change?.group;
+  }
+
   get value(): string {
     if (this.#change !== undefined) return this.#change.value;
     const command = this.#kv();

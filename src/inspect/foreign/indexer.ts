@@ -1,6 +1,7 @@
 import { sum } from '../../lib/sum.ts';
 import type { LogLocation } from '../locate.ts';
-import { LogIndex } from '../log-index.ts';
+import type { SegmentItem } from '../log-file.ts';
+import { LogIndex, type RowPlace } from '../log-index.ts';
 import type { Indexer, IndexOptions, UpdateOptions } from '../log-indexer.ts';
 import { fileBytes } from '../progress.ts';
 import { Selector } from '../selection.ts';
@@ -14,6 +15,8 @@ export class ForeignIndexer implements Indexer {
   readonly #selector: Selector | undefined;
   /** The rows without damage at the end, which may be a write in progress. */
   #settled = { rowCount: 0, passedCount: 0 };
+  /** Of commands that are in several entries, and whose last one has not come. */
+  readonly #parts = new Map<bigint, readonly RowPlace[]>();
 
   constructor(location: LogLocation, { selection }: IndexOptions = {}) {
     this.#location = location;
@@ -40,8 +43,24 @@ export class ForeignIndexer implements Indexer {
   #add({ segment, item, isOpen }: TailItem): void {
     this.index.startSegment(segment);
     const isShown = this.#selector?.see(item).isShown !== false;
-    if (item.type === 'entry') this.index.addForeign(item.frame, { isShown });
+    if (item.type === 'entry')
+      this.index.addForeign(item.frame, { isShown, ...this.#earlierParts(segment, item) });
     else if (isShown) this.index.addDamage(item.problem);
     if (!isOpen) this.#settled = { rowCount: this.index.rowCount, passedCount: this.index.passedCount };
+  }
+
+  /** What the last part of a command needs to be shown as a whole. */
+  #earlierParts(
+    segment: SegmentItem['segment'],
+    { frame: { offset, foreign } }: Extract<SegmentItem['item'], { readonly type: 'entry' }>,
+  ): { readonly earlierParts?: readonly RowPlace[] } {
+    if (foreign?.partOf === undefined) return {};
+    const earlierParts = this.#parts.get(foreign.partOf) ?? [];
+    if (foreign.payload.whole === null) {
+      this.#parts.set(foreign.partOf, [...earlierParts, { segment, offset }]);
+      return {};
+    }
+    this.#parts.delete(foreign.partOf);
+    return { earlierParts };
   }
 }

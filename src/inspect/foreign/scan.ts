@@ -49,9 +49,10 @@ export class ForeignScan {
     }
   }
 
-  /** Reads all files of a log. */
-  async readAll(location: LogLocation): Promise<void> {
-    for (const segment of location.segments) for await (const _ of this.read(segment, location));
+  /** Reads all files of a log. Throws if the signal comes. */
+  async readAll(location: LogLocation, signal?: AbortSignal): Promise<void> {
+    for (const segment of location.segments)
+      for await (const _ of this.read(segment, location)) signal?.throwIfAborted();
   }
 
   async *#readOnce(file: LogFile, asked: ForeignFile): AsyncGenerator<void, void> {

@@ -1,5 +1,5 @@
 import { readdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { isMissing } from '../../lib/fs-errors.ts';
 import type { Reading } from '../../logfmt/window.ts';
@@ -7,10 +7,11 @@ import type { ServerFiles } from '../../systems/log-format.ts';
 import { LogFile } from '../log-file.ts';
 import { unreadableLog } from '../unreadable.ts';
 
-/** The files around the log in a directory. Errors: `not-permitted`, `disk-failed`. */
-export function serverFiles(directory: string): ServerFiles {
+/** The files around the log in a directory. Errors: `not-permitted`, `disk-failed`; `too-large` for a file over `bytesMax`. */
+export function serverFiles(directory: string, bytesMax: number = Number.POSITIVE_INFINITY): ServerFiles {
   return {
     directory,
+    absoluteDirectory: resolve(directory),
     list: async (path) => {
       const wanted = join(directory, path);
       return await readdir(wanted).catch((error: unknown) => {
@@ -18,7 +19,12 @@ export function serverFiles(directory: string): ServerFiles {
         throw unreadableLog(wanted, error);
       });
     },
-    read: async (path, reading) => await readFile(join(directory, path), reading),
+    read: async (path, reading) =>
+      await readFile(join(directory, path), (fileBytes) => {
+        if (fileBytes > bytesMax)
+          throw new RaftError('too-large', `${path} has more than ${bytesMax} bytes.`);
+        return reading(fileBytes);
+      }),
   };
 }
 

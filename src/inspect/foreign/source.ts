@@ -1,21 +1,33 @@
 import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { ETCD_SNAPSHOT_BYTES_MAX } from '../../lib/limits.ts';
+import type { WritesOf } from '../../systems/entry-writes.ts';
 import type { ForeignMember, ForeignPart } from '../../systems/foreign-entry.ts';
 import { type ForeignFormat, type ForeignReader, factIn } from '../../systems/log-format.ts';
+import type { HistoryOptions, KeyHistory } from '../blame.ts';
+import type { KeyState, StateOptions } from '../key-state.ts';
 import type { LogLocation } from '../locate.ts';
 import { readBytes, type SegmentItem } from '../log-file.ts';
 import type { IndexOptions } from '../log-indexer.ts';
-import type { LogSource, Verdict } from '../log-source.ts';
+import type { LogSource, LogWriter, SpaceReport, Verdict } from '../log-source.ts';
+import type { NearbyOptions } from '../nearby-changes.ts';
+import type { LogProgress, OnProgress } from '../progress.ts';
+import type { ReadOptions } from '../read-log.ts';
+import type { StateWalk, WalkOptions } from '../state-walk.ts';
 import type { VerifyOptions, VerifyReport } from '../verify.ts';
 import { ForeignFollower } from './follower.ts';
 import { ForeignIndexer } from './indexer.ts';
+import { keyHistory } from './key-history.ts';
+import type { LogTimes } from './log-times.ts';
+import { ForeignChanges } from './nearby-changes.ts';
 import { readForeignLog } from './read.ts';
+import { readTimes } from './read-times.ts';
 import { ForeignScan } from './scan.ts';
 import { serverFiles } from './server-files.ts';
+import { spaceBeside } from './space.ts';
+import { stateAfter } from './state-after.ts';
+import { walkForeignLog } from './state-walk.ts';
 import { verifyForeignLog } from './verify.ts';
-
-/** A snapshot of etcd has the whole state of version 2 of its API. That is small today. */
-const SNAPSHOT_BYTES_MAX = 16 * 1024 * 1024;
 
 /** A log of another system. */
 export class ForeignSource implements LogSource {
@@ -31,8 +43,21 @@ export class ForeignSource implements LogSource {
     return this.#format.system;
   }
 
-  read(): AsyncGenerator<SegmentItem, void> {
-    return readForeignLog(this.#location);
+  async writer(): Promise<LogWriter> {
+    const { library, hasPrograms } = this.#format;
+    return { library, program: hasPrograms ? await this.#program() : undefined };
+  }
+
+  read(options?: ReadOptions): AsyncGenerator<SegmentItem, void> {
+    return readForeignLog(this.#location, undefined, options);
+  }
+
+  async writes(): Promise<WritesOf> {
+    return this.#format.writes(await this.#membersInSnapshot());
+  }
+
+  space(onProgress?: OnProgress): Promise<SpaceReport | undefined> {
+    return spaceBeside(this.#location, onProgress);
   }
 
   async *verify(options?: VerifyOptions): AsyncGenerator<VerifyReport, Verdict> {
@@ -42,7 +67,7 @@ export class ForeignSource implements LogSource {
     const isWhole = this.#format.names === undefined || this.#location.kind === 'directory';
     const log = { ...step.value, isWhole, members: () => this.#members() };
     const directory = dirname(this.#location.segments[0].path);
-    const { states, failure, advice } = await this.#format.conclude(log, serverFiles(directory));
+    const { states, failure, advice, restorable } = await this.#format.conclude(log, serverFiles(directory));
     const ok = log.ok && failure === undefined && [...states.values()].every((state) => state.ok);
     return {
       ok,
@@ -50,6 +75,7 @@ export class ForeignSource implements LogSource {
       states: [...states].map(([path, state]) => ({ file: join(directory, path), ...state })),
       failure,
       advice,
+      restorable,
     };
   }
 
@@ -61,12 +87,44 @@ export class ForeignSource implements LogSource {
     return new ForeignFollower(this.#location);
   }
 
+  stateAfter(options: StateOptions): Promise<KeyState> {
+    return stateAfter(this.#location, options);
+  }
+
+  async walk(options: WalkOptions = {}): Promise<StateWalk> {
+    return walkForeignLog(this.#location, options);
+  }
+
+  historyOf(key: string, options?: HistoryOptions): Promise<KeyHistory> {
+    return keyHistory(this.#location, key, options);
+  }
+
+  changesNear(near: bigint, options: NearbyOptions): ForeignChanges {
+    return new ForeignChanges(this.#location, near, options);
+  }
+
+  async times(progress?: LogProgress): Promise<LogTimes | undefined> {
+    return this.#format.clock === undefined ? undefined : (await readTimes(this.#location, progress)).times;
+  }
+
   async committedThrough(): Promise<bigint> {
     return (await this.#readEnd())?.committedThrough ?? 0n;
   }
 
   async clusterId(): Promise<string | undefined> {
     return factIn((await this.#readEnd())?.facts ?? [], 'cluster');
+  }
+
+  /** Reads until an entry shows it. */
+  async #program(): Promise<string | undefined> {
+    const scan = new ForeignScan(this.#location, { entry: () => {}, problem: () => {} });
+    for (const segment of this.#location.segments) {
+      for await (const _ of scan.read(segment, this.#location)) {
+        const program = factIn(scan.reader.facts, 'program');
+        if (program !== undefined) return program;
+      }
+    }
+    return factIn(scan.reader.facts, 'program');
   }
 
   /** Reads the last file, if that is enough to know the cluster. */
@@ -100,6 +158,6 @@ export class ForeignSource implements LogSource {
       .sort()
       .at(-1);
     if (newest === undefined) return [];
-    return names.membersIn(await readBytes(join(directory, newest), 0, SNAPSHOT_BYTES_MAX));
+    return names.membersIn(await readBytes(join(directory, newest), 0, ETCD_SNAPSHOT_BYTES_MAX));
   }
 }

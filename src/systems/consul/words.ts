@@ -1,8 +1,8 @@
 import { type Fields, isFields, type Value } from '../../logfmt/msgpack.ts';
 import { Message as Protobuf } from '../../logfmt/protobuf.ts';
 import type { KeyChange } from '../foreign-entry.ts';
-import { messageIn, messageType } from '../hashicorp/message.ts';
-import { bytesWords, type Command, messageCommand, wordsOf } from '../hashicorp/value-words.ts';
+import { type Message, messageIn, messageType } from '../hashicorp/message.ts';
+import { binaryValue, bytesWords, type Command, messageCommand, wordsOf } from '../hashicorp/value-words.ts';
 
 /** One of these is in each message. */
 const FIELDS = [
@@ -33,16 +33,34 @@ export function consulCommand(data: Uint8Array): Command | undefined {
   const name = MESSAGES[type] ?? `message ${type}`;
   const message = messageIn(data);
   if (message === undefined) {
-    const isProtobuf = PROTOBUF_MESSAGES.some((each) => each === type) && data.length > 1;
-    if (!isProtobuf || Protobuf.decode(data.subarray(1)) === undefined) return undefined;
+    if (!isProtobufCommand(data)) return undefined;
     return { program: 'Consul', words: `${name}: ${bytesWords(data.subarray(1))}`, changes: [] };
   }
   const { fields } = message;
   if (fields === null)
     return type === CHECKPOINT ? { program: 'Consul', words: name, changes: [] } : undefined;
-  if (isOfConsul(fields)) return messageCommand('Consul', name, { fields, changes: changesIn(fields) });
+  if (isOfConsul(fields)) {
+    const command = messageCommand('Consul', name, { fields, changes: changesIn(fields) });
+    const node = nodeIn(fields);
+    return node === undefined ? command : { ...command, client: node };
+  }
   // Other programs on hashicorp/raft have messages of this form, too.
   return { words: `message ${type}: ${wordsOf(fields)}`, changes: changesIn(fields) };
+}
+
+/** A request of Consul; undefined if the command is of another program, or in Protocol Buffers. */
+export function consulRequest(data: Uint8Array): Message | undefined {
+  const message = messageIn(data);
+  if (message === undefined || !isOfConsul(message.fields)) return undefined;
+  // Those of Nomad can have a datacenter, too.
+  return isFields(message.fields) && message.fields.has('Region') ? undefined : message;
+}
+
+/** Whether a command of Consul is in Protocol Buffers, whose fields are not decoded here. */
+export function isProtobufCommand(data: Uint8Array): boolean {
+  const type = messageType(data);
+  if (!PROTOBUF_MESSAGES.some((each) => each === type) || data.length === 1) return false;
+  return messageIn(data) === undefined && Protobuf.decode(data.subarray(1)) !== undefined;
 }
 
 function isOfConsul(fields: Value): boolean {
@@ -52,6 +70,16 @@ function isOfConsul(fields: Value): boolean {
     Array.isArray(fields) && fields.length > 0 && fields.every((item) => isFields(item) && item.has('Coord'))
   );
 }
+
+/** The node that registers something or has a session. Its agent is the client. */
+function nodeIn(fields: Value): string | undefined {
+  if (!isFields(fields)) return undefined;
+  const session = fields.get('Session');
+  return wordsOf((isFields(session) ? session : fields).get('Node')) || undefined;
+}
+
+/** Steps of a transaction that change nothing. */
+const READS = /^(?:get|check)/;
 
 /** Of the key-value store: one change, or those of a transaction. */
 function changesIn(fields: Value): readonly KeyChange[] {
@@ -66,8 +94,18 @@ function changesIn(fields: Value): readonly KeyChange[] {
     const op = wordsOf(holder.get('Op') ?? holder.get('Verb') ?? null);
     const key = wordsOf(item.get('Key'));
     const covers = (other: string) => other.startsWith(key);
-    const value = wordsOf(item.get('Value'));
-    return [{ op, key, value, ...(op === 'delete-tree' ? { covers } : {}) }];
+    const bytes = item.get('Value');
+    const value = wordsOf(bytes);
+    return [
+      {
+        op,
+        key,
+        value,
+        ...binaryValue(bytes),
+        ...(op === 'delete-tree' ? { covers } : {}),
+        ...(READS.test(op) ? { isRead: true } : {}),
+      },
+    ];
   });
 }
 

@@ -2,7 +2,7 @@ import { shellWord } from '../../lib/shell-word.ts';
 import type { Continuation } from '../log-format.ts';
 
 /** Where the log is in a data directory. */
-const IN_DATA_DIRECTORY = /\/?member\/wal\/[^/]+$/;
+const IN_DATA_DIRECTORY = /(?:^|\/)member\/wal\/[^/]+$/;
 
 export const continuation: Continuation = {
   discardsUncommitted: true,

@@ -26,6 +26,6 @@ export function decodeEntry(
   const isEmpty = command.length === 0;
   if (!reader.isGood || index === 0n || term === 0n || type > 2 || (isEmpty && type === ENTRY_CONF_CHANGE))
     return undefined;
-  const foreign = new ForeignPart(() => payloadOf(type, command), bytes, crc);
+  const foreign = new ForeignPart(() => payloadOf(type, command), bytes, { crc });
   return { offset, index, term, command, foreign };
 }

@@ -19,12 +19,16 @@ export function failureOf(found: MemberFiles, log: CheckedLog): Failure | undefi
     return refused(`log files between ${gap.join(' and ')} are missing`, stop?.error ?? 'file not found');
   if (stop?.error !== undefined) return refused('its log is damaged', stop.error);
   if (lastIndex === undefined)
-    return refused(`its log lacks entries after ${snapshotIndex}`, 'wal: file not found');
+    return refused(
+      `its log lacks entries after ${snapshotIndex}`,
+      found.hasStart ? 'wal: slice bounds out of range' : 'wal: file not found',
+    );
+  if (!found.hasMetadata) return refused('its log has no valid beginning', 'cannot use none as id');
   if (snapshotIndex > stateIndex && !found.hasSentState) {
     const error = 'failed to recover v3 backend from snapshot';
     if (state === undefined)
       return {
-        ...refused('it has no member/snap/db', error),
+        ...refused('member/snap/db is missing or empty', error),
         notes: ['If this is only a copy of the log, copy that file too.'],
       };
     return refused(`its state ends with entry ${stateIndex}, before the snapshot ${snapshotIndex}`, error);
@@ -46,7 +50,12 @@ export function failureOf(found: MemberFiles, log: CheckedLog): Failure | undefi
     return {
       text: `Do not start etcd: its log ends with entry ${lastIndex}, but its state has entry ${stateIndex}.`,
       notes: [
-        `In its cluster, it would end: "tocommit(${stateIndex}) is out of range [lastIndex(${lastIndex})]".`,
+        ...(state?.members.length === 1
+          ? []
+          : [
+              `While its leader runs on, it would end: "tocommit(${stateIndex}) is out of range [lastIndex(${lastIndex})]".`,
+              'After a restart of all members, it would start and catch up.',
+            ]),
         `Alone, it would start, but lose the next ${stateIndex - lastIndex} writes.`,
       ],
     };

@@ -1,14 +1,19 @@
-import { shellWord } from '../../lib/shell-word.ts';
 import type { ForeignFormat, StateFormat } from '../log-format.ts';
-import { restoreAnother } from './advice.ts';
+import { restoreAnother, restoreWithoutHash } from './advice.ts';
+import { EtcdClock } from './clock.ts';
 import { continuation } from './continuation.ts';
+import { EtcdEffects } from './effects.ts';
 import { decodeEntry } from './entry.ts';
+import { kubernetesText } from './kubernetes.ts';
 import { WalReader } from './log.ts';
 import { isWal, recordHeadAt } from './record.ts';
+import { readKeys } from './saved-keys.ts';
 import { withoutSecrets } from './secrets.ts';
-import { membersInSnapshot } from './snap.ts';
+import { membersInSnapshot, snapshotIn } from './snap.ts';
+import { readSpace } from './space.ts';
 import { readState } from './state.ts';
-import { conclude } from './would-start.ts';
+import { adviseWithoutLog, conclude, restorableWithoutLog } from './would-start.ts';
+import { etcdWrites } from './writes.ts';
 
 /** SEQ-INDEX.wal, both hexadecimal. INDEX is that of the first entry that the file was created for. */
 const WAL_NAME = /^[0-9a-f]{16}-([0-9a-f]{16})\.wal$/;
@@ -16,8 +21,21 @@ const WAL_NAME = /^[0-9a-f]{16}-([0-9a-f]{16})\.wal$/;
 /** TERM-INDEX.snap: the state after the entry at INDEX. */
 const SNAP_NAME = /^[0-9a-f]{16}-([0-9a-f]{16})\.snap$/;
 
+export const ETCD_STATE: StateFormat = {
+  system: 'etcd',
+  isState: (buckets) => buckets.includes('key') && buckets.includes('meta'),
+  check: readState,
+  space: readSpace,
+  readKeys,
+  advice: restoreAnother,
+  usage: restoreWithoutHash,
+  withoutLog: { file: 'member/snap/db', advice: adviseWithoutLog, restorable: restorableWithoutLog },
+};
+
 export const ETCD: ForeignFormat = {
   system: 'etcd',
+  library: 'etcd',
+  hasPrograms: false,
   places: ['.', 'member/wal', 'wal'],
   isStart: isWal,
   names: {
@@ -25,9 +43,10 @@ export const ETCD: ForeignFormat = {
     snapshots: '../snap',
     snapshotIndex: (name) => indexIn(name, SNAP_NAME),
     membersIn: membersInSnapshot,
+    isSnapshot: (bytes) => snapshotIn(bytes) !== undefined,
   },
   isAppendOnly: true,
-  hasTimes: false,
+  clock: () => new EtcdClock(),
   namesCluster: true,
   hasOwnFirstConfiguration: false,
   reader: (visitor) => new WalReader(visitor),
@@ -38,25 +57,13 @@ export const ETCD: ForeignFormat = {
     return decodeEntry(bytes.subarray(head.dataAt, head.dataAt + head.dataBytes), offset, head);
   },
   withoutSecrets,
+  writes: etcdWrites,
+  replay: EtcdEffects.begin,
+  state: { path: '../snap/db', format: ETCD_STATE },
+  savedKeys: (files) => [{ read: (isWanted) => files.read('../snap/db', () => readKeys(isWanted)) }],
+  valueText: kubernetesText,
   continuation,
   conclude,
-};
-
-/** In the data directory. */
-const STATE_FILE = 'member/snap/db';
-
-export const ETCD_STATE: StateFormat = {
-  system: 'etcd',
-  isState: (buckets) => buckets.includes('key') && buckets.includes('meta'),
-  check: readState,
-  advice: restoreAnother,
-  withoutLog: {
-    file: STATE_FILE,
-    advice: (dataDirectory) => [
-      'Do not start etcd: it would begin a new log, and could lose its next writes.',
-      `raft log verify ${shellWord(`${dataDirectory}/${STATE_FILE}`)}`,
-    ],
-  },
 };
 
 function indexIn(name: string, pattern: RegExp): bigint | undefined {

@@ -16,6 +16,7 @@ import {
   type Search,
 } from './find-record.ts';
 import { RECORD_HEAD_BYTES, type RecordType } from './record.ts';
+import { decodeRequest } from './request.ts';
 import { memberId } from './words.ts';
 
 /** What a reader knows after a valid record. */
@@ -49,10 +50,17 @@ export class WalReader implements ForeignReader {
   /** Where a file continues if it is read again. */
   #resumeAt = { name: '', offset: 0, progress: START };
   #state = { term: 0n, vote: 0n, commit: 0n };
+  #hasRequests = false;
+  /** The log of a restored member begins with its members and a snapshot, and not with the first request. */
+  hasEarlierState = false;
   #member: { readonly id: bigint; readonly cluster: bigint } | undefined;
 
   constructor(visitor: ForeignVisitor) {
     this.#visitor = visitor;
+  }
+
+  get isStartKnown(): boolean {
+    return this.#hasRequests;
   }
 
   get committedThrough(): bigint {
@@ -160,6 +168,7 @@ export class WalReader implements ForeignReader {
       this.#member = { id: first, cluster: second };
     }
     if (type === 'snapshot' && numbers.length !== 2) return false;
+    if (type === 'snapshot' && first > 0n && !this.#hasRequests) this.hasEarlierState = true;
     const snapshotIndex = type === 'snapshot' ? first : this.#progress.snapshotIndex;
     this.#progress = { ...this.#progress, crc, snapshotIndex, before: type };
     return true;
@@ -183,6 +192,7 @@ export class WalReader implements ForeignReader {
       mayLackEntries: false,
       before: 'entry',
     };
+    this.#hasRequests ||= decodeRequest(entry.command) !== undefined;
     this.#visitor.entry(entry);
     return true;
   }

@@ -16,7 +16,7 @@ const RACES_MAX = 5;
 
 /** What etcd finds in the files of a member when it starts. */
 export interface MemberFiles {
-  /** Undefined if there is no such file. */
+  /** See `readStateFile`. */
   readonly state: EtcdState | undefined;
   /** Where it stops to read the log. */
   readonly stop: Stop | undefined;
@@ -26,6 +26,10 @@ export interface MemberFiles {
   readonly snapshotIndex: number;
   /** A state that a leader has sent replaces that of the member. */
   readonly hasSentState: boolean;
+  /** The log says whose it is. */
+  readonly hasMetadata: boolean;
+  /** By its name, a file of the log has the first entry after the snapshot. */
+  readonly hasStart: boolean;
   /** Undefined if entries are missing after the snapshot. */
   readonly lastIndex: number | undefined;
   readonly commit: number;
@@ -36,7 +40,7 @@ export interface MemberFiles {
 export async function readMemberFiles(files: ServerFiles): Promise<MemberFiles> {
   const names = await files.list(SNAPSHOTS);
   // Before the log: etcd writes an entry there first.
-  const state = await files.read(STATE_FILE, readState);
+  const state = await readStateFile(files);
   const logNames = (await files.list('.')).filter((name) => WAL_NAME.test(name)).sort();
   const log = await readLog(files, logNames);
   const snapshotIndex = await newestSnapshot(files, names, log);
@@ -47,10 +51,19 @@ export async function readMemberFiles(files: ServerFiles): Promise<MemberFiles> 
     gap: gapIn(logNames),
     snapshotIndex,
     hasSentState: names.includes(`${snapshotIndex.toString(16).padStart(16, '0')}.snap.db`),
+    hasMetadata: log.hasMetadata,
+    hasStart: from !== undefined,
     lastIndex: from === undefined ? undefined : lastEntry(log.runs, snapshotIndex, from),
     commit: log.commit,
     removedAt: log.removedAt,
   };
+}
+
+/** Undefined if there is none, or if it is empty: then etcd begins a new one. */
+export async function readStateFile(files: ServerFiles): Promise<EtcdState | undefined> {
+  return await files.read(STATE_FILE, function* (fileBytes) {
+    return fileBytes === 0 ? undefined : yield* readState(fileBytes);
+  });
 }
 
 /** If the log ends at another place the next time, etcd is writing to it. */

@@ -31,12 +31,17 @@ export class Revisions {
     const version = versionIn(value);
     if (version === undefined) return `revision ${revision} cannot be decoded`;
     // A compaction leaves one record of each key that then existed. Later, each key begins with version 1.
-    const isDelete = key[REVISION_BYTES] === TOMBSTONE;
+    const isDelete = isTombstone(key);
     if (revision <= this.#compacted) this.liveKeys += isDelete || version === 0 ? 0 : 1;
     else if (isDelete) this.liveKeys--;
     else if (version === 1) this.liveKeys++;
     return undefined;
   }
+}
+
+/** Whether a record says that its key was deleted. */
+export function isTombstone(key: Uint8Array): boolean {
+  return key[REVISION_BYTES] === TOMBSTONE;
 }
 
 /** The version in a record (mvccpb.KeyValue); undefined if it cannot be decoded. */

@@ -1,7 +1,7 @@
-import { startsWith, strictTextOf, utf8 } from '../../lib/bytes.ts';
 import { Message } from '../../logfmt/protobuf.ts';
 import { replaceFields } from '../../logfmt/replace-fields.ts';
 import { type EntryContent, MASK, maskedEntry } from '../foreign-entry.ts';
+import { kindOf } from './kubernetes.ts';
 import { ENTRY_NORMAL, payloadOf } from './words.ts';
 
 /** An entry whose secrets are masked: the values of Kubernetes Secrets, passwords and tokens. */
@@ -52,25 +52,9 @@ function maskValue(
   );
 }
 
-/** The start of an object that Kubernetes stores as runtime.Unknown: typeMeta = 1 with apiVersion = 1 and kind = 2. */
-const KUBERNETES = utf8('k8s\0');
-
 /** The prefix of the keys can be configured, so the kind of the object counts too. */
-function isSecret(key: string, value: Uint8Array): boolean {
+export function isSecret(key: string, value: Uint8Array): boolean {
   if (value.length === 0) return false;
   if (key.startsWith('/registry/secrets/')) return true;
-  if (startsWith(value, KUBERNETES))
-    return Message.decode(value.subarray(KUBERNETES.length))?.message(1)?.text(2) === 'Secret';
-  return value[0] === 0x7b && kindInJson(value) === 'Secret';
-}
-
-function kindInJson(value: Uint8Array): unknown {
-  const text = strictTextOf(value) ?? '';
-  if (!/"kind"\s*:\s*"Secret"/.test(text)) return undefined;
-  try {
-    const { kind }: { kind?: unknown } = JSON.parse(text);
-    return kind;
-  } catch {
-    return undefined;
-  }
+  return kindOf(value) === 'Secret';
 }

@@ -56,6 +56,10 @@ export class StartReader {
   #metadata = EMPTY_BYTES;
   #crc = 0;
 
+  get hasMetadata(): boolean {
+    return this.#metadata.length > 0;
+  }
+
   /** The files must come in order. */
   *read({ name, fileBytes, isLast }: ForeignFile): Reading<void> {
     const window = new Window(fileBytes, SCAN_CHUNK_BYTES);

@@ -1,7 +1,9 @@
-import { compareBytes, strictTextOf, textOf, utf8 } from '../../lib/bytes.ts';
+import { compareBytes, equalBytes, strictTextOf, textOf, utf8 } from '../../lib/bytes.ts';
 import { counted } from '../../lib/counted.ts';
+import { quotedValue } from '../../lib/quoted-value.ts';
 import { Message } from '../../logfmt/protobuf.ts';
 import type { ForeignMember, ForeignPayload, KeyChange } from '../foreign-entry.ts';
+import { kubernetesText, kubernetesWords } from './kubernetes.ts';
 
 /** The types of entries (raftpb.EntryType). */
 export const ENTRY_NORMAL = 0;
@@ -13,34 +15,43 @@ export const REMOVE_MEMBER = 1n;
 
 /** A request in words, and the keys that it changes. */
 interface Operation {
-  readonly words: string;
+  /** Values are long, and most readers only want the keys. */
+  readonly words: () => string;
   readonly changes?: readonly KeyChange[];
   readonly member?: ForeignMember;
 }
 
 /** Interprets the data of an entry. Never fails: what is not understood has the kind `unknown`. */
 export function payloadOf(type: number, data: Uint8Array): ForeignPayload {
-  if (type === ENTRY_NORMAL && data.length === 0) return payload('noop', { words: '' });
+  if (type === ENTRY_NORMAL && data.length === 0) return payload('noop', { words: () => '' });
   const message = Message.decode(data);
   if (message !== undefined && type === ENTRY_CONF_CHANGE)
     return payload('configuration', memberChange(message));
   if (message !== undefined && type === ENTRY_CONF_CHANGE_V2) {
     const changes = message.messages(2).map((change) => changeWords(change.uint64(1), change.uint64(2)));
     return payload('configuration', {
-      words: changes.length === 0 ? 'leave the joint configuration' : changes.join(', '),
+      words: () => (changes.length === 0 ? 'leave the joint configuration' : changes.join(', ')),
     });
   }
   const operation = message === undefined || type !== ENTRY_NORMAL ? undefined : requestIn(message);
   return operation === undefined
-    ? payload('unknown', { words: counted(data.length, 'byte') })
+    ? payload('unknown', { words: () => counted(data.length, 'byte') })
     : payload('command', operation);
 }
 
 function payload(
   shownKind: ForeignPayload['shownKind'],
-  { changes = [], ...rest }: Operation,
+  { words, changes = [], member }: Operation,
 ): ForeignPayload {
-  return { kind: 'foreign', shownKind, changes, ...rest };
+  return {
+    kind: 'foreign',
+    shownKind,
+    changes,
+    ...(member === undefined ? {} : { member }),
+    get words() {
+      return words();
+    },
+  };
 }
 
 /** The number of a member, as etcd's own programs print it. */
@@ -55,7 +66,7 @@ function memberChange(change: Message): Operation {
   const member: ForeignMember = { id, ...memberIn(change.text(4)), ...removed };
   const name = member.name === undefined ? '' : ` (${member.name})`;
   const place = member.peerUrls === undefined ? '' : ` at ${member.peerUrls.join(', ')}`;
-  return { words: `${changeWords(change.uint64(2), change.uint64(3))}${name}${place}`, member };
+  return { words: () => `${changeWords(change.uint64(2), change.uint64(3))}${name}${place}`, member };
 }
 
 function changeWords(type: bigint, id: bigint): string {
@@ -90,8 +101,8 @@ function oldRequest(request: Message): Operation {
   const value = request.text(4);
   const id = MEMBER_PATH.exec(path)?.[1];
   if (id !== undefined && value !== '')
-    return { words: `describe member ${id}: ${value}`, member: { id, ...memberIn(value) } };
-  return { words: `${request.text(2)} ${path}${value === '' ? '' : ` = ${value}`}` };
+    return { words: () => `describe member ${id}: ${value}`, member: { id, ...memberIn(value) } };
+  return { words: () => `${request.text(2)} ${path}${value === '' ? '' : ` = ${value}`}` };
 }
 
 /** The requests that change no key (etcdserverpb.InternalRaftRequest), by their field. */
@@ -139,7 +150,7 @@ function requestIn(message: Message): Operation | undefined {
   for (const field of message.fieldNumbers) {
     const words = OTHERS[field];
     const request = message.message(field);
-    if (words !== undefined && request !== undefined) return { words: words(request) };
+    if (words !== undefined && request !== undefined) return { words: () => words(request) };
   }
   return undefined;
 }
@@ -149,9 +160,33 @@ function putIn(put: Message): Operation {
   const value = put.bytes(2);
   const lease = put.uint64(3) === 0n ? '' : ` with lease ${memberId(put.uint64(3))}`;
   return {
-    words: `put ${quoted(key)} = ${valueWords(value)}${lease}`,
-    changes: [{ op: 'put', key, value: textOf(value) }],
+    words: () => `put ${quoted(key)} = ${valueWords(value)}${lease}`,
+    changes: [
+      {
+        op: 'put',
+        key,
+        ...groupPart(key),
+        get value() {
+          return textOf(value);
+        },
+        get text() {
+          return kubernetesText(value);
+        },
+      },
+    ],
   };
+}
+
+/** Kubernetes has a part for each kind of resource. Those that users define are below their API group. */
+const RESOURCE = /^\/registry\/(?:[^/]*\.[^/]*\/)?[^/]+\//;
+
+export function groupIn(key: string): string | undefined {
+  return RESOURCE.exec(key)?.[0];
+}
+
+function groupPart(key: string): Pick<KeyChange, 'group'> {
+  const group = groupIn(key);
+  return group === undefined ? {} : { group };
 }
 
 function deleteIn(remove: Message): Operation {
@@ -164,8 +199,12 @@ function deleteIn(remove: Message): Operation {
     return compareBytes(bytes, remove.bytes(1)) >= 0 && (isOpen || compareBytes(bytes, end) < 0);
   };
   return {
-    words: `delete ${keysWords(remove)}`,
-    changes: [isRange ? { op: 'delete-range', key, value: '', covers } : { op: 'delete', key, value: '' }],
+    words: () => `delete ${keysWords(remove)}`,
+    changes: [
+      isRange
+        ? { op: 'delete-range', key, value: '', covers }
+        : { op: 'delete', key, value: '', ...groupPart(key) },
+    ],
   };
 }
 
@@ -180,27 +219,36 @@ function keysWords(range: Message): string {
   const first = quoted(textOf(key));
   if (end.length === 0) return first;
   if (end.length === 1 && end[0] === 0) return `all keys from ${first} on`;
-  const isPrefix = end.length === key.length && end.at(-1) === (key.at(-1) ?? 0) + 1;
+  const isPrefix =
+    end.length === key.length &&
+    end.at(-1) === (key.at(-1) ?? 0) + 1 &&
+    equalBytes(end.subarray(0, -1), key.subarray(0, -1));
   return isPrefix
     ? `all keys that begin with ${first}`
     : `all keys from ${first} to before ${quoted(textOf(end))}`;
 }
 
-/** etcdserverpb.TxnRequest: compare = 1, success = 2, failure = 3. */
+/** etcdserverpb.TxnRequest: compare = 1, success = 2, failure = 3. What it does comes first, then the conditions. */
 function transactionIn(txn: Message): Operation {
-  const conditions = txn.messages(1).map(conditionWords);
   const success = txn.messages(2).map(stepIn);
   const failure = txn.messages(3).map(stepIn);
-  const steps = (operations: readonly Operation[]) =>
-    operations.length === 0 ? 'nothing' : operations.map(({ words }) => words).join('; ');
-  const otherwise = failure.length === 0 ? '' : `, else ${steps(failure)}`;
-  return {
-    words:
-      conditions.length === 0
-        ? steps(success)
-        : `if ${conditions.join(' and ')}: ${steps(success)}${otherwise}`,
-    changes: [...success, ...failure].flatMap(({ changes = [] }) => changes),
+  const words = () => {
+    const [only, ...others] = success.flatMap(({ changes = [] }) => changes);
+    const conditions = txn
+      .messages(1)
+      .map((compare) => conditionWords(compare, others.length === 0 ? only?.key : undefined));
+    const when = conditions.length === 0 ? '' : `, if ${conditions.join(' and ')}`;
+    // Most clients only read the key again.
+    const otherwise = failure.some(({ changes = [] }) => changes.length > 0)
+      ? `, else ${stepWords(failure)}`
+      : '';
+    return `${stepWords(success)}${when}${otherwise}`;
   };
+  return { words, changes: [...success, ...failure].flatMap(({ changes = [] }) => changes) };
+}
+
+function stepWords(steps: readonly Operation[]): string {
+  return steps.length === 0 ? 'nothing' : steps.map(({ words }) => words()).join('; ');
 }
 
 /** etcdserverpb.RequestOp. */
@@ -209,20 +257,25 @@ function stepIn(step: Message): Operation {
   const put = step.message(2);
   const remove = step.message(3);
   const txn = step.message(4);
-  if (range !== undefined) return { words: readWords(range) };
+  if (range !== undefined) return { words: () => readWords(range) };
   if (put !== undefined) return putIn(put);
   if (remove !== undefined) return deleteIn(remove);
-  return txn === undefined ? { words: 'nothing' } : transactionIn(txn);
+  return txn === undefined ? { words: () => 'nothing' } : transactionIn(txn);
 }
 
-/** etcdserverpb.Compare: result = 1, target = 2, key = 3, then a value for each target. */
-function conditionWords(compare: Message): string {
+/** etcdserverpb.Compare: result = 1, target = 2, key = 3, then a value for each target. `only` is the only key that changes. */
+function conditionWords(compare: Message, only: string | undefined): string {
   const result = ['=', '>', '<', '!='][Number(compare.uint64(1))] ?? '?';
   const target = Number(compare.uint64(2));
+  const key = compare.text(3);
   const what = ['version', 'create revision', 'revision', 'value', 'lease'][target] ?? 'something';
   const value =
     target === 3 ? valueWords(compare.bytes(7)) : String(compare.uint64([4, 5, 6, 7, 8][target] ?? 0));
-  return `the ${what} of ${quoted(compare.text(3))} ${result} ${value}`;
+  const whose = key === only ? 'its' : 'the';
+  // A key that does not exist has the revision 0.
+  if (result === '=' && value === '0' && target <= 2)
+    return `${key === only ? 'it' : quoted(key)} does not exist`;
+  return `${whose} ${what}${key === only ? '' : ` of ${quoted(key)}`} ${result} ${value}`;
 }
 
 function alarmWords(alarm: Message): string {
@@ -238,5 +291,6 @@ function quoted(text: string): string {
 /** Kubernetes stores objects that are not text. */
 function valueWords(value: Uint8Array): string {
   const text = strictTextOf(value);
-  return text === undefined ? counted(value.length, 'byte') : quoted(text);
+  if (text !== undefined) return quotedValue(text);
+  return kubernetesWords(value) ?? counted(value.length, 'byte');
 }

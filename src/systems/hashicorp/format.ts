@@ -1,11 +1,15 @@
 import { isBolt } from '../../logfmt/bbolt-pages.ts';
 import { msgpackBytes } from '../../logfmt/msgpack.ts';
 import type { ForeignFormat } from '../log-format.ts';
+import { VAULT_STATE } from '../vault/state.ts';
 import { continuation } from './continuation.ts';
 import { BoltReader, logIn } from './log.ts';
 import { Parts } from './parts.ts';
+import { ProgramReplay } from './program-replay.ts';
+import { savedKeys } from './saved-keys.ts';
 import { withoutSecrets } from './secrets.ts';
 import { conclude } from './would-start.ts';
+import { writesOf } from './writes.ts';
 
 /**
  * The log of hashicorp/raft in a file of raft-boltdb, as Consul, Nomad, Vault and others have it. The bucket `logs` has an
@@ -13,20 +17,30 @@ import { conclude } from './would-start.ts';
  */
 export const RAFT_BOLTDB: ForeignFormat = {
   system: 'raft-boltdb',
+  library: 'hashicorp/raft',
+  hasPrograms: true,
   places: ['.', 'raft.db', 'raft/raft.db', 'server/raft/raft.db'],
+  file: 'raft.db',
   isStart: isBolt,
   isAppendOnly: false,
-  hasTimes: true,
   namesCluster: false,
   hasOwnFirstConfiguration: true,
   reader: (visitor) => new BoltReader(visitor),
   recordBytes: msgpackBytes,
-  entryAt: (bytes, offset) => {
-    const recordBytes = msgpackBytes(bytes);
-    const log = logIn(bytes.subarray(0, recordBytes));
-    return log && new Parts().entry(log, { offset, recordBytes });
+  entryAt: (bytes, offset, earlier = []) => {
+    const parts = new Parts();
+    const read = (record: Uint8Array) => {
+      const recordBytes = msgpackBytes(record);
+      const log = logIn(record.subarray(0, recordBytes));
+      return log && parts.entry(log, { offset, recordBytes });
+    };
+    return [...earlier, bytes].map(read).at(-1);
   },
   withoutSecrets,
+  writes: () => writesOf,
+  replay: (start) => new ProgramReplay(start),
+  savedKeys: async (files) => await savedKeys('.', files),
+  state: { path: '../vault.db', format: VAULT_STATE },
   continuation,
   conclude: (log, files) =>
     conclude(log, files, {

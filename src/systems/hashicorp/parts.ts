@@ -40,7 +40,8 @@ export class Parts {
       if (whole === undefined) return partPayload(log, part);
       return { ...payloadOf({ ...log, data: whole }), ...(part === undefined ? {} : { whole }) };
     };
-    return { offset, index, term, command: data, foreign: new ForeignPart(payload, recordBytes, crc) };
+    const foreign = new ForeignPart(payload, recordBytes, { crc, partOf: part?.command });
+    return { offset, index, term, command: data, foreign };
   }
 
   /** The whole command, if this is the last part that it lacked. */

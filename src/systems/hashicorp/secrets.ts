@@ -1,14 +1,16 @@
-import { concatBytes } from '../../lib/bytes.ts';
+import { concatBytes, textOf } from '../../lib/bytes.ts';
 import { decodeMsgpack, isFields, msgpackBytes, type Value } from '../../logfmt/msgpack.ts';
+import { isProtobufCommand } from '../consul/words.ts';
 import { type EntryContent, MASK, maskedEntry } from '../foreign-entry.ts';
+import { isSecretValue } from './secret-values.ts';
 import { payloadOf } from './words.ts';
 
 /** hashicorp/raft's LogType of a command. */
 const COMMAND = 0;
 
 /**
- * An entry whose secrets are masked: tokens and keys in the messages of Consul and Nomad. Vault encrypts its values. Of a
- * command in several entries, no bytes are shown, because a secret can be in any part.
+ * An entry whose secrets are masked, in the messages of Consul and Nomad. Vault encrypts its values. Of a command in several
+ * entries, no bytes are shown, because a secret can be in any part.
  */
 export function withoutSecrets<Entry extends EntryContent>(entry: Entry): Entry {
   const payload = entry.foreign?.payload;
@@ -16,17 +18,13 @@ export function withoutSecrets<Entry extends EntryContent>(entry: Entry): Entry 
   const { whole, timeMs } = payload;
   if (whole === null) return maskedEntry(entry, MASK, () => payload);
   const data = whole ?? entry.command;
+  // Those of Consul's peerings have secrets, and the words say only how long they are.
+  if (isProtobufCommand(data))
+    return maskedEntry(entry, concatBytes([data.subarray(0, 1), MASK]), () => payload);
   const masked = maskMessage(data);
   const decode = () => (masked === data ? payload : payloadOf({ type: COMMAND, data: masked, timeMs }));
   return maskedEntry(entry, whole === undefined ? masked : MASK, decode);
 }
-
-/**
- * Where messages have secrets: the names of the fields, from the outermost on. An ACL token has a public `AccessorID` and
- * its `SecretID`. In Consul before 1.4, the `ID` of an ACL was the secret.
- */
-const SECRET_FIELD =
-  /(?:Token|\.SecretID|\.ACL\.ID|PrivateKey|SigningKey|KeyEncryptionKey|ClientSecret|JWT|Password|Authorization|\.SignedIdentities\..*)$/;
 
 /** A byte for the type, then the fields in MessagePack. */
 function maskMessage(data: Uint8Array): Uint8Array {
@@ -54,10 +52,27 @@ function maskFields(bytes: Uint8Array, fields: Value | undefined): Uint8Array {
 }
 
 /** The secret values in a message, in its order. They are views of it. */
-function secretsIn(value: Value, path = ''): readonly Uint8Array[] {
-  if (value instanceof Uint8Array) return value.length > 0 && SECRET_FIELD.test(path) ? [value] : [];
-  if (isFields(value)) return [...value].flatMap(([name, each]) => secretsIn(each, `${path}.${name}`));
-  return Array.isArray(value) ? value.flatMap((each) => secretsIn(each, path)) : [];
+function secretsIn(value: Value, path = '', name = ''): readonly Uint8Array[] {
+  if (value instanceof Uint8Array)
+    return isSecretValue(value, path, name) || hasSecretsInside(value, path) ? [value] : [];
+  if (isFields(value)) {
+    const key = value.get('Key');
+    return [...value].flatMap(([field, each]) =>
+      // A value of the key-value store is called by its key.
+      secretsIn(
+        each,
+        `${path}.${field}`,
+        field === 'Value' && key instanceof Uint8Array ? textOf(key) : field,
+      ),
+    );
+  }
+  return Array.isArray(value) ? value.flatMap((each) => secretsIn(each, path, name)) : [];
+}
+
+/** Some of Consul's configuration entries are fields in MessagePack inside a value. */
+function hasSecretsInside(value: Uint8Array, path: string): boolean {
+  const fields = decodeMsgpack(value);
+  return isFields(fields) && msgpackBytes(value) === value.length && secretsIn(fields, path).length > 0;
 }
 
 /** The length of the type and the length in front of a text, which has several forms. */

@@ -1,16 +1,17 @@
 import { strictTextOf } from '../../lib/bytes.ts';
 import { SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
 import { Crc64 } from '../../logfmt/crc64.ts';
+import type { Position } from '../../logfmt/frame.ts';
 import type { Reading } from '../../logfmt/window.ts';
 import type { ServerFiles, StateReport } from '../log-format.ts';
 import { serverList } from './entries.ts';
 import type { SavedState } from './saved-state.ts';
 
 /** TERM-INDEX-MILLISECONDS: a directory with the state after the entry at INDEX. Others are not finished. */
-const SNAPSHOT_NAME = /^\d+-(\d+)-\d+$/;
+const SNAPSHOT_NAME = /^(\d+)-(\d+)-\d+$/;
 
 export function snapshotIndex(name: string): bigint | undefined {
-  const digits = SNAPSHOT_NAME.exec(name)?.[1];
+  const digits = SNAPSHOT_NAME.exec(name)?.[2];
   return digits === undefined ? undefined : BigInt(digits);
 }
 
@@ -22,37 +23,60 @@ interface Description {
   readonly servers: string;
 }
 
-/** Checks the snapshots in `raft/snapshots` as a server does when it starts: it takes the newest that is whole. */
-export async function readSnapshots(raftDirectory: string, files: ServerFiles): Promise<SavedState> {
+interface Snapshot extends Position {
+  readonly name: string;
+  /** From the directory of the log. */
+  readonly path: string;
+}
+
+/** The newest first. */
+export async function snapshotsIn(raftDirectory: string, files: ServerFiles): Promise<readonly Snapshot[]> {
   const directory = `${raftDirectory}/snapshots`;
-  const newestFirst = (await files.list(directory))
+  return (await files.list(directory))
     .flatMap((name) => {
-      const index = snapshotIndex(name);
-      return index === undefined ? [] : { name, index };
+      const [, term, index] = SNAPSHOT_NAME.exec(name) ?? [];
+      if (term === undefined || index === undefined) return [];
+      return { name, path: `${directory}/${name}`, term: BigInt(term), index: BigInt(index) };
     })
     .sort((a, b) => (a.index < b.index ? 1 : -1));
+}
+
+/**
+ * Checks the snapshots in `raft/snapshots` as a server does when it starts: it takes the newest that is whole. Those without a
+ * readable `meta.json` are not there for it.
+ */
+export async function readSnapshots(raftDirectory: string, files: ServerFiles): Promise<SavedState> {
+  const directory = `${raftDirectory}/snapshots`;
   const reports = new Map<string, StateReport>();
-  for (const { name, index } of newestFirst) {
-    const path = `${directory}/${name}`;
+  let isRefused = false;
+  for (const { name, path, index } of await snapshotsIn(raftDirectory, files)) {
     const described = await files.read(`${path}/meta.json`, readDescription);
-    const problem =
-      described === undefined
-        ? 'its meta.json is missing or damaged'
-        : await problemIn(path, described, files);
+    const problem = await problemIn(path, files, described);
     // A running server deletes old ones.
     if (problem !== undefined && !(await files.list(directory)).includes(name)) continue;
     const facts = [{ name: 'index', value: String(index) }];
     reports.set(path, { ok: problem === undefined, facts, problems: problem === undefined ? [] : [problem] });
-    if (problem === undefined) return { reports, index, servers: described?.servers };
+    if (problem === undefined)
+      return {
+        reports,
+        path: `raft/snapshots/${name}`,
+        index,
+        isRefused: false,
+        servers: described?.servers,
+      };
+    isRefused ||= described !== undefined;
   }
-  return { reports, index: undefined };
+  return { reports, path: undefined, index: undefined, isRefused };
 }
 
-async function problemIn(
+/** Why a server cannot load a snapshot. */
+export async function problemIn(
   path: string,
-  { bytes, crc }: Description,
   files: ServerFiles,
+  described?: Description,
 ): Promise<string | undefined> {
+  const { bytes, crc } = described ?? (await files.read(`${path}/meta.json`, readDescription)) ?? {};
+  if (bytes === undefined) return 'its meta.json is missing or damaged';
   const state = await files.read(`${path}/state.bin`, readSum);
   if (state === undefined) return 'its state.bin is missing';
   if (state.bytes !== bytes) return `its state.bin has ${state.bytes} bytes instead of ${bytes}`;

@@ -1,10 +1,11 @@
 import { strictTextOf, textOf } from '../../lib/bytes.ts';
 import { counted } from '../../lib/counted.ts';
+import { quotedValue } from '../../lib/quoted-value.ts';
 import { isFields, type Value } from '../../logfmt/msgpack.ts';
 import type { ForeignPayload, KeyChange } from '../foreign-entry.ts';
 
-/** A command in words, and the keys that it changes. */
-export interface Command extends Pick<ForeignPayload, 'words' | 'changes'> {
+/** A command in words, the keys that it changes, and for whom. */
+export interface Command extends Pick<ForeignPayload, 'words' | 'changes' | 'client'> {
   /** The program that writes such commands, if they show it. */
   readonly program?: Program;
 }
@@ -23,7 +24,7 @@ export function messageCommand(
 }
 
 function changeWords({ op, key, value }: KeyChange): string {
-  return `${op} ${quoted(key)}${value === '' ? '' : ` = ${quoted(value)}`}`;
+  return `${op} ${quoted(key)}${value === '' ? '' : ` = ${quotedValue(value)}`}`;
 }
 
 export function wordsOf(value: Value | undefined): string {
@@ -37,6 +38,11 @@ function plain(value: Value): unknown {
   if (isFields(value)) return Object.fromEntries([...value].map(([name, each]) => [name, plain(each)]));
   if (typeof value === 'bigint') return String(value);
   return Array.isArray(value) ? value.map(plain) : value;
+}
+
+/** Part of a change whose value is binary. */
+export function binaryValue(value: Value | undefined): { readonly bytes?: Uint8Array } {
+  return value instanceof Uint8Array && strictTextOf(value) === undefined ? { bytes: value } : {};
 }
 
 export function textWords(data: Uint8Array): string {

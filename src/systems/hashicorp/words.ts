@@ -20,8 +20,8 @@ export function payloadOf({ type, data, timeMs }: Pick<RaftLog, 'type' | 'data' 
     ...(timeMs === undefined ? {} : { timeMs }),
   } as const;
   if (common.shownKind === 'command') {
-    const { words, changes } = commandIn(data);
-    return { ...common, words, changes };
+    const { words, changes, client } = commandIn(data);
+    return { ...common, words, changes, ...(client === undefined ? {} : { client }) };
   }
   const words = type === CONFIGURATION ? configurationWords(data) : type === BARRIER ? 'barrier' : '';
   return { ...common, words, changes: [] };

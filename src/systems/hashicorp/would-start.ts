@@ -16,6 +16,8 @@ export interface Store {
   readonly onDamage: string;
   /** Why the server would not start, from other files of the log. */
   readonly failure?: string | undefined;
+  /** Reads the index of the last entry again. Only for a log that accepts no entry after a gap. */
+  readonly readLast?: () => Promise<bigint | undefined>;
 }
 
 /** `raft` with the log in it, or `raft/wal`, at the end of a path. */
@@ -32,19 +34,26 @@ export async function conclude(log: CheckedLog, files: ServerFiles, store: Store
       ? await readVaultState(`${raftDirectory}/..`, files)
       : await readSnapshots(raftDirectory, files);
   const isCopy = !around.includes('serf') && !around.includes('node-id');
-  const onStart = log.isWhole ? (store.failure ?? failureOf(log, state, isCopy)) : undefined;
-  const failure = onStart ?? (log.ok ? undefined : store.onDamage);
+  const onStart = log.isWhole
+    ? (store.failure ??
+      withoutState(log, files, { state, program }) ??
+      failureOf(log, state, isCopy) ??
+      (await shortLog(log, state, store)))
+    : undefined;
+  const onDamage = log.first === undefined ? 'would not start, because its log is damaged' : store.onDamage;
+  const failure = onStart ?? (log.ok ? undefined : onDamage);
   if (failure === undefined) {
     const [whole, damaged] = [true, false].map((ok) =>
       [...state.reports].filter(([, each]) => each.ok === ok),
     );
+    const instead = state.index === undefined ? 'from its log' : 'with the one before';
     const notes = (damaged ?? []).map(
       ([path, { problems }]) =>
-        `${path.replace(raftDirectory, 'raft')} is damaged: ${problems.join(', ')}. The server starts with the one before.`,
+        `${path.replace(raftDirectory, 'raft')} is damaged: ${problems.join(', ')}. The server starts ${instead}.`,
     );
     return { states: new Map(whole), advice: [...notes, ...missingPart(log, state, program)] };
   }
-  const names = await namesOf(log, files, { state, store });
+  const names = { ...(await namesOf(log, files, { state, store, program })), filesThere: around };
   const advice =
     program === undefined
       ? ['Remove it from its cluster, move its raft directory away, and start it again as a new server.']
@@ -55,14 +64,45 @@ export async function conclude(log: CheckedLog, files: ServerFiles, store: Store
 /** Why the server would not start, although its log is whole. */
 function failureOf(
   { first }: CheckedLog,
-  { reports, index }: SavedState,
+  { reports, index, isRefused }: SavedState,
   isCopy: boolean,
 ): string | undefined {
-  if (index === undefined && reports.size > 0) return 'would not start, because its state is damaged';
+  if (isRefused) return 'would not start, because its state is damaged';
   if (first === undefined || first.index <= (index ?? 0n) + 1n || (reports.size === 0 && isCopy))
     return undefined;
   const state = index === undefined ? 'it has no snapshot' : `its state ends with entry ${index}`;
   return `would not start: ${state}, but its log begins with entry ${first.index}`;
+}
+
+/**
+ * A server continues after its state, unless a leader sends what is missing. `raft.db` may have a gap there, but `raft/wal` refuses the next entry: "non-monotonic log
+ * entries".
+ */
+async function shortLog(
+  { last }: CheckedLog,
+  { index }: SavedState,
+  { readLast }: Store,
+): Promise<string | undefined> {
+  const isShort = (end: bigint | undefined) => end !== undefined && index !== undefined && end < index;
+  // A running server may have written to both since the log was read.
+  if (readLast === undefined || !isShort(last?.index)) return undefined;
+  const end = await readLast();
+  if (!isShort(end)) return undefined;
+  return `may stay sealed or without a leader: its log ends with entry ${end}, but its state has entry ${index}`;
+}
+
+/** Vault without the state in `vault.db` starts, but as a new server, and makes an empty file. */
+function withoutState(
+  { last }: CheckedLog,
+  { directory }: ServerFiles,
+  found: { readonly state: SavedState; readonly program: Program | undefined },
+): string | undefined {
+  if (found.program !== 'Vault' || last === undefined || !RAFT_DIRECTORY.test(directory)) return undefined;
+  const hasState = [...found.state.reports.values()].some(
+    ({ ok, facts }) => !ok || factIn(facts, 'keys') !== '0',
+  );
+  if (hasState) return undefined;
+  return `also needs ${STATE_FILE}, which is missing or empty here. If this is only a copy of the log, copy that file too. Without it, Vault would run, but stay sealed and uninitialized`;
 }
 
 /** What has to be there too, if only a part of the files was copied. */
@@ -96,21 +136,27 @@ function programAround(around: readonly string[], raft: readonly string[]): Prog
 }
 
 async function namesOf(
-  { ok, facts }: CheckedLog,
+  { ok, facts, last }: CheckedLog,
   files: ServerFiles,
-  { state, store }: { readonly state: SavedState; readonly store: Store },
-): Promise<ServerNames> {
+  found: { readonly state: SavedState; readonly store: Store; readonly program: Program | undefined },
+): Promise<Omit<ServerNames, 'filesThere'>> {
+  const { state, store, program } = found;
   const id = (await files.read(`${store.raftDirectory}/../node-id`, readText))?.trim();
-  const servers = (factIn(facts, 'servers') ?? state.servers)?.split(', ') ?? [];
-  const { directory } = files;
+  // A log that is damaged or too short may lack others that joined. Vault has them in its state, too.
+  const hasAll = ok && (last?.index ?? 0n) >= (state.index ?? 0n);
+  const inState = hasAll || (program === 'Vault' && state.path !== undefined) ? state.servers : undefined;
+  const servers = ((hasAll ? factIn(facts, 'servers') : undefined) ?? inState)?.split(', ') ?? [];
   return {
     id,
-    // A damaged log may lack others that joined.
-    isAlone: ok && servers.length === 1 && (id === undefined || servers[0]?.startsWith(`${id} at `) === true),
-    dataDirectory: RAFT_DIRECTORY.test(directory)
-      ? shellWord(directory.replace(RAFT_DIRECTORY, '') || '.')
-      : undefined,
+    isAlone: servers.length === 1 && (id === undefined || servers[0]?.startsWith(`${id} at `) === true),
+    dataDirectory: dataDirectoryAround(files),
+    ownState: state.path,
   };
+}
+
+/** Quoted for a shell; undefined if the files are not in `raft`. */
+export function dataDirectoryAround({ directory }: ServerFiles): string | undefined {
+  return RAFT_DIRECTORY.test(directory) ? shellWord(directory.replace(RAFT_DIRECTORY, '') || '.') : undefined;
 }
 
 function* readText(fileBytes: number): Reading<string | undefined> {

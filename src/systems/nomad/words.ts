@@ -1,3 +1,4 @@
+import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { type Fields, isFields, type Value } from '../../logfmt/msgpack.ts';
 import type { KeyChange } from '../foreign-entry.ts';
 import { messageIn } from '../hashicorp/message.ts';
@@ -12,11 +13,28 @@ export function nomadCommand(data: Uint8Array): Command | undefined {
   return messageCommand('Nomad', MESSAGES[type] || `message ${type}`, { fields, changes: changesIn(fields) });
 }
 
-/** A change of a variable. Its value is encrypted. */
+/** They take place only if nobody has changed the variable since ModifyIndex. */
+const CONDITIONAL: ReadonlySet<string> = new Set(['cas', 'delete-cas']);
+
 function changesIn(fields: Fields): readonly KeyChange[] {
-  const variable: Value | undefined = fields.get('Var');
-  if (!isFields(variable) || !variable.has('Path')) return [];
-  return [{ op: wordsOf(fields.get('Op')), key: wordsOf(variable.get('Path')), value: '' }];
+  const variable = variableIn(fields.get('Var'));
+  if (variable === undefined) return [];
+  const { key, bytes, index } = variable;
+  const op = wordsOf(fields.get('Op'));
+  return [{ op, key, value: '', bytes, ...(CONDITIONAL.has(op) ? { ifIndex: index } : {}) }];
+}
+
+/** A variable in a request or a snapshot. Its value is encrypted. */
+export function variableIn(
+  fields: Value | undefined,
+): { readonly key: string; readonly bytes: Uint8Array; readonly index: bigint } | undefined {
+  if (!isFields(fields) || !fields.has('Path') || !fields.has('KeyID')) return undefined;
+  const [data, index] = [fields.get('Data'), fields.get('ModifyIndex')];
+  return {
+    key: wordsOf(fields.get('Path')),
+    bytes: data instanceof Uint8Array ? data : EMPTY_BYTES,
+    index: typeof index === 'number' || typeof index === 'bigint' ? BigInt(index) : 0n,
+  };
 }
 
 /** By their number (nomad/structs of Nomad 2.0). Numbers without a name are those of Nomad Enterprise. */

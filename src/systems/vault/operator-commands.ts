@@ -11,11 +11,14 @@ export const VAULT: Commands = {
     'vault operator raft join https://LEADER:8200   # not needed with retry_join',
     'vault operator unseal   # with the keys of the cluster',
   ],
-  restore: [
+  fromState: ['# Start Vault.', 'vault operator unseal'],
+  restoreFile: (path) =>
+    `vault operator raft snapshot restore ${path}   # with -force into a cluster that has other keys`,
+  restore: (backup) => [
     'vault operator init -key-shares=1 -key-threshold=1   # these keys are needed only once',
     'vault operator unseal',
     'vault login',
-    'vault operator raft snapshot restore -force BACKUP',
+    `vault operator raft snapshot restore -force ${backup}`,
     'vault operator unseal   # with the keys of the backup',
   ],
 };

@@ -11,6 +11,9 @@ const OTHERS: Readonly<Record<number, string>> = { 4: 'a snapshot was restored',
 /** A message of one byte, which has no operations. */
 const CHECKPOINT = 16;
 
+/** The secrets engines and login methods have a UUID for each mount. */
+const MOUNT = /^(?:logical|auth)\/[^/]+\//;
+
 /** A command of Vault: Protocol Buffers with a list of operations (LogData), each with op_type = 1, key = 3 and value = 4. */
 export function vaultCommand(data: Uint8Array): Command | undefined {
   if (data.length === 1 && data[0] === CHECKPOINT)
@@ -33,9 +36,11 @@ export function vaultCommand(data: Uint8Array): Command | undefined {
       .filter((word) => word !== '')
       .join(' '),
   );
-  const changes = operations.flatMap(({ type, key, text }): readonly KeyChange[] => {
+  const changes = operations.flatMap(({ type, key, value, text }): readonly KeyChange[] => {
     const op = CHANGES[type];
-    return op === undefined ? [] : [{ op, key, value: text }];
+    return op === undefined ? [] : [{ op, key, value: text, ...(op === 'put' ? { bytes: value } : {}) }];
   });
-  return { program: 'Vault', words: words.join('; '), changes };
+  const mount = MOUNT.exec(changes[0]?.key ?? '')?.[0];
+  const client = mount === undefined ? {} : { client: mount };
+  return { program: 'Vault', words: words.join('; '), changes, ...client };
 }

@@ -3,7 +3,13 @@ import type { Problem } from '../../../logfmt/damage.ts';
 import type { Position } from '../../../logfmt/frame.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
 import { type Reading, Window } from '../../../logfmt/window.ts';
-import type { ForeignFact, ForeignFile, ForeignReader, ForeignVisitor } from '../../log-format.ts';
+import type {
+  ForeignFact,
+  ForeignFile,
+  ForeignReader,
+  ForeignVisitor,
+  ServerFiles,
+} from '../../log-format.ts';
 import { Entries } from '../entries.ts';
 import { stableFacts } from '../stable.ts';
 import { CATALOG_FILE, type Catalog, readCatalog } from './catalog.ts';
@@ -55,7 +61,8 @@ export class WalReader implements ForeignReader {
     let window = new Window(file.fileBytes, SCAN_CHUNK_BYTES);
     // Limits the work for files that were made to look like many long batches.
     const budget = { bytesLeft: 16 * file.fileBytes + 64 * SCAN_CHUNK_BYTES };
-    let dataEnd = 0;
+    // Searched once: a busy program would always have written more, and the rest of the file is long.
+    let dataEnd: number | undefined;
     for (let offset = this.#resumeAt.offset; offset < window.fileBytes; ) {
       const batch = yield* batchAt(window, offset, budget);
       if (batch?.isIntact === true) {
@@ -64,8 +71,8 @@ export class WalReader implements ForeignReader {
         this.#resumeAt = { name: file.name, offset, progress: this.#progress };
         continue;
       }
-      if (offset >= dataEnd) dataEnd = yield* findDataEnd(window, offset);
-      if (dataEnd === offset) {
+      dataEnd ??= yield* findDataEnd(window, offset);
+      if (offset >= dataEnd) {
         const detail = 'space for later records';
         this.#report({ kind: 'zero-tail', offset, end: window.fileBytes, detail, fatal: false });
         return;
@@ -134,6 +141,22 @@ function* findNextBatch(window: Window, { from, dataEnd, budget }: Search): Read
     budget.bytesLeft -= ALIGNMENT;
     const batch = yield* batchAt(window, offset, budget);
     if (batch?.isIntact === true) return offset;
+  }
+  return undefined;
+}
+
+/** The index of the last entry that the log has now. */
+export async function lastIndexIn(files: ServerFiles): Promise<bigint | undefined> {
+  const names = (await files.list('.')).filter((name) => segmentNamed(name) !== undefined).sort();
+  for (const name of names.reverse()) {
+    let last: bigint | undefined;
+    const entry = ({ index }: Position) => {
+      last = index;
+    };
+    const reader = new WalReader({ entry, problem: () => {} });
+    await files.read(CATALOG_FILE, reader.catalog.read);
+    await files.read(name, (fileBytes) => reader.read({ name, fileBytes, isLast: true }));
+    if (last !== undefined) return last;
   }
   return undefined;
 }

@@ -1,0 +1,45 @@
+import type { DatedRange } from '../../inspect/foreign/log-times.ts';
+import type { LogLocation } from '../../inspect/locate.ts';
+import { logProgress } from '../../inspect/progress.ts';
+import { Selection, type SelectionRequest } from '../../inspect/selection.ts';
+import { sourceOf } from '../../inspect/source-of.ts';
+import { localTime } from '../../inspect/time-text.ts';
+import { usage } from '../values.ts';
+import { withProgressBar } from './progress.ts';
+
+/**
+ * The entries of a log that some flags select. If its entries have no times, `note` is told what is known about them. Errors:
+ * `usage`.
+ */
+export async function selectionIn(
+  location: LogLocation,
+  flags: SelectionRequest,
+  note: (text: string) => void,
+): Promise<Selection> {
+  // Wrong flags are reported before the log is read.
+  const selection = await Selection.of(flags);
+  if (!selection.hasTimes) return selection;
+  const times = await withProgressBar('Reading times', async ({ update }) =>
+    sourceOf(location).times(await logProgress(location, update)),
+  );
+  if (times === undefined) return selection;
+  if (!times.areKnown)
+    throw usage('Nothing in this log says when its entries were written.', [
+      'Select them by index: --from, --to',
+    ]);
+  const dated = await Selection.of(flags, times);
+  if (dated.dated !== undefined) note(datedWords(dated.dated));
+  return dated;
+}
+
+/** What the log says about the time of the selected entries. */
+function datedWords({ from, to, afterMs, beforeMs }: DatedRange): string {
+  // To whole seconds, away from the entries.
+  const known = [
+    ...(afterMs === undefined ? [] : [`after ${localTime(afterMs)}`]),
+    ...(beforeMs === undefined ? [] : [`before ${localTime(beforeMs + 999)}`]),
+  ];
+  const range = to === undefined ? `those from index ${from} on` : `index ${from} to ${to}`;
+  const when = known.length === 0 ? 'may all be from that time' : `were written ${known.join(' and ')}`;
+  return `Entries of this log have no times. By what some of them say, ${range} ${when}.`;
+}

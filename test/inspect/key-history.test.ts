@@ -1,0 +1,134 @@
+import { cp, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import type { ForeignKeyChange } from '../../src/inspect/foreign/key-history.ts';
+import { keysInFile } from '../../src/inspect/foreign/state-file.ts';
+import { locateAnyLog } from '../../src/inspect/locate-any.ts';
+import { Secrets } from '../../src/inspect/secrets.ts';
+import { sourceOf } from '../../src/inspect/source-of.ts';
+import { textOf } from '../../src/lib/bytes.ts';
+import { ForeignPart, type KeyChange } from '../../src/systems/foreign-entry.ts';
+import { KeyReplay } from '../../src/systems/hashicorp/replay.ts';
+import { collect, TempDir } from './temp-dir.ts';
+
+const FIXTURES = join(import.meta.dirname, '../fixtures');
+
+async function sourceIn(name: string) {
+  return sourceOf(await locateAnyLog(join(FIXTURES, name)));
+}
+
+async function historyOf(name: string, key: string, secrets?: Secrets) {
+  const { changes } = await (await sourceIn(name)).historyOf(key, { secrets });
+  return (await collect(changes)) as ForeignKeyChange[];
+}
+
+describe('the history of a key in etcd', () => {
+  it('has what Kubernetes did, when about, and through which member', async () => {
+    const changes = await historyOf('etcd/kubernetes', '/registry/pods/default/web-1');
+    expect(changes.map(({ index, revision, member, change }) => [index, revision, member, change])).toEqual([
+      ['12', '5', 'm1', 'created: Pod, nginx:1.25, Pending'],
+      ['13', '6', 'm1', 'phase: Pending -> Running'],
+      ['28', '19', 'm1', 'DELETED'],
+    ]);
+    expect(changes.map(({ time, timeIs }) => [time?.slice(0, 16), timeIs])).toEqual(
+      Array(3).fill(['2026-12-23T22:02', 'about']),
+    );
+  });
+
+  it('has the attempts that failed, with their reasons', async () => {
+    expect(await historyOf('etcd/kubernetes', '/registry/pods/default/web-0')).toMatchObject([
+      { index: '10', refusal: null },
+      { index: '11', refusal: null },
+      { index: '26', op: 'put', revision: null, refusal: 'its condition was false' },
+      { index: '27', op: 'delete', revision: null, refusal: 'its condition was false' },
+    ]);
+    expect(await historyOf('etcd/kubernetes', 'secret/x')).toMatchObject([
+      { caller: 'ann', change: 'not changed: ann may not write "secret/x"' },
+    ]);
+  });
+
+  it('masks a secret, also its last value when it is deleted', async () => {
+    const [created] = await historyOf('etcd/kubernetes', '/registry/secrets/default/db', new Secrets(true));
+    expect(created).toMatchObject({ change: 'created (masked)', after: '(masked)' });
+  });
+
+  it('takes what a client expected for true, if the first entries are gone', async () => {
+    const changes = await historyOf('etcd/restored', 'k1');
+    expect(changes.map(({ index, revision, change }) => [index, revision, change])).toEqual([
+      ['6', '7', 'written: "new"'],
+      ['7', null, 'not changed: its condition was false'],
+      ['8', null, '"new" -> "third"'],
+    ]);
+  });
+});
+
+it('the history of a key in Consul has its changes', async () => {
+  const changes = await historyOf('raft-boltdb/consul.db', 'config/2');
+  expect(changes.map(({ op, change }) => [op, change])).toEqual([
+    ['put', 'created: "value2"'],
+    ['delete', 'DELETED'],
+  ]);
+});
+
+describe('the keys of etcd', () => {
+  const all = () => true;
+  const textsOf = (items: Iterable<{ readonly key: string; readonly value: Uint8Array | string }>) =>
+    [...items].map(({ key, value }) => [key, typeof value === 'string' ? value : textOf(value)]);
+
+  it('after an entry are those that the log leads to', async () => {
+    const { index, items } = await (await sourceIn('etcd/kubernetes')).stateAfter({ at: 35n, isWanted: all });
+    expect(index).toBe(35n);
+    expect(textsOf(items).filter(([key]) => key?.startsWith('config/'))).toEqual([
+      ['config/a', 'one'],
+      ['config/b', 'three'],
+    ]);
+  });
+
+  it('are the same in the log, beside it and in a backup', async () => {
+    const source = await sourceIn('etcd/kubernetes');
+    const last = textsOf((await source.stateAfter({ isWanted: all })).items);
+    // The state beside the log is that after entry 61, so this replays the log from its beginning.
+    const before = textsOf((await source.stateAfter({ at: 60n, isWanted: all })).items);
+    const saved = await keysInFile(join(FIXTURES, 'etcd/kubernetes/member/snap/db'), all);
+    expect(before).toEqual(last.filter(([key]) => key !== 'end'));
+    expect(textsOf(saved?.items ?? [])).toEqual(last);
+    expect(textsOf((await keysInFile(join(FIXTURES, 'etcd/backup.db'), all))?.items ?? [])).not.toEqual([]);
+  });
+
+  it('are unknown where the log begins with a restored state that is not there', async () => {
+    const source = await sourceIn('etcd/restored');
+    await expect(source.stateAfter({ isWanted: all })).rejects.toMatchObject({ code: 'unsupported' });
+  });
+});
+
+it('behind damage, no write is said to have failed because of what is missing', async () => {
+  await using dir = await TempDir.make();
+  await cp(join(FIXTURES, 'etcd/kubernetes'), dir.path, { recursive: true });
+  const log = join(dir.path, 'member/wal/0000000000000000-0000000000000000.wal');
+  const bytes = await readFile(log);
+  // In entry 12, which creates web-1.
+  const at = bytes.indexOf('web-1');
+  bytes[at] = 0;
+  await writeFile(log, bytes);
+  const history = await sourceOf(await locateAnyLog(dir.path)).historyOf('/registry/pods/default/web-1');
+
+  expect(history.resumedAt).toBe(13n);
+  expect(await collect(history.changes)).toMatchObject([
+    { index: '13', change: 'written: Pod, nginx:1.25, Running', refusal: null },
+    { index: '28', change: 'DELETED', refusal: null },
+  ]);
+});
+
+it('in a compacted log of Consul, a condition on a key that no entry has shown counts as true', () => {
+  const replay = new KeyReplay({ isWhole: false, isWanted: () => true });
+  const apply = (index: bigint, change: KeyChange) => {
+    const payload = { kind: 'foreign', shownKind: 'command', words: '', changes: [change] } as const;
+    const foreign = new ForeignPart(() => payload, 0);
+    return replay.apply({ offset: 0, index, term: 1n, command: new Uint8Array(), foreign });
+  };
+  const swap = { op: 'cas', key: 'k', value: 'x', ifIndex: 50n };
+
+  expect(apply(100n, swap).changes[0]?.describe().words).toBe('written: "x"');
+  expect(apply(101n, swap)).toMatchObject({ changes: [], refusal: 'its condition was false' });
+  expect(apply(102n, { op: 'delete', key: 'other', value: '' }).changes).toHaveLength(1);
+});

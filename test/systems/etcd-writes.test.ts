@@ -1,0 +1,87 @@
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { locateAnyLog } from '../../src/inspect/locate-any.ts';
+import { sourceOf } from '../../src/inspect/source-of.ts';
+import { concatBytes, utf8 } from '../../src/lib/bytes.ts';
+import { writerOf } from '../../src/systems/etcd/writer-of.ts';
+import { field, message } from '../support/etcd-wal.ts';
+
+const FIXTURES = join(import.meta.dirname, '../fixtures/etcd');
+
+it.each(['kubernetes', 'mixed', 'member-1', 'overwritten/m3'])(
+  'the changes in %s are those that the whole entries have',
+  async (name) => {
+    const source = sourceOf(await locateAnyLog(join(FIXTURES, name)));
+    const writesOf = await source.writes();
+    const [counted, whole]: unknown[][] = [[], []];
+    for await (const { item } of source.read()) {
+      if (item.type !== 'entry') continue;
+      const { kind, changes } = writesOf(item.frame);
+      const payload = item.frame.foreign?.payload;
+      counted?.push([kind, ...changes.map(({ op, key, group }) => [op, key, group])]);
+      whole?.push([
+        payload?.shownKind,
+        ...(payload?.changes ?? []).map(({ op, key, group }) => [op, key, group]),
+      ]);
+    }
+    expect(counted?.length).toBeGreaterThan(0);
+    expect(counted).toEqual(whole);
+  },
+);
+
+interface Described {
+  readonly kind: string;
+  readonly namespace: string;
+  /** Programs, and the seconds when they wrote. */
+  readonly writes: readonly (readonly [string, number])[];
+  readonly holder?: string;
+}
+
+/** An object as kube-apiserver writes it. */
+function object({ kind, namespace, writes, holder = '' }: Described): Uint8Array {
+  const fields = writes.map(([manager, seconds]) =>
+    field(17, concatBytes([field(1, utf8(manager)), field(4, message(BigInt(seconds), 5n))])),
+  );
+  const metadata = field(1, concatBytes([field(1, utf8('name')), field(3, utf8(namespace)), ...fields]));
+  const specification = field(2, field(1, utf8(holder)));
+  const type = field(1, concatBytes([field(1, utf8('v1')), field(2, utf8(kind))]));
+  return concatBytes([utf8('k8s\0'), type, field(2, concatBytes([metadata, specification]))]);
+}
+
+it('the writer of an object is the program that wrote it last', () => {
+  const pod = object({
+    kind: 'Pod',
+    namespace: 'default',
+    writes: [
+      ['kubelet', 30],
+      ['kube-controller-manager', 20],
+    ],
+  });
+  expect(writerOf(pod)).toBe('kubelet');
+  expect(writerOf(object({ kind: 'Pod', namespace: 'default', writes: [] }))).toBeUndefined();
+});
+
+it('each node is the writer of its own Lease, but a program that elects a leader is one client', () => {
+  const lease = { kind: 'Lease', holder: 'node-7', writes: [['kubelet', 1]] } as const;
+  expect(writerOf(object({ ...lease, namespace: 'kube-node-lease' }))).toBe('node-7');
+  expect(writerOf(object({ ...lease, namespace: 'kube-system' }))).toBe('kubelet');
+  expect(writerOf(object({ ...lease, kind: 'ConfigMap', namespace: 'kube-node-lease' }))).toBe('kubelet');
+});
+
+it('custom resources are JSON, and have their programs too', () => {
+  const write = (manager: string, time: string) => ({
+    apiVersion: 'v1',
+    fieldsType: 'FieldsV1',
+    fieldsV1: { 'f:spec': { 'f:manager': {} } },
+    manager,
+    operation: 'Update',
+    subresource: 'status',
+    time,
+  });
+  const managedFields = [write('operator', '2026-12-21T14:05:00Z'), write('kubectl', '2026-12-20T14:05:00Z')];
+  const value = { apiVersion: 'v1', kind: 'Widget', metadata: { managedFields }, spec: { manager: 'ann' } };
+  const bytes = utf8(JSON.stringify(value));
+  expect(writerOf(bytes)).toBe('operator');
+  expect(writerOf(utf8('{"manager":"ann"}'))).toBeUndefined();
+  expect(writerOf(utf8('text'))).toBeUndefined();
+});
