@@ -8,12 +8,15 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { CLUSTER_DEFAULTS } from '../src/operate/local/prepare.ts';
 import { animation, type Frame } from './terminal-animation.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const PICTURE = join(ROOT, 'docs/story.svg');
 const COLUMNS = 104;
+const ROWS = 26;
 const READING_MS = 2_600;
 
 /** What is typed, with LEADER for the node that leads, and for how many reading times its output stays. */
@@ -35,6 +38,8 @@ const STORY: readonly (readonly [command: string, readings: number])[] = [
 
 const directory = mkdtempSync(join(tmpdir(), 'raft-picture-'));
 const bin = join(directory, 'bin');
+/** The ports of the nodes, in their order. */
+const ports = new Set<string>();
 
 /** Runs a line as a person would, in a shell, and resolves with what it prints. */
 function type(line: string): Promise<string> {
@@ -52,14 +57,26 @@ function type(line: string): Promise<string> {
   });
 }
 
+/** Runs a line of the story. The nodes get free ports, and the default ones in the picture. */
+async function tell(line: string): Promise<string> {
+  const printed = await type(line.replace('--detach', '--detach --base-port 0'));
+  return printed.replaceAll(/(?<=127\.0\.0\.1:)\d+/g, (port) => {
+    ports.add(port);
+    return String(CLUSTER_DEFAULTS.basePort + [...ports].indexOf(port));
+  });
+}
+
 async function play(): Promise<readonly Frame[]> {
   let names: readonly string[] = ['LEADER', 'OTHER'];
   const frames: Frame[] = [];
   for (const [command, readings] of STORY) {
     const line = command.replaceAll('LEADER', names[0] ?? '').replaceAll('OTHER', names[1] ?? '');
-    const printed = (await type(line)).trimEnd().replaceAll(`${directory}/`, '');
+    const printed = (await tell(line)).trimEnd().replaceAll(`${directory}/`, '');
     const output = printed === '' ? [] : printed.split('\n');
-    frames.push({ command: line, output: output.slice(0, 16), durationMs: readings * READING_MS });
+    const durationMs = readings * READING_MS;
+    frames.push({ command: line, output: output.slice(0, ROWS - 1), durationMs });
+    // raft top shows the past, in which as much time has gone by as in the picture.
+    await setTimeout(durationMs);
     if (names[0] !== 'LEADER') continue;
     const { name } = JSON.parse(await type('raft leader show --json'));
     names = [name, name === 'node1' ? 'node2' : 'node1'];
@@ -69,7 +86,7 @@ async function play(): Promise<readonly Frame[]> {
 
 try {
   await type(`mkdir ${bin} && ln -s ${join(ROOT, 'bin/run.js')} ${bin}/raft`);
-  writeFileSync(PICTURE, animation(await play(), { columns: COLUMNS, rows: 26 }));
+  writeFileSync(PICTURE, animation(await play(), { columns: COLUMNS, rows: ROWS }));
 } finally {
   await type('raft cluster down');
   rmSync(directory, { recursive: true });

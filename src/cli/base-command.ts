@@ -16,7 +16,7 @@ import {
 import { type Failure, failureJson, failureOf, failureText, requestedExitCode } from './failure.ts';
 import { jsonLine } from './json.ts';
 import { type EndingSignal, onEndingSignal, signalExitCode } from './signals.ts';
-import { withUsage } from './usage-line.ts';
+import { withUsage } from './unknown-command.ts';
 import { refuseBrokenText } from './values.ts';
 
 /** Flags or arguments by name, as oclif parses them. */

@@ -1,5 +1,8 @@
 import { resolve } from 'node:path';
+import { createClient } from '../client/client.ts';
+import type { RaftClient } from '../client/client-types.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
+import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import { type Scheme, schemeWith } from '../lib/node-url.ts';
 import { type FoundCluster, foundIn } from '../operate/cluster-view.ts';
 import { readCluster } from '../operate/local/cluster-file.ts';
@@ -35,7 +38,8 @@ export async function credentialsIn(files: readonly string[] | undefined): Promi
   return new Credentials(files);
 }
 
-function urlsOfVariable(text: string, scheme: Scheme): readonly string[] {
+/** The addresses in RAFT_SERVER. Errors: `usage`. */
+export function urlsOfVariable(text: string, scheme: Scheme): readonly string[] {
   try {
     return parseNodeUrls(text, scheme);
   } catch (error) {
@@ -54,4 +58,19 @@ export async function requireCluster(
   throw new RaftError('no-such-file', `There is no cluster in ${resolve(directory)}.`, {
     suggestions: ['Create one: raft cluster up -n 5', alternative],
   });
+}
+
+/** Calls `use` with a client of the cluster, and closes the client afterwards. */
+export async function withClient<T>(
+  flags: ServerFlags & { readonly timeout?: number | undefined },
+  use: (client: RaftClient) => Promise<T>,
+): Promise<T> {
+  const { servers, credentials, clusterId } = await findCluster(flags);
+  const timeoutMs = flags.timeout ?? CLIENT_TIMEOUT_MS;
+  const client = createClient({ servers, credentials, clusterId, timeoutMs });
+  try {
+    return await use(client);
+  } finally {
+    client.close();
+  }
 }

@@ -48,11 +48,11 @@ export function tlsFlag(description: string) {
 }
 
 /**
- * The scheme of an address that is given without one. oclif parses each flag by itself, so this looks for --tls in the
- * command line.
+ * The scheme of an address that is given without one. oclif parses each flag by itself, so this looks for --tls, or
+ * the --cacert of etcd, in the command line.
  */
 export function schemeIn({ argv }: Pick<Command, 'argv'>): Scheme {
-  return argv.some((word) => /^--tls(=|$)/.test(word)) ? 'https' : 'http';
+  return argv.some((word) => /^--(tls|cacert)(=|$)/.test(word)) ? 'https' : 'http';
 }
 
 /** The flags that find a cluster. */

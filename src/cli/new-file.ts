@@ -8,7 +8,7 @@ import { systemCodeOf, unwritable } from '../lib/fs-errors.ts';
  */
 export async function writeNewFile(
   path: string,
-  pieces: AsyncIterable<string | Uint8Array>,
+  pieces: AsyncIterable<string | Uint8Array> | Iterable<string>,
   check?: (temporary: string) => Promise<void>,
 ): Promise<void> {
   try {

@@ -18,11 +18,18 @@ export function requireRedirected(what: string): void {
   ]);
 }
 
+let copy: Promise<string> | undefined;
+
 /**
- * A path at which standard input can be read at any place. It is that of a copy without a name, so that nothing is left
- * however the process ends. Errors: `disk-full`, `disk-failed`, `cannot-create`.
+ * A path at which standard input can be read at any place, also several times. It is that of a copy without a name, so that
+ * nothing is left however the process ends. Errors: `disk-full`, `disk-failed`, `cannot-create`.
  */
 export async function copyOfInput(): Promise<string> {
+  copy ??= copyInput();
+  return await copy;
+}
+
+async function copyInput(): Promise<string> {
   try {
     const directory = mkdtempSync(join(tmpdir(), 'raft-'));
     const fd = openSync(join(directory, 'input'), 'wx+', 0o600);

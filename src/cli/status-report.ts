@@ -34,7 +34,8 @@ export function statusText(overview: ClusterOverview): string {
   const health = [writeWords(overview), ...(overview.canWrite ? [toleranceWords(overview)] : [])].join(' ');
   const problems = overview.problems.flatMap(problemLines);
   const more = [...configurationLine(overview), ...upgradeWords(overview), ...problems];
-  return [renderTable(COLUMNS, rows), health, ...more].join('\n');
+  const title = overview.system === undefined ? [] : [overview.system.title];
+  return [...title, renderTable(COLUMNS, rows), health, ...more].join('\n');
 }
 
 /** The overview with suggested commands as `pasteable` writes them. */

@@ -1,13 +1,11 @@
 import { BaseCommand } from '../cli/base-command.ts';
-import { findCluster } from '../cli/find-cluster.ts';
+import { findCluster, withClient } from '../cli/find-cluster.ts';
 import { seconds, serverFlags, size, wholeNumber } from '../cli/flags.ts';
 import { withLiveBar } from '../cli/progress-bar.ts';
 import { prose } from '../cli/prose.ts';
 import { signalExitCode } from '../cli/signals.ts';
-import { BenchmarkProgress } from '../cli/trials/benchmark-progress.ts';
-import { benchmarkText, lossOfLeader } from '../cli/trials/benchmark-report.ts';
+import { BenchmarkProgress, benchmarkText, lossOfLeader } from '../cli/trials/benchmark-report.ts';
 import { usage } from '../cli/values.ts';
-import { withClient } from '../cli/with-client.ts';
 import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { isLoopbackUrl } from '../lib/peer-url.ts';
 import { measureOptimum, PROBE_MS, runBenchmark } from '../operate/benchmark.ts';

@@ -6,16 +6,23 @@ import { jsonLine } from '../cli/json.ts';
 import { LiveArea } from '../cli/live-area.ts';
 import { writeNewFile } from '../cli/new-file.ts';
 import { prose } from '../cli/prose.ts';
-import { chaosActions } from '../cli/trials/chaos-actions.ts';
-import { chaosSummary } from '../cli/trials/chaos-report.ts';
+import { headerNow, Recorder, recordingFile } from '../cli/recording.ts';
+import { chaosActions, chaosSummary } from '../cli/trials/chaos-report.ts';
 import { VIOLATION_EXIT_CODE } from '../cli/trials/violation-exit-code.ts';
 import { STREAM, usage } from '../cli/values.ts';
 import { present } from '../lib/assert.ts';
+import { asRaftError } from '../lib/errors.ts';
+import { foundIn } from '../operate/cluster-view.ts';
+import { type Fault, withFaults } from '../operate/recording/with-faults.ts';
+import { watchCluster } from '../operate/watch-cluster.ts';
 import { Chaos, type ChaosReport } from '../testing/chaos/chaos.ts';
 import { healthyCluster } from '../testing/chaos/healthy-cluster.ts';
 
 const DURATION_MS = 60_000;
 const REFRESH_MS = 500;
+
+/** The time between two overviews of a recording: most faults are short. */
+const RECORDED_MS = 500;
 
 export class ChaosCommand extends BaseCommand {
   static override summary = 'Test a local cluster: cause random faults while clients read and write.';
@@ -42,6 +49,7 @@ Ctrl-C ends the faults early.`;
       helpValue: 'FILE',
       parse: async (text) => parseHistoryFile(text),
     })(),
+    record: recordingFile({ description: 'Write what is seen to a new file, for raft top --replay.' }),
     ...dirFlags,
   };
 
@@ -50,6 +58,8 @@ Ctrl-C ends the faults early.`;
     const cluster = await healthyCluster(await requireCluster(flags.dir));
     const durationMs = flags.duration ?? DURATION_MS;
     const stop = new AbortController();
+    const recorder = new Recorder({ record: flags.record }, headerNow(RECORDED_MS));
+    const faults: Fault[] = [];
     const area = process.stderr.isTTY && !this.jsonEnabled() ? new LiveArea(process.stderr) : undefined;
     const chaos = new Chaos({
       cluster,
@@ -57,6 +67,7 @@ Ctrl-C ends the faults early.`;
       stop: stop.signal,
       actions: await chaosActions(cluster),
       note: (sentence) => {
+        faults.push({ atMs: Date.now(), words: sentence });
         const atMs = Math.round(chaos.progress().elapsedMs);
         area?.clear();
         this.printResult(
@@ -78,9 +89,23 @@ Ctrl-C ends the faults early.`;
         clearInterval(timer);
         area?.clear();
       });
-    const report = flags.history === undefined ? await run() : await writeHistory(flags.history, chaos, run);
+    const over = new AbortController();
+    const watch = async () => {
+      const seen = watchCluster({ ...foundIn(cluster), intervalMs: RECORDED_MS, signal: over.signal });
+      for await (const overview of seen) recorder.add(withFaults(overview, faults));
+    };
+    const watching = flags.record === undefined ? undefined : recorder.during(watch);
+    // The nodes are repaired first, whatever happens to the recording.
+    const problem = watching?.then(() => undefined, asRaftError);
+    const report = await (flags.history === undefined
+      ? run()
+      : writeHistory(flags.history, chaos, run)
+    ).finally(() => over.abort());
     this.printResult(report, () => this.pasteable(chaosSummary(report)));
+    const failure = await problem;
+    if (failure === undefined && flags.record !== undefined) this.note(recorder.summary());
     if (report.violation !== null) this.exit(VIOLATION_EXIT_CODE[report.violation.kind]);
+    if (failure !== undefined) throw failure;
   }
 }
 

@@ -4,13 +4,15 @@ import { BaseCommand } from '../cli/base-command.ts';
 import { seconds, wholeNumber } from '../cli/flags.ts';
 import { type LiveBar, withLiveBar } from '../cli/progress-bar.ts';
 import { prose } from '../cli/prose.ts';
+import { recordingFile } from '../cli/recording.ts';
 import { signalExitCode } from '../cli/signals.ts';
+import { recordSeed } from '../cli/trials/record-seed.ts';
 import { runSeeds, type SeedReport, type SeedsRequest } from '../cli/trials/run-seeds.ts';
-import { SeedProgress } from '../cli/trials/seed-progress.ts';
-import { failureLines, simulationSummary } from '../cli/trials/simulation-report.ts';
+import { failureLines, SeedProgress, simulationSummary } from '../cli/trials/simulation-report.ts';
 import { VIOLATION_EXIT_CODE } from '../cli/trials/violation-exit-code.ts';
-import { parseRange } from '../cli/values.ts';
+import { parseRange, usage } from '../cli/values.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
+import { shellWord } from '../lib/shell-word.ts';
 
 const SEEDS_MAX = 1_000_000;
 const NODES = 5;
@@ -30,6 +32,7 @@ shows the shortest list of faults that was found, and the command that reproduce
     '<%= config.bin %> <%= command.id %>',
     '<%= config.bin %> <%= command.id %> --seeds 1..300 --jobs 2',
     '<%= config.bin %> <%= command.id %> --seeds 17 --faults 3,8 --nodes 3',
+    '<%= config.bin %> <%= command.id %> --seeds 17 --record seed17.ndjson',
   ];
 
   static override flags = {
@@ -59,16 +62,29 @@ shows the shortest list of faults that was found, and the command that reproduce
       description: 'Apply only these faults of the seed, or none of them ("none").',
       helpValue: 'N[,N]',
     }),
+    record: recordingFile({
+      description: 'Write what happens in the run of one seed to a new file, for raft top --replay.',
+    }),
   };
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Simulate);
     const [from, to] = parseRange(flags.seeds, { min: 0, max: SEEDS_MAX });
+    const { record } = flags;
+    if (record !== undefined && from !== to)
+      throw usage('--record needs one seed.', [
+        `raft simulate --seeds ${from} --record ${shellWord(record)}`,
+      ]);
     const options = {
       nodes: flags.nodes ?? NODES,
       durationMs: flags.duration ?? DURATION_MS,
       ...(flags.faults === undefined ? {} : { faults: parseFaults(flags.faults) }),
     };
+    if (record !== undefined) {
+      // The same seed runs again below, for the report.
+      await recordSeed(record, { seed: from, ...options });
+      this.note(`To watch it: raft top --replay ${shellWord(record)}`);
+    }
     const jobs = Math.min(flags.jobs ?? availableParallelism(), to - from + 1);
     const failed: SeedReport[] = [];
     let answered = 0;

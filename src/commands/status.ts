@@ -1,12 +1,15 @@
+import * as Args from '@oclif/core/args';
 import { BaseCommand } from '../cli/base-command.ts';
 import { removedLines } from '../cli/cluster-rows.ts';
-import { findCluster } from '../cli/find-cluster.ts';
+import { etcdFlags, findAnyCluster } from '../cli/find-etcd.ts';
 import { serverFlags } from '../cli/flags.ts';
 import { networkLines } from '../cli/network-lines.ts';
 import { prose } from '../cli/prose.ts';
 import { statusText, withCommands } from '../cli/status-report.ts';
 import { linesFor } from '../cli/terminal.ts';
+import { usage } from '../cli/values.ts';
 import { exitCodeOf } from '../lib/errors.ts';
+import { shellWord } from '../lib/shell-word.ts';
 import type { FoundCluster } from '../operate/cluster-view.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { readLinkFaults } from '../operate/local/link-faults.ts';
@@ -17,22 +20,49 @@ export class Status extends BaseCommand {
 
   static override description =
     prose`The command asks each node directly, so it works without a leader. The exit code is 69 if no leader has a majority.
-The lag of a node is the number of log entries that it is behind the leader. raft top shows more, and keeps it up to date.`;
+The lag of a node is the number of log entries that it is behind the leader. raft top shows more, and keeps it up to date.
+
+It also works with a running etcd: give the addresses of its members and the flags of etcdctl, or set its variables. It sends
+only requests that write nothing.
+
+If all members are down, give their data directories, or copies of them: it says which one to continue from.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
     '<%= config.bin %> <%= command.id %> --server http://127.0.0.1:7600 --json',
+    '<%= config.bin %> <%= command.id %> --endpoints https://10.0.0.1:2379 --cacert ca.crt --cert client.crt --key client.key',
+    '<%= config.bin %> <%= command.id %> member-1 member-2 member-3',
   ];
 
-  static override flags = serverFlags;
+  static override strict = false;
+
+  static override args = {
+    directories: Args.string({
+      description: 'Data directories of members that are all down.',
+      ignoreStdin: true,
+    }),
+  };
+
+  static override flags = { ...serverFlags, ...etcdFlags };
 
   async run(): Promise<void> {
-    const { flags } = await this.parse(Status);
-    const found = await findCluster(flags);
+    const { argv, flags } = await this.parse(Status);
+    if (argv.length > 0) return this.#compare(argv.map(String));
+    const found = await findAnyCluster(flags);
     const overview = withCommands(await lookAtCluster(found), (text) => this.pasteable(text));
     const text = this.pasteable(await textOf(overview, found));
     this.printResult(overview, () => linesFor(text));
     this.exit(overview.leader === null ? exitCodeOf('no-leader') : 0);
+  }
+
+  /** What the logs of members say that cannot be asked. */
+  async #compare(directories: readonly string[]): Promise<void> {
+    const url = directories.find((each) => /^https?:/.test(each));
+    if (url !== undefined)
+      throw usage(`${url} is not a directory.`, [`raft status --server ${shellWord(url)}`]);
+    const argv = [...directories, ...(this.jsonEnabled() ? ['--json'] : [])];
+    if (directories.length === 1) await (await import('./log/verify.ts')).LogVerify.run(argv, this.config);
+    else await (await import('./log/diff.ts')).LogDiff.run(argv, this.config);
   }
 }
 

@@ -1,14 +1,19 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base-command.ts';
-import { findCluster } from '../cli/find-cluster.ts';
+import { etcdFlags, findAnyCluster } from '../cli/find-etcd.ts';
 import { seconds, serverFlags } from '../cli/flags.ts';
 import { topActions } from '../cli/node/actions.ts';
+import { lookUpIn } from '../cli/node/look-up.ts';
 import { prose } from '../cli/prose.ts';
+import { headerNow, Recorder, recordingFile, writePage } from '../cli/recording.ts';
 import { signalExitCode } from '../cli/signals.ts';
 import { withCommands } from '../cli/status-report.ts';
 import { hasFullScreen } from '../cli/terminal.ts';
+import { usage } from '../cli/values.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
+import { readRecording } from '../operate/recording/read-recording.ts';
 import { type WatchClusterOptions, watchCluster } from '../operate/watch-cluster.ts';
+import type { TopEnd } from '../tui/top-on-screen.ts';
 
 const INTERVAL_MS = 1_000;
 
@@ -21,53 +26,129 @@ export class Top extends BaseCommand {
   static override description =
     prose`Shows whether writes are accepted, how many more nodes can fail, which node leads, and which nodes are
 behind or slow. On a terminal it takes the full screen: ? shows the keys, q quits. Otherwise it prints one frame, or
-with --json one object per interval until Ctrl-C.`;
+with --json one object per interval until Ctrl-C. --record and --html keep what is seen, also without a terminal. A
+recording has the names and addresses of the nodes, but no keys and values.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
     '<%= config.bin %> <%= command.id %> --once',
     '<%= config.bin %> <%= command.id %> --server http://127.0.0.1:7600 --json',
+    '<%= config.bin %> <%= command.id %> --record monday.ndjson',
+    '<%= config.bin %> <%= command.id %> --replay monday.ndjson --html monday.html',
   ];
 
   static override flags = {
     once: Flags.boolean({ description: 'Print one frame, or one object with --json, and exit.' }),
     interval: seconds({ description: `Seconds between refreshes. Default: ${INTERVAL_MS / 1000}.` }),
     'read-only': Flags.boolean({ description: 'Disable the keys that stop, start and kill nodes.' }),
+    record: recordingFile({
+      description: 'Write what is seen to a new file until Ctrl-C.',
+    }),
+    replay: recordingFile({
+      description: 'Play a recording, or the output of --json, instead of watching a cluster.',
+    }),
+    html: recordingFile({
+      description: 'Make a page for a browser: of the recording, or of what is seen until Ctrl-C.',
+    }),
     ...serverFlags,
+    ...etcdFlags,
   };
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Top);
-    const found = await findCluster(flags);
+    refuseUseless(flags);
+    if (flags.replay !== undefined) return this.#replay(flags.replay, flags.html);
+    const found = await findAnyCluster(flags);
+    const intervalMs = flags.interval ?? INTERVAL_MS;
+    const { record, html } = flags;
+    const isRecorded = record !== undefined || html !== undefined;
+    const recorder = new Recorder({ record, html }, headerNow(intervalMs));
     const ending = new AbortController();
-    const samples = this.#samples({
-      ...found,
-      signal: ending.signal,
-      intervalMs: flags.interval ?? INTERVAL_MS,
-    });
-    const isJson = this.jsonEnabled();
+    // A recording ends in no other way.
+    if (isRecorded) this.takeSignals(() => ending.abort());
+    const samples = this.#samples({ ...found, signal: ending.signal, intervalMs }, recorder);
+    let end = 'quit' as TopEnd;
     try {
-      if (hasFullScreen() && !isJson && !flags.once) {
-        // Ink takes long to load.
-        const { topOnScreen } = await import('../tui/top-on-screen.ts');
-        const { cluster } = found;
-        const actions = cluster === undefined || flags['read-only'] ? undefined : topActions(cluster);
-        if ((await topOnScreen({ samples, actions })) === 'interrupted') this.exit(signalExitCode('SIGINT'));
-        return;
-      }
-      const { topText } = await import('../tui/top-view.ts');
-      for await (const overview of samples) {
-        if (isJson) await this.writeJson(overview);
-        else this.print(topText(overview, { columns: process.stdout.columns || TEXT_COLUMNS }));
-        if (flags.once || !isJson) return;
-      }
+      await recorder.during(async () => {
+        if (hasFullScreen() && !this.jsonEnabled() && !flags.once) {
+          // Ink takes long to load.
+          const { topOnScreen } = await import('../tui/top-on-screen.ts');
+          const { cluster } = found;
+          const actions = cluster === undefined || flags['read-only'] ? undefined : topActions(cluster);
+          const tools = cluster && lookUpIn(cluster);
+          end = await topOnScreen({ samples, intervalMs, actions, tools });
+        } else if (isRecorded && !this.jsonEnabled()) {
+          this.note('Recording until Ctrl-C.');
+          for await (const _ of samples);
+        } else await this.#printAll(samples, flags.once);
+        ending.abort();
+      });
     } finally {
       ending.abort();
     }
+    if (isRecorded) this.note(recorder.summary());
+    else if (end === 'interrupted') this.exit(signalExitCode('SIGINT'));
   }
 
-  async *#samples(options: WatchClusterOptions): AsyncGenerator<ClusterOverview> {
-    for await (const overview of watchCluster(options))
-      yield withCommands(overview, (text) => this.pasteable(text));
+  /** Prints one frame, or with --json all overviews. */
+  async #printAll(overviews: AsyncIterable<ClusterOverview>, isOnce: boolean): Promise<void> {
+    const { topText } = await import('../tui/top-view.ts');
+    for await (const overview of overviews) {
+      if (this.jsonEnabled()) await this.writeJson(overview);
+      else this.print(topText(overview, { columns: process.stdout.columns || TEXT_COLUMNS }));
+      if (isOnce || !this.jsonEnabled()) return;
+    }
   }
+
+  async *#samples(options: WatchClusterOptions, recorder: Recorder): AsyncGenerator<ClusterOverview> {
+    for await (const overview of watchCluster(options)) {
+      recorder.add(overview);
+      yield withCommands(overview, (text) => this.pasteable(text));
+    }
+  }
+
+  async #replay(file: string, html: string | undefined): Promise<void> {
+    const recording = await readRecording(file);
+    this.noteIf(recording.damage);
+    const { header, overviews } = recording;
+    if (html !== undefined) {
+      await writePage(html, header, overviews);
+      this.printResult({ html }, () => `Wrote ${html}. Open it in a browser.`);
+      return;
+    }
+    if (hasFullScreen() && !this.jsonEnabled()) {
+      const { replayOnScreen } = await import('../tui/replay-on-screen.ts');
+      if ((await replayOnScreen(recording)) === 'interrupted') this.exit(signalExitCode('SIGINT'));
+      return;
+    }
+    const { topText } = await import('../tui/top-view.ts');
+    for (const overview of overviews)
+      if (this.jsonEnabled()) await this.writeJson(overview);
+      else await this.write(`${topText(overview, { columns: process.stdout.columns || TEXT_COLUMNS })}\n\n`);
+  }
+}
+
+/** What decides how a cluster is watched. */
+const WATCHING = [
+  'record',
+  'once',
+  'interval',
+  'read-only',
+  'dir',
+  'server',
+  'tls',
+  'cacert',
+  'cert',
+  'key',
+  'user',
+] as const;
+
+/** Refuses flags that would have no effect beside others. */
+function refuseUseless(flags: Readonly<Record<string, unknown>>): void {
+  const watching = WATCHING.find((name) => flags[name] !== undefined);
+  if (flags.replay !== undefined && watching !== undefined)
+    throw usage(`--replay plays a file, so --${watching} has no effect.`);
+  const kept = ['record', 'html'].find((name) => flags[name] !== undefined);
+  if (flags.once === true && kept !== undefined)
+    throw usage(`--${kept} needs more than one moment: omit --once.`);
 }

@@ -9,6 +9,7 @@ import { RaftError } from '../lib/errors.ts';
 import { findNode, type KnownNode } from '../lib/find-node.ts';
 import type { Credentials } from '../tls/credentials.ts';
 import { compareNodes } from './health/compare-nodes.ts';
+import type { ClusterOverview } from './health/overview.ts';
 import type { Cluster } from './local/cluster-format.ts';
 
 export interface FoundCluster {
@@ -20,6 +21,15 @@ export interface FoundCluster {
   readonly clusterId?: string | undefined;
   /** Undefined without TLS. */
   readonly credentials: Credentials | undefined;
+  /** For a cluster of another system: looks at it. */
+  readonly watcher?: Watcher | undefined;
+}
+
+/** Looks at a cluster again and again, and remembers what it needs for the next look. */
+export interface Watcher {
+  /** Answers that take longer than `waitMs` count from the next look on. */
+  look(waitMs: number): Promise<ClusterOverview>;
+  close(): void;
 }
 
 export function foundIn(cluster: Cluster): FoundCluster {

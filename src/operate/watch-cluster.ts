@@ -1,12 +1,14 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { NodeProbe } from '../client/node-probe.ts';
+import { askOnce, type CachedAnswer, withTimeout } from '../client/repeated-request.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import type { KnownNode } from '../lib/find-node.ts';
 import { shellWord } from '../lib/shell-word.ts';
-import type { FoundCluster } from './cluster-view.ts';
+import type { FoundCluster, Watcher } from './cluster-view.ts';
 import { buildOverview } from './health/build-overview.ts';
 import { clockReading } from './health/clock-reading.ts';
+import { HealingLinks } from './health/healing-links.ts';
 import {
   type AddressAnswer,
   type Observation,
@@ -23,6 +25,9 @@ import { lastErrorOf } from './local/last-error.ts';
 import { readLinkFaults } from './local/link-faults.ts';
 import { TLS_DIR } from './local/names.ts';
 import { findProcess } from './local/node-process.ts';
+import { SeenEvents } from './seen-events.ts';
+import { lastMinuteOf } from './timeline/cells.ts';
+import { Timeline } from './timeline/timeline.ts';
 
 /** A node that takes longer than this to answer is silent. Until then its last answer counts. */
 const ANSWER_TIMEOUT_MS = 2_500;
@@ -38,14 +43,6 @@ export interface WatchClusterOptions extends FoundCluster {
   readonly signal?: AbortSignal;
 }
 
-/** The last answer to a request that is repeated, and the request in progress. */
-interface CachedAnswer<T> {
-  last: T;
-  /** By the monotonic clock. */
-  answeredMs: number;
-  asking: Promise<void> | undefined;
-}
-
 /** The answers that this machine got directly, without the probes between nodes. */
 interface DirectView {
   readonly answers: readonly AddressAnswer[];
@@ -57,7 +54,7 @@ interface DirectView {
  * Asks all nodes directly. Throws `not-permitted` if none answers because of its certificate or that of this command.
  */
 export async function lookAtCluster(options: FoundCluster): Promise<ClusterOverview> {
-  const watcher = new ClusterWatcher(options);
+  const watcher = options.watcher ?? new ClusterWatcher(options);
   try {
     return await watcher.look(FIRST_WAIT_MS);
   } finally {
@@ -67,14 +64,20 @@ export async function lookAtCluster(options: FoundCluster): Promise<ClusterOverv
 
 /** The same as `lookAtCluster`, at once and then every `intervalMs`, until `signal`. */
 export async function* watchCluster(options: WatchClusterOptions): AsyncGenerator<ClusterOverview> {
-  const watcher = new ClusterWatcher(options);
+  const watcher = options.watcher ?? new ClusterWatcher(options);
   const { signal, intervalMs } = options;
   const steady = new SteadyProblems();
+  const events = new SeenEvents();
+  const timeline = new Timeline({ intervalMs });
   try {
     for (let waitMs = FIRST_WAIT_MS; signal?.aborted !== true; waitMs = WAIT_MS) {
-      const overview = await watcher.look(waitMs);
+      const seen = await watcher.look(waitMs);
+      const overview = { ...seen, events: events.after(seen) };
+      timeline.add(overview);
       const beganMs = performance.now();
-      yield { ...overview, problems: steady.update(overview.problems, beganMs) };
+      const problems = steady.update(overview.problems, beganMs);
+      // Nodes take what they remember with them when they die.
+      yield { ...overview, problems, history: lastMinuteOf(timeline, overview) };
       const restMs = Math.max(0, intervalMs - (performance.now() - beganMs));
       await delay(restMs, undefined, { signal }).catch(() => {});
     }
@@ -83,15 +86,18 @@ export async function* watchCluster(options: WatchClusterOptions): AsyncGenerato
   }
 }
 
-class ClusterWatcher {
+class ClusterWatcher implements Watcher {
   readonly #options: FoundCluster;
   readonly #probe: NodeProbe;
   /** By address. */
   readonly #answers = new Map<string, CachedAnswer<AddressAnswer>>();
   /** Results of probes between nodes, by their ids. Undefined if a node does not support them. */
   readonly #peerProbes = new Map<string, CachedAnswer<PeerProbe | undefined>>();
+  readonly #healing = new HealingLinks();
   /** When the current look began. */
   #lookMs = 0;
+  /** When each address last answered with a report, in milliseconds since 1970. */
+  readonly #answeredAtMs = new Map<string, number>();
   /** Names and addresses, also of nodes that no longer answer. */
   readonly #known = new Map<string, KnownNode>();
 
@@ -153,14 +159,15 @@ class ClusterWatcher {
   async #combine(): Promise<DirectView> {
     const { cluster, clusterId } = this.#options;
     // A node that has just been paused or cut off has not taken back what it reported before.
-    const answers = [...this.#answers.values()].map(({ last, asking }) => ({
+    const late = [...this.#answers.values()].map(({ last, asking }) => ({
       ...last,
       isLate: asking !== undefined,
     }));
-    const isCutByUser = cluster !== undefined && (await readLinkFaults(cluster)).cuts.length > 0;
+    const userCuts = cluster === undefined ? [] : (await readLinkFaults(cluster)).cuts;
+    const answers = this.#healing.without(late, userCuts, performance.now());
     // A node that has moved has left its address in the directory.
     const known = [...this.#known.values(), ...(cluster?.nodes ?? [])];
-    const context = { known, clusterId, isCutByUser };
+    const context = { known, clusterId, isCutByUser: userCuts.length > 0, userCuts };
     const observation = observe(answers, context, Date.now());
     for (const { id, name, url, report } of observation.nodes)
       if (id !== null && report !== null)
@@ -175,8 +182,7 @@ class ClusterWatcher {
   /** If no node accepts this client, the state of the cluster is unknown. */
   #throwIfForbidden(answers: readonly AddressAnswer[]): void {
     const forbidden = answers.find(({ answer }) => answer.type === 'forbidden')?.answer;
-    const isBlind =
-      this.#options.credentials === undefined || !answers.some(({ answer }) => answer.type === 'report');
+    const isBlind = !answers.some(({ answer }) => answer.type === 'report');
     if (forbidden !== undefined && 'error' in forbidden && isBlind) throw forbidden.error;
   }
 
@@ -184,9 +190,15 @@ class ClusterWatcher {
   #askAll(urls: readonly string[], waitMs: number, sinceMs = this.#lookMs): Promise<void> {
     const asking = urls.map((url) => {
       const start = { url, answer: { type: 'silent', reason: 'there was no answer yet' } } as const;
-      return askOnce(this.#answers, url, { start, sinceMs, ask: () => this.#askOne(url) });
+      return askOnce(this.#answers, url, { start, sinceMs, ask: () => this.#askAndDate(url) });
     });
     return withTimeout(asking, waitMs);
+  }
+
+  async #askAndDate(url: string): Promise<AddressAnswer> {
+    const answer = await this.#askOne(url);
+    if (answer.answer.type === 'report') this.#answeredAtMs.set(url, Date.now());
+    return { ...answer, answeredAtMs: this.#answeredAtMs.get(url) };
   }
 
   async #askOne(url: string): Promise<AddressAnswer> {
@@ -261,43 +273,5 @@ class ClusterWatcher {
     );
     const members = reports.flatMap(({ status }) => status.members);
     return [...new Set(members.flatMap(({ url }) => url ?? []))];
-  }
-}
-
-/**
- * Sends a request, unless one is in progress or was answered since `sinceMs`. Until there is a new answer, the last
- * one is used.
- */
-async function askOnce<T>(
-  watched: Map<string, CachedAnswer<T>>,
-  key: string,
-  { start, sinceMs, ask }: { readonly start: T; readonly sinceMs: number; ask(): Promise<T> },
-): Promise<void> {
-  const question = watched.get(key) ?? {
-    last: start,
-    answeredMs: Number.NEGATIVE_INFINITY,
-    asking: undefined,
-  };
-  watched.set(key, question);
-  if (question.answeredMs >= sinceMs) return;
-  question.asking ??= ask()
-    .then((answer) => {
-      question.last = answer;
-      question.answeredMs = performance.now();
-    })
-    .finally(() => {
-      question.asking = undefined;
-    });
-  await question.asking;
-}
-
-async function withTimeout(asking: readonly Promise<void>[], waitMs: number): Promise<void> {
-  if (asking.length === 0) return;
-  const waiting = new AbortController();
-  const timeUp = delay(waitMs, undefined, { signal: waiting.signal }).catch(() => {});
-  try {
-    await Promise.race([Promise.all(asking), timeUp]);
-  } finally {
-    waiting.abort();
   }
 }

@@ -1,6 +1,6 @@
-import { terminalText } from './ansi.ts';
 import { FullScreen } from './full-screen.ts';
-import type { Line } from './line.ts';
+import { type Line, textOfLine } from './line.ts';
+import { styledLine } from './looks.ts';
 import type { Drawing } from './screen-lines.tsx';
 
 /** Draws frames on the full screen. Ink is slow to load, so until then frames are written directly. */
@@ -23,6 +23,20 @@ export class Canvas {
     this.#screen.enter();
   }
 
+  /** Gives the terminal back until the process continues. */
+  suspend(): void {
+    this.#screen.leave();
+    this.#drawing = undefined;
+    // The whole group, as Ctrl-Z does otherwise: a program that has started this one would keep the shell waiting.
+    process.kill(0, 'SIGTSTP');
+    // Where no shell could continue it, the process was not stopped.
+    this.#screen.enter();
+  }
+
+  takeAgain(): void {
+    this.#screen.takeAgain();
+  }
+
   /** Restores the terminal. */
   leave(): void {
     this.#isOver = true;
@@ -31,7 +45,7 @@ export class Canvas {
 
   draw(lines: readonly Line[]): void {
     if (this.#isOver) return;
-    this.#texts = lines.map((line) => terminalText(line, { hasColor: this.#hasColor }));
+    this.#texts = lines.map(this.#hasColor ? styledLine : textOfLine);
     if (this.#drawing === undefined) this.#screen.paint(this.#texts);
     else this.#changed();
   }

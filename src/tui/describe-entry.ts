@@ -2,10 +2,10 @@ import { kvWords } from '../inspect/entry-words.ts';
 import { kvCommandOf } from '../inspect/expression/entry-values.ts';
 import { type AnyPayload, timeOf } from '../inspect/payload.ts';
 import { localTime, utcTime } from '../inspect/time-text.ts';
+import { indented, jsonIn, valueLines } from '../inspect/value-lines.ts';
 import { assertNever } from '../lib/assert.ts';
 import { strictTextOf, textOf } from '../lib/bytes.ts';
 import { counted } from '../lib/counted.ts';
-import { DETAIL_TEXT_CHARACTERS_MAX } from '../lib/limits.ts';
 import { harmlessLine } from '../lib/terminal-escape.ts';
 import type { Configuration, Member } from '../raft/model/configuration.ts';
 import type { KeyChange } from '../systems/foreign-entry.ts';
@@ -56,25 +56,38 @@ function linesFor(payload: AnyPayload): readonly Line[] {
   }
 }
 
-/** The text of an entry. JSON is indented. */
+/** The text of an entry. JSON is indented, also in a value. */
 export function textLines(payload: AnyPayload): readonly string[] {
   if (payload.kind === 'configuration') return indented(payload.configuration);
   if (payload.kind === 'foreign') return foreignText(payload.changes);
   if (!('command' in payload)) return [];
-  return textOrJson(textOf(payload.command));
+  const written = writtenJson(payload);
+  if (written !== undefined) return [harmlessLine(`${written.key}:`), ...valueLines(written.value)];
+  return valueLines(textOf(payload.command));
+}
+
+/** Whether the text says more than the bytes at first sight: it is JSON, or has such a value. */
+export function hasJson(payload: AnyPayload): boolean {
+  if (payload.kind === 'foreign')
+    return payload.changes.some(({ value, text }) => text !== undefined || jsonIn(value) !== undefined);
+  if (!('command' in payload)) return false;
+  if (kvCommandOf(payload) !== null) return writtenJson(payload) !== undefined;
+  return jsonIn(strictTextOf(payload.command) ?? '') !== undefined;
+}
+
+/** A key and its new value, if that is JSON. */
+function writtenJson(payload: AnyPayload): { readonly key: string; readonly value: string } | undefined {
+  const command = kvCommandOf(payload);
+  if (command === null || !('value' in command) || command.value === null) return undefined;
+  const { key, value } = command;
+  return jsonIn(value) === undefined ? undefined : { key, value };
 }
 
 /** The values that an entry of another system writes. */
 function foreignText(changes: readonly KeyChange[]): readonly string[] {
   return changes
     .filter(({ value }) => value !== '')
-    .flatMap(({ key, value }) => [harmlessLine(`${key}:`), ...textOrJson(value)]);
-}
-
-function textOrJson(text: string): readonly string[] {
-  const shown = text.slice(0, DETAIL_TEXT_CHARACTERS_MAX);
-  const json = jsonIn(shown);
-  return json === undefined ? shown.split('\n').map(harmlessLine) : indented(json);
+    .flatMap(({ key, value, text = value }) => [harmlessLine(`${key}:`), ...valueLines(text)]);
 }
 
 function commandLines(payload: AnyPayload & { readonly command: Uint8Array }): readonly Line[] {
@@ -115,20 +128,4 @@ function memberWords({ id, url, incarnation }: Member): string {
 function fact(name: string, text: string): Line {
   const label: Span = span(`${name}: `, 'kind');
   return [label, span(harmlessLine(text))];
-}
-
-function indented(value: unknown): readonly string[] {
-  return JSON.stringify(value, undefined, 2).split('\n').map(harmlessLine);
-}
-
-/** Parses a JSON object or array; undefined for everything else. */
-function jsonIn(text: string): object | undefined {
-  // Long numbers would be rounded.
-  if (!/^\s*[[{]/.test(text) || /\d{16}/.test(text)) return undefined;
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null ? value : undefined;
-  } catch {
-    return undefined;
-  }
 }

@@ -1,15 +1,17 @@
 import type { IndexedDamage, IndexedEntry, IndexedRow, LogLookup } from '../inspect/log-index.ts';
-import { type AnyPayload, callerOf, payloadOf } from '../inspect/payload.ts';
+import { callerOf, payloadOf } from '../inspect/payload.ts';
 import { entryIn, type FoundEntry, type RowBytes, withCommand } from '../inspect/row-content.ts';
 import { Secrets } from '../inspect/secrets.ts';
 import { counted } from '../lib/counted.ts';
 import { isPreallocated } from '../logfmt/damage.ts';
 import { FRAME_FIELDS } from '../logfmt/frame.ts';
-import { describeEntry, textLines } from './describe-entry.ts';
-import { hexLineCount, hexLines } from './hex-lines.ts';
-import type { InspectorState } from './inspector-state.ts';
-import { EMPTY_LINE, type Line, line, span, wrapPieces } from './line.ts';
+import { describeEntry, hasJson, textLines } from './describe-entry.ts';
+import { highlighted } from './highlight.ts';
+import type { Form, InspectorState } from './inspector-state.ts';
+import { EMPTY_LINE, type Line, line, type Span, type Style, span, wrapPieces } from './line.ts';
 import { damageSpan, hex, isSameRow } from './list-view.ts';
+import type { InspectorData } from './screen-content.ts';
+import { storyLines } from './story-view.ts';
 import { wrapText, wrapWords } from './width.ts';
 
 /** The detail of the selected row. */
@@ -19,6 +21,7 @@ export interface Detail {
   readonly lines: readonly Line[];
   /** The number of all lines. */
   readonly lineCount: number;
+  readonly form: Form;
 }
 
 export interface PaneSize {
@@ -26,34 +29,40 @@ export interface PaneSize {
   readonly columns: number;
 }
 
-/** The detail of the selected row. `bytes` is undefined until the row has been read. */
+/** The detail of the selected row. `bytes` is undefined until the row has been read, and so is `story`. */
 export function detailOf(
   state: InspectorState,
   log: LogLookup,
-  bytes: RowBytes | undefined,
+  { bytes, story }: Pick<InspectorData, 'bytes' | 'story'>,
   { rows, columns }: PaneSize,
 ): Detail {
-  if (log.rowCount === 0) return { title: 'nothing here', lines: blank(rows), lineCount: 0 };
+  if (log.rowCount === 0) return { title: 'nothing here', ...NOTHING, lines: blank(rows) };
   const row = log.rowAt(Math.min(state.cursor, log.rowCount - 1));
   const title = titleOf(row);
-  if (bytes === undefined || !isSameRow(bytes.row, row)) return { title, lines: blank(rows), lineCount: 0 };
-  const { head, body } =
-    row.type === 'damage'
-      ? ofDamage(row, bytes, { cursor: state.cursor, log, columns })
-      : ofEntry(row, bytes, { ...state, columns });
+  if (bytes === undefined || !isSameRow(bytes.row, row)) return { title, ...NOTHING, lines: blank(rows) };
+  const {
+    head,
+    body,
+    form = 'hex',
+  } = row.type === 'damage'
+    ? ofDamage(row, bytes, { cursor: state.cursor, log, columns })
+    : ofEntry(row, bytes, { ...state, story, columns });
   const lineCount = head.length + body.lineCount;
   const from = Math.min(state.detailTop, Math.max(0, lineCount - rows));
   const shownHead = head.slice(from, from + rows);
   const bodyFrom = Math.max(0, from - head.length);
   const shownBody = body.lines(bodyFrom, bodyFrom + rows - shownHead.length);
   const lines = [...shownHead, ...shownBody];
-  return { title, lines: [...lines, ...blank(rows - lines.length)], lineCount };
+  return { title, lines: [...lines, ...blank(rows - lines.length)], lineCount, form };
 }
+
+const NOTHING = { lineCount: 0, form: 'hex' } as const;
 
 /** A heading, and the bytes or the text below it. Lines are only made for the visible part. */
 interface Parts {
   readonly head: readonly Line[];
   readonly body: Body;
+  readonly form?: Form;
 }
 
 interface Body {
@@ -65,14 +74,18 @@ const MASKED = 'Secrets are masked, so later bytes have other offsets in the fil
 
 function ofEntry(
   row: IndexedEntry,
-  { bytes }: RowBytes,
+  { bytes, earlier = [] }: RowBytes,
   {
-    form,
+    form: wanted,
     areSecretsMasked,
+    pattern,
+    story,
     columns,
-  }: Pick<InspectorState, 'form' | 'areSecretsMasked'> & Pick<PaneSize, 'columns'>,
+  }: Pick<InspectorState, 'form' | 'areSecretsMasked' | 'pattern'> &
+    Pick<InspectorData, 'story'> &
+    Pick<PaneSize, 'columns'>,
 ): Parts {
-  const found = entryIn(row, bytes);
+  const found = entryIn({ row, bytes, earlier });
   if (found === undefined) {
     const head = [line('This entry was replaced: a new leader has overwritten the end of the log.', 'note')];
     return { head, body: hexBody(bytes, row.offset, columns, 'bytes') };
@@ -82,12 +95,23 @@ function ofEntry(
   const isOwn = row.segment.format === undefined;
   const fields = isOwn ? fieldLines(row, entry, columns) : foreignLines(row, entry, columns);
   const masked = entry === found ? [] : wrapWords(MASKED, columns).map((text) => line(text, 'note'));
-  const head = [...fields, ...masked, ...describeEntry(payload, callerOf(entry))];
-  const body =
-    form === 'hex'
-      ? hexBody(withCommand(bytes, found, entry), row.offset, columns, isOwn ? 'frame' : 'bytes')
-      : textBody(payload, columns);
-  return { head, body };
+  const told = storyLines(story, columns);
+  const described = highlighted(describeEntry(payload, callerOf(entry)), pattern);
+  const effect = highlighted(told.head, pattern);
+  const difference = highlighted(told.difference, pattern);
+  const form = wanted ?? (hasJson(payload) ? 'text' : 'hex');
+  if (form === 'text') {
+    // People read the text, so the rest comes after it.
+    const text = textLines(payload).flatMap((each) => wrapText(each, columns));
+    const rest = [...masked, ...described, ...fields];
+    return { head: [...effect, ...difference], body: textBody(text, rest, pattern), form };
+  }
+  const shown = withCommand(bytes, found, entry);
+  return {
+    head: [...effect, ...fields, ...masked, ...described, ...difference],
+    body: hexBody(shown, row.offset, columns, isOwn ? 'frame' : 'bytes'),
+    form,
+  };
 }
 
 function ofDamage(
@@ -156,9 +180,16 @@ function hexBody(bytes: Uint8Array, offset: number, columns: number, what: 'fram
   };
 }
 
-function textBody(payload: AnyPayload, columns: number): Body {
-  const lines = textLines(payload).flatMap((text) => wrapText(text, columns));
-  return { lineCount: lines.length, lines: (from, to) => lines.slice(from, to).map((text) => line(text)) };
+/** A text, and lines below it. */
+function textBody(text: readonly string[], rest: readonly Line[], pattern: string | undefined): Body {
+  const lines = (from: number, to: number) => [
+    ...highlighted(
+      text.slice(from, to).map((each) => line(each)),
+      pattern,
+    ),
+    ...rest.slice(Math.max(0, from - text.length), Math.max(0, to - text.length)),
+  ];
+  return { lineCount: text.length + rest.length, lines };
 }
 
 function titleOf(row: IndexedRow): string {
@@ -169,4 +200,76 @@ function titleOf(row: IndexedRow): string {
 
 function blank(count: number): readonly Line[] {
   return Array.from({ length: Math.max(0, count) }, () => EMPTY_LINE);
+}
+
+/** The first length that fits is used. */
+const BYTES_PER_LINE = [32, 16, 8, 4] as const;
+
+/** The styles of the fields of a frame, by offset. */
+const FIELD_STYLES: readonly (readonly [from: number, style: Style])[] = [
+  [FRAME_FIELDS.command, 'plain'],
+  [FRAME_FIELDS.size, 'size'],
+  [FRAME_FIELDS.index, 'index'],
+  [FRAME_FIELDS.term, 'term'],
+  [FRAME_FIELDS.crc, 'crc'],
+];
+
+export interface HexOptions {
+  /** The offset of the first byte in the file. */
+  readonly offset: number;
+  readonly columns: number;
+  /** Show the fields of the frame in different colours. */
+  readonly isFrame: boolean;
+}
+
+function hexLineCount(bytes: Uint8Array, options: HexOptions): number {
+  return Math.ceil(bytes.length / bytesPerLine(options));
+}
+
+/** A hex dump with offsets and text: the lines from `from` to before `to`. */
+function hexLines(
+  bytes: Uint8Array,
+  options: HexOptions,
+  { from, to }: { readonly from: number; readonly to: number },
+): readonly Line[] {
+  const perLine = bytesPerLine(options);
+  const lines: Line[] = [];
+  for (let number = from; number < to && number * perLine < bytes.length; number++) {
+    const at = number * perLine;
+    lines.push(hexLine(bytes.subarray(at, at + perLine), { at, perLine, options }));
+  }
+  return lines;
+}
+
+function hexLine(
+  bytes: Uint8Array,
+  { at, perLine, options }: { readonly at: number; readonly perLine: number; readonly options: HexOptions },
+): Line {
+  const digits: Span[] = [];
+  const texts: Span[] = [];
+  bytes.forEach((byte, i) => {
+    const style = options.isFrame ? fieldStyle(at + i) : 'plain';
+    const gap = i === perLine / 2 - 1 ? '  ' : ' ';
+    append(digits, hex(byte, 2) + gap, style);
+    append(texts, byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : '.', style);
+  });
+  const missing = perLine - bytes.length;
+  const filler = ' '.repeat(3 * missing + (bytes.length < perLine / 2 ? 1 : 0));
+  return [span(`${hex(options.offset + at)}  `, 'dim'), ...digits, span(`${filler} `), ...texts];
+}
+
+/** Joins neighbours of the same style, because fewer spans draw faster. */
+function append(spans: Span[], text: string, style: Style): void {
+  const last = spans.at(-1);
+  if (last?.style === style) spans[spans.length - 1] = span(last.text + text, style);
+  else spans.push(span(text, style));
+}
+
+function fieldStyle(at: number): Style {
+  return FIELD_STYLES.find(([from]) => at >= from)?.[1] ?? 'plain';
+}
+
+/** The offset and its gap take 10 columns, each byte 4, and two other gaps 2. */
+function bytesPerLine({ columns }: HexOptions): number {
+  return BYTES_PER_LINE.find((count) => 10 + 4 * count + 2 <= columns) ?? 4;
 }

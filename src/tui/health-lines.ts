@@ -23,6 +23,11 @@ export interface HeaderLayout {
   readonly isLow: boolean;
 }
 
+/** What runs there, if it is not a cluster of this program. */
+export function systemLines({ system }: ClusterOverview, { isLow }: HeaderLayout): readonly Line[] {
+  return system === undefined || isLow ? [] : [line(system.title, 'bold')];
+}
+
 /** Whether the cluster accepts writes, how many nodes can fail, and who leads since when. */
 export function healthLines(overview: ClusterOverview, { columns, isLow }: HeaderLayout): readonly Line[] {
   const { canWrite, leader, toleratedFailures } = overview;
@@ -69,14 +74,22 @@ export function problemLines(
   { problems }: ClusterOverview,
   { columns, rows, isLow }: HeaderLayout,
 ): readonly Line[] {
-  const all = allProblemLines(problems, columns);
-  const [first, ...others] = problems;
-  if (first === undefined || all.length <= rows / 4) return all;
+  const [first] = problems;
+  const hidden = hiddenProblems({ problems }, { columns, rows });
+  if (first === undefined || hidden === undefined) return allProblemLines(problems, columns);
   const brief = { ...first, suggestions: first.suggestions.slice(0, 1) };
   // On a low screen the sentence is cut at the end of the line.
   if (isLow) return linesOf(brief, Number.POSITIVE_INFINITY);
-  const more = `${INDENT}${counted(others.length, 'more problem')}: press !`;
-  return [...linesOf(brief, columns), ...(others.length === 0 ? [] : [line(more, 'dim')])];
+  const more = `${INDENT}${counted(hidden, 'more problem')}: press !`;
+  return [...linesOf(brief, columns), ...(hidden === 0 ? [] : [line(more, 'dim')])];
+}
+
+/** How many problems there are besides the first, if there is only room for that one; undefined if there is room for all. */
+export function hiddenProblems(
+  { problems }: Pick<ClusterOverview, 'problems'>,
+  { columns, rows }: Pick<HeaderLayout, 'columns' | 'rows'>,
+): number | undefined {
+  return allProblemLines(problems, columns).length <= rows / 4 ? undefined : problems.length - 1;
 }
 
 /** All problems, the root cause first. */

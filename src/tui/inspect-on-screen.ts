@@ -1,24 +1,30 @@
+import { isDeepStrictEqual } from 'node:util';
+import { type FoundTime, findTime } from '../inspect/find-time.ts';
+import { pause } from '../inspect/follow.ts';
 import type { LogLocation } from '../inspect/locate.ts';
 import type { Indexer, IndexOptions } from '../inspect/log-indexer.ts';
 import { findRow } from '../inspect/search.ts';
 import type { SelectionWords } from '../inspect/selection.ts';
 import { sourceOf } from '../inspect/source-of.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
-import { terminalSize } from './full-screen.ts';
-import type { InspectorData } from './inspector-data.ts';
+import { copiedFrom, copiedWords } from './copied.ts';
+import { copyToClipboard, terminalSize } from './full-screen.ts';
 import { reduce } from './inspector-reducer.ts';
 import {
+  areRowsKnown,
   type InspectorEvent,
   type InspectorState,
   initialState,
   type RunningSearch,
+  type TimeSearch,
 } from './inspector-state.ts';
-import { frameOf } from './inspector-view.ts';
+import { drawnOn, frameOf } from './inspector-view.ts';
 import { keepIndexed } from './keep-indexed.ts';
-import { lowerPart } from './lower-view.ts';
-import { readScreen, type ScreenContent } from './screen-content.ts';
+import { RowFilter } from './row-filter.ts';
+import { type InspectorData, readScreen, type ScreenContent } from './screen-content.ts';
 import { ScreenSession } from './screen-session.ts';
 import { StateLoader } from './state-loader.ts';
+import { placeOfChange, StoryLoader } from './story-loader.ts';
 
 export interface InspectRequest extends IndexOptions {
   readonly location: LogLocation;
@@ -27,6 +33,8 @@ export interface InspectRequest extends IndexOptions {
   /** Start at the end of the log, and stay there while it grows. */
   readonly isFollowing: boolean;
   readonly areSecretsMasked: boolean;
+  /** The time that a text means at an entry of that time, in milliseconds since 1970. Errors: `usage`. */
+  readonly timeNear: (text: string, nearMs?: number) => number;
   /** Describes `selection`. */
   readonly filter?: SelectionWords;
 }
@@ -52,6 +60,8 @@ class Inspector {
   readonly #request: InspectRequest;
   readonly #indexer: Indexer;
   readonly #states: StateLoader;
+  readonly #stories: StoryLoader;
+  readonly #filter: RowFilter;
   readonly #ending = new AbortController();
   readonly #session = new ScreenSession<InspectEnd>();
   #state: InspectorState;
@@ -66,7 +76,17 @@ class Inspector {
       name: request.name,
       onNews: () => this.#redraw(),
     });
-    const { isFollowing, areSecretsMasked } = request;
+    const { writer, isFollowing, areSecretsMasked } = request;
+    this.#stories = new StoryLoader(request.location, this.#indexer.index, {
+      areSecretsMasked,
+      ...(writer === undefined ? {} : { writer }),
+      onNews: () => this.#redraw(),
+    });
+    this.#filter = new RowFilter(this.#indexer.index, {
+      tell: (event) => this.#dispatch(event),
+      isHeld: () => this.#searching !== undefined,
+      fail: this.#session.fail,
+    });
     this.#state = { ...initialState(terminalSize()), isFollowing, areSecretsMasked };
   }
 
@@ -80,7 +100,9 @@ class Inspector {
     } finally {
       this.#ending.abort();
       this.#searching?.ending.abort();
+      this.#filter.close();
       this.#states.close();
+      this.#stories.close();
     }
   }
 
@@ -102,12 +124,16 @@ class Inspector {
 
   #shown(): InspectorData {
     const { name, filter } = this.#request;
+    const log = this.#filter.rows;
+    // The loaders know the whole log.
+    const inWhole = { ...this.#state, cursor: log.placeOf(this.#state.cursor) };
     return {
       ...this.#content,
-      log: this.#indexer.index,
+      log,
       name,
       filter,
-      state: this.#states.answer(this.#state),
+      state: this.#states.answer(inWhole),
+      story: this.#stories.answer(inWhole, this.#content.bytes),
     };
   }
 
@@ -117,10 +143,34 @@ class Inspector {
 
   /** Resolves when the result is on the screen. */
   async #take(event: InspectorEvent): Promise<void> {
-    this.#state = reduce(this.#state, event, this.#indexer.index);
+    const { copyCount } = this.#state;
+    this.#reduce(event);
+    if (this.#state.copyCount > copyCount) this.#copy();
+    for (
+      let next = this.#filter.follow(this.#state);
+      next !== undefined;
+      next = this.#filter.follow(this.#state)
+    )
+      this.#reduce(next);
     if (this.#state.end !== undefined) this.#session.end(this.#state.end);
     this.#search();
     await this.#readAndDraw();
+  }
+
+  #reduce(event: InspectorEvent): void {
+    this.#state = reduce(this.#state, event, this.#filter.rows);
+  }
+
+  #copy(): void {
+    const { rows } = this.#filter;
+    if (this.#state.cursor >= rows.rowCount) return;
+    copiedFrom(rows.rowAt(this.#state.cursor), this.#state).then(
+      (copied) => {
+        if (copied !== undefined) copyToClipboard(copied.text);
+        this.#dispatch({ type: 'told', message: copiedWords(copied) });
+      },
+      (error) => this.#dispatch({ type: 'told', message: asRaftError(error).message }),
+    );
   }
 
   async #readAndDraw(): Promise<void> {
@@ -131,11 +181,10 @@ class Inspector {
     try {
       for (let read: InspectorState | undefined; read !== this.#state && !this.#ending.signal.aborted; ) {
         read = this.#state;
-        this.#content = await readScreen(read, this.#indexer.index);
+        this.#content = await readScreen(read, this.#filter.rows);
       }
     } catch (error) {
-      const reason = asRaftError(error).message;
-      this.#state = reduce(this.#state, { type: 'failed', reason }, this.#indexer.index);
+      this.#reduce({ type: 'failed', reason: asRaftError(error).message });
     } finally {
       this.#isReading = false;
       clearTimeout(patience);
@@ -144,11 +193,13 @@ class Inspector {
   }
 
   #redraw(): void {
+    // What the screen asks for would be read although nobody sees it, and the process would go on until then.
+    if (this.#ending.signal.aborted) return;
     const shown = this.#shown();
-    const { lineCount } = lowerPart(this.#state, shown);
-    if (lineCount !== this.#state.detailLines) {
-      this.#state = reduce(this.#state, { type: 'detail', lines: lineCount }, this.#indexer.index);
-    }
+    const place = placeOfChange(this.#state, shown.story);
+    if (place !== undefined) return this.#dispatch({ type: 'change-known', place });
+    const drawn = drawnOn(this.#state, shown);
+    if (!isDeepStrictEqual(drawn, this.#state.drawn)) this.#reduce({ type: 'drawn', drawn });
     this.#session.canvas.draw(frameOf(this.#state, shown));
   }
 
@@ -173,13 +224,30 @@ class Inspector {
       this.#dispatch({ type: 'search-at', number, row });
     };
     try {
-      const row = await findRow(this.#indexer.index, search, { signal, onProgress });
+      const found =
+        'time' in search
+          ? await this.#findTime(search, signal)
+          : await findRow(this.#filter.rows, search, { signal, onProgress }).then((row) =>
+              row === undefined ? undefined : { row },
+            );
       if (signal.aborted) return;
-      const outcome = row === undefined ? ({ type: 'nothing' } as const) : ({ type: 'found', row } as const);
+      const outcome =
+        found === undefined ? ({ type: 'nothing' } as const) : ({ type: 'found', ...found } as const);
       this.#dispatch({ type: 'search-ended', number, outcome });
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
       this.#dispatch({ type: 'search-ended', number, outcome: { type: 'refused', reason: error.message } });
+    }
+  }
+
+  async #findTime({ time, fromRow }: TimeSearch, signal: AbortSignal): Promise<FoundTime | undefined> {
+    const { location, timeNear } = this.#request;
+    const timeMs = (nearMs: number | undefined) => timeNear(time, nearMs);
+    for (;;) {
+      const areKnown = areRowsKnown(this.#state);
+      const found = await findTime(location, this.#filter.rows, { timeMs, fromRow }, signal);
+      if (found !== undefined || areKnown || signal.aborted) return found;
+      await pause(SEARCH_PROGRESS_MS, signal);
     }
   }
 }

@@ -1,11 +1,16 @@
 import type { LogLookup } from '../inspect/log-index.ts';
 import { assertNever } from '../lib/assert.ts';
+import { detailMoved, jumped, leaped, moved, navigate, scrolled, toEnd, toIndex } from './inspector-moves.ts';
+import { paneAfter, sideways, stateToggled } from './inspector-panes.ts';
+import { prefixed } from './inspector-prefix.ts';
+import { searched, typed } from './inspector-prompt.ts';
 import {
+  areRowsKnown,
+  type Filter,
   type InspectorEvent,
   type InspectorState,
+  isAwaitingChange,
   layoutOf,
-  type Pane,
-  type Prompt,
   type RunningSearch,
   type SearchOutcome,
 } from './inspector-state.ts';
@@ -13,8 +18,6 @@ import { inspectorHelp } from './inspector-view.ts';
 import type { Key } from './keys.ts';
 import { pageTopAfter, pageTopMax } from './page-view.ts';
 import type { Size } from './size.ts';
-
-const UINT64_MAX = 2n ** 64n - 1n;
 
 /** The state after an event. */
 export function reduce(state: InspectorState, event: InspectorEvent, log: LogLookup): InspectorState {
@@ -24,11 +27,23 @@ export function reduce(state: InspectorState, event: InspectorEvent, log: LogLoo
     case 'resized':
       return resized(state, event.size, log);
     case 'indexed':
-      return indexed({ ...state, progress: event.progress, failure: undefined }, log);
+      return rowsAdded({ ...state, progress: event.progress, failure: undefined }, log);
+    case 'listed':
+      return moved({ ...state, search: undefined, top: 0, cursor: -1 }, event.row, log);
+    case 'filtered':
+      return state.filter?.number === event.number ? filtered(state, state.filter, event, log) : state;
+    case 'filter-refused':
+      return state.filter?.number === event.number
+        ? { ...state, filter: undefined, message: event.reason }
+        : state;
+    case 'told':
+      return { ...state, message: event.message };
     case 'failed':
       return { ...state, failure: event.reason };
-    case 'detail':
-      return detailMoved({ ...state, detailLines: event.lines }, 0);
+    case 'drawn':
+      return detailMoved({ ...state, drawn: event.drawn }, 0);
+    case 'change-known':
+      return changeKnown(state, event.place, log);
     case 'search-at':
       return state.search?.number === event.number
         ? { ...state, search: { ...state.search, atRow: event.row } }
@@ -46,16 +61,33 @@ function resized(state: InspectorState, size: Size, log: LogLookup): InspectorSt
   return scrolled({ ...state, size, helpTop }, log);
 }
 
-function indexed(state: InspectorState, log: LogLookup): InspectorState {
+function filtered(
+  state: InspectorState,
+  filter: Filter,
+  { above, done }: Pick<Extract<InspectorEvent, { readonly type: 'filtered' }>, 'above' | 'done'>,
+  log: LogLookup,
+): InspectorState {
+  // The selected row stays where it is on the screen.
+  const [cursor, top] = [state.cursor + above, state.top + above];
+  return rowsAdded({ ...state, cursor, top, filter: { ...filter, done } }, log);
+}
+
+/** Goes where the user waits to go, if the log has that by now. */
+function rowsAdded(state: InspectorState, log: LogLookup): InspectorState {
   const { awaited } = state;
   const arrived = { ...state, awaited: undefined, message: undefined };
-  if (awaited === 'end' && state.progress === undefined) return moved(arrived, log.rowCount - 1, log);
+  if (awaited === 'end' && areRowsKnown(state)) return moved(arrived, log.rowCount - 1, log);
   if (typeof awaited === 'bigint') {
     const found = log.rowOfIndex(awaited);
-    if (found?.isExact === true || (state.progress === undefined && found !== undefined))
-      return toIndex(arrived, awaited, log);
+    if (found?.isExact === true || areRowsKnown(state)) return toIndex(arrived, awaited, log);
   }
   return moved(state, state.isFollowing ? log.rowCount - 1 : state.cursor, log);
+}
+
+function changeKnown(state: InspectorState, place: bigint | string, log: LogLookup): InspectorState {
+  if (!isAwaitingChange(state)) return state;
+  const arrived = { ...state, awaited: undefined };
+  return typeof place === 'string' ? { ...arrived, message: place } : toIndex(arrived, place, log);
 }
 
 function searchEnded(
@@ -68,21 +100,35 @@ function searchEnded(
   const ended = { ...state, search: undefined };
   switch (outcome.type) {
     case 'found':
-      return jumped(ended, outcome.row, log);
+      return { ...jumped(ended, outcome.row, log), message: outcome.note };
     case 'nothing':
       return { ...ended, message: noMatchWords(search) };
     case 'refused':
-      return { ...ended, message: outcome.reason };
+      return 'time' in search
+        ? { ...ended, message: outcome.reason }
+        : { ...ended, pattern: undefined, message: outcome.reason };
     default:
       return assertNever(outcome, 'outcome');
   }
 }
 
 /** The pattern comes last, because a narrow screen cuts the end. */
-function noMatchWords({ pattern, direction }: RunningSearch): string {
+function noMatchWords(search: RunningSearch): string {
+  if ('time' in search) return `No entry since ${search.time}.`;
+  const { pattern, direction } = search;
   const where = direction === 'forward' ? 'below (N searches up)' : 'above (n searches down)';
   return `No match ${where}: /${pattern}/`;
 }
+
+const HALF = 0.5;
+
+/** Letters that move by pages, as in less. */
+const PAGES: ReadonlyMap<string, number> = new Map([
+  [' ', 1],
+  ['b', -1],
+  ['d', HALF],
+  ['u', -HALF],
+]);
 
 function pressed(state: InspectorState, key: Key, log: LogLookup): InspectorState {
   if (key.type === 'interrupt') return { ...state, end: 'interrupted' };
@@ -92,26 +138,30 @@ function pressed(state: InspectorState, key: Key, log: LogLookup): InspectorStat
     const { size } = state;
     return { ...state, helpTop: pageTopAfter(inspectorHelp(size), size, state.helpTop, key) };
   }
+  const several = prefixed(state, key, log);
+  return several ?? pressedAlone({ ...state, prefix: '' }, key, log);
+}
+
+function pressedAlone(state: InspectorState, key: Key, log: LogLookup): InspectorState {
   const { pane, listRows, detailRows } = layoutOf(state);
-  const pageBy = (direction: 1 | -1) =>
-    pane === 'detail'
-      ? detailMoved(state, direction * Math.max(1, detailRows - 1))
-      : leaped(state, state.cursor + direction * Math.max(1, listRows - 1), log);
+  const pageBy = (pages: number) => {
+    const rows = Math.max(1, Math.floor(((pane === 'detail' ? detailRows : listRows) - 1) * Math.abs(pages)));
+    const by = Math.sign(pages) * rows;
+    return pane === 'detail' ? detailMoved(state, by) : leaped(state, state.cursor + by, log);
+  };
   switch (key.type) {
-    case 'text':
-      return key.character === ' '
-        ? pageBy(1)
-        : key.character === 'b'
-          ? pageBy(-1)
-          : command(state, key.character, log);
+    case 'text': {
+      const pages = PAGES.get(key.character);
+      return pages === undefined ? command(state, key.character, log) : pageBy(pages);
+    }
     case 'up':
       return leaped(state, state.cursor - 1, log);
     case 'down':
       return leaped(state, state.cursor + 1, log);
     case 'page-up':
-      return pageBy(-1);
+      return pageBy(key.control === 'U' ? -HALF : -1);
     case 'page-down':
-      return pageBy(1);
+      return pageBy(key.control === 'D' ? HALF : 1);
     case 'home':
       return jumped(state, 0, log);
     case 'end':
@@ -119,8 +169,22 @@ function pressed(state: InspectorState, key: Key, log: LogLookup): InspectorStat
     case 'enter':
       return scrolled({ ...state, pane: paneAfter(state), detailTop: 0 }, log);
     case 'escape':
-      return { ...state, search: undefined, awaited: undefined };
+      return {
+        ...state,
+        search: undefined,
+        awaited: undefined,
+        filter: state.filter && { ...state.filter, isStopped: state.filter.done !== undefined },
+      };
+    case 'left':
+      return sideways(state, -1);
+    case 'right':
+      return sideways(state, 1);
+    case 'interrupt':
     case 'backspace':
+    case 'delete':
+    case 'edit':
+    case 'redraw':
+    case 'suspend':
       return state;
     default:
       return assertNever(key, 'key');
@@ -135,8 +199,10 @@ function command(state: InspectorState, character: string, log: LogLookup): Insp
       return leaped(state, state.cursor + 1, log);
     case 'k':
       return leaped(state, state.cursor - 1, log);
+    case '<':
     case 'g':
       return jumped(state, 0, log);
+    case '>':
     case 'G':
       return toEnd(state, log);
     case 'J':
@@ -149,186 +215,30 @@ function command(state: InspectorState, character: string, log: LogLookup): Insp
       return { ...state, prompt: { type: 'offset', text: '' } };
     case '/':
       return { ...state, prompt: { type: 'search', text: '' } };
+    case '&':
+      return { ...state, prompt: { type: 'filter', text: '' } };
     case 'n':
       return searched(state, 'forward');
     case 'N':
       return searched(state, 'backward');
+    case ']':
+    case 'c':
+      return { ...state, awaited: 'next change' };
+    case '[':
+    case 'C':
+      return { ...state, awaited: 'previous change' };
+    case 'o':
+      return { ...state, keyNumber: state.keyNumber + 1 };
     case 'x':
-      return { ...state, form: state.form === 'hex' ? 'text' : 'hex', detailTop: 0 };
+      return { ...state, form: state.drawn.form === 'hex' ? 'text' : 'hex', detailTop: 0 };
+    case 'y':
+      return { ...state, copyCount: state.copyCount + 1 };
     case 's':
       return stateToggled(state, log);
+    case 'h':
     case '?':
       return { ...state, helpTop: 0 };
     default:
       return navigate(state, character, log);
   }
-}
-
-/** The keys that go to a place in the log. */
-function navigate(state: InspectorState, character: string, log: LogLookup): InspectorState {
-  const { cursor } = state;
-  const soFar = state.progress === undefined ? '' : ' yet';
-  switch (character) {
-    case 'e':
-      return jumpedIf(state, log.nextDamage(cursor), `No damage after this row${soFar}.`, log);
-    case 'E':
-      return jumpedIf(state, log.previousDamage(cursor), 'No damage before this row.', log);
-    case 't':
-      return jumpedIf(state, log.nextTermChange(cursor), `No new term after this row${soFar}.`, log);
-    case 'T':
-      return jumpedIf(state, log.previousTermChange(cursor), 'No new term before this row.', log);
-    case 'f':
-      return state.isFollowing
-        ? { ...state, isFollowing: false }
-        : { ...jumped(state, log.rowCount - 1, log), isFollowing: true };
-    case 'm':
-      return { ...state, mark: cursor, message: "Row marked. Press ' to return to it." };
-    case "'":
-      return jumpedIf(state, state.mark ?? state.before, 'No row is marked. Press m to mark one.', log);
-    default:
-      return { ...state, message: `Unknown key ${JSON.stringify(character)}. Press ? for help.` };
-  }
-}
-
-function typed(state: InspectorState, prompt: Prompt, key: Key, log: LogLookup): InspectorState {
-  const closed = { ...state, prompt: undefined };
-  switch (key.type) {
-    case 'text':
-      return { ...state, prompt: { ...prompt, text: prompt.text + key.character } };
-    case 'backspace':
-      return prompt.text === '' ? closed : { ...state, prompt: { ...prompt, text: dropLast(prompt.text) } };
-    case 'escape':
-      return closed;
-    case 'enter':
-      return prompt.text === '' && prompt.type !== 'search' ? closed : entered(closed, prompt, log);
-    default:
-      return state;
-  }
-}
-
-function entered(state: InspectorState, { type, text }: Prompt, log: LogLookup): InspectorState {
-  if (type === 'search')
-    return searched({ ...state, pattern: text === '' ? state.pattern : text }, 'forward');
-  const number = numberOf(text);
-  if (number === undefined) return { ...state, message: `"${text}" is not a number from 0 to 2^64-1.` };
-  if (type === 'index') return toIndex(state, number, log);
-  return jumpedIf(state, log.rowOfOffset(Number(number), state.cursor), 'The log is empty.', log);
-}
-
-function toIndex(state: InspectorState, index: bigint, log: LogLookup): InspectorState {
-  const found = log.rowOfIndex(index);
-  if (found?.isExact === true) return jumped(state, found.row, log);
-  if (state.progress !== undefined) return { ...state, awaited: index };
-  if (found === undefined) return { ...state, message: 'The log is empty.' };
-  const last = lastIndexOf(log);
-  const hint = last !== undefined && index > last ? `The last one is ${last}` : 'It would be here';
-  return { ...jumped(state, found.row, log), message: `There is no index ${index}. ${hint}.` };
-}
-
-/** The last index; undefined if the log ends in damage, which may hide more. */
-function lastIndexOf(log: LogLookup): bigint | undefined {
-  let number = log.rowCount - 1;
-  while (number >= 0 && !log.hasDamage(number, number + 1)) {
-    const row = log.rowAt(number);
-    if (row.type === 'entry') return row.index;
-    number--;
-  }
-  return undefined;
-}
-
-/** Goes to the last indexed row, and to the end of the log as soon as that is indexed. */
-function toEnd(state: InspectorState, log: LogLookup): InspectorState {
-  const atLast = jumped(state, log.rowCount - 1, log);
-  if (state.progress === undefined) return atLast;
-  return { ...atLast, awaited: 'end' };
-}
-
-function searched(state: InspectorState, direction: 'forward' | 'backward'): InspectorState {
-  const { pattern, cursor } = state;
-  if (pattern === undefined) return { ...state, message: 'No search yet. Press / to search.' };
-  const number = state.searchCount + 1;
-  const search = { pattern, direction, fromRow: cursor, number, atRow: cursor };
-  return { ...state, search, searchCount: number };
-}
-
-/** Goes to a row, and remembers the one before. */
-function jumped(state: InspectorState, row: number, log: LogLookup): InspectorState {
-  return leaped({ ...state, before: state.cursor }, row, log);
-}
-
-function jumpedIf(
-  state: InspectorState,
-  row: number | undefined,
-  otherwise: string,
-  log: LogLookup,
-): InspectorState {
-  return row === undefined ? { ...state, message: otherwise } : jumped(state, row, log);
-}
-
-/** Goes to a row because the user wants to, which ends following. */
-function leaped(state: InspectorState, row: number, log: LogLookup): InspectorState {
-  return moved({ ...state, isFollowing: false, awaited: undefined }, row, log);
-}
-
-function moved(state: InspectorState, row: number, log: LogLookup): InspectorState {
-  const cursor = Math.max(0, Math.min(row, log.rowCount - 1));
-  return scrolled({ ...state, cursor, detailTop: cursor === state.cursor ? state.detailTop : 0 }, log);
-}
-
-/** Keeps the selected row on the screen, and leaves no room below the last row. */
-function scrolled(state: InspectorState, log: LogLookup): InspectorState {
-  const { listRows } = layoutOf(state);
-  const lastTop = Math.max(0, log.rowCount - listRows);
-  return { ...state, top: Math.min(topFor(state, listRows), lastTop) };
-}
-
-/** The first row of the list. After a far jump the selected row is in the middle. */
-function topFor({ cursor, top }: InspectorState, listRows: number): number {
-  // If the list is hidden, it does not move, so that it comes back as it was.
-  if (listRows === 0) return Math.min(top, cursor);
-  if (cursor >= top && cursor < top + listRows) return top;
-  const isFar = cursor < top - listRows || cursor >= top + 2 * listRows;
-  if (isFar) return Math.max(0, cursor - Math.floor(listRows / 2));
-  return cursor < top ? cursor : cursor - listRows + 1;
-}
-
-/** Scrolls the detail, up to its last line. */
-function detailMoved(state: InspectorState, lines: number): InspectorState {
-  const last = Math.max(0, state.detailLines - layoutOf(state).detailRows);
-  return { ...state, detailTop: Math.max(0, Math.min(state.detailTop + lines, last)) };
-}
-
-/** Shows or hides the key-value state. If it needed another pane, the former one comes back with it hidden. */
-function stateToggled(state: InspectorState, log: LogLookup): InspectorState {
-  const { pane, stateView } = state;
-  const hasRoom = layoutOf(state).detailRows > 0;
-  if (stateView !== undefined && hasRoom) {
-    const hidden = { ...state, stateView: undefined, pane: stateView.paneBefore ?? pane };
-    return scrolled({ ...hidden, detailTop: 0 }, log);
-  }
-  const wider = layoutOf({ ...state, pane: 'split' }).pane === 'split' ? 'split' : 'detail';
-  const stateShown = { ...state, stateView: { paneBefore: hasRoom ? undefined : pane } };
-  return scrolled({ ...stateShown, pane: hasRoom ? pane : wider, detailTop: 0 }, log);
-}
-
-function paneAfter(state: InspectorState): Pane {
-  switch (layoutOf(state).pane) {
-    case 'split':
-      return 'detail';
-    case 'detail':
-      return 'list';
-    case 'list':
-      return layoutOf({ ...state, pane: 'split' }).pane === 'split' ? 'split' : 'detail';
-  }
-}
-
-/** Reads a uint64 in decimal, or in hexadecimal after 0x. */
-function numberOf(text: string): bigint | undefined {
-  if (!/^\s*(\d{1,20}|0x[0-9a-fA-F]{1,16})\s*$/.test(text)) return undefined;
-  const value = BigInt(text.trim());
-  return value <= UINT64_MAX ? value : undefined;
-}
-
-function dropLast(text: string): string {
-  return Array.from(text).slice(0, -1).join('');
 }

@@ -9,16 +9,51 @@ export type Pane = 'split' | 'detail' | 'list';
 
 /** Text that the user is typing in the last line. */
 export interface Prompt {
-  readonly type: 'index' | 'offset' | 'search';
+  readonly type: 'index' | 'offset' | 'search' | 'filter';
   readonly text: string;
+  /** Where the next character goes; at the end if undefined. */
+  readonly at?: number | undefined;
+  /** How far the user has gone back in what was typed before, and the text from which that began. */
+  readonly back?: { readonly steps: number; readonly text: string } | undefined;
 }
 
 /** A running search. The number distinguishes its result from that of an earlier search. */
-export interface RunningSearch extends SearchRequest {
+export type RunningSearch = (SearchRequest | TimeSearch) & {
   readonly number: number;
   /** The row that the search has reached. */
   readonly atRow: number;
+};
+
+/** Looks for the first entry since a time, as the user has typed it. */
+export interface TimeSearch {
+  readonly time: string;
+  readonly fromRow: number;
 }
+
+/** Only matching rows are listed. */
+export interface Filter {
+  readonly pattern: string;
+  readonly number: number;
+  /** The part of the log that was looked at, from 0 to 1; undefined if that is all of it. */
+  readonly done: number | undefined;
+  /** The user does not want to wait for the rest. */
+  readonly isStopped: boolean;
+}
+
+/** What keys need to know of the content of a screen. */
+export interface Drawn {
+  /** The number of lines of the detail, or of the key-value state if it has more. */
+  readonly detailLines: number;
+  readonly form: Form;
+  /** The width of the longest command in the list, as far as it was read. */
+  readonly commandColumns: number;
+  /** An entry with a time was listed by now, so there is a column for it. */
+  readonly hasTimes: boolean;
+}
+
+export type Form = 'hex' | 'text';
+
+export type AwaitedChange = 'next change' | 'previous change';
 
 /** Everything that the screen depends on, except the log. */
 export interface InspectorState {
@@ -27,11 +62,14 @@ export interface InspectorState {
   readonly cursor: number;
   readonly top: number;
   readonly pane: Pane;
-  readonly form: 'hex' | 'text';
+  /** How the detail shows the command. Undefined until the user decides: then JSON is text. */
+  readonly form: Form | undefined;
   /** The first visible line of the detail. */
   readonly detailTop: number;
-  /** The number of lines of the detail, or of the key-value state if it has more. */
-  readonly detailLines: number;
+  /** What the last frame had. */
+  readonly drawn: Drawn;
+  /** The first visible column of the commands in the list. */
+  readonly listLeft: number;
   /** Set if the key-value state is shown. `paneBefore` is the pane to return to, if the state needed another one. */
   readonly stateView: { readonly paneBefore: Pane | undefined } | undefined;
   readonly isFollowing: boolean;
@@ -39,15 +77,29 @@ export interface InspectorState {
   /** The first visible line of the help; undefined if the help is closed. */
   readonly helpTop: number | undefined;
   readonly prompt: Prompt | undefined;
+  /** What was typed before, the last one first. */
+  readonly typed: readonly Pick<Prompt, 'type' | 'text'>[];
   /** The last search pattern. */
   readonly pattern: string | undefined;
   readonly search: RunningSearch | undefined;
+  readonly filter: Filter | undefined;
+  /** Of searches and filters. */
   readonly searchCount: number;
-  readonly mark: number | undefined;
-  /** The row before the last jump. */
+  /** Places in the whole log, whatever rows are listed, by the letters of their marks. */
+  readonly marks: ReadonlyMap<string, number>;
+  /** What was typed of a key of several characters, such as `10` of `10G`. */
+  readonly prefix: string;
+  /** The place before the last jump. */
   readonly before: number | undefined;
-  /** Go to this index, or to the end, as soon as it is indexed. */
-  readonly awaited: bigint | 'end' | undefined;
+  /** Which key of the selected entry is explained, from 0 on. It can be higher than their number. */
+  readonly keyNumber: number;
+  /**
+   * Go to this index, or to the end, as soon as it is indexed; or to another change of the key, as soon as the log has been
+   * read for it.
+   */
+  readonly awaited: bigint | 'end' | AwaitedChange | undefined;
+  /** How often the user has asked for a copy. */
+  readonly copyCount: number;
   /** Shown in the last line until the next key. */
   readonly message: string | undefined;
   readonly failure: string | undefined;
@@ -60,16 +112,27 @@ export interface InspectorState {
 export type InspectorEvent =
   | { readonly type: 'key'; readonly key: Key }
   | { readonly type: 'resized'; readonly size: Size }
-  /** The index has changed. */
   | { readonly type: 'indexed'; readonly progress: IndexProgress | undefined }
+  | { readonly type: 'told'; readonly message: string }
   | { readonly type: 'failed'; readonly reason: string }
-  /** The number of lines of the detail has changed. */
-  | { readonly type: 'detail'; readonly lines: number }
+  | { readonly type: 'drawn'; readonly drawn: Drawn }
+  /** The change that the user waits for is at an index, or there is none for a reason. */
+  | { readonly type: 'change-known'; readonly place: bigint | string }
+  /** Other rows are listed: all, or those of a filter. `row` is to be selected. */
+  | { readonly type: 'listed'; readonly row: number }
+  /** The filter has found rows, some of them above the others. */
+  | {
+      readonly type: 'filtered';
+      readonly number: number;
+      readonly above: number;
+      readonly done: number | undefined;
+    }
+  | { readonly type: 'filter-refused'; readonly number: number; readonly reason: string }
   | { readonly type: 'search-at'; readonly number: number; readonly row: number }
   | { readonly type: 'search-ended'; readonly number: number; readonly outcome: SearchOutcome };
 
 export type SearchOutcome =
-  | { readonly type: 'found'; readonly row: number }
+  | { readonly type: 'found'; readonly row: number; readonly note?: string | undefined }
   | { readonly type: 'nothing' }
   | { readonly type: 'refused'; readonly reason: string };
 
@@ -79,25 +142,40 @@ export function initialState(size: Size): InspectorState {
     cursor: 0,
     top: 0,
     pane: 'split',
-    form: 'hex',
+    form: undefined,
     detailTop: 0,
-    detailLines: 0,
+    drawn: { detailLines: 0, form: 'hex', commandColumns: 0, hasTimes: false },
+    listLeft: 0,
     stateView: undefined,
     isFollowing: false,
     areSecretsMasked: true,
     helpTop: undefined,
     prompt: undefined,
+    typed: [],
     pattern: undefined,
     search: undefined,
+    filter: undefined,
     searchCount: 0,
-    mark: undefined,
+    marks: new Map(),
+    prefix: '',
     before: undefined,
+    keyNumber: 0,
     awaited: undefined,
+    copyCount: 0,
     message: undefined,
     failure: undefined,
     end: undefined,
     progress: { doneBytes: 0, totalBytes: 0 },
   };
+}
+
+export function isAwaitingChange({ awaited }: Pick<InspectorState, 'awaited'>): boolean {
+  return awaited === 'next change' || awaited === 'previous change';
+}
+
+/** Whether all rows are known that are to be listed. */
+export function areRowsKnown({ progress, filter }: Pick<InspectorState, 'progress' | 'filter'>): boolean {
+  return progress === undefined && (filter?.done === undefined || filter.isStopped);
 }
 
 type LayoutState = Pick<InspectorState, 'size' | 'pane' | 'stateView'>;

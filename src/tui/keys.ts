@@ -1,11 +1,18 @@
 /** A key that the user pressed. */
 export type Key = { readonly type: 'text'; readonly character: string } | NamedKey;
 
-export type NamedKey = { readonly [Name in KeyName]: { readonly type: Name } }[KeyName];
+export type NamedKey = { readonly [Name in KeyName]: ControlKey & { readonly type: Name } }[KeyName];
+
+interface ControlKey {
+  /** The letter that was pressed with Ctrl, if there was one. It edits a line that is being typed. */
+  readonly control?: string;
+}
 
 type KeyName =
   | 'up'
   | 'down'
+  | 'left'
+  | 'right'
   | 'page-up'
   | 'page-down'
   | 'home'
@@ -13,26 +20,38 @@ type KeyName =
   | 'enter'
   | 'escape'
   | 'backspace'
+  | 'delete'
+  /** Has a function only in a line that is being typed. */
+  | 'edit'
+  /** These two never reach a view: see `ScreenSession`. */
+  | 'redraw'
+  | 'suspend'
   | 'interrupt';
 
 export type KeyHelp = readonly [keys: string, what: string];
 
 export const KEY_HELP: readonly KeyHelp[] = [
   ['↑ ↓  j k', 'one row up or down'],
-  ['PgUp PgDn  b Space', 'one page up or down'],
-  ['g G', 'first row, last row'],
-  [':', 'go to an index'],
+  ['PgUp PgDn  b Space', 'one page up or down; u d half a page'],
+  ['g G', 'first row, last row; 1000G index 1000, 50% the middle'],
+  ['← →', 'the rest of long rows'],
+  [':', 'go to an index or a time, such as 14:05 on the same day'],
   ['@', 'go to an offset in this segment, in decimal or as 0x...'],
   ['/', 'search for a regular expression; Esc stops'],
+  ['&', 'list only what matches a regular expression, or all again without one'],
   ['n N', 'next match, previous match'],
   ['e E', 'next damage, previous damage'],
   ['t T', 'next term, previous term'],
+  ['[ ]  C c', 'previous change of the same key, next change'],
+  ['o', 'next key of an entry that changes several'],
   ['f', 'follow the log while it grows'],
   ['x', 'switch between hexadecimal and text'],
   ['s', 'show the key-value state after this entry'],
   ['Enter', 'show the list, the detail or both'],
+  ['y', 'copy the value or the command'],
   ['J K', 'scroll the detail'],
-  ["m '", 'mark a row, return to it; without a mark, return from the last jump'],
+  ["m ''", "mark a row, return to it; without a mark, return from the last jump; ma 'a: a mark with a name"],
+  ['Ctrl-Z', 'suspend; fg continues'],
   ['?', 'this help'],
   ['q', 'quit'],
 ];

@@ -7,6 +7,7 @@ export type Style =
   | 'bold'
   | 'heading'
   | 'selected'
+  | 'match'
   | 'fatal'
   | 'note'
   | 'crc'
@@ -14,8 +15,9 @@ export type Style =
   | 'index'
   | 'size'
   | 'kind'
-  | 'good'
-  | 'healthy';
+  | 'healthy'
+  | 'removed'
+  | 'added';
 
 export interface Span {
   readonly text: string;
@@ -67,6 +69,16 @@ export function cutLine(spans: Line, columns: number): Line {
     room -= textWidth(piece);
   }
   return columns <= 0 ? [] : [...cut, span('…', 'dim')];
+}
+
+/** A line without its first columns. */
+export function withoutStart(spans: Line, columns: number): Line {
+  let left = columns;
+  return spans.flatMap(({ text, style }) => {
+    const cut = cutText(text, left);
+    left -= textWidth(cut);
+    return cut === text ? [] : [span(text.slice(cut.length), style)];
+  });
 }
 
 /** Puts as many pieces on each line as fit. */

@@ -4,8 +4,9 @@ import { localClock } from '../inspect/time-text.ts';
 import { counted } from '../lib/counted.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { isPreallocated } from '../logfmt/damage.ts';
+import { highlighted } from './highlight.ts';
 import type { InspectorState } from './inspector-state.ts';
-import { EMPTY_LINE, type Line, type Span, type Style, selected, span } from './line.ts';
+import { EMPTY_LINE, type Line, type Span, type Style, selected, span, withoutStart } from './line.ts';
 
 interface Column {
   readonly title: string;
@@ -43,15 +44,10 @@ const TERM: Column = {
 };
 const KIND: Column = {
   title: 'kind',
-  widthMin: 'configuration'.length,
+  widthMin: 'session'.length,
   align: 'left',
   style: 'kind',
-  text: (_, content) => (content?.type === 'entry' ? content.kind : ''),
-};
-const KIND_SHORT: Column = {
-  ...KIND,
-  widthMin: 'session'.length,
-  text: (row, content) => KIND.text(row, content).replace('configuration', 'config'),
+  text: (_, content) => (content?.type === 'entry' ? content.kind.replace('configuration', 'config') : ''),
 };
 const TIME: Column = {
   title: 'time',
@@ -70,22 +66,14 @@ const SIZE: Column = {
   // A command is not longer than its segment or the limit.
   longest: ({ offset }) => String(Math.min(offset, FRAME_COMMAND_BYTES_MAX)),
 };
-const CHECKSUM: Column = {
-  title: 'checksum',
-  widthMin: 8,
-  align: 'left',
-  style: 'good',
-  text: (_, content) =>
-    content?.type === 'entry' && content.crc !== undefined ? `${hex(content.crc)} ok` : '',
-};
-
-/** The columns that fit. The command takes the remaining width. */
-function columnsFor(columns: number): readonly Column[] {
-  if (columns >= 120) return [OFFSET, INDEX, TERM, TIME, KIND, SIZE, CHECKSUM];
-  // The checksum goes first: it is valid for every entry, because the others count as damage.
-  if (columns >= 100) return [OFFSET, INDEX, TERM, TIME, KIND, SIZE];
-  if (columns >= 60) return [OFFSET, INDEX, TERM, KIND_SHORT, SIZE];
-  return [INDEX, TERM, KIND_SHORT];
+/** The columns that fit. The command takes the remaining width: from 120 columns on, more than half. */
+function columnsFor({ size, drawn }: Pick<InspectorState, 'size' | 'drawn'>): readonly Column[] {
+  // The detail has the offset and the checksum, which is valid for every entry: the others count as damage.
+  const time = drawn.hasTimes ? [TIME] : [];
+  if (size.columns >= 120) return [OFFSET, INDEX, TERM, ...time, KIND, SIZE];
+  if (size.columns >= 100) return [INDEX, TERM, ...time, KIND, SIZE];
+  if (size.columns >= 60) return [INDEX, TERM, ...time, KIND];
+  return [INDEX, TERM, KIND];
 }
 
 const GAP = '  ';
@@ -104,7 +92,7 @@ export function listLines(
     const row = log.rowAt(state.top + i);
     return { number: state.top + i, row, content: contents.find((read) => isSameRow(read.row, row)) };
   });
-  const columns = columnsFor(state.size.columns);
+  const columns = columnsFor(state);
   const { extent } = log;
   const widths = columns.map((column) => {
     const texts = shown.map(({ row, content }) => (row.type === 'entry' ? column.text(row, content) : ''));
@@ -114,20 +102,39 @@ export function listLines(
   const heading = columns.map((column, i) =>
     span(padded(column.title, column, widths[i] ?? 0) + GAP, 'heading'),
   );
-  const lines = shown.map(({ number, row, content }): Line => {
+  const previews = highlighted(
+    shown.map(({ number, row, content }) => {
+      const preview = row.type === 'entry' ? previewSpans(row, content) : [];
+      const shifted = withoutStart(preview, state.listLeft);
+      return number === state.cursor ? shifted.map(selected) : shifted;
+    }),
+    state.pattern,
+  );
+  const marks = new Set(state.marks.values());
+  const lines = shown.map(({ number, row, content }, at): Line => {
     const isCursor = number === state.cursor;
-    const marker = span(isCursor ? '>' : number === state.mark ? "'" : ' ', isCursor ? 'bold' : 'plain');
+    const marker = span(
+      isCursor ? '>' : marks.has(log.placeOf(number)) ? "'" : ' ',
+      isCursor ? 'bold' : 'plain',
+    );
     const cells =
       row.type === 'damage'
         ? damageCells(row, widths, columns)
         : columns.map((column, i) =>
             span(padded(column.text(row, content), column, widths[i] ?? 0) + GAP, column.style),
           );
-    const preview = row.type === 'entry' ? previewSpans(row, content) : [];
-    return [marker, ...[...cells, ...preview].map((cell) => (isCursor ? selected(cell) : cell))];
+    return [marker, ...(isCursor ? cells.map(selected) : cells), ...(previews[at] ?? [])];
   });
   const blank = Array.from({ length: rows - count }, () => EMPTY_LINE);
-  return [[span(' '.repeat(MARKER_COLUMNS)), ...heading, span('command', 'heading')], ...lines, ...blank];
+  return [
+    [span(' '.repeat(MARKER_COLUMNS)), ...heading, span(commandTitle(state), 'heading')],
+    ...lines,
+    ...blank,
+  ];
+}
+
+function commandTitle({ listLeft }: InspectorState): string {
+  return listLeft === 0 ? 'command' : `command from column ${listLeft + 1} (←)`;
 }
 
 /** Describes damage on one line. Preallocated zeros are not a warning. */
@@ -152,9 +159,8 @@ function damageCells(
   widths: readonly number[],
   columns: readonly Column[],
 ): readonly Span[] {
-  const offset =
-    columns[0] === OFFSET ? [span(padded(String(row.offset), OFFSET, widths[0] ?? 0) + GAP, 'dim')] : [];
-  return [...offset, damageSpan(row)];
+  const offset = columns[0] === OFFSET ? padded(String(row.offset), OFFSET, widths[0] ?? 0) : '';
+  return [span(offset + GAP, 'dim'), damageSpan(row)];
 }
 
 function previewSpans(row: IndexedEntry, content: RowContent | undefined): readonly Span[] {

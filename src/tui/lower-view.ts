@@ -1,8 +1,13 @@
-import { detailOf } from './detail-view.ts';
-import type { InspectorData } from './inspector-data.ts';
-import { type InspectorState, layoutOf } from './inspector-state.ts';
+import type { ReplayedChange } from '../inspect/replay.ts';
+import type { StateAnswer } from '../inspect/state-timeline.ts';
+import { assertNever } from '../lib/assert.ts';
+import { nounFor } from '../lib/counted.ts';
+import { harmlessLine } from '../lib/terminal-escape.ts';
+import { type Detail, detailOf, type PaneSize } from './detail-view.ts';
+import { type Form, type InspectorState, layoutOf } from './inspector-state.ts';
 import { cutLine, EMPTY_LINE, fittedLine, type Line, line, span } from './line.ts';
-import { stateOf } from './state-view.ts';
+import type { InspectorData } from './screen-content.ts';
+import { wrapWords } from './width.ts';
 
 /** The part below the list: the detail of the selected row, the key-value state after it, or both. */
 export interface LowerPart {
@@ -10,18 +15,28 @@ export interface LowerPart {
   readonly lines: readonly Line[];
   /** The number of all lines of the longer part. */
   readonly lineCount: number;
+  /** Of the detail. */
+  readonly form: Form;
 }
 
-export function lowerPart(state: InspectorState, { log, bytes, state: answer }: InspectorData): LowerPart {
+export function lowerPart(
+  state: InspectorState,
+  { log, bytes, story, state: answer }: InspectorData,
+): LowerPart {
   const { detailRows: rows, detailColumns, stateColumns } = layoutOf(state);
   const held =
     answer === undefined ? undefined : stateOf(answer, { rows, columns: stateColumns, top: state.detailTop });
   if (held !== undefined && detailColumns === 0) {
     // Fill all rows, so that the status line stays at the bottom.
     const lines = Array.from({ length: rows }, (_, i) => held.lines[i] ?? EMPTY_LINE);
-    return { ...held, lines, heading: line(heading(held.title, stateColumns), 'dim') };
+    return {
+      ...held,
+      lines,
+      form: state.drawn.form,
+      heading: line(heading(held.title, stateColumns), 'dim'),
+    };
   }
-  const detail = detailOf(state, log, bytes, { rows, columns: detailColumns });
+  const detail = detailOf(state, log, { bytes, story }, { rows, columns: detailColumns });
   const detailHeading = heading(detail.title, detailColumns);
   if (held === undefined) return { ...detail, heading: line(detailHeading, 'dim') };
   return {
@@ -32,6 +47,7 @@ export function lowerPart(state: InspectorState, { log, bytes, state: answer }: 
       ...cutLine(held.lines[i] ?? EMPTY_LINE, stateColumns),
     ]),
     lineCount: Math.max(detail.lineCount, held.lineCount),
+    form: detail.form,
   };
 }
 
@@ -39,4 +55,71 @@ function heading(title: string, columns: number): string {
   return cutLine([span(`── ${title} `.padEnd(columns, '─'))], columns)
     .map(({ text }) => text)
     .join('');
+}
+
+/** The key-value state, as lines. */
+type Held = Omit<Detail, 'form'>;
+
+/** If not all keys fit, this many are shown before the changed one. */
+const KEYS_BEFORE = 2;
+
+/** The maximum number of lines for the description of the change. */
+const CHANGE_LINES_MAX = 3;
+
+/** The key-value state after an entry, from its line `top` on. */
+function stateOf(answer: StateAnswer, { rows, columns, top }: PaneSize & { readonly top: number }): Held {
+  switch (answer.type) {
+    case 'state':
+      return known(answer, { rows, columns, top });
+    case 'replaying': {
+      const text = `Replaying the log: ${answer.reached} of ${answer.index} entries.`;
+      return inWords('state', text, columns);
+    }
+    case 'refused':
+      return inWords('no state', answer.reason, columns);
+    default:
+      return assertNever(answer, 'answer');
+  }
+}
+
+function known(
+  { index, keyCount, change, items }: Extract<StateAnswer, { readonly type: 'state' }>,
+  { rows, columns, top }: PaneSize & { readonly top: number },
+): Held {
+  const head = wrapWords(changeWords(change), columns)
+    .slice(0, CHANGE_LINES_MAX)
+    .map((text) => line(text, change === undefined ? 'dim' : 'note'));
+  const lines = items.map(({ key, value }): Line => {
+    const isChanged = key === change?.key;
+    return line(harmlessLine(`${isChanged ? '*' : ' '} ${key} = ${value}`), isChanged ? 'note' : 'plain');
+  });
+  const more = keyCount - items.length;
+  if (more > 0)
+    lines.push(
+      line(`${more.toLocaleString('en')} more ${nounFor(more, 'key')}: raft log state prints all`, 'dim'),
+    );
+  const room = Math.max(1, rows - head.length);
+  const place = change === undefined ? -1 : items.findIndex(({ key }) => key >= change.key);
+  const end = Math.max(0, lines.length - room);
+  const begin = Math.min(Math.max(0, place - KEYS_BEFORE), end);
+  const from = Math.min(begin + top, end);
+  return {
+    title: `after index ${index}: ${keyCount.toLocaleString('en')} ${nounFor(keyCount, 'key')}`,
+    lines: [...head, ...lines.slice(from, from + room)],
+    lineCount: head.length + lines.length - begin,
+  };
+}
+
+function changeWords(change: ReplayedChange | undefined): string {
+  if (change === undefined) return 'This entry changes nothing.';
+  const { key, before, after } = change;
+  const quoted = (text: string) => JSON.stringify(text);
+  if (after === null) return harmlessLine(`removed ${quoted(key)}, which was ${quoted(before ?? '')}`);
+  if (before === null) return harmlessLine(`new ${quoted(key)} = ${quoted(after)}`);
+  return harmlessLine(`${quoted(key)} was ${quoted(before)}, is ${quoted(after)}`);
+}
+
+function inWords(title: string, text: string, columns: number): Held {
+  const lines = wrapWords(text, columns).map((piece) => line(piece, 'note'));
+  return { title, lines, lineCount: lines.length };
 }

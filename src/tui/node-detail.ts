@@ -1,9 +1,11 @@
 import { nameOf, roleWord } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../operate/health/overview.ts';
+import { phaseSince } from '../operate/timeline/phase.ts';
 import { eventLines } from './event-lines.ts';
 import { allProblemLines } from './health-lines.ts';
 import { EMPTY_LINE, fittedLine, type Line, line, span } from './line.ts';
-import { byteSize, count, duration, percentage, UNKNOWN } from './units.ts';
+import { byteSize, clock, count, duration, percentage, UNKNOWN } from './units.ts';
+import { wrapWords } from './width.ts';
 
 type Field = readonly [label: string, value: string];
 
@@ -15,18 +17,24 @@ const MEASURE_COLUMNS = LABEL_COLUMNS + 14;
 /** The minimum width for two columns of fields. */
 const TWO_COLUMNS_MIN = 76;
 
-/** The problems, fields and events of one node. */
+interface DetailOptions {
+  readonly columns: number;
+  /** Its last output, if that is known. */
+  readonly output?: readonly string[] | undefined;
+}
+
+/** The problems, fields and events of one node. If it does not answer, also since when and why. */
 export function nodeDetailLines(
   node: NodeOverview,
   overview: ClusterOverview,
-  columns: number,
+  { columns, output = [] }: DetailOptions,
 ): readonly Line[] {
   const name = nameOf(node);
   const problems = overview.problems.filter(({ nodes }) => nodes.includes(name));
   const events = overview.events.filter((event) => event.node === name);
   const title: Line = [span(name, 'bold'), span(`  ${roleWord(node, overview.leader)}`)];
   const sections = [
-    [title],
+    [title, ...goneLines(node, overview, { columns, output })],
     allProblemLines(problems, columns),
     fieldLines(node, columns),
     eventLines(events, overview),
@@ -36,9 +44,47 @@ export function nodeDetailLines(
     .flatMap((lines, i) => (i === 0 ? lines : [EMPTY_LINE, ...lines]));
 }
 
+/** The last lines of a node that has ended mostly say why. */
+const OUTPUT_LINES = 5;
+
+/** Since when a node does not answer, and why; nothing if it does. */
+function goneLines(
+  node: NodeOverview,
+  overview: ClusterOverview,
+  { columns, output = [] }: DetailOptions,
+): readonly Line[] {
+  if (node.state === 'running') return [];
+  const { atMs } = overview;
+  const sinceMs = phaseSince(node, overview);
+  const time =
+    sinceMs === null
+      ? 'It has not answered since this command began.'
+      : `Last sign of life at ${clock(sinceMs, atMs)}, ${duration(atMs - sinceMs)} ago.`;
+  const why = node.reason || (node.state === 'stopped' ? endingIn(output) : '');
+  const sentence = why === '' ? [] : wrapWords(`${why[0]?.toUpperCase()}${why.slice(1)}.`, columns);
+  const last = output.slice(-OUTPUT_LINES).flatMap((text) => wrapWords(text, columns - 2));
+  return [
+    line(time),
+    ...sentence.map((text) => line(text, 'note')),
+    ...(last.length === 0 ? [] : [EMPTY_LINE, line('Its last output (l shows more):', 'dim')]),
+    ...last.map((text) => line(`  ${text}`)),
+  ];
+}
+
+/** Why a process has ended, by its output. One that was killed had no time to say anything. */
+function endingIn(output: readonly string[]): string {
+  if (output.length === 0) return '';
+  const stopping = output.findLast((text) => text.includes(' stopping: '));
+  if (stopping === undefined || !output.at(-1)?.endsWith(' has stopped'))
+    return 'it ended without a word: it was killed, or its machine went down';
+  return `it was stopped: ${stopping.split(' stopping: ')[1]}`;
+}
+
 function fieldLines(node: NodeOverview, columns: number): readonly Line[] {
-  const measures = measuresOf(node).map(fieldLine);
-  const facts = factsOf(node).map(fieldLine);
+  // Of a node that has ended, most is unknown.
+  const isShown = ([, value]: Field) => node.state === 'running' || value !== UNKNOWN;
+  const measures = measuresOf(node).filter(isShown).map(fieldLine);
+  const facts = factsOf(node).filter(isShown).map(fieldLine);
   if (columns < TWO_COLUMNS_MIN) return [...measures, ...facts];
   return Array.from({ length: Math.max(measures.length, facts.length) }, (_, i) => [
     ...fittedLine(measures[i] ?? EMPTY_LINE, MEASURE_COLUMNS),
@@ -50,7 +96,6 @@ function fieldLine([label, value]: Field): Line {
   return [span(label.padEnd(LABEL_COLUMNS), 'dim'), ...line(value)];
 }
 
-/** The measurements of the node. */
 function measuresOf(node: NodeOverview): readonly Field[] {
   return [
     ['lag', duration(node.lagMs)],

@@ -1,7 +1,16 @@
 import type { LogLookup } from '../inspect/log-index.ts';
-import { type RowBytes, type RowContent, readContents, readRowBytes } from '../inspect/row-content.ts';
+import {
+  PREVIEW_CHARACTERS_MAX,
+  type RowBytes,
+  type RowContent,
+  readContents,
+  readRowBytes,
+} from '../inspect/row-content.ts';
 import { Secrets } from '../inspect/secrets.ts';
-import { type InspectorState, layoutOf } from './inspector-state.ts';
+import type { SelectionWords } from '../inspect/selection.ts';
+import type { StateAnswer } from '../inspect/state-timeline.ts';
+import { type InspectorState, isAwaitingChange, layoutOf } from './inspector-state.ts';
+import type { EntryStory } from './story-loader.ts';
 
 /** What was read from the log for one screen. */
 export interface ScreenContent {
@@ -16,9 +25,27 @@ export async function readScreen(state: InspectorState, log: LogLookup): Promise
   const { listRows, detailRows } = layoutOf(state);
   const listed = Math.max(0, Math.min(listRows, log.rowCount - state.top));
   const rows = Array.from({ length: listed }, (_, i) => log.rowAt(state.top + i));
-  const selected = detailRows > 0 && state.cursor < log.rowCount ? log.rowAt(state.cursor) : undefined;
+  const isRead = detailRows > 0 || isAwaitingChange(state);
+  const selected = isRead && state.cursor < log.rowCount ? log.rowAt(state.cursor) : undefined;
   return {
-    contents: await readContents(rows, new Secrets(state.areSecretsMasked)),
+    contents: await readContents(
+      rows,
+      new Secrets(state.areSecretsMasked),
+      PREVIEW_CHARACTERS_MAX + state.listLeft,
+    ),
     bytes: selected === undefined ? undefined : await readRowBytes(selected),
   };
+}
+
+/** The data that the inspector draws, besides its own state. */
+export interface InspectorData extends ScreenContent {
+  readonly log: LogLookup;
+  /** The key-value state after the selected row; undefined if it is not shown. */
+  readonly state: StateAnswer | undefined;
+  /** What the selected entry did to its key; undefined if it is not shown or not read yet. */
+  readonly story: EntryStory | undefined;
+  /** The name of the log, for the title. */
+  readonly name: string;
+  /** The selection of entries; undefined if all are shown. */
+  readonly filter: SelectionWords | undefined;
 }

@@ -36,20 +36,36 @@ export class ScreenSession<End> {
   async run({ open, onKey, onResize }: ScreenHandlers): Promise<End> {
     const decoder = new StringDecoder('utf8');
     const onInput = (bytes: Buffer) => {
-      for (const key of typedKeys(decoder.write(bytes))) onKey(key);
+      for (const key of typedKeys(decoder.write(bytes))) {
+        if (key.type === 'suspend') this.canvas.suspend();
+        if (key.type === 'suspend' || key.type === 'redraw') onResize();
+        else onKey(key);
+      }
     };
+    const onContinued = () => {
+      this.canvas.takeAgain();
+      onResize();
+    };
+    // Nobody could leave the view once its terminal is closed. A parent may have had SIGHUP ignored.
+    const onClosed = () => onKey({ type: 'interrupt' });
     // An error is reported after the terminal is restored: the full screen would hide it.
     process.on('uncaughtException', this.fail).on('unhandledRejection', this.fail);
-    process.stdin.on('data', onInput);
+    process.stdin.on('data', onInput).on('end', onClosed).on('error', onClosed);
     process.stdout.on('resize', onResize);
+    process.on('SIGCONT', onContinued);
     try {
       this.canvas.enter();
       open().catch(this.fail);
+      // It may have been closed under the view before.
+      if (!process.stdin.readable) onClosed();
       return await this.#ended;
     } finally {
-      process.stdin.off('data', onInput);
+      process.stdin.off('data', onInput).off('end', onClosed);
       process.stdout.off('resize', onResize);
+      process.off('SIGCONT', onContinued);
       this.canvas.leave();
+      // Leaving a closed terminal is an error too.
+      process.stdin.off('error', onClosed);
       process.off('uncaughtException', this.fail).off('unhandledRejection', this.fail);
     }
   }

@@ -1,24 +1,36 @@
 import { asRaftError } from '../lib/errors.ts';
+import { nameOf } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
+import { Timeline } from '../operate/timeline/timeline.ts';
 import type { TopActions } from '../operate/top-actions.ts';
 import { terminalSize } from './full-screen.ts';
+import { type InspectEnd, inspectOnScreen } from './inspect-on-screen.ts';
 import { type Line, line } from './line.ts';
 import { ScreenSession } from './screen-session.ts';
+import { selectedNode } from './top-pages.ts';
 import { reduceTop } from './top-reducer.ts';
 import { type ActionRequest, initialTopState, type TopEvent, type TopState } from './top-state.ts';
+import type { TopTools } from './top-tools.ts';
 import { topFrame } from './top-view.ts';
 
 export interface TopRequest {
   readonly samples: AsyncIterable<ClusterOverview>;
+  /** The usual time between two of them. */
+  readonly intervalMs: number;
   /** Without actions, the view is read-only. */
   readonly actions?: TopActions | undefined;
+  /** Only for a local cluster. */
+  readonly tools?: TopTools | undefined;
 }
 
 /** How the user left the view. */
-export type TopEnd = NonNullable<TopState['end']>;
+export type TopEnd = Exclude<TopState['end'], undefined | 'inspect'>;
 
 /** Time between two frames, in milliseconds. */
 const FRAME_MS = 100;
+
+/** How long a result stays, in milliseconds. Later it may not be true any more. */
+const READING_MS = 4_000;
 
 /** Used until the nodes have answered. */
 const NOTHING_KNOWN: ClusterOverview = {
@@ -47,53 +59,109 @@ export async function topOnScreen(request: TopRequest): Promise<TopEnd> {
 
 class Top {
   readonly #request: TopRequest;
-  readonly #session = new ScreenSession<TopEnd>();
+  #session = new ScreenSession<TopEnd | 'inspect'>();
+  #watching: Promise<void> | undefined;
+  readonly #timeline: Timeline;
   #state: TopState;
   /** The overview on the screen; undefined until the nodes have answered. */
   #overview: ClusterOverview | undefined;
   #drawnMs = Number.NEGATIVE_INFINITY;
   #nextFrame: NodeJS.Timeout | undefined;
+  #reading: NodeJS.Timeout | undefined;
 
   constructor(request: TopRequest) {
     this.#request = request;
-    this.#state = initialTopState(terminalSize(), { mayAct: request.actions !== undefined });
+    this.#timeline = new Timeline(request);
+    const { actions, tools } = request;
+    const can = { mayAct: actions !== undefined, isLocal: tools !== undefined };
+    this.#state = initialTopState(terminalSize(), can);
   }
 
   async run(): Promise<TopEnd> {
     try {
-      return await this.#session.run({
-        open: () => this.#open(),
-        onKey: (key) => this.#take({ type: 'key', key }),
-        onResize: () => this.#resized(),
-      });
+      for (;;) {
+        const end = await this.#session.run({
+          open: () => this.#open(),
+          onKey: (key) => this.#take({ type: 'key', key }),
+          onResize: () => this.#resized(),
+        });
+        if (end !== 'inspect') return end;
+        if ((await this.#inspect()) === 'interrupted') return 'interrupted';
+        this.#session = new ScreenSession();
+      }
     } finally {
       clearTimeout(this.#nextFrame);
+      clearTimeout(this.#reading);
     }
   }
 
-  async #open(): Promise<void> {
+  /** Shows the log of the selected node until the user leaves it. Meanwhile the nodes are watched. */
+  async #inspect(): Promise<InspectEnd | undefined> {
+    const node = this.#selected();
+    let message: TopState['message'];
+    try {
+      const found = await this.#request.tools?.log(node);
+      if (found === undefined) return undefined;
+      return await inspectOnScreen({ ...found, name: node, isFollowing: false, areSecretsMasked: true });
+    } catch (error) {
+      message = { text: asRaftError(error).message, isFailure: true };
+      return undefined;
+    } finally {
+      this.#state = { ...this.#state, end: undefined, size: terminalSize(), message };
+    }
+  }
+
+  #open(): Promise<void> {
     this.#draw();
-    let ink: Promise<void> | undefined;
+    this.#watching ??= this.#watch();
+    return this.#watching;
+  }
+
+  async #watch(): Promise<void> {
+    let inked: unknown;
     for await (const overview of this.#request.samples) {
+      this.#timeline.add(overview);
       if (!this.#state.isPaused) {
         this.#overview = overview;
         this.#drawSoon();
       }
+      this.#readOutput().catch(this.#session.fail);
       // Ink is slow to load, so the first overview is drawn without it.
-      ink ??= this.#session.canvas.loadInk();
-      await ink;
+      if (inked !== this.#session) await this.#session.canvas.loadInk();
+      inked = this.#session;
     }
   }
 
   #take(event: TopEvent): void {
-    const before = this.#state.request;
-    this.#state = reduceTop(this.#state, event, this.#overview ?? NOTHING_KNOWN);
-    const { end, request } = this.#state;
+    const { request: before, page, message: shown } = this.#state;
+    this.#state = reduceTop(this.#state, event, this.#overview ?? NOTHING_KNOWN, this.#timeline);
+    const { end, request, message } = this.#state;
+    if (message !== shown) {
+      clearTimeout(this.#reading);
+      if (message?.isFailure === false)
+        this.#reading = setTimeout(() => this.#take({ type: 'read', message }), READING_MS);
+    }
     if (end !== undefined) this.#session.end(end);
     if (request?.phase === 'running' && before?.phase !== 'running') {
       this.#act(request).catch(this.#session.fail);
     }
+    if (event.type === 'key' && this.#state.page !== page) this.#readOutput().catch(this.#session.fail);
     this.#drawSoon();
+  }
+
+  #selected(): string {
+    const node = selectedNode(this.#state, this.#overview ?? NOTHING_KNOWN);
+    return node === undefined ? '' : nameOf(node);
+  }
+
+  /** The output of the node whose page is open. */
+  async #readOutput(): Promise<void> {
+    const { tools } = this.#request;
+    const type = this.#state.page?.type;
+    if (tools === undefined || (type !== 'output' && type !== 'node')) return;
+    const node = this.#selected();
+    const lines = await tools.output(node).catch((error) => [asRaftError(error).message]);
+    this.#take({ type: 'output', output: { node, lines } });
   }
 
   async #act({ action, node }: ActionRequest): Promise<void> {
@@ -129,6 +197,6 @@ class Top {
   #frame(): readonly Line[] {
     return this.#overview === undefined
       ? [line('Asking the nodes...', 'dim')]
-      : topFrame(this.#state, this.#overview);
+      : topFrame(this.#state, this.#overview, this.#timeline);
   }
 }

@@ -1,11 +1,13 @@
 import { assertNever } from '../lib/assert.ts';
 import { nameOf } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
+import type { Timeline } from '../operate/timeline/timeline.ts';
 import type { Key } from './keys.ts';
-import { nextSortKey, sortedNodes } from './node-order.ts';
+import { zoomedBy } from './lane-lines.ts';
+import { nextSortKey, shownNodes } from './node-order.ts';
 import { pageTopAfter, pageTopMax } from './page-view.ts';
 import { openPage, selectedNode } from './top-pages.ts';
-import type { ActionRequest, TopEvent, TopState } from './top-state.ts';
+import type { ActionRequest, NodeOutput, TopEvent, TopState } from './top-state.ts';
 
 const ACTION_KEYS: Readonly<Record<string, ActionRequest['action']>> = {
   S: 'stop',
@@ -14,13 +16,27 @@ const ACTION_KEYS: Readonly<Record<string, ActionRequest['action']>> = {
   T: 'transfer',
 };
 
-/** The state after an event. `overview` is the one on the screen. */
-export function reduceTop(state: TopState, event: TopEvent, overview: ClusterOverview): TopState {
+/** The state after an event. `overview` is the one on the screen, and `timeline` has what was before. */
+export function reduceTop(
+  state: TopState,
+  event: TopEvent,
+  overview: ClusterOverview,
+  timeline: Pick<Timeline, 'firstMs'> = { firstMs: overview.atMs },
+): TopState {
   switch (event.type) {
-    case 'key':
-      return pressed({ ...state, message: undefined }, event.key, overview);
+    case 'key': {
+      const after = pressed({ ...state, message: undefined }, event.key, overview);
+      const steps = after.zoom - state.zoom;
+      if (steps === 0) return after;
+      const seen = { overview, timeline, zoom: state.zoom };
+      return { ...after, zoom: zoomedBy(steps, seen, state.size.columns) };
+    }
+    case 'read':
+      return state.message === event.message ? { ...state, message: undefined } : state;
     case 'resized':
       return withinPage({ ...state, size: event.size }, overview);
+    case 'output':
+      return withOutput(state, event.output, overview);
     case 'acted': {
       const { text, isFailure } = event;
       return { ...state, request: undefined, message: { text, isFailure } };
@@ -33,11 +49,16 @@ export function reduceTop(state: TopState, event: TopEvent, overview: ClusterOve
 function pressed(state: TopState, key: Key, overview: ClusterOverview): TopState {
   if (key.type === 'interrupt') return { ...state, end: 'interrupted' };
   if (state.request?.phase === 'asked') return answered(state, state.request, key);
+  if (state.isTyping) return withinPage(typed(state, key), overview);
   const { page } = state;
   if (page === undefined) return command(state, key, overview);
   switch (page.type) {
     case 'node':
       return onNodePage(state, key, overview);
+    case 'output':
+      if (isBack(key) || (key.type === 'text' && key.character === 'l'))
+        return { ...state, page: undefined, filter: '' };
+      return scrolled(state, key, overview) ?? command(state, key, overview);
     case 'help':
     case 'problems':
       return scrolled(state, key, overview) ?? { ...state, page: undefined };
@@ -52,10 +73,30 @@ function answered(state: TopState, request: ActionRequest, key: Key): TopState {
   return { ...state, request: isConfirmed ? { ...request, phase: 'running' } : undefined };
 }
 
+function isBack({ type }: Key): boolean {
+  return type === 'escape' || type === 'enter' || type === 'backspace';
+}
+
+/** The filter works while it is typed. */
+function typed(state: TopState, key: Key): TopState {
+  const { filter } = state;
+  switch (key.type) {
+    case 'text':
+      return { ...state, filter: filter + key.character };
+    case 'backspace':
+      return filter === '' ? { ...state, isTyping: false } : { ...state, filter: filter.slice(0, -1) };
+    case 'enter':
+      return { ...state, isTyping: false };
+    case 'escape':
+      return { ...state, isTyping: false, filter: '' };
+    default:
+      return state;
+  }
+}
+
 /** On the page of a node, its keys scroll unless they select another one. */
 function onNodePage(state: TopState, key: Key, overview: ClusterOverview): TopState {
-  if (key.type === 'escape' || key.type === 'enter' || key.type === 'backspace')
-    return { ...state, page: undefined };
+  if (isBack(key)) return { ...state, page: undefined };
   const step = stepOf(key);
   if (step !== 0) return { ...moved(state, step, overview), page: { type: 'node', top: 0 } };
   return scrolled(state, key, overview) ?? command(state, key, overview);
@@ -73,6 +114,13 @@ function command(state: TopState, key: Key, overview: ClusterOverview): TopState
       return moved(state, Number.POSITIVE_INFINITY, overview);
     case 'enter':
       return { ...state, page: { type: 'node', top: 0 } };
+    case 'escape':
+      return { ...state, filter: '' };
+    case 'l':
+    case 'i':
+      return lookedUp(state, key, overview);
+    case '/':
+      return { ...state, isTyping: true, filter: '' };
     case '!':
       return { ...state, page: { type: 'problems', top: 0 } };
     case '?':
@@ -84,11 +132,40 @@ function command(state: TopState, key: Key, overview: ClusterOverview): TopState
     case 'p':
     case ' ':
       return { ...state, isPaused: !state.isPaused };
+    case '+':
+    case '=':
+      return { ...state, zoom: state.zoom - 1 };
+    case '-':
+      return { ...state, zoom: state.zoom + 1 };
     case 'q':
       return { ...state, end: 'quit' };
     default:
       return key.type === 'text' ? asked(state, key.character, overview) : state;
   }
+}
+
+/** The output or the log of the selected node. They are files on its machine. */
+function lookedUp(state: TopState, key: Key, overview: ClusterOverview): TopState {
+  const node = selectedNode(state, overview);
+  const isOutput = key.type === 'text' && key.character === 'l';
+  if (node === undefined) return state;
+  if (state.isLocal)
+    return isOutput
+      ? { ...state, page: { type: 'output', top: 0 }, filter: '' }
+      : { ...state, end: 'inspect' };
+  const program = overview.system === undefined ? 'raft' : 'etcd';
+  const command = isOutput ? `journalctl -u ${program} -n 100` : `raft log inspect /var/lib/${program}`;
+  return { ...state, message: { text: `On the machine of ${nameOf(node)}: ${command}`, isFailure: false } };
+}
+
+/** New output moves the page up if it is at its end. */
+function withOutput(state: TopState, output: NodeOutput, overview: ClusterOverview): TopState {
+  const before = openPage(state, overview);
+  const after = { ...state, output };
+  const page = openPage(after, overview);
+  if (before === undefined || page === undefined || state.page?.type !== 'output') return after;
+  const isAtEnd = state.page.top >= pageTopMax(before, state.size);
+  return isAtEnd ? { ...after, page: { ...state.page, top: pageTopMax(page, state.size) } } : after;
 }
 
 /** Asks whether the action of a letter is to be done to the selected node. */
@@ -112,7 +189,7 @@ function stepOf(key: Key): -1 | 0 | 1 {
 
 /** Selects another node, `lines` further down. */
 function moved(state: TopState, lines: number, overview: ClusterOverview): TopState {
-  const nodes = sortedNodes(overview, state.sort);
+  const nodes = shownNodes(overview, state);
   const from = nodes.findIndex(({ url }) => url === selectedNode(state, overview)?.url);
   const to = Math.max(0, Math.min(from + lines, nodes.length - 1));
   return { ...state, selected: nodes[to]?.url };

@@ -1,38 +1,59 @@
+import { counted } from '../lib/counted.ts';
 import { harmlessLine } from '../lib/terminal-escape.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
+import { Timeline } from '../operate/timeline/timeline.ts';
 import { eventLines } from './event-lines.ts';
-import { changeLines, type HeaderLayout, healthLines, problemLines, upgradeLines } from './health-lines.ts';
-import { historyLines } from './history-lines.ts';
-import { cutLine, EMPTY_LINE, filled, justified, type Line, line, span, textOfLine } from './line.ts';
-import { sortedNodes } from './node-order.ts';
+import {
+  changeLines,
+  type HeaderLayout,
+  healthLines,
+  hiddenProblems,
+  problemLines,
+  systemLines,
+  upgradeLines,
+} from './health-lines.ts';
+import { around, type LanesView, laneLines, laneRows } from './lane-lines.ts';
+import {
+  cutLine,
+  EMPTY_LINE,
+  filled,
+  justified,
+  type Line,
+  line,
+  span,
+  textOfLine,
+  wrapPieces,
+} from './line.ts';
+import { hasText, shownNodes } from './node-order.ts';
 import { tableLines } from './node-table.ts';
 import { pageFrame } from './page-view.ts';
 import { SIZE_MIN } from './size.ts';
 import { openPage, selectedNode } from './top-pages.ts';
-import type { TopState } from './top-state.ts';
-import { statusLine } from './top-status.ts';
+import type { ActionRequest, TopState } from './top-state.ts';
 import { clock } from './units.ts';
 
 /** On lower screens, the part above the table is as short as possible. */
 const HIGH_ROWS_MIN = 20;
 
-/** On higher screens, the bars are taller. */
+/** The height of the bars on a high screen. */
+const BAR_ROWS = { min: 4, max: 10 } as const;
 const TALL_ROWS_MIN = 40;
-const TALL_BAR_ROWS = 4;
 
-interface Layout extends HeaderLayout {
-  /** The height of the bars of the last minute. */
-  readonly barRows: number;
-}
+/** So many events are more useful than taller bars. */
+const EVENTS_WANTED = 12;
 
 /** Makes a part of the screen with at most `rows` lines. It can be empty. */
 type Section = (rows: number) => readonly Line[];
 
 /** The lines of the screen. The last one stays empty, because a full screen flickers. */
-export function topFrame(state: TopState, overview: ClusterOverview): readonly Line[] {
+export function topFrame(
+  state: TopState,
+  overview: ClusterOverview,
+  timeline = pastOf(overview),
+): readonly Line[] {
   const { size } = state;
   const lineCount = Math.max(1, size.rows - 1);
-  const lines = linesOf(state, overview, lineCount);
+  const lines = linesOf(state, overview, { lineCount, timeline });
   // The line about the keys stays at the bottom.
   const body = filled(lines.slice(0, -1), lineCount - 1, size.columns);
   return [...body, cutLine(lines.at(-1) ?? EMPTY_LINE, size.columns)].map(harmless);
@@ -42,12 +63,26 @@ export function topFrame(state: TopState, overview: ClusterOverview): readonly L
 export function topText(overview: ClusterOverview, { columns }: { readonly columns: number }): string {
   const rows = Number.POSITIVE_INFINITY;
   const table = () => tableLines(overview.nodes, { columns, overview });
-  const sections = sectionsOf(overview, { columns, rows, isLow: false, barRows: 1 }, table);
+  const { nodes } = overview;
+  const view = { overview, timeline: pastOf(overview), nodes, zoom: 0 };
+  const lanes = () => laneLines(view, { columns, rows: laneRows(nodes.length), barRows: 1 });
+  const sections = sectionsOf(overview, { columns, rows, isLow: false }, [table, lanes]);
   const lines = stacked(sections, rows, 1);
   return lines.map((each) => textOfLine(harmless(each))).join('\n');
 }
 
-function linesOf(state: TopState, overview: ClusterOverview, lineCount: number): readonly Line[] {
+/** What the nodes themselves tell about the past. */
+function pastOf(overview: ClusterOverview): Timeline {
+  const timeline = new Timeline({ intervalMs: 1_000 });
+  timeline.add(overview);
+  return timeline;
+}
+
+function linesOf(
+  state: TopState,
+  overview: ClusterOverview,
+  { lineCount, timeline }: { readonly lineCount: number; readonly timeline: Timeline },
+): readonly Line[] {
   const { size, page } = state;
   if (size.columns < SIZE_MIN.columns || size.rows < SIZE_MIN.rows)
     return [line(`${SIZE_MIN.columns}x${SIZE_MIN.rows} at least; q quits`)];
@@ -56,22 +91,26 @@ function linesOf(state: TopState, overview: ClusterOverview, lineCount: number):
   if (opened !== undefined && page !== undefined) return pageFrame(opened, size, page.top, status.notice);
   const table = (rows: number) => visibleTable(state, overview, rows);
   const isLow = size.rows < HIGH_ROWS_MIN;
-  const barRows = size.rows < TALL_ROWS_MIN ? 1 : TALL_BAR_ROWS;
-  const sections = sectionsOf(overview, { ...size, isLow, barRows }, table);
+  const lanes = (rows: number) => visibleLanes(state, { overview, timeline }, rows);
+  const events = overview.events.filter(({ node, message }) => hasText(`${node} ${message}`, state.filter));
+  const sections = sectionsOf({ ...overview, events }, { ...size, isLow }, [table, lanes]);
   const body = stacked(sections, lineCount - 1, isLow ? 0 : 1);
   return [...body.slice(0, lineCount - 1), status.notice ?? status.keys];
 }
 
 /** The sections, with the most urgent information first. */
-function sectionsOf(overview: ClusterOverview, room: Layout, table: Section): readonly Section[] {
-  const { columns, barRows } = room;
+function sectionsOf(
+  overview: ClusterOverview,
+  room: HeaderLayout,
+  nodes: readonly Section[],
+): readonly Section[] {
+  const { columns } = room;
   return [
-    () => withTime(healthLines(overview, room), overview, columns),
+    () => withTime([...systemLines(overview, room), ...healthLines(overview, room)], overview, columns),
     () => problemLines(overview, room),
     () => changeLines(overview, room),
     () => upgradeLines(overview, room),
-    table,
-    (rows) => (rows < 2 ? [] : historyLines(overview, { columns, rows: barRows })),
+    ...nodes,
     (rows) => eventLines(overview.events.slice(0, Math.max(0, rows)), overview),
   ];
 }
@@ -89,13 +128,25 @@ function stacked(sections: readonly Section[], rows: number, gap: number): reado
 
 /** The table with as many nodes as fit, including the selected one. */
 function visibleTable(state: TopState, overview: ClusterOverview, rows: number): readonly Line[] {
-  const nodes = sortedNodes(overview, state.sort);
+  const nodes = shownNodes(overview, state);
   const selected = selectedNode(state, overview)?.url;
-  const shown = Math.max(1, rows - 1);
-  const place = nodes.findIndex(({ url }) => url === selected);
-  const top = Math.max(0, place - shown + 1);
   const { columns } = state.size;
-  return tableLines(nodes.slice(top, top + shown), { columns, overview, selected });
+  return tableLines(around(nodes, selected, Math.max(1, rows - 1)), { columns, overview, selected });
+}
+
+/** On a high screen, the bars take the room that the events leave. */
+function visibleLanes(
+  state: TopState,
+  seen: Pick<LanesView, 'overview' | 'timeline'>,
+  rows: number,
+): readonly Line[] {
+  const { size, zoom } = state;
+  const nodes = shownNodes(seen.overview, state);
+  const selected = selectedNode(state, seen.overview)?.url;
+  const events = Math.min(EVENTS_WANTED, seen.overview.events.length);
+  const spare = Math.floor((rows - laneRows(nodes.length) - events) / 2);
+  const barRows = size.rows < TALL_ROWS_MIN ? 1 : Math.max(BAR_ROWS.min, Math.min(spare, BAR_ROWS.max));
+  return laneLines({ ...seen, nodes, selected, zoom }, { columns: size.columns, rows, barRows });
 }
 
 /** The time of the overview in the upper right corner, if there is room. */
@@ -112,4 +163,55 @@ function withTime(
 /** Texts from the nodes must not move the cursor. */
 function harmless(spans: Line): Line {
   return spans.map(({ text, style }) => span(harmlessLine(text), style));
+}
+
+const ACTION_WORDS: Readonly<
+  Record<ActionRequest['action'], (node: string) => readonly [asked: string, running: string]>
+> = {
+  stop: (node) => [`Stop ${node}?`, `Stopping ${node}...`],
+  start: (node) => [`Start ${node}?`, `Starting ${node}...`],
+  kill: (node) => [`Kill ${node}?`, `Killing ${node}...`],
+  transfer: (node) => [`Transfer leadership to ${node}?`, `Transferring leadership to ${node}...`],
+};
+
+/** The last line of the screen: `notice`, or `keys` if there is no notice. */
+function statusLine(
+  state: TopState,
+  overview: ClusterOverview,
+): { readonly notice: Line | undefined; readonly keys: Line } {
+  const actions = state.mayAct ? ['S stop', 'R start', 'K kill', 'T transfer leadership'] : [];
+  // On a low screen, they have no line of their own.
+  const hidden = state.size.rows < HIGH_ROWS_MIN ? (hiddenProblems(overview, state.size) ?? 0) : 0;
+  const keys = [
+    ...(hidden === 0 ? [] : [`! ${counted(hidden, 'more problem')}`]),
+    '? help',
+    'q quit',
+    'Enter details',
+    'l output',
+    'i log',
+    ...actions,
+    '/ filter',
+    's sort',
+    'p freeze',
+  ];
+  const [fitting = []] = wrapPieces(
+    keys.map((text) => span(text, 'dim')),
+    state.size.columns,
+  );
+  return { notice: noticeOf(state, overview.atMs), keys: fitting };
+}
+
+function noticeOf(state: TopState, atMs: number): Line | undefined {
+  const { request, message, isPaused, filter, isTyping } = state;
+  if (isTyping)
+    return [span('/', 'bold'), span(`${filter}_`), span('   Enter keeps it, Esc shows all', 'dim')];
+  if (request !== undefined) {
+    const [asked, running] = ACTION_WORDS[request.action](request.node);
+    return request.phase === 'asked' ? line(`${asked} y/n`, 'bold') : line(running, 'note');
+  }
+  if (message !== undefined) return line(message.text, message.isFailure ? 'fatal' : 'note');
+  const frozen = isPaused ? `Frozen at ${clock(atMs, atMs)}: p goes on` : '';
+  const filtered = filter === '' ? '' : `Only ${JSON.stringify(filter)}: Esc shows all`;
+  const text = [frozen, filtered].filter((part) => part !== '').join('   ');
+  return text === '' ? undefined : line(text, 'note');
 }

@@ -14,9 +14,12 @@ const SEQUENCE = /^(?:\[|O)(\d*)(?:;\d+)*([A-Z~])$/;
 const SEQUENCE_NAMES: ReadonlyMap<string, KeyName> = new Map([
   ['A', 'up'],
   ['B', 'down'],
+  ['C', 'right'],
+  ['D', 'left'],
   ['H', 'home'],
   ['F', 'end'],
   ['1', 'home'],
+  ['3', 'delete'],
   ['7', 'home'],
   ['4', 'end'],
   ['8', 'end'],
@@ -24,20 +27,32 @@ const SEQUENCE_NAMES: ReadonlyMap<string, KeyName> = new Map([
   ['6', 'page-down'],
 ]);
 
-/** Keys with Ctrl do the same as in less. */
 const CHARACTER_NAMES: ReadonlyMap<string, KeyName> = new Map([
   [ESCAPE, 'escape'],
   ['\r', 'enter'],
   ['\n', 'enter'],
   ['\u007f', 'backspace'],
-  [control('H'), 'backspace'],
-  [control('C'), 'interrupt'],
-  [control('F'), 'page-down'],
-  [control('D'), 'page-down'],
-  [control('B'), 'page-up'],
-  [control('U'), 'page-up'],
-  [control('N'), 'down'],
-  [control('P'), 'up'],
+]);
+
+/** Keys with Ctrl do the same as in less. */
+const CONTROL_NAMES: ReadonlyMap<string, KeyName> = new Map([
+  ['A', 'edit'],
+  ['B', 'page-up'],
+  ['C', 'interrupt'],
+  ['D', 'page-down'],
+  ['E', 'down'],
+  ['F', 'page-down'],
+  ['H', 'backspace'],
+  ['K', 'up'],
+  ['L', 'redraw'],
+  ['N', 'down'],
+  ['P', 'up'],
+  ['R', 'redraw'],
+  ['U', 'page-up'],
+  ['V', 'page-down'],
+  ['W', 'edit'],
+  ['Y', 'up'],
+  ['Z', 'suspend'],
 ]);
 
 /** The keys in what a terminal sent. Keys without a function here, such as F1, are left out. */
@@ -49,10 +64,13 @@ function keyOf(typed: string): Key | undefined {
   const [, number = '', last = ''] = SEQUENCE.exec(typed.slice(ESCAPE.length)) ?? [];
   const type = CHARACTER_NAMES.get(typed) ?? SEQUENCE_NAMES.get(last === '~' ? number : last);
   if (type !== undefined) return { type };
+  const control = controlLetter(typed);
+  const controlled = CONTROL_NAMES.get(control);
+  if (controlled !== undefined) return { type: controlled, control };
   return /\p{C}/u.test(typed) ? undefined : { type: 'text', character: typed };
 }
 
-/** The character that a terminal sends for a letter with Ctrl. */
-function control(letter: string): string {
-  return String.fromCharCode(letter.charCodeAt(0) - 0x40);
+/** The letter with which Ctrl makes a control character. */
+function controlLetter(typed: string): string {
+  return String.fromCharCode(typed.charCodeAt(0) + 0x40);
 }

@@ -34,7 +34,6 @@ export function textWidth(text: string): number {
   return width;
 }
 
-/** Cuts a text to a width. */
 export function cutText(text: string, columns: number): string {
   const head = text.slice(0, Math.max(0, columns));
   if (PLAIN.test(head)) return head;

@@ -7,10 +7,13 @@ import { TestCluster } from './cluster-runner.ts';
 it('a cluster starts without the node whose certificate has expired, and says what helps', async () => {
   await using cluster = await TestCluster.create();
   await cluster.do('cluster up -n 3 --tls --base-port 0 --detach', 'cluster down');
-  const { id } = await cluster.node('node3');
   const tls = join(cluster.dir, 'tls');
-  const expired = { name: id, role: 'peer', hosts: [], days: -0.01 } as const;
-  await Authority.open(tls).issueFile(`node-${id}`, expired);
+  const expire = async (node: string) => {
+    const { id } = await cluster.node(node);
+    const expired = { name: id, role: 'peer', hosts: [], days: -0.01 } as const;
+    await Authority.open(tls).issueFile(`node-${id}`, expired);
+  };
+  await expire('node3');
   const why =
     /node3 runs, but cannot take part\. .*: its certificate has expired, by the clock of this machine \(\S+\)\.\n.*\n {2}raft tls renew \S+tls /;
 
@@ -28,6 +31,13 @@ it('a cluster starts without the node whose certificate has expired, and says wh
   const { stdout } = await cluster.run('status');
   expect(stdout).toContain(`its certificate has expired.\n  raft tls renew ${tls}\n`);
   expect(stdout).not.toContain('config add');
+
+  await cluster.do('cluster down');
+  await expire('node2');
+  expect(await cluster.run('cluster', 'up', '--detach')).toMatchObject({
+    code: 69,
+    stderr: expect.stringMatching(/^Error: node2 runs, but cannot take part\. .*\n.*\n {2}raft tls renew /),
+  });
 });
 
 it('a cluster starts without the node that has lost its data, and does not call it a follower', async () => {

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { nodeStatusIn } from '../../src/api/node-status.ts';
 import type { NodeStatus } from '../../src/api/schema.ts';
+import { nodeStatusIn } from '../../src/client/survey.ts';
 import { present } from '../../src/lib/assert.ts';
 import { readCluster } from '../../src/operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../src/operate/local/cluster-format.ts';

@@ -23,6 +23,16 @@ describe('raft log inspect on a terminal', () => {
     await terminal.shows(at(9));
   });
 
+  it('erases before a changed line: after a full one, terminals remove its last character', async () => {
+    const terminal = inspect(damagedLog());
+    await terminal.shows(/299 entries, 1 damage$/m);
+    terminal.type(':222\r');
+    await terminal.shows(at(222));
+    const [before, ...erased] = terminal.raw.split('\u001b[K');
+    expect(erased).not.toEqual([]);
+    for (const text of [before, ...erased.slice(0, -1)]) expect(text?.endsWith('\u001b[1G')).toBe(true);
+  });
+
   it('draws anew after a resize, also to a size that is too small and back', async () => {
     const terminal = inspect(damagedLog());
     await terminal.shows(at(1));
@@ -46,6 +56,24 @@ describe('raft log inspect on a terminal', () => {
     await terminal.shows(/^40x10 at least; q quits$/m);
     terminal.resize(80, 24);
     await terminal.shows(at(299));
+    terminal.type('q');
+    expect(await terminal.left()).toMatchObject({ ...RESTORED, code: 0 });
+  });
+
+  it('is stopped by Ctrl-Z with the terminal as it was, and continues where it was', async () => {
+    const terminal = inspect(damagedLog(), [], { hasJobs: true });
+    await terminal.shows(/299 entries, 1 damage$/m);
+    terminal.type(':7\r');
+    await terminal.shows(at(7));
+    terminal.type('\u001a');
+    await terminal.shows(() => /stopped with \d+[\s\S]*extproc/.test(terminal.raw));
+    expect(terminal.raw).toMatch(/stopped with (?!0)[\s\S]* icanon/);
+    expect(terminal.text).not.toContain('299 entries');
+    terminal.resize(100, 30);
+    terminal.type('\r');
+    await terminal.shows((text) => at(7).test(text) && text.split('\n')[0]?.length === 100);
+    terminal.type('j');
+    await terminal.shows(at(8));
     terminal.type('q');
     expect(await terminal.left()).toMatchObject({ ...RESTORED, code: 0 });
   });
@@ -133,5 +161,11 @@ describe('a terminal that raft log inspect leaves', () => {
     const left = await terminal.left();
     expect(left).toMatchObject({ ...RESTORED, code: 1 });
     expect(left.text).toContain('Unexpected error: planted');
+  });
+
+  it('by closing it ends, even if it ignores SIGHUP', async () => {
+    const terminal = inspect(damagedLog(), [], { isHangupIgnored: true });
+    await terminal.shows(at(1));
+    await terminal.hangUp();
   });
 });

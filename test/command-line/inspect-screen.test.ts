@@ -1,5 +1,13 @@
 import { describe, expect, it } from 'vitest';
+import { fixturePath } from '../logfmt/logs.ts';
 import { at, damagedLog, inspect, RESTORED } from './inspect-terminal.ts';
+
+/** What the terminal was asked to put on the clipboard. */
+function copiedIn({ raw }: { readonly raw: string }): string | undefined {
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: It is a control sequence.
+  const [, base64] = /\u001b\]52;c;([^\u0007]*)\u0007/.exec(raw) ?? [];
+  return base64 && Buffer.from(base64, 'base64').toString();
+}
 
 describe('raft log inspect on a terminal of 80x24', () => {
   it('shows the log at once, takes keys, and gives the terminal back', async () => {
@@ -31,9 +39,11 @@ describe('raft log inspect on a terminal of 80x24', () => {
       ['N', at(270)],
       ['m', /marked/],
       ['@0\r', at(1)],
-      ["'", at(270)],
+      ["''", at(270)],
       ['?', /other keys go back/],
       ['z', at(270)],
+      ['&key1\\d9 \r', /10 of 299 entries, 1 damage$/m],
+      ['&\r', /^\S+ +299 entries, 1 damage$/m],
       ['f', /following/],
     ] as const) {
       terminal.type(keys);
@@ -49,6 +59,9 @@ describe('raft log inspect on a terminal of 80x24', () => {
     await terminal.shows(at(1));
     terminal.type(':7\r');
     await terminal.shows(/key-value: put "key7" = "value"/);
+    terminal.type('y');
+    await terminal.shows(/^Copied 5 characters: the value of key7 /m);
+    expect(copiedIn(terminal)).toBe('value');
     expect(terminal.text).toMatch(/CRC \d+\.\.\d+ [0-9a-f]{8} ok/);
     expect(terminal.text).toMatch(/^[0-9a-f]{8} {2}.*\.put key7$/m);
     terminal.type('\r');
@@ -64,5 +77,33 @@ describe('raft log inspect on a terminal of 80x24', () => {
     terminal.type('\u0003');
 
     expect(await terminal.left()).toMatchObject({ ...RESTORED, code: 130 });
+  });
+
+  it('tells what happened to a key, and goes from change to change', async () => {
+    const terminal = inspect(fixturePath('etcd/kubernetes'));
+    await terminal.shows(/61 entries, no damage$/m);
+    for (const [keys, shown] of [
+      [
+        ':12\r',
+        /^created: Pod, nginx:1.25, Pending\nno earlier change in the log {3}next \(c\): index 13, <1 s after$/m,
+      ],
+      [
+        ']',
+        /^phase: Pending -> Running\nprevious change \(C\): index 12, <1 s before {3}next \(c\): index 28/m,
+      ],
+      ['c', /^DELETED\nprevious change \(C\): index 13, ~3.5 s before {3}no later change$/m],
+      ['c', /^No later change of this key in the log\.$/m],
+      ['C', at(13)],
+      ['[', at(12)],
+      [':26\r', /^not changed: its condition was false$/m],
+      [':1999-01-01\r', at(1)],
+      [':5\rc', /^This row changes no key\.$/m],
+    ] as const) {
+      terminal.type(keys);
+      await terminal.shows(shown);
+    }
+    terminal.type('q');
+
+    expect(await terminal.left()).toMatchObject({ ...RESTORED, code: 0 });
   });
 });

@@ -165,6 +165,18 @@ describe('raft log stats and diff', () => {
   });
 });
 
+it('raft log stats shows what takes the space in a backup, also from standard input', async () => {
+  const backup = fixturePath('etcd/backup.db');
+  const [file, input] = await Promise.all([
+    raft(['log', 'stats', backup, '--json']),
+    raft(['log', 'stats', '-'], { input: await readFile(backup) }),
+  ]);
+  expect(JSON.parse(file.stdout)).toMatchObject({
+    space: { file: backup, isExact: true, parts: [{ name: 'currentKeys', bytes: 1459 }, {}, {}, {}, {}] },
+  });
+  expect(input).toMatchObject({ code: 0, stdout: expect.stringContaining('etcdctl defrag') });
+});
+
 describe('raft log repair', () => {
   it('changes nothing before it is told to; then it takes what is missing from another log', async () => {
     const path = join(temporaryDirectory(), 'x.log');
@@ -238,6 +250,18 @@ describe('a time', () => {
       code: 2,
       stderr: expect.stringContaining('Expected an index or a time'),
     });
+  });
+
+  it('selects entries that have none, by what others say', async () => {
+    const span = ['--since', '2026-12-23T22:02:28.5Z', '--until', '2026-12-23T22:02:29.6Z'];
+    const { stdout, stderr } = await raft(['log', 'dump', fixturePath('etcd/kubernetes'), ...span]);
+    expect(jsonLines(stdout)).toMatchObject([
+      { index: '19', time: '2026-12-23T22:02:28.706Z', timeIs: 'about' },
+      { index: '20' },
+      { index: '21' },
+      { problem: 'zero-tail' },
+    ]);
+    expect(stderr).toMatch(/have no times.* index 19 to 21 were written after .* and before /);
   });
 });
 

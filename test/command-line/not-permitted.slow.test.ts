@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { chmod, mkdir } from 'node:fs/promises';
+import { chmod, cp, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
@@ -8,6 +8,8 @@ import { temporaryDirectory } from '../support/temporary-directory.ts';
 import type { Ended } from './runner.ts';
 
 const RUN = fileURLToPath(new URL('../../bin/run.js', import.meta.url));
+
+const CONSUL = fileURLToPath(new URL('../fixtures/consul', import.meta.url));
 
 /** Root has all permissions, so the commands run as the user nobody. */
 const NOBODY = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
@@ -59,5 +61,23 @@ describe.skipIf(asNobody('--version').code !== 0)('a user without permission', (
 
     expect([up.code, node.code]).toEqual([77, 77]);
     expect(up.stderr).toContain('Choose a directory that you can write to: --dir DIR');
+  });
+
+  it('gets exit code 77 for the log of a server of Consul, whose directory is open and whose raft.db is not', async () => {
+    const dir = temporaryDirectory();
+    await cp(CONSUL, dir, { recursive: true });
+    await chmod(dir, 0o755);
+    await chmod(join(dir, 'raft/raft.db'), process.getuid?.() === 0 ? 0o600 : 0);
+    const file = join(dir, 'raft/raft.db');
+    for (const args of [
+      ['verify', dir],
+      ['verify', file],
+      ['inspect', dir],
+      ['diff', CONSUL, dir],
+    ]) {
+      const { code, stderr } = asNobody('log', ...args);
+      expect({ args, code }).toEqual({ args, code: 77 });
+      expect(stderr).toContain(`${file} cannot be read: permission denied`);
+    }
   });
 });

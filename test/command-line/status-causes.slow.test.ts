@@ -107,7 +107,7 @@ it('raft status names a node whose files cannot be read, and still answers for t
   // Reading it fails, as on a disk that is gone.
   await mkdir(lock);
 
-  await printed(cluster, /^node2 is down: Cannot read .*node2\/lock: /m);
+  await printed(cluster, /^node2(, the previous leader,)? is down: Cannot read .*node2\/lock: /m);
   expect((await cluster.run('status')).stdout).toMatch(
     /^Writes are accepted\. The next failure may stop writes\.$/m,
   );

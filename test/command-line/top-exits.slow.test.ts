@@ -22,6 +22,15 @@ describe('raft top', () => {
     expect(await terminal.left()).toMatchObject({ code: 143, ...RESTORED });
   });
 
+  it('ends when its terminal is closed under the log of a node, even if it ignores SIGHUP', async () => {
+    const terminal = topOf(cluster, { ...SMALL, isHangupIgnored: true });
+    await terminal.shows(/^Writes are accepted\./m);
+    terminal.type('i');
+    await terminal.shows(/^row 1 of /m);
+
+    await terminal.hangUp();
+  });
+
   it('prints one frame without a terminal, or the same data as JSON', async () => {
     const text = await cluster.run('top', '--once');
     const json = await cluster.run('top', '--once', '--json');

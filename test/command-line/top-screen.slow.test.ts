@@ -20,12 +20,19 @@ describe('raft top on a terminal', () => {
     const text = await terminal.shows(/^Writes are accepted\. 1 of 3 nodes can fail\./m);
     expect(text).toMatch(/^Leader: node[123] for /m);
     expect(text.match(/^[ >] node[123] +(leader|follower) /gm)).toHaveLength(3);
-    expect(text).toMatch(/^writes\/s /m);
+    expect(text).toMatch(/^ {2}writes\/s /m);
 
     terminal.resize(200, 60);
     await terminal.shows(/last contact/);
     terminal.resize(40, 10);
     await terminal.shows((shown) => !shown.includes('last contact') && row('node1', '\\w+').test(shown));
+
+    terminal.resize(80, 24);
+    await terminal.shows(/^Writes are accepted/m);
+    terminal.type('i');
+    await terminal.shows(/^node1 .*entr/m);
+    terminal.type('q');
+    await terminal.shows(/^Writes are accepted/m);
     terminal.type('q');
 
     expect(await terminal.left()).toMatchObject({ code: 0, ...RESTORED });

@@ -1,20 +1,46 @@
 import { expect, it } from 'vitest';
-import { changeHeading, changeLine } from '../../src/cli/log/change-lines.ts';
+import { ChangeLines } from '../../src/cli/log/change-lines.ts';
 
 const CHANGE = { index: '7', term: '2', time: '2026-12-21T14:05:00.000Z', op: 'put', caller: null } as const;
+const FOREIGN = {
+  ...CHANGE,
+  before: null,
+  after: 'x',
+  revision: '5',
+  program: 'kubelet',
+  refusal: null,
+} as const;
 
 it('a change is one line under its heading', () => {
-  expect([changeHeading(), changeLine({ ...CHANGE, before: null, after: 'two\nlines' }, 100)]).toEqual([
-    '   index    term  time                 op      change',
-    '       7       2  2026-12-21 14:05:00  put     (none) -> "two\\nlines"',
-  ]);
+  const lines = new ChangeLines(100);
+  const change = { ...CHANGE, before: null, after: 'two\nlines' };
+  expect(lines.next(change)).toBe(
+    [
+      '   index    term  time                 op      change',
+      '       7       2  2026-12-21 14:05:00  put     (none) -> "two\\nlines"',
+      '',
+    ].join('\n'),
+  );
+  expect(lines.next(change)).toMatch(/^ +7 .*\n$/);
 });
 
 it.each([
   ['x', 'y'.repeat(50)],
   ['x'.repeat(50), 'y'.repeat(50)],
 ])('a change of %s is cut to the width of the terminal, and shows both values', (before, after) => {
-  const line = changeLine({ ...CHANGE, before, after }, 80);
+  const [, line] = new ChangeLines(80).next({ ...CHANGE, before, after }).split('\n');
   expect(line).toHaveLength(80);
   expect(line).toMatch(/"x+["…] -> "y+…$/);
+});
+
+it('a change in another system has its revision, who made it, and how sure its time is', () => {
+  const change = 'phase: Pending -> Running';
+  const lineOf = (timeIs: 'exact' | 'about' | 'after') =>
+    new ChangeLines(undefined).next({ ...FOREIGN, timeIs, member: 'm1', change }).split('\n')[1];
+
+  expect(lineOf('exact')).toBe(
+    '       7         5  2026-12-21 14:05:00   kubelet, via m1         phase: Pending -> Running',
+  );
+  expect(lineOf('about')).toContain(' ~2026-12-21 14:05:00 ');
+  expect(lineOf('after')).toContain(' >2026-12-21 14:05:00 ');
 });

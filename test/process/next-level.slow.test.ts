@@ -48,7 +48,7 @@ it('what a release adds is used when all nodes have it and the upgrade is finish
   // The last one introduces itself to the leader soon.
   const unfinished = await eventually('only the end of the upgrade is missing', async () => {
     const answer = await shout();
-    return answer instanceof RaftError && /is not finished/.test(answer.message) ? answer : undefined;
+    return answer instanceof RaftError && /is still off/.test(answer.message) ? answer : undefined;
   });
   expect(unfinished.suggestions).toEqual([expect.stringContaining('raft upgrade finish')]);
 

@@ -39,7 +39,8 @@ async function start(cluster: TestCluster): Promise<void> {
     const { code, stdout } = await cluster.run('cluster', 'up', '--detach', '--json');
     if (code === 0) return true;
     const { error } = JSON.parse(stdout);
-    if (error.code !== 'address-in-use') throw new Error(error.message);
+    // Another process may have taken a port after this command has looked.
+    if (!/is in use|already listens/.test(error.message)) throw new Error(error.message);
     return false;
   });
 }

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { TestCluster } from '../command-line/cluster-runner.ts';
+import { eventually, TestCluster } from '../command-line/cluster-runner.ts';
 import { type Ended, jsonLines } from '../command-line/runner.ts';
 
 export const RELEASES = join(import.meta.dirname, '../fixtures/releases');
@@ -107,14 +107,19 @@ export async function membersOf(cluster: TestCluster): Promise<readonly Member[]
     .sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-/** Sends a command in a session to the first node. */
+/** Sends a command in a session to the first node, again while its cluster has no leader. */
 export async function answerTo(
   { path, headers, body }: Omit<SessionRequest, 'answer'>,
   cluster: TestCluster,
 ): Promise<string> {
   const { url } = await cluster.node('node1');
-  const response = await fetch(`${url}${path}`, { method: 'POST', headers, body });
-  return response.text();
+  let answer = '';
+  await eventually(`${path} is answered`, async () => {
+    const response = await fetch(`${url}${path}`, { method: 'POST', headers, body });
+    answer = await response.text();
+    return response.status !== 503;
+  });
+  return answer;
 }
 
 function shortened(items: readonly Item[]): readonly Item[] {

@@ -51,7 +51,8 @@ function problemWithRest(
     }
     const [name = ''] = word.split('=');
     const flag = Object.values(command.flags).find(
-      (one) => name === `--${one.name}` || name === `-${one.char}`,
+      (one) =>
+        [one.name, ...(one.aliases ?? [])].includes(name.replace(/^--/, '')) || name === `-${one.char}`,
     );
     if (flag === undefined) return `raft ${command.id}: there is no ${name}`;
     // The next word is the flag's value.

@@ -55,12 +55,12 @@ export class WalWriter {
 }
 
 /** A message of numbers: the fields 1, 2 and so on. */
-function message(...values: readonly bigint[]): Uint8Array {
+export function message(...values: readonly bigint[]): Uint8Array {
   return concatBytes(values.flatMap((value, i) => [varint(BigInt((i + 1) * 8)), varint(value)]));
 }
 
 /** A field of bytes. */
-function field(number: number, bytes: Uint8Array): Uint8Array {
+export function field(number: number, bytes: Uint8Array): Uint8Array {
   return concatBytes([varint(BigInt(number * 8 + 2)), varint(BigInt(bytes.length)), bytes]);
 }
 

@@ -22,13 +22,19 @@ const SHOUTING_ECHO = `
 const NEXT: Plugin = {
   name: 'next-release',
   setup: ({ onLoad }) => {
-    onLoad({ filter: /src\/raft\/model\/level\.ts$/ }, ({ path }) => {
-      const text = readFileSync(path, 'utf8');
-      const contents = text.replace(/LEVEL_MAX = (\d+)/, (_, level) => `LEVEL_MAX = ${Number(level) + 1}`);
-      if (contents === text) throw new Error(`${path} has another form than this test knows`);
-      return { contents, loader: 'ts' };
-    });
-    onLoad({ filter: /src\/raft\/machine\/echo\.ts$/ }, () => ({ contents: SHOUTING_ECHO, loader: 'js' }));
+    const change = (filter: RegExp, pattern: RegExp, next: (match: string, group: string) => string) =>
+      onLoad({ filter }, ({ path }) => {
+        const text = readFileSync(path, 'utf8');
+        const contents = text.replace(pattern, next);
+        if (contents === text) throw new Error(`${path} has another form than this test knows`);
+        return { contents, loader: 'ts' };
+      });
+    change(
+      /src\/raft\/model\/level\.ts$/,
+      /LEVEL_MAX = (\d+)/,
+      (_, level) => `LEVEL_MAX = ${Number(level) + 1}`,
+    );
+    change(/src\/raft\/machine\/machines\.ts$/, /export class EchoMachine .*$/s, () => SHOUTING_ECHO);
   },
 };
 

@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { type IPty, spawn } from '@lydell/node-pty';
 import xterm from '@xterm/headless';
 import { assert } from '../../src/lib/assert.ts';
+import { eventually } from './eventually.ts';
 
 const RUN = fileURLToPath(new URL('../../bin/run.js', import.meta.url));
 const TIMEOUT_MS = 90_000;
@@ -14,10 +15,18 @@ const TIMEOUT_MS = 90_000;
 const SCRIPT =
   'if [ "$INPUT" ]; then "$@" <"$INPUT"; else "$@"; fi; echo "ended with $?"; stty -a; read -r _';
 
+/** As `SCRIPT`, in a shell that continues a command which was stopped, once Enter is pressed. */
+const SCRIPT_WITH_JOBS =
+  'set -m; "$@"; echo "stopped with $?"; stty -a; read -r _; fg; echo "ended with $?"; stty -a; read -r _';
+
 export interface PtyOptions {
   readonly columns: number;
   readonly rows: number;
   readonly cwd?: string;
+  /** The command is to be stopped with Ctrl-Z, and continued with Enter. */
+  readonly hasJobs?: boolean;
+  /** SIGHUP is ignored, as by what a daemon has started. */
+  readonly isHangupIgnored?: boolean;
   /** A file for standard input, in place of the terminal. */
   readonly input?: string;
   readonly env?: Readonly<Record<string, string>>;
@@ -42,14 +51,18 @@ export class PtyTerminal {
   #isOver = false;
   #looked: () => void = () => {};
 
-  constructor(args: readonly string[], { columns, rows, cwd, input = '', env = {} }: PtyOptions) {
+  constructor(
+    args: readonly string[],
+    { columns, rows, cwd, hasJobs = false, isHangupIgnored = false, input = '', env = {} }: PtyOptions,
+  ) {
     assert(
       existsSync(fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))),
       'npm run build first',
     );
     const { PATH = '', HOME = '', TMPDIR = '/tmp' } = process.env;
     this.#terminal = new xterm.Terminal({ cols: columns, rows, allowProposedApi: true });
-    this.#pty = spawn('sh', ['-c', SCRIPT, 'sh', process.execPath, RUN, ...args], {
+    const script = `${isHangupIgnored ? 'trap "" HUP; ' : ''}${hasJobs ? SCRIPT_WITH_JOBS : SCRIPT}`;
+    this.#pty = spawn('sh', ['-c', script, 'sh', process.execPath, RUN, ...args], {
       cols: columns,
       rows,
       name: env.TERM ?? 'xterm-256color',
@@ -96,8 +109,20 @@ export class PtyTerminal {
 
   /** Sends a signal to the command itself. */
   signal(name: NodeJS.Signals): void {
-    const children = readFileSync(`/proc/${this.#pty.pid}/task/${this.#pty.pid}/children`, 'utf8');
-    process.kill(Number(children.trim().split(' ')[0]), name);
+    process.kill(this.#commandPid(), name);
+  }
+
+  /** Closes the terminal under the command, and resolves once that has ended. */
+  async hangUp(): Promise<void> {
+    const pid = this.#commandPid();
+    // The types of node-pty leave it out. The shell stays: its end would send more signals than SIGHUP.
+    (this.#pty as IPty & { destroy(): void }).destroy();
+    try {
+      await eventually('the command ends', () => (existsSync(`/proc/${pid}`) ? undefined : true));
+    } catch (error) {
+      process.kill(pid, 'SIGKILL');
+      throw error;
+    }
   }
 
   /** Resolves once the screen matches, with no frame half drawn; rejects, with the screen, where it never does. */
@@ -140,5 +165,10 @@ export class PtyTerminal {
   close(): void {
     if (!this.#isOver) this.#pty.kill('SIGKILL');
     this.#terminal.dispose();
+  }
+
+  #commandPid(): number {
+    const children = readFileSync(`/proc/${this.#pty.pid}/task/${this.#pty.pid}/children`, 'utf8');
+    return Number(children.trim().split(' ')[0]);
   }
 }

@@ -4,6 +4,8 @@ interface Written {
   readonly index: number;
   readonly term: number;
   readonly text: string;
+  /** ChunkInfo of go-raftchunking. */
+  readonly extensions?: Uint8Array;
 }
 
 /** Writes segments as raft-wal does. */
@@ -23,8 +25,11 @@ export class SegmentWriter {
 
   /** Adds entries that are written together. */
   batch(...entries: readonly Written[]): this {
-    for (const { index, term, text } of entries) {
-      const data = Buffer.from([index, term, 0, text.length, ...Buffer.from(text), 0]);
+    for (const { index, term, text, extensions = [] } of entries) {
+      const data = Buffer.from([
+        ...[index, term, 0, text.length, ...Buffer.from(text)],
+        ...[extensions.length, ...extensions],
+      ]);
       this.#frame(1, data.length, data);
     }
     this.#frame(3, crc32c(this.#bytes.subarray(this.#batchStart)), Buffer.alloc(0));

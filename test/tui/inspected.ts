@@ -1,17 +1,20 @@
+import { timeNear } from '../../src/cli/log/time-flag.ts';
+import { FilteredLog } from '../../src/inspect/filtered-log.ts';
+import { findTime } from '../../src/inspect/find-time.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/locate.ts';
 import { LogIndexer } from '../../src/inspect/log-indexer.ts';
 import { findRow } from '../../src/inspect/search.ts';
 import type { Selection, SelectionWords } from '../../src/inspect/selection.ts';
 import { RaftError } from '../../src/lib/errors.ts';
-import type { InspectorData } from '../../src/tui/inspector-data.ts';
 import { reduce } from '../../src/tui/inspector-reducer.ts';
 import { type InspectorEvent, type InspectorState, initialState } from '../../src/tui/inspector-state.ts';
-import { frameOf } from '../../src/tui/inspector-view.ts';
+import { drawnOn, frameOf } from '../../src/tui/inspector-view.ts';
 import { type Line, textOfLine } from '../../src/tui/line.ts';
-import { lowerPart } from '../../src/tui/lower-view.ts';
-import { readScreen, type ScreenContent } from '../../src/tui/screen-content.ts';
+import { RowFilter } from '../../src/tui/row-filter.ts';
+import { type InspectorData, readScreen, type ScreenContent } from '../../src/tui/screen-content.ts';
 import type { Size } from '../../src/tui/size.ts';
 import { StateLoader } from '../../src/tui/state-loader.ts';
+import { placeOfChange, StoryLoader } from '../../src/tui/story-loader.ts';
 import { keysFrom } from './keys-from.ts';
 
 /** Entries that alone are wanted. */
@@ -24,6 +27,9 @@ export interface Chosen {
 export class Inspected {
   readonly #indexer: LogIndexer;
   readonly #states: StateLoader;
+  readonly #stories: StoryLoader;
+  readonly #rows: RowFilter;
+  readonly #location: LogLocation;
   readonly #name: string;
   readonly #filter: SelectionWords | undefined;
   #content: ScreenContent = { contents: [], bytes: undefined };
@@ -34,7 +40,22 @@ export class Inspected {
     this.#indexer = new LogIndexer(location, chosen);
     this.#filter = chosen?.filter;
     this.#states = new StateLoader(location, this.#indexer.index, { name, onNews: () => this.#hasNews() });
+    this.#stories = new StoryLoader(location, this.#indexer.index, {
+      areSecretsMasked: true,
+      onNews: () => this.#hasNews(),
+    });
+    this.#rows = new RowFilter(this.#indexer.index, {
+      tell: (event) => {
+        this.#reduce(event);
+        this.#hasNews();
+      },
+      isHeld: () => false,
+      fail: (error) => {
+        throw error;
+      },
+    });
     this.#name = name;
+    this.#location = location;
     this.state = initialState(size);
   }
 
@@ -52,15 +73,40 @@ export class Inspected {
   }
 
   async tell(event: InspectorEvent): Promise<void> {
-    this.state = reduce(this.state, event, this.#indexer.index);
-    this.#content = await readScreen(this.state, this.#indexer.index);
-    while (this.#states.answer(this.state)?.type === 'replaying') {
-      await new Promise<void>((resolve) => {
-        this.#hasNews = resolve;
-      });
-    }
-    const { lineCount } = lowerPart(this.state, this.#shown());
-    this.state = reduce(this.state, { type: 'detail', lines: lineCount }, this.#indexer.index);
+    this.#reduce(event);
+    for (let next = this.#rows.follow(this.state); next !== undefined; next = this.#rows.follow(this.state))
+      this.#reduce(next);
+    while (this.#isFiltering()) await this.#news();
+    this.#content = await readScreen(this.state, this.#rows.rows);
+    while (this.#isReading()) await this.#news();
+    const place = placeOfChange(this.state, this.#shown().story);
+    if (place !== undefined) return await this.tell({ type: 'change-known', place });
+    this.#reduce({ type: 'drawn', drawn: drawnOn(this.state, this.#shown()) });
+  }
+
+  #reduce(event: InspectorEvent): void {
+    this.state = reduce(this.state, event, this.#rows.rows);
+  }
+
+  #news(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#hasNews = resolve;
+    });
+  }
+
+  #isFiltering(): boolean {
+    const { rows } = this.#rows;
+    return rows instanceof FilteredLog && !rows.isWhole;
+  }
+
+  #isReading(): boolean {
+    const { state, story } = this.#shown();
+    const answer = story?.answer;
+    return (
+      state?.type === 'replaying' ||
+      answer?.type === 'reading' ||
+      (answer?.type === 'story' && answer.isReading)
+    );
   }
 
   /** Presses keys, one after the other: letters, and names in angle brackets. */
@@ -74,8 +120,20 @@ export class Inspected {
     if (search === undefined) return;
     const { number } = search;
     try {
-      const row = await findRow(this.#indexer.index, search, { signal: new AbortController().signal });
-      const outcome = row === undefined ? ({ type: 'nothing' } as const) : ({ type: 'found', row } as const);
+      const { signal } = new AbortController();
+      const found =
+        'time' in search
+          ? await findTime(
+              this.#location,
+              this.#rows.rows,
+              { timeMs: (near) => timeNear(search.time, near), fromRow: search.fromRow },
+              signal,
+            )
+          : await findRow(this.#rows.rows, search, { signal }).then((row) =>
+              row === undefined ? undefined : { row },
+            );
+      const outcome =
+        found === undefined ? ({ type: 'nothing' } as const) : ({ type: 'found', ...found } as const);
       await this.tell({ type: 'search-ended', number, outcome });
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
@@ -84,7 +142,7 @@ export class Inspected {
   }
 
   get rowCount(): number {
-    return this.#indexer.index.rowCount;
+    return this.#rows.rows.rowCount;
   }
 
   get lines(): readonly Line[] {
@@ -92,18 +150,23 @@ export class Inspected {
   }
 
   #shown(): InspectorData {
+    const log = this.#rows.rows;
+    const inWhole = { ...this.state, cursor: log.placeOf(this.state.cursor) };
     return {
-      log: this.#indexer.index,
+      log,
       name: this.#name,
       filter: this.#filter,
       ...this.#content,
-      state: this.#states.answer(this.state),
+      state: this.#states.answer(inWhole),
+      story: this.#stories.answer(inWhole, this.#content.bytes),
     };
   }
 
   /** Applies the log no more. */
   close(): void {
     this.#states.close();
+    this.#stories.close();
+    this.#rows.close();
   }
 
   get frame(): string {
@@ -112,7 +175,7 @@ export class Inspected {
 
   /** The index of the entry that one is at, or the kind of damage. */
   get at(): string {
-    const row = this.#indexer.index.rowAt(this.state.cursor);
+    const row = this.#rows.rows.rowAt(this.state.cursor);
     return row.type === 'entry' ? String(row.index) : row.kind;
   }
 }

@@ -17,6 +17,7 @@ function nodeOverview(name: NodeName, changes: Partial<NodeOverview> = {}): Node
     url: `http://127.0.0.1:${7600 + number}`,
     reachable: true,
     reason: null,
+    answeredAtMs: AT_MS,
     version: '0.2.0',
     state: 'running',
     role: isLeader ? 'leader' : 'follower',
@@ -44,6 +45,7 @@ function nodeOverview(name: NodeName, changes: Partial<NodeOverview> = {}): Node
 function goneNode(name: NodeName, changes: Partial<NodeOverview> = {}): NodeOverview {
   return nodeOverview(name, {
     reachable: false,
+    answeredAtMs: AT_MS - 12_000,
     state: 'stopped',
     role: null,
     term: null,
@@ -98,6 +100,7 @@ export const HEALTHY: ClusterOverview = {
       node: 'node1',
       type: 'role',
       message: 'became leader in term 3 with 3 of 3 votes',
+      term: 3,
     },
     {
       atMs: AT_MS - 252_300,

@@ -86,10 +86,27 @@ describe('the keys of the inspector', () => {
   it('go back to where the last jump began, and to a mark before that', async () => {
     await using dir = await TempDir.make();
     const screen = await inspected(dir);
-    await screen.press("jjG'");
+    await screen.press("jjG''");
     expect(screen.at).toBe('3');
-    await screen.press(":7<enter>mG'");
+    await screen.press(":7<enter>maG'a");
     expect(screen.at).toBe('7');
+  });
+
+  it('take numbers and the names of marks first, as in less', async () => {
+    await using dir = await TempDir.make();
+    const screen = await inspected(dir);
+    for (const [keys, at] of [
+      ['20G', '20'],
+      ['30g', '30'],
+      ['50%', '51'],
+      ["ma5Gmb'a", '51'],
+      ["'b", '5'],
+      ["''", '51'],
+      ['9j', '52'],
+    ] as const) {
+      await screen.press(keys);
+      expect(screen.at).toBe(at);
+    }
   });
 
   it('say why they do nothing', async () => {
@@ -99,13 +116,16 @@ describe('the keys of the inspector', () => {
       ['e', 'No damage after this row.'],
       ['T', 'No new term before this row.'],
       ['n', 'No search yet. Press / to search.'],
-      ["'", 'No row is marked'],
+      ["''", 'No row is marked'],
       ['z', 'Unknown key "z". Press ? for help.'],
-      [':x<enter>', '"x" is not a number from 0 to 2^64-1.'],
+      ['@x<enter>', '"x" is not a number from 0 to 2^64-1.'],
+      [':x<enter>', 'Expected an index or a time, such as'],
       [':18446744073709551616<enter>', 'is not a number from 0 to 2^64-1.'],
+      [':0<enter>', 'There is no index 0. The first one is 1.'],
       [':200<enter>', 'There is no index 200. The last one is 100.'],
     ] as const) {
       await screen.press(keys);
+      await screen.search();
       expect(screen.frame).toContain(words);
     }
   });
@@ -135,16 +155,16 @@ describe('the keys of the inspector', () => {
     bytes[damagedAt] = (bytes[damagedAt] ?? 0) ^ 1;
     const screen = await Inspected.open(await dir.write('a.log', bytes), SIZE);
     const bar = () => screen.lines.slice(2, 8).map((line) => textOfLine(line).slice(0, 4));
-    expect(bar()).toEqual(['█░> ', '│░  ', '│!  ', '│░  ', '│░  ', '']);
+    expect(bar()).toEqual(['█░ >', '│░  ', '│!  ', '│░  ', '│░  ', '']);
     await screen.press('e');
-    expect(bar()).toEqual(['│░  ', '│░  ', '█!> ', '│░  ', '│░  ', '']);
+    expect(bar()).toEqual(['│░  ', '│░  ', '█! >', '│░  ', '│░  ', '']);
   });
 
   it('say where the log ends to whoever goes beyond, unless damage may hold more', async () => {
     for (const [name, keys, words] of [
       ['zero-tail', ':9999<enter>', 'There is no index 9999. The last one is 402.'],
       ['torn-tail', ':9999<enter>', 'There is no index 9999. It would be here.'],
-      ['bitflip-command', ':0<enter>', 'There is no index 0. It would be here.'],
+      ['bitflip-command', ':0<enter>', 'There is no index 0. The first one is 1.'],
     ] as const) {
       const screen = await Inspected.open(fixturePath(`damaged-log/${name}.log`), SIZE);
       await screen.press(keys);
@@ -226,7 +246,7 @@ describe('the keys of the inspector', () => {
     await using dir = await TempDir.make();
     const screen = await inspected(dir);
     await screen.press('/qgG');
-    expect(screen.state.prompt).toEqual({ type: 'search', text: 'qgG' });
+    expect(screen.state.prompt).toMatchObject({ type: 'search', text: 'qgG' });
     await screen.press('<backspace><backspace><backspace><backspace>');
     expect(screen.state.prompt).toBeUndefined();
     expect(screen.state.end).toBeUndefined();
@@ -257,7 +277,7 @@ describe('the keys of the inspector', () => {
     const screen = await Inspected.open(path, { columns: 40, rows: 10 });
     const shown: string[] = [];
     await screen.press('?');
-    for (let i = 0; i < 40; i++) {
+    for (let i = 0; i < 80; i++) {
       expect(screen.frame).not.toContain('…');
       shown.push(...screen.frame.split('\n').slice(0, -2));
       await screen.press('j');

@@ -5,7 +5,7 @@ import { reduceTop } from '../../src/tui/top-reducer.ts';
 import { initialTopState, type TopEvent, type TopState } from '../../src/tui/top-state.ts';
 import { topFrame } from '../../src/tui/top-view.ts';
 import { keysFrom } from './keys-from.ts';
-import { HEALTHY, JOINT, MAJORITY_LOST } from './overviews.ts';
+import { HEALTHY, JOINT, LEADER_DIED, MAJORITY_LOST } from './overviews.ts';
 
 /** `raft top` without a terminal: the reducer and the view. */
 class Screen {
@@ -168,10 +168,103 @@ describe('a page', () => {
   });
 });
 
-it('pauses and resumes with p or Space', () => {
+describe('from a row to its cause', () => {
+  const lines = [
+    '2026-05-12T14:03:00.000Z info stopping: SIGTERM',
+    '2026-05-12T14:03:00.100Z info node1 has stopped',
+  ];
+
+  it('Enter on a node that is down says since when and why', () => {
+    const screen = new Screen(LEADER_DIED);
+    screen.press('<enter>');
+    expect(screen.text).toContain('Last sign of life at 14:03:00, 12 s ago.');
+    expect(screen.text).not.toMatch(/ -( |$)/m);
+    screen.tell({ type: 'output', output: { node: 'node1', lines } });
+    expect(screen.text).toContain('It was stopped: SIGTERM.');
+    screen.tell({ type: 'output', output: { node: 'node1', lines: lines.slice(0, 1) } });
+    expect(screen.text).toContain('It ended without a word');
+  });
+
+  it('l shows the end of the output, / filters it, and Esc goes back', () => {
+    const screen = new Screen(HEALTHY);
+    screen.press('jl');
+    expect(screen.text).toContain('Reading...');
+    const long = Array.from({ length: 50 }, (_, i) => `line ${i}`);
+    screen.tell({ type: 'output', output: { node: 'node2', lines: long } });
+    expect(screen.text).toContain('line 49');
+    screen.press('/line 4');
+    expect(screen.lines.slice(0, 11)).toEqual(['line 4', ...long.slice(40)]);
+    screen.press('<enter><esc>');
+    expect(screen.selected).toBe('node2');
+  });
+
+  it('i leaves for the inspector, and / shows only what fits', () => {
+    const screen = new Screen(HEALTHY);
+    screen.press('/node3');
+    expect(screen.selected).toBe('node3');
+    expect(screen.text).not.toContain('became leader');
+    screen.press('<enter>');
+    expect(screen.lastLine).toBe('Only "node3": Esc shows all');
+    screen.press('i');
+    expect(screen.state.end).toBe('inspect');
+  });
+
+  it('is on the machine of the node if the cluster is not local', () => {
+    const screen = new Screen(HEALTHY, { mayAct: false });
+    screen.press('l');
+    expect(screen.lastLine).toBe('On the machine of node1: journalctl -u raft -n 100');
+    screen.press('i');
+    expect(screen.lastLine).toBe('On the machine of node1: raft log inspect /var/lib/raft');
+  });
+
+  it('has other names for a member of etcd', () => {
+    const system = { title: 'etcd 3.5.30', answers: [] };
+    const screen = new Screen({ ...HEALTHY, system }, { mayAct: false });
+    screen.press('l');
+    expect(screen.lastLine).toBe('On the machine of node1: journalctl -u etcd -n 100');
+    screen.press('i');
+    expect(screen.lastLine).toBe('On the machine of node1: raft log inspect /var/lib/etcd');
+  });
+});
+
+it('counts the problems that a low screen hides', () => {
+  expect(new Screen(MAJORITY_LOST, { columns: 40, rows: 12 }).lastLine).toContain('! 1 more problem');
+  expect(new Screen(HEALTHY, { columns: 40, rows: 12 }).lastLine).not.toContain('!');
+});
+
+it('names the system that runs there, and says how many lanes a low screen has', () => {
+  const system = { title: 'etcd 3.5.21', answers: [] };
+  expect(new Screen({ ...HEALTHY, system }).lines[0]).toMatch(/^etcd 3\.5\.21 +14:03:12$/);
+  expect(new Screen(HEALTHY, { columns: 60, rows: 10 }).text).toContain('2 of 3 nodes');
+});
+
+it('zooms the lanes with + and -', () => {
+  const screen = new Screen(HEALTHY);
+  expect(screen.text).toContain('1 s a column');
+  screen.press('--');
+  expect(screen.text).toContain('5 s a column');
+  screen.press('+');
+  expect(screen.text).toContain('2 s a column');
+  screen.press('+++++-');
+  expect(screen.text).toContain('2 s a column');
+});
+
+it('shows a result until the next key, or until it was there for some seconds', () => {
+  const screen = new Screen(HEALTHY);
+  screen.tell({ type: 'acted', text: 'node3 is running.', isFailure: false });
+  const { message } = screen.state;
+  expect(screen.lastLine).toBe('node3 is running.');
+  screen.press('s');
+  screen.tell({ type: 'read', message });
+  expect(screen.lastLine).toBe('Sorted by lag.');
+  screen.tell({ type: 'read', message: screen.state.message });
+  expect(screen.lastLine).toContain('? help');
+});
+
+it('freezes and goes on with p or Space', () => {
   const screen = new Screen(HEALTHY);
   screen.press('p');
-  expect(screen.lastLine).toBe('Paused at 14:03:12: p resumes');
+  expect(screen.lastLine).toBe('Frozen at 14:03:12: p goes on');
   screen.press(' ');
   expect(screen.state.isPaused).toBe(false);
 });

@@ -19,8 +19,7 @@ import { seconds, serverFlags, wholeNumber } from '../flags.ts';
 import { LiveArea } from '../live-area.ts';
 import { signalExitCode } from '../signals.ts';
 import { linesFor } from '../terminal.ts';
-import { changePhases } from './change-phases.ts';
-import { followChange } from './change-progress.ts';
+import { changePhases, followChange } from './change-progress.ts';
 
 /** The flags of the `raft config` commands that change members. */
 export const changeFlags = {

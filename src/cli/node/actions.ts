@@ -1,3 +1,4 @@
+import { appendFileSync } from 'node:fs';
 import { RaftError } from '../../lib/errors.ts';
 import { foundIn } from '../../operate/cluster-view.ts';
 import { markEstablished, selectNodes } from '../../operate/local/cluster-file.ts';
@@ -12,6 +13,7 @@ import type { TopActions } from '../../operate/top-actions.ts';
 import { transferLeadership } from '../../operate/transfer-leadership.ts';
 import { type ClusterDocument, clusterDocument, removedLines } from '../cluster-rows.ts';
 import { requireCluster } from '../find-cluster.ts';
+import { createLineLogger } from './line-logger.ts';
 
 /** How long a signal may take to have its effect, in milliseconds. */
 const STATE_WAIT_MS = 5_000;
@@ -72,7 +74,12 @@ export async function signalNodes(
   const state = STATE_AFTER[signal];
   for (const node of nodes) {
     await signalNode(node, signal);
-    if (await waitForState(node, state, STATE_WAIT_MS)) continue;
+    if (await waitForState(node, state, STATE_WAIT_MS)) {
+      // A killed process cannot print that itself.
+      const logger = createLineLogger('text', (line) => appendFileSync(node.output, line));
+      if (signal === 'SIGKILL') logger.info(`${node.name} was killed by ${signal}`);
+      continue;
+    }
     throw new RaftError(
       'unexpected',
       `${node.name} is not ${state} ${STATE_WAIT_MS / 1000} s after ${signal}.`,

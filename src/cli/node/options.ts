@@ -12,14 +12,8 @@ import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { DEFAULT_TIMING } from '../../raft/timing.ts';
 import { type HostPort, hostPortOf, refusePlain, usage } from '../values.ts';
 
-type Settings = Pick<
-  NodeOptions,
-  'id' | 'name' | 'machine' | 'listen' | 'advertise' | 'peers' | 'join' | 'tls' | 'heartbeatMs'
-> & {
-  readonly electionTimeoutMs: number;
-  /** Whether other machines may connect without TLS. */
-  readonly insecure: boolean;
-};
+/** `advertise` is undefined if it was not given. */
+type Settings = Startup & Pick<NodeOptions, 'peers'>;
 
 /** The flags of `raft node run`. Each is valid by itself. */
 export type NodeFlags = { readonly [Key in keyof Settings]?: Settings[Key] | undefined };

@@ -1,31 +1,24 @@
 import { present } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { shrink } from '../../testing/sim/shrink.ts';
-import { type SimulationReport, simulate, type Violation } from '../../testing/sim/simulation.ts';
+import {
+  type SimulationOptions,
+  type SimulationReport,
+  simulate,
+  type Violation,
+} from '../../testing/sim/simulation.ts';
 
-export interface SeedsRequest {
+export interface SeedsRequest extends Omit<SimulationOptions, 'seed'> {
   readonly from: number;
   readonly to: number;
   readonly jobs: number;
-  readonly nodes: number;
-  readonly durationMs: number;
-  readonly faults?: readonly number[];
 }
 
-/** A line of `raft simulate --json`. */
-export interface SeedReport {
-  readonly seed: number;
+/** A line of `raft simulate --json`. Only after a violation, it has the last events of the run. */
+export interface SeedReport extends Omit<SimulationReport, 'plan' | 'violation'> {
   readonly violation: Violation | null;
-  /** Null if undecided. */
-  readonly linearizable: boolean | null;
-  /** Requests of clients that were answered. */
-  readonly answered: number;
   /** The numbers of all faults; after a violation, only of those that cause it. */
   readonly faults: readonly number[];
-  /** The same on each run with the same options. */
-  readonly hash: string;
-  /** The last events of the run, if a property was violated. */
-  readonly transcript: readonly string[];
 }
 
 /** The last lines of a transcript that a report has. */

@@ -3,7 +3,14 @@ import { requireCluster } from '../../cli/find-cluster.ts';
 import { dirFlags } from '../../cli/flags.ts';
 import { prose } from '../../cli/prose.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
+import { foundIn } from '../../operate/cluster-view.ts';
+import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { setLinkFaults } from '../../operate/local/link-faults.ts';
+import { until } from '../../operate/local/until.ts';
+import { lookAtCluster } from '../../operate/watch-cluster.ts';
+
+/** The longest time that this may take, in milliseconds. */
+const GREETING_MS = 2_500;
 
 export class ClusterHeal extends BaseCommand {
   static override summary = 'End a partition of a local cluster.';
@@ -19,9 +26,17 @@ export class ClusterHeal extends BaseCommand {
     const { flags } = await this.parse(ClusterHeal);
     const cluster = await requireCluster(flags.dir);
     await setLinkFaults(cluster, NO_LINK_FAULTS);
+    // Until the nodes have greeted each other again, raft status would call their links broken.
+    await until(async () => (await hasCutLinks(cluster)) === false || undefined, GREETING_MS);
     this.printResult(
       { dir: cluster.dir, network: NO_LINK_FAULTS },
       () => 'All nodes reach each other again.',
     );
   }
+}
+
+/** Undefined if no node tells. */
+async function hasCutLinks(cluster: Cluster): Promise<boolean | undefined> {
+  const overview = await lookAtCluster(foundIn(cluster)).catch(() => undefined);
+  return overview?.cutLinks && overview.cutLinks.length > 0;
 }

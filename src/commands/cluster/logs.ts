@@ -3,17 +3,17 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { requireCluster } from '../../cli/find-cluster.ts';
 import { dirFlags, wholeNumber } from '../../cli/flags.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
+import { outputLine } from '../../cli/node/output-line.ts';
 import { prose } from '../../cli/prose.ts';
-import { lineFor } from '../../cli/terminal.ts';
 import { selectNodes } from '../../operate/local/cluster-file.ts';
 import { NodeNames } from '../../operate/local/node-names.ts';
-import { followOutputs, type OutputLine, OutputReader } from '../../operate/local/output.ts';
+import { byTime, followOutputs, type OutputLine, OutputReader } from '../../operate/local/output.ts';
 
 const LINES_DEFAULT = 20;
 const LINES_MAX = 100_000;
 
 export class ClusterLogs extends BaseCommand {
-  static override summary = 'Show the output of the nodes of a local cluster.';
+  static override summary = 'Show the output of the nodes of a local cluster, in the order of time.';
 
   static override description =
     prose`This is what the node processes print. To see the replicated log, use raft log inspect.`;
@@ -39,25 +39,31 @@ export class ClusterLogs extends BaseCommand {
     }),
   };
 
+  #nameWidth = 0;
+
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterLogs);
     const cluster = await requireCluster(flags.dir);
     const names = new NodeNames(cluster.dir);
     const readers = new Map<string, OutputReader>();
-    for (const node of selectNodes(cluster, namesFrom(argv))) {
+    const nodes = selectNodes(cluster, namesFrom(argv));
+    this.#nameWidth = Math.max(...nodes.map(({ name }) => name.length));
+    const last: OutputLine[] = [];
+    for (const node of nodes) {
       const reader = new OutputReader(node.output);
       readers.set(node.name, reader);
-      for (const line of await reader.skipToLast(flags.lines ?? LINES_DEFAULT)) {
-        await this.#show({ node: node.name, line }, names);
-      }
+      for (const line of await reader.skipToLast(flags.lines ?? LINES_DEFAULT))
+        last.push({ node: node.name, line });
     }
+    for (const line of byTime(last)) await this.#show(line, names);
     if (!flags.follow) return;
     const { signal } = new AbortController();
     for await (const line of followOutputs(readers, signal)) await this.#show(line, names);
   }
 
   async #show(line: OutputLine, names: NodeNames): Promise<void> {
-    if (this.jsonEnabled()) await this.writeJson(line);
-    else await this.write(`${line.node} | ${lineFor(await names.replaceIds(line.line))}\n`);
+    const text = await names.replaceIds(line.line);
+    if (this.jsonEnabled()) await this.writeJson({ ...line, text });
+    else await this.write(`${outputLine(line.node, text, this.#nameWidth)}\n`);
   }
 }

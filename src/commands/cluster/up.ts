@@ -5,10 +5,10 @@ import { clusterDocument, clusterTable } from '../../cli/cluster-rows.ts';
 import { requireCluster } from '../../cli/find-cluster.ts';
 import { dirFlags, wholeNumber } from '../../cli/flags.ts';
 import { ignoredFlags } from '../../cli/node/ignored-flags.ts';
+import { outputLine } from '../../cli/node/output-line.ts';
 import { prose } from '../../cli/prose.ts';
 import { signalExitCode } from '../../cli/signals.ts';
 import { requireSnapshot } from '../../cli/snapshot-argument.ts';
-import { lineFor } from '../../cli/terminal.ts';
 import { STREAM } from '../../cli/values.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
@@ -159,7 +159,7 @@ nodes keep running.`;
       stop: this.#stop.signal,
       onLine: async (line) => {
         const text = await names.replaceIds(line.line);
-        this.printResult(line, () => `${line.node} | ${lineFor(text)}`);
+        this.printResult(line, () => outputLine(line.node, text));
       },
       onEnd: (node, exit) => void this.#reportEnd(cluster, node, exit),
     });

@@ -2,13 +2,13 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { SEE_HELP } from '../../cli/failure.ts';
+import { withClient } from '../../cli/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags.ts';
 import { keyArgument, sendKv, textField, valueFrom } from '../../cli/kv.ts';
 import { onceFlag } from '../../cli/old-flags.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
 import { usage } from '../../cli/values.ts';
-import { withClient } from '../../cli/with-client.ts';
 import { field } from '../../http/json.ts';
 import { RaftError } from '../../lib/errors.ts';
 

@@ -1,10 +1,10 @@
 import { BaseCommand } from '../../cli/base-command.ts';
+import { withClient } from '../../cli/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags.ts';
 import { keyArgument, sendKv } from '../../cli/kv.ts';
 import { onceFlag } from '../../cli/old-flags.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
-import { withClient } from '../../cli/with-client.ts';
 import { field } from '../../http/json.ts';
 
 export class KvDelete extends BaseCommand {

@@ -1,11 +1,11 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
+import { withClient } from '../../cli/find-cluster.ts';
 import { serverFlags, timeoutFlags, wholeNumber } from '../../cli/flags.ts';
 import { askKv, itemsField, type KvItem } from '../../cli/kv.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
-import { withClient } from '../../cli/with-client.ts';
 import { field } from '../../http/json.ts';
 import { LIST_ITEMS_MAX } from '../../lib/limits.ts';
 

@@ -1,11 +1,11 @@
 import * as Args from '@oclif/core/args';
 import { BaseCommand } from '../../cli/base-command.ts';
+import { withClient } from '../../cli/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags.ts';
 import { keyArgument, sendKv, valueFrom } from '../../cli/kv.ts';
 import { onceFlag } from '../../cli/old-flags.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
-import { withClient } from '../../cli/with-client.ts';
 
 export class KvPut extends BaseCommand {
   static override summary = 'Set the value of a key.';

@@ -11,7 +11,7 @@ import { prose } from '../../cli/prose.ts';
 import { usage } from '../../cli/values.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
-import { identityIn } from '../../node/identity-in.ts';
+import { identityIn } from '../../node/data-directory.ts';
 import { prepareRejoin, removeStopped, requireRejoin } from '../../node/recovery/rejoin.ts';
 import { setDataAside } from '../../node/recovery/set-aside.ts';
 import { readStartup } from '../../node/startup.ts';

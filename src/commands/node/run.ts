@@ -18,11 +18,11 @@ import {
   parseNodeUrls,
   parsePeers,
 } from '../../cli/values.ts';
-import type { Logger } from '../../lib/logger.ts';
+import { type Logger, unfailing } from '../../lib/logger.ts';
 import { shellWord } from '../../lib/shell-word.ts';
 import type { IdentityPeer } from '../../logfmt/identity.ts';
 import { checkClusterId } from '../../node/cluster-id.ts';
-import { identityIn } from '../../node/identity-in.ts';
+import { identityIn } from '../../node/data-directory.ts';
 import type { JoinOptions } from '../../node/join-cluster.ts';
 import type { NodeOptions } from '../../node/start-node.ts';
 import { readStartup } from '../../node/startup.ts';
@@ -30,7 +30,6 @@ import { limitOutput } from '../../operate/local/output.ts';
 import { MACHINE_NAMES } from '../../raft/machine/machines.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
-import { unfailing } from '../../raft/runtime/unfailing-logger.ts';
 import { DEFAULT_TIMING } from '../../raft/timing.ts';
 
 const ELECTION_TIMEOUT_MS_MAX = 60_000;
@@ -194,7 +193,7 @@ if the configuration is inconsistent.`;
       if (!isComplete) throw error;
       return undefined;
     });
-    const { electionTimeoutMs, ...settings } = nodeSettings(given, last, dataDir);
+    const settings = nodeSettings(given, last, dataDir);
     const plain = checkPlainAddress({
       settings,
       // Without flags, a directory that was created from a snapshot knows the address.
@@ -219,8 +218,6 @@ if the configuration is inconsistent.`;
       moved: flags.moved,
       // One that still has to join is blank.
       blankDirectory: flags.established && last?.join === undefined ? 'refuse' : 'initialize',
-      electionTimeoutMsMin: electionTimeoutMs,
-      electionTimeoutMsMax: 2 * electionTimeoutMs,
     };
     // It takes long to load.
     const { runNode } = await import('../../node/run-node.ts');

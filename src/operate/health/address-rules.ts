@@ -7,7 +7,7 @@ import type { Observation, ObservedNode } from './observation.ts';
 /**
  * Another cluster uses the addresses of this one, or some nodes belong to a different cluster and refuse the others.
  */
-export function otherClusters({ nodes }: Observation): readonly Finding[] {
+export function otherClusters({ nodes, leader }: Observation): readonly Finding[] {
   const [first, ...others] = nodes.filter(({ probeFailure }) => probeFailure?.type === 'foreign');
   if (first === undefined) return [];
   const own = nodes.filter(({ report }) => report !== null);
@@ -17,16 +17,40 @@ export function otherClusters({ nodes }: Observation): readonly Finding[] {
       { code: 'other-cluster', nodes: [first, ...others], message, next: [{ raft: 'cluster status' }] },
     ];
   }
+  const areNew = [first, ...others].every(({ probeFailure }) => probeFailure?.isNew === true);
+  if (leader === null && areNew && own.every(({ report }) => report?.status.commitIndex === 0)) {
+    const message = `${names([...own, first, ...others])} were started with different --peers, so they do not form a cluster.`;
+    const next = { text: 'Start all nodes with the same --peers, and with new data directories.' };
+    return [{ code: 'other-cluster', nodes, message, next: [next] }];
+  }
   // A node with another id only uses the address.
   const foreign = [first, ...others].filter(({ id, probeFailure }) => probeFailure?.foreignId === id);
   if (foreign.length === 0) return [];
   const message = `${names(foreign)} ${foreign.length === 1 ? 'belongs' : 'belong'} to a different cluster than ${names(own)}, so they refuse each other.`;
   const next: readonly Suggestion[] = [
     { text: `${showProgram(foreign[0] ?? first)}. Does it use the right directory?` },
-    { text: 'Was a backup restored on each machine? Restore it once, and copy each node its directory:' },
-    { text: 'raft snapshot restore --help' },
+    // To restore all would undo what the others have written since the backup.
+    ...(leader === null
+      ? RESTORE_ONCE
+      : foreign.map((node) => copyFromOthers(node, addressOf(nodes, leader)))),
   ];
   return [{ code: 'other-cluster', nodes: foreign, message, next }];
+}
+
+const RESTORE_ONCE: readonly Suggestion[] = [
+  { text: 'Was a backup restored on each machine? Restore it once, and copy each node its directory:' },
+  { text: 'raft snapshot restore --help' },
+];
+
+function copyFromOthers({ name }: ObservedNode, server: string): Suggestion {
+  return {
+    local: `node rejoin ${name}   # if nobody uses the other cluster: sets its data aside, and copies that of the others`,
+    else: `raft node rejoin --data-dir DIR --server ${server}   # on the machine of ${name}, if nobody uses the other cluster, once it is stopped: sets its data aside, and copies that of the others`,
+  };
+}
+
+function addressOf(nodes: readonly ObservedNode[], leader: NodeReport): string {
+  return nodes.find(({ report }) => report === leader)?.url ?? 'URL';
 }
 
 /**
@@ -39,7 +63,7 @@ export function movedNodes({ leader, nodes, peerProbes }: Observation): readonly
   const moved = nodes.filter((node) => {
     const known = knownUrl(node);
     const isMissed = peerProbes.some(({ to, answer }) => to === node.id && answer.type !== 'report');
-    return known != null && known !== node.url && node.probeFailure === undefined && isMissed;
+    return known != null && isElsewhere(known, node.url) && node.probeFailure === undefined && isMissed;
   });
   // Each needs the addresses of all.
   const addresses = moved.map(({ id, url }) => `${id}=${url}`).join();
@@ -57,6 +81,13 @@ export function movedNodes({ leader, nodes, peerProbes }: Observation): readonly
     };
     return [{ code: 'node-moved', nodes: [node], message, next: [next] }];
   });
+}
+
+/** Whether two addresses differ for certain: a name with the same port may lead to the other one. */
+function isElsewhere(known: string, url: string): boolean {
+  const [a, b] = [new URL(known), new URL(url)];
+  const isNumeric = ({ hostname }: URL) => /^[\d.]+$|^\[/.test(hostname);
+  return a.port !== b.port || (a.hostname !== b.hostname && isNumeric(a) === isNumeric(b));
 }
 
 /** A copy of a node that has moved: an old machine that came back. */
@@ -78,6 +109,8 @@ export function otherPrograms(
     .filter(
       (node) =>
         !explained.has(node) &&
+        // Else the others reach it.
+        node.report === null &&
         (node.probeFailure?.type === 'stranger' || node.probeFailure?.type === 'foreign'),
     )
     .map((node) => ({
@@ -92,11 +125,16 @@ export function otherPrograms(
 function removeReplaced(node: ObservedNode, nodes: readonly ObservedNode[]): readonly Suggestion[] {
   const other = nodes.find(({ id }) => id !== null && id === node.probeFailure?.foreignId);
   if (other === undefined || node.id === null) return [];
+  // The other one is also at its own address.
+  if (other.url !== node.url)
+    return [{ text: `getent hosts ${new URL(node.url).hostname}   # is this the machine of ${node.name}?` }];
   return [{ raft: `config remove ${node.id}   # if ${other.name} has replaced it` }];
 }
 
 function showProgram({ url }: ObservedNode): string {
-  return `ss -ltnp 'sport = :${new URL(url).port}'   # on its machine: shows that program`;
+  const { port, protocol } = new URL(url);
+  const usual = protocol === 'https:' ? '443' : '80';
+  return `ss -ltnp 'sport = :${port || usual}'   # on its machine: shows that program`;
 }
 
 /** Nodes that have another address for the leader than the leader itself. They accept nothing from it. */
@@ -117,35 +155,52 @@ export function wrongAddresses({ leader, nodes }: Observation): readonly Finding
   });
 }
 
-/** Nodes that run, but whose certificate the others do not accept, or the other way round. */
+/** Nodes that run, but whose certificate somebody does not accept. */
 export function refusedCertificates(
-  { nodes, peerProbes, silentLeader }: Observation,
+  { nodes, peerProbes, leader, silentLeader }: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
   return nodes
     .filter(({ report, probeFailure }) => report === null && probeFailure?.type === 'forbidden')
     .filter((node) => !explained.has(node))
     .map((node) => {
-      const refusal = peerProbes.find(
-        ({ to, answer }) => to === node.id && answer.type === 'forbidden',
-      )?.answer;
-      const reason =
-        refusal === undefined || refusal.type === 'report' ? node.probeFailure?.reason : refusal.reason;
-      const who = refusal === undefined ? 'this machine' : 'the other nodes';
+      const refusals = peerProbes.flatMap(({ from, to, answer }) =>
+        to === node.id && answer.type === 'forbidden' ? [{ from, reason: answer.reason }] : [],
+      );
+      const refusing = nodes.filter(({ id }) => refusals.some(({ from }) => from === id));
+      // What a majority accepts is right. Without a leader, a single node can be the one that is wrong.
+      const isRight =
+        refusing.length > 1 || refusing.some(({ report }) => report !== null && report === leader);
+      const others = nodes.filter((other) => other !== node && other.report !== null);
+      const areAll = isRight && refusing.length >= others.length;
+      const who = refusing.length === 0 ? 'this machine' : areAll ? 'the other nodes' : names(refusing);
+      const reason = (refusals[0]?.reason ?? node.probeFailure?.reason ?? '').replace(/\.$/, '');
+      const name = `${node.name}${node === silentLeader ? ', the leader,' : ''}`;
       return {
         code: 'certificate-refused',
         nodes: [node],
-        message: `${node.name}${node === silentLeader ? ', the leader,' : ''} runs, but ${who} cannot connect to it: ${reason?.replace(/\.$/, '')}.`,
-        next: [
-          reason?.includes('does not use TLS') === true
-            ? { text: `Restart it with --tls FILE, on the machine of ${node.name}.` }
-            : {
-                authority: 'tls renew',
-                else: `raft tls renew   # then copy the new file of ${node.name} to its machine`,
-              },
-        ],
+        message: `${name} runs, but ${who} cannot connect to it: ${reason}.`,
+        next: [certificateSuggestion(node, reason, isRight ? undefined : who)],
       };
     });
+}
+
+/** `other` has refused the certificate, and may itself have the wrong one. */
+function certificateSuggestion(node: ObservedNode, reason: string, other: string | undefined): Suggestion {
+  if (reason.includes('does not use TLS'))
+    return { text: `Restart it with --tls FILE, on the machine of ${node.name}.` };
+  if (reason.includes('requires TLS'))
+    return {
+      text: `Restart ${node.name} with --accept-plain, until all nodes and clients use TLS.`,
+    };
+  if (other !== undefined && reason.includes('from an authority'))
+    return {
+      text: `raft tls show FILE   # for the file of ${node.name} and that of ${other}: they need the same authority`,
+    };
+  return {
+    authority: 'tls renew',
+    else: `raft tls renew   # then copy the new file of ${node.name} to its machine`,
+  };
 }
 
 /** Nodes that other nodes reach, but this machine does not. The cluster has no problem with them. */

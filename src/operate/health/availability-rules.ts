@@ -13,7 +13,9 @@ import {
 import { isSteady, reaches } from './links.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import { canVote, hasLostData, isMajority, largestGroup } from './reach.ts';
+import { slowWrites } from './slow-writes.ts';
 import { unreachableMajority } from './unreachable-majority-rule.ts';
+import { hasJustBegun } from './write-quorum.ts';
 
 /** This many leaders in a minute are reported as a problem. */
 const ELECTIONS_A_MINUTE = 5;
@@ -35,7 +37,7 @@ const REPAIR: Suggestion = {
 
 /** Then the nodes may be well, and this machine cut off. */
 const TRY_ELSEWHERE: Suggestion = {
-  text: 'Run this command on another machine: the network of this one may be down.',
+  text: 'Run this command on another machine: the network of this one may be down or slow.',
 };
 
 export const HEAL: Suggestion = { local: 'cluster heal', else: 'raft cluster heal' };
@@ -71,7 +73,7 @@ export function lostQuorum(
     // A node that has not been added yet answers, but cannot name the members.
     const who = missing.length === nodes.length ? 'No node' : 'No other node';
     const message = `${who} answers: ${describeMissing(missing)}.`;
-    const next = [...(missing.every(isOutOfReach) ? [TRY_ELSEWHERE] : []), ...restartSuggestions(missing)];
+    const next = [...(missing.every(mayBeOutOfReach) ? [TRY_ELSEWHERE] : []), ...restartSuggestions(missing)];
     return [{ code: 'no-quorum', nodes: missing, message, next }];
   }
   const group = largestGroup(observation);
@@ -84,13 +86,23 @@ export function lostQuorum(
   // A firewall may stop one direction only.
   const isOneWay = apart.every((from) => group.every((to) => reaches(from, to) === true));
   const [cutOff, others] = isOneWay ? [group, apart] : [apart, group];
+  // Otherwise, those who are apart would be a majority.
+  const areInGroups = apart.length >= quorumSize(voters.length);
+  const howApart =
+    group.length === 1 ? 'cannot reach each other' : `are cut into groups of at most ${group.length}`;
   // Nodes that have moved run, but the others do not look for them there.
   const hasReason = [...absent, ...apart].every((node) => explained.has(node));
   if (hasReason && outdated.length === 0) return [];
   const reasons = [
     ...(absent.length === 0 ? [] : [describeMissing(absent)]),
     ...(outdated.length === 0 ? [] : [`${names(outdated)} lost data and cannot vote`]),
-    ...(apart.length === 0 ? [] : [`${names(cutOff)} cannot reach ${names(others)}`]),
+    ...(apart.length === 0
+      ? []
+      : [
+          areInGroups
+            ? `${names([...group, ...apart])} ${howApart}`
+            : `${names(cutOff)} cannot reach ${names(others)}`,
+        ]),
   ];
   const message = `Writes are not possible: ${reasons.join(', ')}, and ${quorumSize(voters.length)} of ${voters.length} voters are needed.`;
   const isApart = absent.length === 0 && outdated.length === 0;
@@ -107,8 +119,8 @@ export function lostQuorum(
   ];
 }
 
-function isOutOfReach({ probeFailure }: ObservedNode): boolean {
-  return probeFailure?.type === 'unreachable' || probeFailure?.type === 'unresolved';
+function mayBeOutOfReach({ probeFailure }: ObservedNode): boolean {
+  return ['unreachable', 'unresolved', 'silent'].includes(probeFailure?.type ?? '');
 }
 
 /** The voters of C_old or C_new of which this group has no majority. */
@@ -122,8 +134,11 @@ function smallestSet(
 }
 
 export function tryConnection([from]: readonly ObservedNode[], [to]: readonly ObservedNode[]): Suggestion {
+  // That node connects to the address in its configuration, which can be a name that it does not resolve.
+  const member = from?.report?.status.members.find(({ id }) => id === to?.id);
+  const url = member?.url ?? to?.url ?? '';
   return {
-    text: `curl -m 2 ${to?.url}/raft/id   # on the machine of ${from?.name}: answers within a second?`,
+    text: `curl -m 2 ${url.startsWith('https:') ? '-k ' : ''}${url}/raft/id   # on the machine of ${from?.name}: answers within a second?`,
   };
 }
 
@@ -164,6 +179,8 @@ export function missingNodes(
 ): readonly Finding[] {
   const { leader, silentLeader, source, nodes } = observation;
   const former = formerLeader(observation);
+  const mayHaveLeader =
+    leader !== null || silentLeader !== null || unreachableMajority(observation).length > 0;
   const missing = nodes.filter(
     (node) =>
       node.report === null &&
@@ -178,7 +195,7 @@ export function missingNodes(
       return { code: 'node-behind', nodes: [node], message, next: [next] };
     }
     const led = node.id === former ? `${node.name}, the previous leader,` : node.name;
-    const then = leader === null && silentLeader === null ? ' There is no leader yet.' : '';
+    const then = mayHaveLeader ? '' : ' There is no leader yet.';
     return {
       code: node.state === 'paused' || node.state === 'silent' ? 'node-paused' : 'node-down',
       nodes: [node],
@@ -197,12 +214,22 @@ export function partition(
   const leading = nodes.filter(({ report }) => report === leader);
   // A node that was just paused has not taken back what it reported before.
   if (leading.some(({ isLate }) => isLate)) return [];
-  const cutOff = nodes.filter((node) => !explained.has(node) && !node.isLate && isCutOff(node, leader));
+  // A node whose disk hangs does not answer its leader.
+  const isStuck = ({ report }: ObservedNode) => report !== null && slowWrites(report) !== undefined;
+  const cutOff = nodes.filter(
+    (node) => !explained.has(node) && !node.isLate && !isStuck(node) && isCutOff(node, leader),
+  );
   if (cutOff.length === 0) return [];
   const seen = peerProbes.find(({ from, to }) => from === leader.status.id && to === cutOff[0]?.id)?.answer;
   const why = seen === undefined || seen.type === 'report' || cutOff.length > 1 ? '' : `: ${seen.reason}`;
   const message = `${names(cutOff)} ${cutOff.length === 1 ? 'runs' : 'run'}, but ${names(leading)}, the leader, does not hear from ${cutOff.length === 1 ? 'it' : 'them'}${why}.`;
-  const next = isCutByUser ? HEAL : tryConnection(cutOff, leading);
+  const host = cutOff.map(({ url }) => new URL(url).hostname)[0];
+  const lookUp = { text: `getent hosts ${host}   # on the machine of ${names(leading)}` };
+  const isUnknown = cutOff.length === 1 && seen?.type === 'unresolved';
+  // The leader may connect to a wrong address, while the node reaches it.
+  const isOutward = cutOff.every((node) => leading.every((leads) => reaches(node, leads) === true));
+  const [from, to] = isOutward ? [leading, cutOff] : [cutOff, leading];
+  const next = isCutByUser ? HEAL : isUnknown ? lookUp : tryConnection(from, to);
   return [{ code: 'partition', nodes: cutOff, message, next: [next] }];
 }
 
@@ -210,7 +237,8 @@ export function partition(
 export function isCutOff(node: ObservedNode, leader: NodeReport): boolean {
   const { id, report } = node;
   const member = leader.status.members.find((each) => each.id === id);
-  if (report === null || id === leader.status.id || member?.isHeard !== false) return false;
+  if (report === null || id === leader.status.id || member?.isHeard !== false || hasJustBegun(leader))
+    return false;
   const contact = leader.stats.peers.find((peer) => peer.id === id)?.lastContactMs;
   const isLost = report.status.leaderId !== leader.status.id || (contact ?? 0) > UNHEARD_MS;
   return isLost && isSteady(node);
@@ -225,10 +253,8 @@ export function noLeader(
   return [{ code: 'no-leader', nodes: [], message, next: [{ raft: 'top' }] }];
 }
 
-export function frequentElections(
-  { nodes }: Observation,
-  explained: ReadonlySet<ObservedNode>,
-): readonly Finding[] {
+/** How many leaders there were in the last minute, if that is too many; else 0. */
+export function tooManyLeaders({ nodes }: Observation): number {
   const terms = new Set(
     nodes.flatMap(({ report }) =>
       (report?.stats.events ?? []).flatMap((event) =>
@@ -236,8 +262,13 @@ export function frequentElections(
       ),
     ),
   );
-  if (terms.size < ELECTIONS_A_MINUTE || explained.size > 0) return [];
-  const message = `The leader changed ${terms.size} times in the last minute.`;
+  return terms.size < ELECTIONS_A_MINUTE ? 0 : terms.size;
+}
+
+export function frequentElections(observation: Observation): readonly Finding[] {
+  const leaders = tooManyLeaders(observation);
+  if (leaders === 0) return [];
+  const message = `The leader changed ${leaders} times in the last minute.`;
   const next = {
     text: 'Start the nodes with a longer --election-timeout-ms if their network or machines are slow.',
   };

@@ -9,7 +9,7 @@ const DIFFERENCE_MS = 1_000;
 type Timed = ObservedNode & { readonly clock: ClockReading };
 
 /** Nodes whose clock differs from that of the others. With no majority, it is not known which clocks are right. */
-export function differentClocks({ nodes }: Observation): readonly Finding[] {
+export function differentClocks({ nodes }: Pick<Observation, 'nodes'>): readonly Finding[] {
   const timed = nodes.filter((node): node is Timed => node.clock !== undefined);
   const groups = timed.map((one) => timed.filter((other) => agree(one, other)));
   const most = groups.toSorted((a, b) => b.length - a.length)[0] ?? [];

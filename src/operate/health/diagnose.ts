@@ -29,7 +29,14 @@ import { lostLogs } from './lost-log-rule.ts';
 import { notAdded } from './not-added-rule.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import type { Problem } from './overview.ts';
-import { fullDisks, nodesBehind, overload, slowDisks, starvedProcesses } from './performance-rules.ts';
+import {
+  failingDisks,
+  fullDisks,
+  nodesBehind,
+  overload,
+  slowDisks,
+  starvedProcesses,
+} from './performance-rules.ts';
 import { restartingNodesDown, restartingNodesUp } from './restart-rule.ts';
 import { silentLeader } from './silent-leader-rule.ts';
 import { slowNetwork } from './slow-network-rule.ts';
@@ -57,6 +64,7 @@ const RULES: readonly Rule[] = [
   restartingNodesUp,
   lostLogs,
   fullDisks,
+  failingDisks,
   fullState,
   largeWrites,
   slowDisks,

@@ -37,14 +37,21 @@ export function restartSuggestions(nodes: readonly ObservedNode[]): readonly Sug
   // Only the processes of a local cluster are known to have stopped. It may have members elsewhere.
   const stopped = others.filter(({ probeFailure }) => probeFailure?.type === 'stopped');
   const unknown = others.filter(({ probeFailure }) => probeFailure?.type === 'unresolved');
-  const silent = others.filter((node) => !stopped.includes(node) && !unknown.includes(node));
+  // These processes run, or may run: a restart could destroy what shows the cause.
+  const silent = others.filter(({ probeFailure }) => probeFailure?.type === 'silent');
+  const unreachable = others.filter(({ probeFailure }) => probeFailure?.type === 'unreachable');
+  const rest = others.filter((node) => ![stopped, unknown, silent, unreachable].flat().includes(node));
   return [
     ...forAll(paused, (them) => ({
       local: `cluster resume ${them}`,
       else: `kill -CONT PID   # on the machine of ${names(paused)}`,
     })),
     ...forAll(stopped, (them) => ({ local: `cluster start ${them}`, else: startAgain(stopped) })),
-    ...forAll(silent, () => ({ text: startAgain(silent) })),
+    ...forAll(rest, () => ({ text: startAgain(rest) })),
+    ...forAll(silent, () => ({
+      text: `Check on the machine of ${names(silent)} whether the process is paused, short of CPU, or waits for its disk.`,
+    })),
+    ...forAll(unreachable, () => ({ text: `Check the machine and the network of ${names(unreachable)}.` })),
     ...forAll(unknown, () => ({ text: `Check the address of ${names(unknown)}.` })),
     ...failed.flatMap(({ probeFailure }) => (probeFailure?.suggestions ?? []).map((text) => ({ text }))),
   ];
@@ -54,8 +61,11 @@ function forAll(nodes: readonly ObservedNode[], next: (them: string) => Suggesti
   return nodes.length === 0 ? [] : [next(nodes.map(({ name }) => shellWord(name)).join(' '))];
 }
 
+/** Nothing listens at the address: whether the process has ended, or listens elsewhere, only its machine knows. */
 function startAgain(nodes: readonly ObservedNode[]): string {
-  return `Start ${names(nodes)} again, or check ${nodes.length === 1 ? 'its machine' : 'their machines'}.`;
+  // The flag for it has another name in other programs, such as etcd.
+  const [address, runs] = nodes.length === 1 ? ['its address', 'it runs'] : ['their addresses', 'they run'];
+  return `Start ${names(nodes)} again, or correct ${address} if ${runs}.`;
 }
 
 /** What is known about nodes without a report: `node1 is paused, node2 and node3 are down`. */

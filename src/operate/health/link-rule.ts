@@ -3,6 +3,7 @@ import { HEAL, isCutOff, tryConnection } from './availability-rules.ts';
 import { type Finding, names, type Suggestion } from './finding.ts';
 import { reaches } from './links.ts';
 import type { Observation, ObservedNode } from './observation.ts';
+import { isStalling } from './process-load.ts';
 import { canVote } from './reach.ts';
 import { canReplaceLeader } from './tolerance.ts';
 
@@ -22,7 +23,9 @@ export function brokenLinks(observation: Observation): readonly Finding[] {
   const { leader, nodes, isCutByUser } = observation;
   if (leader === null) return [];
   const ids = new Set(leader.status.members.map(({ id }) => id));
-  const members = nodes.filter((node) => ids.has(node.id ?? '') && canVote(node) && !isCutOff(node, leader));
+  const members = nodes.filter(
+    (node) => ids.has(node.id ?? '') && canVote(node) && !isCutOff(node, leader) && !stalls(node),
+  );
   const links = members.flatMap((from, i) =>
     members.flatMap((to, j): readonly BrokenLink[] => {
       if (reaches(from, to) !== false) return [];
@@ -37,7 +40,7 @@ export function brokenLinks(observation: Observation): readonly Finding[] {
   const leading = names(nodes.filter(({ report }) => report === leader));
   const risk = canReplaceLeader(observation)
     ? ''
-    : ` If ${leading}, the leader, fails, the others cannot elect another one.`;
+    : ` If ${leading}, the leader, fails, the others may not be able to elect another one.`;
   return [
     {
       code: 'partition',
@@ -46,6 +49,11 @@ export function brokenLinks(observation: Observation): readonly Finding[] {
       next: isCutByUser ? [HEAL] : [tryConnection([first.from], [first.to]), allow(first)],
     },
   ];
+}
+
+/** It does not get to answering. */
+function stalls({ report }: ObservedNode): boolean {
+  return report !== null && isStalling(report);
 }
 
 function clauseOf({ from, to, back }: BrokenLink): string {
@@ -57,6 +65,6 @@ function clauseOf({ from, to, back }: BrokenLink): string {
 function allow({ from, to, back }: BrokenLink): Suggestion {
   const also = back === false ? `, and that of ${to.name} to ${withoutScheme(from.url)}` : '';
   return {
-    text: `Let the machine of ${from.name} connect to ${withoutScheme(to.url)}${also}: check firewalls and routes.`,
+    text: `Let the machine of ${from.name} connect to ${withoutScheme(to.url)}${also}: check firewalls, routes and lost packets.`,
   };
 }

@@ -1,4 +1,5 @@
-import type { ObservedNode } from './observation.ts';
+import type { Observation, ObservedNode } from './observation.ts';
+import type { CutLink } from './overview.ts';
 
 /** A link is broken if nothing came back for this long: three greetings. */
 const BROKEN_MS = 3_000;
@@ -17,6 +18,19 @@ export function reaches(from: ObservedNode, to: ObservedNode): boolean | undefin
  */
 export function isAccepted(from: ObservedNode, by: ObservedNode): boolean | undefined {
   return judge(from, by, 'acceptedMs');
+}
+
+/** Those that the user has cut are known at once, others after a few seconds. */
+export function cutLinks({ nodes, userCuts }: Observation): readonly CutLink[] {
+  // One that has stopped is not reached either, but its links may be whole.
+  const running = nodes.filter(({ report }) => report !== null);
+  const isCut = (from: ObservedNode, to: ObservedNode) =>
+    userCuts.some((cut) => cut.from === from.url && cut.to === to.url) || reaches(from, to) === false;
+  return running.flatMap((from) =>
+    running.flatMap((to) =>
+      from.id !== null && to.id !== null && isCut(from, to) ? [{ from: from.id, to: to.id }] : [],
+    ),
+  );
 }
 
 function judge(from: ObservedNode, to: ObservedNode, key: 'reachedMs' | 'acceptedMs'): boolean | undefined {

@@ -1,5 +1,5 @@
 import { shellWord } from '../../lib/shell-word.ts';
-import { type Finding, names, type Suggestion } from './finding.ts';
+import { type Finding, isDamaged, names, restartSuggestions, type Suggestion } from './finding.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import { canVote, isMajority } from './reach.ts';
 
@@ -23,16 +23,26 @@ export function lostLogs({ nodes, source }: Observation): readonly Finding[] {
     lost.length === 1 ? ['log', 'was', 'Its', 'it stops'] : ['logs', 'were', 'Their', 'they stop'];
   const message = `The ${log} of ${names(lost)} ${was} deleted or replaced while ${lost.length === 1 ? 'it runs' : 'they run'}. ${its} data is lost when ${stops}.`;
   const whole = nodes.filter((node) => canVote(node) && !hasLostLog(node));
-  const hasMajority = isMajority(whole, source?.members ?? []);
-  return [{ code: 'log-lost', nodes: lost, message, next: hasMajority ? [restart(lost)] : BACKUP }];
+  const members = source?.members ?? [];
+  if (isMajority(whole, members)) return [{ code: 'log-lost', nodes: lost, message, next: [restart(lost)] }];
+  const absent = nodes.filter((node) => node.report === null && !isDamaged(node));
+  const next = isMajority([...whole, ...absent], members)
+    ? [...restartSuggestions(absent), restart(lost, absent)]
+    : BACKUP;
+  return [{ code: 'log-lost', nodes: lost, message, next }];
 }
 
-/** A node that starts without its log copies that of the others. */
-function restart(lost: readonly ObservedNode[]): Suggestion {
+/** A node that starts without its log copies that of the others, which need a majority: also those in `absent`. */
+function restart(lost: readonly ObservedNode[], absent: readonly ObservedNode[] = []): Suggestion {
   const them = lost.map(({ name }) => shellWord(name)).join(' ');
+  const [first, once] =
+    absent.length === 0 ? ['', ''] : [`once ${names(absent)} can vote: `, ` once ${names(absent)} can vote`];
   return {
-    local: `cluster stop ${them} && raft cluster start ${them}   # copies the log from the others`,
-    else: `Restart ${names(lost)}, one after the other: each copies the log from the others.`,
+    local: `cluster stop ${them} && raft cluster start ${them}   # ${first}copies the log from the others`,
+    else:
+      lost.length === 1
+        ? `Restart ${names(lost)}${once}: it copies the log from the others.`
+        : `Restart ${names(lost)}${once}, one after the other: each copies the log from the others.`,
   };
 }
 

@@ -1,7 +1,8 @@
 import { followedLeader, namedLeader, newestConfiguration } from '../../api/leadership.ts';
 import type { NoReport, PeerAnswer } from '../../api/peer-answer.ts';
-import type { NodeReport, NodeStatus } from '../../api/schema.ts';
+import type { MemberStatus, NodeReport, NodeStatus } from '../../api/schema.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
+import type { Cut } from '../../lib/link-faults.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
 import type { ClockReading } from './clock-reading.ts';
 import { compareNodes } from './compare-nodes.ts';
@@ -12,6 +13,8 @@ export interface AddressAnswer {
   /** Whether it is the answer to an earlier question, and the node has not answered the last one yet. */
   readonly isLate?: boolean;
   readonly answer: PeerAnswer | ProbeFailure;
+  /** When it last answered with a report, in milliseconds since 1970. */
+  readonly answeredAtMs?: number | undefined;
   /** Undefined without a report. */
   readonly clock?: ClockReading | undefined;
 }
@@ -26,6 +29,8 @@ export interface ProbeFailure {
   readonly reason: string;
   /** The id of the node that answers in its place, if the type is `foreign`. */
   readonly foreignId?: string;
+  /** That node has never had a leader. */
+  readonly isNew?: boolean;
   /** What helps, if it is known: for a node that stopped with an error, what the node itself has suggested. */
   readonly suggestions?: readonly string[];
 }
@@ -49,6 +54,8 @@ export interface ObservedNode {
   readonly isLate: boolean;
   /** Undefined if it answers this machine. Another node may have passed its report on. */
   readonly probeFailure: ProbeFailure | undefined;
+  /** When it last answered this machine, even if it does not any more. */
+  readonly answeredAtMs: number | undefined;
   /** Undefined if it does not answer this machine: when it read its clock is not known. */
   readonly clock: ClockReading | undefined;
 }
@@ -72,6 +79,7 @@ export interface Observation {
   readonly peerProbes: readonly PeerProbe[];
   /** Whether `raft cluster partition` has cut links of this cluster. */
   readonly isCutByUser: boolean;
+  readonly userCuts: readonly Cut[];
   /** The last errors of nodes of a local cluster that restart again and again, by id. */
   readonly lastErrors: ReadonlyMap<string, string>;
   readonly copies: readonly NodeCopy[];
@@ -90,6 +98,7 @@ export interface ObservationContext {
   readonly clusterId?: string | undefined;
   readonly peerProbes?: readonly PeerProbe[];
   readonly isCutByUser?: boolean;
+  readonly userCuts?: readonly Cut[];
   readonly lastErrors?: ReadonlyMap<string, string>;
 }
 
@@ -99,7 +108,7 @@ export function observe(
   context: ObservationContext,
   atMs: number,
 ): Observation {
-  const { known, isCutByUser = false, lastErrors = new Map() } = context;
+  const { known, isCutByUser = false, userCuts = [], lastErrors = new Map() } = context;
   const clusterId = context.clusterId ?? clusterOfMost(answers);
   const peerProbes = (context.peerProbes ?? []).map(({ from, to, answer }) => ({
     from,
@@ -122,8 +131,9 @@ export function observe(
     answer.type === 'report' &&
     current?.members.some((member) => member.id === answer.report.status.id && member.url === url) === true;
   // Of two processes with one id, the members know the one at the address in their configuration.
-  const byAddress = [...own.filter(isAtItsAddress), ...own.filter((each) => !isAtItsAddress(each))];
-  for (const { url, answer, clock, isLate = false } of byAddress) {
+  const right = withoutMistaken(own, current?.members ?? []);
+  const byAddress = [...right.filter(isAtItsAddress), ...right.filter((each) => !isAtItsAddress(each))];
+  for (const { url, answer, answeredAtMs, clock, isLate = false } of byAddress) {
     const direct = answer.type === 'report' ? answer.report : null;
     const about = known.find((node) => node.url === url);
     const id = direct?.status.id ?? about?.id ?? members.find((member) => member.url === url)?.id ?? null;
@@ -144,15 +154,13 @@ export function observe(
       probeFailure,
       state: stateOf(report, probeFailure),
       isLate,
+      answeredAtMs,
       clock: direct === null ? undefined : clock,
     });
   }
   const reports = [...nodes.values()].flatMap(({ report }) => report ?? []);
   const statuses = reports.map(({ status }) => status);
-  // A node whose certificate is refused keeps its connections to the others.
-  const mute = [...nodes.values()].flatMap(({ id, probeFailure, report }) =>
-    probeFailure?.type === 'forbidden' && report === null && id !== null ? id : [],
-  );
+  const mute = [...nodes.values()].filter((node) => isMute(node, peerProbes)).flatMap(({ id }) => id ?? []);
   const leader = followedLeader(statuses, mute);
   const source = leader ?? newestConfiguration(statuses) ?? null;
   for (const { id, url } of source?.members ?? []) {
@@ -162,7 +170,7 @@ export function observe(
     const name = known.find((node) => node.id === id)?.name ?? `node ${id}`;
     const probeFailure = there.report === null ? there.probeFailure : takenBy(there.report);
     const node = { id, name, url, report: null, probeFailure, state: stateOf(null, probeFailure) };
-    nodes.set(id, { ...node, isLate: false, clock: undefined });
+    nodes.set(id, { ...node, isLate: false, answeredAtMs: undefined, clock: undefined });
   }
   const named = namedLeader([...nodes.values()].flatMap(lastingStatus));
   const silentLeader = [...nodes.values()].find((node) => node.id === named && mayLead(node));
@@ -174,9 +182,47 @@ export function observe(
     source,
     peerProbes,
     isCutByUser,
+    userCuts,
     lastErrors,
     copies,
   };
+}
+
+/**
+ * The answers, without those of a process at the address of another member, if it also answers at its own. Then this machine
+ * takes one name for the other.
+ */
+function withoutMistaken(
+  answers: readonly AddressAnswer[],
+  members: readonly MemberStatus[],
+): readonly AddressAnswer[] {
+  const addressOf = (id: string) => members.find((member) => member.id === id)?.url;
+  const isAtHome = ({ id, pid }: NodeStatus) =>
+    answers.some(
+      ({ url, answer }) =>
+        url === addressOf(id) &&
+        answer.type === 'report' &&
+        answer.report.status.id === id &&
+        answer.report.status.pid === pid,
+    );
+  return answers.map((each) => {
+    const { url, answer } = each;
+    if (answer.type !== 'report') return each;
+    const { status } = answer.report;
+    const isOfAnother = members.some((member) => member.url === url) && addressOf(status.id) !== url;
+    return isOfAnother && isAtHome(status) ? { ...each, answer: takenBy(answer.report) } : each;
+  });
+}
+
+/**
+ * Whether a node may be well, and only this machine cannot ask it. Its leader knows whether it hears it. That is from before the
+ * node had time to answer, so another node must not miss it now. One whose certificate is refused keeps its connections.
+ */
+function isMute({ id, report, probeFailure }: ObservedNode, peerProbes: readonly PeerProbe[]): boolean {
+  if (report !== null || probeFailure === undefined) return false;
+  if (probeFailure.type === 'forbidden') return true;
+  const isMissed = peerProbes.some(({ to, answer }) => to === id && answer.type !== 'report');
+  return !isMissed && ['silent', 'unreachable', 'unresolved'].includes(probeFailure.type);
 }
 
 /** A heartbeat is never this late. */
@@ -226,10 +272,11 @@ function takenBy({ status }: NodeReport): ProbeFailure {
 
 function ofCluster(answer: AddressAnswer['answer'], clusterId: string | undefined): AddressAnswer['answer'] {
   if (answer.type !== 'report' || answer.report.status.clusterId === clusterId) return answer;
-  const { id, name, pid, clusterId: other } = answer.report.status;
+  const { id, name, pid, clusterId: other, commitIndex } = answer.report.status;
   return {
     type: 'foreign',
     foreignId: id,
+    isNew: commitIndex === 0,
     reason: `a node of the cluster ${other} answers there: ${name || `node ${id}`}, process ${pid}`,
   };
 }
@@ -238,9 +285,10 @@ function stateOf(report: NodeReport | null, probeFailure: ProbeFailure | undefin
   if (report !== null || probeFailure === undefined) return 'running';
   switch (probeFailure.type) {
     case 'refused':
+      return 'stopped';
+    // The node itself may run elsewhere, or belong to the other cluster.
     case 'stranger':
     case 'foreign':
-      return 'stopped';
     case 'forbidden':
     case 'unresolved':
       return 'unreachable';

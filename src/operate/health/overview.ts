@@ -4,6 +4,8 @@ import type { ConfigurationStatus, MemberStatus, NodeStatus } from '../../api/sc
 export interface ClusterOverview {
   /** The time of the answers, in milliseconds since 1970. */
   readonly atMs: number;
+  /** What runs there, if it is not a cluster of this program. */
+  readonly system?: SystemReport;
   /** The id of the leader that a majority follows, or null. */
   readonly leader: string | null;
   /** How long that node has led; null if unknown. */
@@ -17,6 +19,8 @@ export interface ClusterOverview {
   /** How many more voters can fail, whichever they are, before writes stop. */
   readonly toleratedFailures: number;
   readonly nodes: readonly NodeOverview[];
+  /** Missing in the recordings of earlier releases. */
+  readonly cutLinks?: readonly CutLink[];
   /** The leader's configuration, else the newest that a node knows; null if no node answers. */
   readonly configuration: ConfigurationStatus | null;
   readonly upgrade: UpgradeProgress;
@@ -32,6 +36,20 @@ export interface ClusterOverview {
   };
 }
 
+/** By their ids, two nodes that run, but of which the first does not reach the second. */
+export interface CutLink {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** What is known about the cluster of another system. It has no secrets, so it can be part of a report. */
+export interface SystemReport {
+  /** Its name, version and cluster. */
+  readonly title: string;
+  /** What each node has answered, in the words of the system. */
+  readonly answers: readonly object[];
+}
+
 /** One node. Values that only the node itself knows are null if it does not answer. */
 export interface NodeOverview {
   readonly id: string | null;
@@ -40,6 +58,8 @@ export interface NodeOverview {
   readonly reachable: boolean;
   /** Why it does not answer this machine, as a clause; null if it does. Another node may still have passed on its report. */
   readonly reason: string | null;
+  /** When it last answered this machine, in milliseconds since 1970; null if it has not yet. */
+  readonly answeredAtMs: number | null;
   /** The version of its program. */
   readonly version: string | null;
   /**
@@ -103,6 +123,7 @@ export type ProblemCode =
   | 'node-restarts'
   | 'log-lost'
   | 'disk-full'
+  | 'disk-fails'
   | 'state-full'
   | 'large-writes'
   | 'slow-disk'
@@ -117,7 +138,11 @@ export type ProblemCode =
   | 'not-added'
   | 'states-differ'
   | 'clock-differs'
-  | 'certificate-expires';
+  | 'certificate-expires'
+  | 'quota-near'
+  | 'unused-space'
+  | 'versions-differ'
+  | 'learner-ready';
 
 export interface Problem {
   readonly code: ProblemCode;
@@ -132,6 +157,18 @@ export interface Problem {
 export interface ClusterEvent {
   readonly atMs: number;
   readonly node: string;
-  readonly type: 'started' | 'role' | 'configuration' | 'slow' | 'other';
+  /**
+   * `answers`: this machine saw that the node ended, or when it stopped or began to answer. `fault`: only in the recording of
+   * a test, which has caused it.
+   */
+  readonly type: 'started' | 'answers' | 'role' | 'configuration' | 'slow' | 'other' | 'fault';
   readonly message: string;
+  /** Only if the node became the leader: of this term. */
+  readonly term?: number;
+  /** Only if the process did not run until then: for how long. */
+  readonly pausedMs?: number;
+  /** Only if a node came back as a new process: for how long none of the others had heard it. */
+  readonly awayMs?: number;
+  /** Only of a node that had no leader from then on, and found one: for how long. */
+  readonly leaderlessMs?: number;
 }

@@ -1,8 +1,12 @@
+import { counted } from '../../lib/counted.ts';
+import { tryConnection } from './availability-rules.ts';
 import { type Finding, names } from './finding.ts';
+import { timeWords } from './format-amounts.ts';
 import { isRunning, type Observation, type ObservedNode } from './observation.ts';
 import { isBusy, isLate, MANY_PROPOSALS } from './process-load.ts';
-import { STARTED_MS, slowWrites } from './slow-writes.ts';
-import { hasWriteQuorum } from './write-quorum.ts';
+import { STARTED_MS, STUCK_WRITE_MS, slowWrites } from './slow-writes.ts';
+import { canHandOver } from './tolerance.ts';
+import { hasWriteQuorum, takesNoEntries } from './write-quorum.ts';
 
 /** A node is behind if it lacks entries of this age, or has this many entries left to apply. */
 const BEHIND_MS = 2_000;
@@ -14,16 +18,32 @@ const LATE_MS = 50;
 export function fullDisks({ nodes }: Observation): readonly Finding[] {
   const full = nodes.filter(({ report }) => report?.stats.disk.isAlmostFull === true);
   if (full.length === 0) return [];
-  const message = `${names(full)} ${full.length === 1 ? 'is' : 'are'} low on disk space. If a majority are low on space or down, only deletes are accepted.`;
+  const message = `${names(full)} ${full.length === 1 ? 'is' : 'are'} low on disk space. If a majority are low on space or down, at most deletes are accepted.`;
   const next = [
     {
-      text: `Free disk space on ${full.length === 1 ? 'its machine' : 'their machines'}, or delete keys: raft kv delete KEY`,
+      text: `Free disk space on ${full.length === 1 ? 'its machine' : 'their machines'}, or delete keys, while a disk is not completely full: raft kv delete KEY`,
     },
   ];
   return [{ code: 'disk-full', nodes: full, message, next }];
 }
 
-export function slowDisks({ nodes }: Observation): readonly Finding[] {
+/** Such a node still sends heartbeats. It ends when it next has to write. */
+export function failingDisks({ nodes }: Observation): readonly Finding[] {
+  return nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
+    const { failure } = node.report.stats.disk;
+    if (failure === undefined) return [];
+    const message = `The disk of ${node.name} refuses writes: ${failure}.`;
+    const next = { text: `dmesg | tail   # on the machine of ${node.name}: what happened to its disk?` };
+    return [{ code: 'disk-fails', nodes: [node], message, next: [next] }];
+  });
+}
+
+export function slowDisks(observation: Observation): readonly Finding[] {
+  const { nodes } = observation;
+  // Otherwise, another leader is no faster, or there is none.
+  const isOtherBetter =
+    nodes.some((node) => isRunning(node) && slowWrites(node.report) === undefined) &&
+    canHandOver(observation);
   return nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
     const slow = slowWrites(node.report);
     if (slow === undefined || slow.large !== undefined) return [];
@@ -32,11 +52,15 @@ export function slowDisks({ nodes }: Observation): readonly Finding[] {
     const whose = `${node.name}${leads ? ', the leader,' : ''}`;
     // Then a write may only have waited for the processor.
     const isLate = (stats.latencies.loopDelay.recent.p99Ms ?? 0) >= LATE_MS;
+    const isWaiting = stats.writingForMs >= STUCK_WRITE_MS;
+    const how = isWaiting
+      ? `has not finished a write for ${timeWords(stats.writingForMs)}: it is very slow, or hangs`
+      : `is slow: a write takes ${slow.tookMs} ms`;
     const message = isLate
       ? `A write of ${whose} takes ${slow.tookMs} ms: its disk is slow, or it gets too little processor time.`
-      : `The disk of ${whose} is slow: a write takes ${slow.tookMs} ms.`;
+      : `The disk of ${whose} ${how}.`;
     const next = [
-      ...(leads ? [{ raft: 'leader transfer' }] : []),
+      ...(leads && isOtherBetter ? [{ raft: 'leader transfer' }] : []),
       { text: `iostat -x 1   # on the machine of ${node.name}` },
       ...(isLate ? [{ text: `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the same machine` }] : []),
     ];
@@ -94,9 +118,15 @@ export function nodesBehind(
       const message = `${node.name} is receiving a snapshot: ${Math.round(snapshotBytes / 1e6)} MB so far.`;
       return [{ code: 'node-behind', nodes: [node], message, next }];
     }
+    const hasHadTime = stats.uptimeMs >= STARTED_MS;
+    if (leader !== null && lacks > 0 && hasHadTime && takesNoEntries(status.id, leader)) {
+      const leading = nodes.filter(({ report }) => report === leader);
+      const message = `${node.name} gets no entries from ${names(leading)}, although it hears from it: new connections between them may fail, or the entries are too large for the link.`;
+      return [{ code: 'node-behind', nodes: [node], message, next: [tryConnection(leading, [node])] }];
+    }
     if (lagMs !== null && lagMs >= BEHIND_MS && lacks > 0) {
       const waits = hasWriteQuorum(observation) ? '' : ' Writes wait for it.';
-      const message = `${node.name} is ${Math.round(lagMs / 1000)} s behind: it lacks ${lacks} entries.${waits}`;
+      const message = `${node.name} is ${Math.round(lagMs / 1000)} s behind: it lacks ${counted(lacks, 'entry', 'entries')}.${waits}`;
       const look = {
         text: 'Check again: if the gap has grown, its network or disk is too slow for the load.',
       };

@@ -14,6 +14,13 @@ export function isLate({ stats }: NodeReport): boolean {
   return (p50Ms ?? 0) >= LATE_TIMERS_P50_MS || (p99Ms ?? 0) >= LATE_TIMERS_P99_MS;
 }
 
+/** Others cannot count on a process that stops this long: they elect leaders more quickly. */
+const STALL_MS = 500;
+
+export function isStalling({ stats }: NodeReport): boolean {
+  return (stats.latencies.loopDelay.recent.p99Ms ?? 0) >= STALL_MS;
+}
+
 export function usesWholeCore({ stats }: NodeReport): boolean {
   return (stats.process?.cpu ?? 0) >= BUSY_CPU;
 }

@@ -7,7 +7,7 @@ import type { NodeReport } from '../../api/schema.ts';
 const SLOW_DISK_MS = 40;
 const WRITES_MIN = 4;
 const WRITES_MS_MIN = 400;
-const STUCK_WRITE_MS = 1_000;
+export const STUCK_WRITE_MS = 1_000;
 
 /** A node is busy for this long after its start. */
 export const STARTED_MS = 10_000;

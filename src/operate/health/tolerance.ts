@@ -3,8 +3,10 @@ import type { MemberStatus } from '../../api/schema.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
 import { isAccepted } from './links.ts';
 import type { Observation, ObservedNode } from './observation.ts';
+import { isStalling } from './process-load.ts';
 import { canVote } from './reach.ts';
 import { nodesRestartingOften } from './restart-rule.ts';
+import { STUCK_WRITE_MS } from './slow-writes.ts';
 import { canConfirm } from './write-quorum.ts';
 
 /** A voter that could lead, and the voters that would follow it: those that accept its messages, and itself. */
@@ -32,6 +34,15 @@ export function canReplaceLeader(observation: Observation): boolean {
   return candidatesIn(observation).some((candidate) => spareOf(candidate, new Set([id]), sets) >= 0);
 }
 
+/** Whether another node could lead while the present leader still votes for it. */
+export function canHandOver(observation: Observation): boolean {
+  const { id, members } = observation.leader?.status ?? { id: '', members: [] };
+  const sets = voterSets(members);
+  return candidatesIn(observation).some(
+    (candidate) => candidate.id !== id && spareOf(candidate, new Set(), sets) >= 0,
+  );
+}
+
 /** Only nodes that follow the leader have all committed entries. Other running nodes can still vote. */
 function candidatesIn(observation: Observation): readonly Candidate[] {
   const { leader, nodes } = observation;
@@ -43,7 +54,11 @@ function candidatesIn(observation: Observation): readonly Candidate[] {
     .filter(({ id, part }) => part !== 'learner' && !unsteady.includes(id))
     .map((member) => {
       const node = nodes.find(({ id }) => id === member.id);
-      return { id: member.id, node, follows: canConfirm(member, node, leader) && canConnect(node) };
+      return {
+        id: member.id,
+        node,
+        follows: canConfirm(member, node, leader) && canConnect(node) && !stalls(node) && writes(node),
+      };
     });
   const canAsk = (from: ObservedNode | undefined, to: ObservedNode | undefined): boolean | undefined =>
     from && to && isAccepted(from, to);
@@ -57,6 +72,15 @@ function candidatesIn(observation: Observation): readonly Candidate[] {
       const followers = running.filter((other) => canAsk(node, other.node) ?? other.follows);
       return { id, followers: new Set(followers.map((other) => other.id)) };
     });
+}
+
+/** Not if its disk hangs. */
+function writes(node: ObservedNode | undefined): boolean {
+  return (node?.report?.stats.writingForMs ?? 0) < STUCK_WRITE_MS;
+}
+
+function stalls(node: ObservedNode | undefined): boolean {
+  return node?.report != null && isStalling(node.report);
 }
 
 /** A node whose certificate is refused keeps its connections, but cannot make new ones when another node fails. */

@@ -31,7 +31,7 @@ export function majorityOutOfReach(
   const message = `${describeMissing(unseen)}. If they run and reach each other, they accept writes without ${seen}.`;
   const [first] = unseen;
   const look: Suggestion = {
-    text: `raft status --server ${first?.url}   # on the machine of ${first?.name}: does it run?`,
+    text: `raft status --server ${first?.url}${first?.url.startsWith('https:') === true ? ' --tls FILE' : ''}   # on the machine of ${first?.name}: does it run?`,
   };
   return [{ code: 'no-quorum', nodes: unseen, message, next: [look] }];
 }

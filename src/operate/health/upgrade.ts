@@ -23,7 +23,7 @@ function levelMaxOf({ levelMax = 0 }: NodeStatus): number {
   return levelMax;
 }
 
-/** Whether the nodes have different versions, or the last upgrade is not finished. */
+/** Whether the nodes have different versions, or new features are still off. */
 export function isUpgrading({
   nodes,
   upgrade,
@@ -48,7 +48,8 @@ export function upgradeWords({
       : `Versions: ${versions.map(([version, names]) => `${version} on ${names.join(', ')}`).join('; ')}`,
     ...(silent.length === 0 ? [] : [`unknown on ${silent.join(', ')}`]),
   ].join('; ');
-  if (level === levelMax) return [`${which}.`];
+  // Until there is a leader, nothing can be turned on.
+  if (level === levelMax || leader === null) return [`${which}.`];
   if (heldBackBy.length > 0) {
     const old = heldBackBy.filter((name) => !silent.includes(name));
     const unknown = heldBackBy.filter((name) => silent.includes(name));
@@ -62,11 +63,10 @@ export function upgradeWords({
     ];
     return [`${which}. New features stay off until ${needs.join(' and ')}.`];
   }
-  // The first leader of a new cluster turns them on. Until there is one, nobody has upgraded anything.
-  if (leader === null) return [`${which}.`];
   return [
-    `${which}. The upgrade is not finished:`,
-    '  raft upgrade finish   # turns on new features; cannot be undone',
+    // After an upgrade, or in a new cluster whose first leader failed before all members had started.
+    `${which}. Its new features are still off:`,
+    '  raft upgrade finish   # turns them on; cannot be undone',
   ];
 }
 

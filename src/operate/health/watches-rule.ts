@@ -1,6 +1,7 @@
 import type { Finding } from './finding.ts';
 import { isRunning, type Observation, type ObservedNode } from './observation.ts';
 import { isLate, usesWholeCore } from './process-load.ts';
+import { canHandOver } from './tolerance.ts';
 
 /** With 200 watches, a leader answers a fifth of the writes that it answers without. */
 const MANY_WATCHES = 100;
@@ -10,10 +11,10 @@ const WORKING_CPU = 0.2;
 
 /** Nodes that are busy or late because many clients watch keys there. */
 export function manyWatches(
-  { nodes }: Observation,
+  observation: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
-  return nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
+  return observation.nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
     const { stats, status } = node.report;
     // Missing in d840308.
     const { watches = 0, latencies } = stats;
@@ -25,7 +26,9 @@ export function manyWatches(
       `${node.name} serves ${watches} watches, and each of them slows down every write: ` +
       `it uses ${Math.round(100 * cpu)}% of a core, and its timers fire up to ${lateMs} ms late.`;
     const next = [
-      ...(status.role === 'leader' ? [{ raft: 'leader transfer   # the watches stay here' }] : []),
+      ...(status.role === 'leader' && canHandOver(observation)
+        ? [{ raft: 'leader transfer   # the watches stay here' }]
+        : []),
       { text: 'Watch a prefix instead of many keys, or open watches on other nodes.' },
     ];
     return [{ code: 'many-watches', nodes: [node], message, next }];

@@ -1,5 +1,5 @@
 import { copyFileSync, fstatSync, truncateSync } from 'node:fs';
-import { open } from 'node:fs/promises';
+import { open, stat } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 
 /** The size limit of a node's output file. One older file of the same size is kept beside it. */
@@ -26,6 +26,18 @@ export function limitOutput(path: string, descriptor: number, bytesMax: number =
 /** The last `count` lines of a file after byte `start`. A missing file has none. */
 export async function lastLines(path: string, count: number, start = 0): Promise<readonly string[]> {
   return lastOf((await readFrom(path, start)).bytes, count);
+}
+
+const RECENT_BYTES = 64 * 1024;
+
+/** The whole lines in the last 64 KiB of a file. A missing file has none. */
+export async function recentLines(path: string): Promise<readonly string[]> {
+  const size = await stat(path).then(
+    (file) => file.size,
+    () => 0,
+  );
+  const start = Math.max(0, size - RECENT_BYTES);
+  return (await lastLines(path, Number.POSITIVE_INFINITY, start)).slice(start === 0 ? 0 : 1);
 }
 
 function lastOf(bytes: Buffer, count: number): readonly string[] {
@@ -85,6 +97,23 @@ export interface OutputLine {
   readonly line: string;
 }
 
+/** Each line of a node's output begins with its time, as text or JSON, unless it continues another one. */
+const TIME = /^(?:\{"time":")?(\d{4}-\d\d-\d\dT[\d:.]+Z)/;
+
+/** The lines of several nodes in the order of their times. Those of each node stay in their order. */
+export function byTime(lines: readonly OutputLine[]): readonly OutputLine[] {
+  const latest = new Map<string, string>();
+  const dated = lines.map((line) => {
+    const before = latest.get(line.node) ?? '';
+    const [, time = before] = TIME.exec(line.line) ?? [];
+    // A clock may have been set back.
+    const place = time > before ? time : before;
+    latest.set(line.node, place);
+    return { line, place };
+  });
+  return dated.sort((a, b) => (a.place === b.place ? 0 : a.place < b.place ? -1 : 1)).map(({ line }) => line);
+}
+
 /** The output of several nodes as it comes. After `signal`, yields what is left and ends. */
 export async function* followOutputs(
   readers: ReadonlyMap<string, OutputReader>,
@@ -92,9 +121,11 @@ export async function* followOutputs(
 ): AsyncGenerator<OutputLine> {
   for (let ended = false; !ended; ) {
     ended = signal.aborted;
+    const news: OutputLine[] = [];
     for (const [node, reader] of readers) {
-      for (const line of await reader.read()) yield { node, line };
+      for (const line of await reader.read()) news.push({ node, line });
     }
+    yield* byTime(news);
     if (!ended) await delay(FOLLOW_POLL_MS, undefined, { signal }).catch(() => {});
   }
 }

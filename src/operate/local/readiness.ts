@@ -50,7 +50,11 @@ export async function waitForLeader(
   const enough = () => (latest !== undefined && latest.absent.length <= failuresMax ? latest : undefined);
   const check = async (running: readonly Child[]) => {
     signal.throwIfAborted();
-    latest = agreementIn(await ask(running));
+    const answers = await ask(running);
+    // Certificates that are refused now are refused later, too.
+    const refused = answers.filter(({ refusal }) => refusal !== undefined);
+    if (refused.length > failuresMax && refused[0] !== undefined) throw await notFollowing(refused[0]);
+    latest = agreementIn(answers);
     // The others may only need more time.
     return latest?.absent.every(({ refusal }) => refusal !== undefined) ? enough() : undefined;
   };

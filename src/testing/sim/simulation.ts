@@ -18,6 +18,17 @@ export interface SimulationOptions {
   readonly durationMs: number;
   /** Only these faults of the plan, by their numbers; all by default. */
   readonly faults?: readonly number[];
+  /** Called every `WATCH_MS`. It must not change anything. */
+  readonly watch?: (view: SimView) => void;
+}
+
+/** A simulated cluster at one moment. */
+export interface SimView {
+  readonly cluster: SimCluster;
+  /** In milliseconds since 1970. */
+  readonly atMs: number;
+  /** What was done to it until now. */
+  readonly faults: readonly { readonly atMs: number; readonly words: string }[];
 }
 
 /** A property that was violated. */
@@ -47,6 +58,9 @@ const CLIENTS = 4;
 /** 2026-01-01 */
 const WALL_START_MS = 1_767_225_600_000;
 
+/** Often enough to see each leader, in simulated milliseconds. */
+export const WATCH_MS = 100;
+
 /** How often the properties are checked and the operator looks, in simulated milliseconds. */
 const CHECK_MS = 50;
 
@@ -66,6 +80,7 @@ class Simulation {
   readonly #history = new History();
   readonly #clients: readonly SimClient[];
   readonly #transcript: string[] = [];
+  readonly #begun: { readonly atMs: number; readonly words: string }[] = [];
   readonly #leaders = new Map<number, SimNode>();
   readonly #appliedCheck = new AppliedCheck();
   readonly #hash = createHash('sha256');
@@ -153,7 +168,13 @@ class Simulation {
       await clock.run(Math.min(untilMs, clock.nowMs() + CHECK_MS));
       this.#check();
       this.#operate();
+      if (clock.nowMs() % WATCH_MS === 0)
+        this.#options.watch?.({ cluster: this.#cluster, atMs: this.#wallMs(), faults: this.#begun });
     }
+  }
+
+  #wallMs(): number {
+    return WALL_START_MS + this.#cluster.clock.nowMs();
   }
 
   async #finish(work: Promise<unknown>, what: string): Promise<void> {
@@ -172,7 +193,9 @@ class Simulation {
 
   #begin(fault: Fault): void {
     const words = this.#faults.begin(fault);
-    if (words !== undefined) this.#note(`fault ${fault.number}: ${words}`);
+    if (words === undefined) return;
+    this.#note(`fault ${fault.number}: ${words}`);
+    this.#begun.push({ atMs: this.#wallMs(), words });
   }
 
   /** Paper, figure 3: Election Safety and State Machine Safety. */
@@ -303,6 +326,7 @@ class Simulation {
   #fail(kind: Violation['kind'], property: string, detail: string): void {
     this.#violation ??= { kind, property, detail };
     this.#note(`VIOLATION of ${property}: ${detail}`);
+    this.#begun.push({ atMs: this.#wallMs(), words: `VIOLATION of ${property}: ${detail}` });
   }
 
   #note(text: string): void {

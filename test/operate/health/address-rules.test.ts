@@ -61,20 +61,95 @@ describe('a node that this machine does not reach', () => {
     expect(asked(threeNodes({ 1: alone, 2: alone, 3: null }))).toEqual(['1 2', '1 3', '2 1', '2 3']);
   });
 
-  it('has a certificate that is not accepted, if the other nodes say so', () => {
+  it('can be any of the followers: a leader that answers knows whom it hears', () => {
+    const silent: ProbeFailure = { type: 'silent', reason: 'it does not answer' };
+    const { leader } = observe(answersWith({ 2: silent, 3: silent }), { known: KNOWN }, 0);
+    expect(leader?.status.id).toBe('1');
+    // What the leader said before is outdated if it cannot ask them now, either.
+    const peerProbes = [seen('2', silent), seen('3', silent)];
+    const gone = observe(answersWith({ 2: silent, 3: silent }), { known: KNOWN, peerProbes }, 0);
+    expect(gone.leader).toBeNull();
+  });
+
+  it('has a certificate that is not accepted, if another node says so', () => {
     const refusal: ProbeFailure = { type: 'forbidden', reason: 'its certificate has expired' };
     const answers = threeNodes({ 3: null }).with(2, { url: 'http://node-3', answer: refusal });
 
     expect(problems(answers, { peerProbes: [seen('3', refusal)] })).toEqual([
-      [
-        'certificate-refused',
-        'node3 runs, but the other nodes cannot connect to it: its certificate has expired.',
-      ],
+      ['certificate-refused', 'node3 runs, but node1 cannot connect to it: its certificate has expired.'],
     ]);
     expect(problems(answers)).toEqual([
       [
         'certificate-refused',
         'node3 runs, but this machine cannot connect to it: its certificate has expired.',
+      ],
+    ]);
+  });
+
+  it('may be right, if a single node without a leader does not accept its certificate', () => {
+    const refusal: ProbeFailure = {
+      type: 'forbidden',
+      reason: 'its certificate is from an authority that is not trusted here',
+    };
+    const alone = { status: { role: 'candidate', leaderId: null } } as const;
+    const answers = threeNodes({ 1: alone, 2: null, 3: null }).with(2, {
+      url: 'http://node-3',
+      answer: refusal,
+    });
+    const peerProbes = [seen('3', refusal)];
+    const found = diagnose(observe(answers, { known: KNOWN, peerProbes }, 0), { isLocal: false });
+
+    expect(found.find(({ code }) => code === 'certificate-refused')).toMatchObject({
+      message: expect.stringMatching(/^node3 runs, but node1 cannot connect to it: /),
+      suggestions: [expect.stringMatching(/^raft tls show FILE .*they need the same authority$/)],
+    });
+  });
+});
+
+it('two names that lead to the same node do not hide the other one', () => {
+  // The name node-3 leads to node 1 here, while node 2 reaches the real one.
+  const [first, second, third] = threeNodes();
+  const answers = [first, second, first && { ...first, url: 'http://node-3' }].flatMap((each) => each ?? []);
+  const peerProbes = third === undefined ? [] : [{ ...seen('3', third.answer), from: '2' }];
+  const overview = buildOverview(observe(answers, { known: KNOWN, peerProbes }, 0), { isLocal: false });
+
+  expect(overview).toMatchObject({ writes: 'accepted', toleratedFailures: 1, leader: '1' });
+  expect(overview.nodes.map(({ id, role }) => [id, role])).toEqual([
+    ['1', 'leader'],
+    ['2', 'follower'],
+    ['3', 'follower'],
+  ]);
+  expect(overview.problems.map(({ message }) => message)).toEqual([
+    'This machine gets no response from node3 (node1 answers there), but the other nodes do.',
+  ]);
+});
+
+describe('a node of another cluster at its own address', () => {
+  const other = { 3: { status: { clusterId: 'b' } } } as const;
+
+  it('copies the data of the others, if they have a leader', () => {
+    const found = diagnose(observe(threeNodes(other), { known: KNOWN }, 0), { isLocal: false });
+    expect(found[0]).toMatchObject({
+      code: 'other-cluster',
+      nodes: ['node3'],
+      suggestions: [
+        expect.stringMatching(/^ss -ltnp /),
+        expect.stringMatching(/^raft node rejoin --data-dir DIR --server http:\/\/node-1 /),
+      ],
+    });
+  });
+
+  it('was started with other --peers, if none of them ever had a leader', () => {
+    const fresh = { role: 'candidate', leaderId: null, commitIndex: 0 } as const;
+    const answers = threeNodes({
+      1: { status: { ...fresh, clusterId: 'a' } },
+      2: { status: { ...fresh, clusterId: 'b' } },
+      3: null,
+    });
+    expect(problems(answers, { clusterId: 'a' })).toEqual([
+      [
+        'other-cluster',
+        'node1 and node2 were started with different --peers, so they do not form a cluster.',
       ],
     ]);
   });
@@ -208,6 +283,11 @@ it('a member that runs elsewhere is named with the flag that makes the others be
   expect(problems(answers, { peerProbes: swapped })[0]?.[0]).toBe('node-moved');
   // Another address of the same node, such as a forwarded port.
   expect(problems(answers).map(([code]) => code)).not.toContain('node-moved');
+  // The name may lead there, and only the link be cut.
+  const byNumber = answers.map((each) =>
+    each.url === 'http://new-2' ? { ...each, url: 'http://10.0.0.2' } : each,
+  );
+  expect(problems(byNumber, { peerProbes }).map(([code]) => code)).not.toContain('node-moved');
 });
 
 it('a member without any data does not vote, and no other node can fail', () => {
@@ -312,11 +392,17 @@ describe('two processes with one id', () => {
   });
 });
 
-it('a node without TLS needs a flag, not a new certificate', () => {
-  const answer: ProbeFailure = { type: 'forbidden', reason: 'it does not use TLS: use http://' };
+it.each([
+  ['it does not use TLS: use http://', 'Restart it with --tls FILE, on the machine of node3.'],
+  [
+    'This node requires TLS: use https://.',
+    'Restart node3 with --accept-plain, until all nodes and clients use TLS.',
+  ],
+])('a node that alone has or lacks TLS needs a flag, not a new certificate', (reason, suggestion) => {
+  const answer: ProbeFailure = { type: 'forbidden', reason };
   const [problem] = diagnose(observe(answersWith({ 3: answer }), { known: KNOWN }, 0), { isLocal: false });
   expect(problem).toMatchObject({
     code: 'certificate-refused',
-    suggestions: ['Restart it with --tls FILE, on the machine of node3.'],
+    suggestions: [suggestion],
   });
 });

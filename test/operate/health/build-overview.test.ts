@@ -3,7 +3,7 @@ import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { observe } from '../../../src/operate/health/observation.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
 import { nodeId, term } from '../../../src/raft/model/brands.ts';
-import { threeNodes } from './reports.ts';
+import { latency, statsWith, threeNodes } from './reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
 
@@ -37,6 +37,66 @@ describe('the overview of a cluster', () => {
     expect(overviewOf({ 1: full, 3: full })).toMatchObject({ canWrite: false });
   });
 
+  it('does not promise writes while the disks of a majority do not finish one', () => {
+    const waiting = (writingForMs: number) => ({ stats: { writingForMs } });
+
+    expect(overviewOf({ 2: waiting(1_100) })).toMatchObject({ writes: 'accepted' });
+    expect(overviewOf({ 2: waiting(1_100), 3: waiting(1_100) })).toMatchObject({ writes: 'unknown' });
+    expect(overviewOf({ 2: waiting(9_000), 3: waiting(9_000) })).toMatchObject({ writes: 'refused' });
+  });
+
+  it('does not promise writes while a majority lacks what the leader has had for a while', () => {
+    const peersBehind = (lagMs: number) =>
+      ['2', '3'].map((id) => ({
+        id: nodeId(id),
+        lastContactMs: 5,
+        roundTrip: latency(1).recent,
+        lagMs,
+        snapshotBytes: null,
+      }));
+    const told = (lagMs: number) => overviewOf({ 1: { stats: { peers: peersBehind(lagMs) } } }).writes;
+
+    expect([100, 3_000, 6_000].map(told)).toEqual(['accepted', 'unknown', 'refused']);
+  });
+
+  it('promises writes after many elections only if the new leader has committed something', () => {
+    const events = [2, 3, 4, 5, 6].map(
+      (each) =>
+        ({ atMs: 1_800_000_000_000, type: 'leader', leaderId: nodeId('1'), term: term(each) }) as const,
+    );
+    const told = (commitIndex: number) =>
+      overviewOf({ 1: { status: { commitIndex, lastIndex: 9 }, stats: { events, leaderForMs: 200 } } })
+        .writes;
+
+    expect([8, 9].map(told)).toEqual(['unknown', 'accepted']);
+  });
+
+  it('does not promise writes if most disks refuse them', () => {
+    const failing = {
+      stats: { disk: { logBytes: 1, freeBytes: 1, isAlmostFull: false, failure: 'read-only' } },
+    };
+    const told = overviewOf({ 2: failing, 3: failing });
+
+    expect(told).toMatchObject({ writes: 'refused' });
+    expect(told.problems[0]).toMatchObject({
+      code: 'disk-fails',
+      message: 'The disk of node2 refuses writes: read-only.',
+    });
+  });
+
+  it('does not promise writes if no follower has confirmed an entry of the leader', () => {
+    const peer = { lastContactMs: 5, roundTrip: latency(1).recent, lagMs: null, snapshotBytes: null };
+    const peers = ['2', '3'].map((id) => ({ ...peer, id: nodeId(id) }));
+    const leader = { status: { lastIndex: 5_009 }, stats: { peers } };
+    const told = overviewOf({ 1: leader });
+
+    expect(told).toMatchObject({ writes: 'refused' });
+    expect(told.problems[0]?.message).toMatch(/^node2 gets no entries from node1, although it hears from it/);
+    expect(overviewOf({ 1: { ...leader, stats: { peers, leaderForMs: 100 } } })).toMatchObject({
+      writes: 'accepted',
+    });
+  });
+
   it('says that no writes are possible if the state of the leader is full', () => {
     const full = { stats: { state: { bytes: 11, bytesMax: 10 } } };
 
@@ -49,7 +109,27 @@ describe('the overview of a cluster', () => {
     const told = overviewOf({ 1: { stats: { events } }, 2: { stats: { events } }, 3: { stats: { events } } });
 
     expect(told.events).toEqual([
-      { atMs: 5, node: 'node1', type: 'role', message: 'became leader in term 2' },
+      { atMs: 5, node: 'node1', type: 'role', message: 'became leader in term 2', term: 2 },
     ]);
   });
+});
+
+it('tells how long a node was away before it started, and then had no leader', () => {
+  const { atMs } = statsWith();
+  const events = [
+    { atMs: atMs - 5_000, type: 'started' },
+    { atMs: atMs - 4_000, type: 'leader', leaderId: nodeId('1'), term: term(2) },
+  ] as const;
+  const startSeen = (lastMs: number, lastAwayMs: number) => {
+    const restarts = { count: 1, withinMs: lastMs + lastAwayMs, lastMs, lastAwayMs };
+    const roundTrip = { count: 0, p50Ms: null, p99Ms: null, maxMs: null };
+    const peer = { id: nodeId('3'), lastContactMs: 5, roundTrip, lagMs: 0, snapshotBytes: null, restarts };
+    return { stats: { peers: [peer] } };
+  };
+  const startedWith = (lastMs: number) =>
+    overviewOf({ 1: startSeen(lastMs, 10_000), 3: { stats: { events } } }).events.at(-1);
+
+  expect(startedWith(4_500)).toMatchObject({ type: 'started', awayMs: 9_500, leaderlessMs: 1_000 });
+  // Nobody has heard the new process yet: what they know is about the one before.
+  expect(startedWith(60_000)).not.toHaveProperty('awayMs');
 });

@@ -59,7 +59,16 @@ describe('a node that does not answer', () => {
   it('is started on its machine, if the cluster is not local', () => {
     const [problem] = problems(threeNodes({ 3: null }), { isLocal: false });
 
-    expect(problem?.suggestions).toEqual(['Start node3 again, or check its machine.']);
+    expect(problem?.suggestions).toEqual(['Start node3 again, or correct its address if it runs.']);
+  });
+
+  it.each([
+    ['silent', /^Check .* node3 whether the process is paused, short of CPU/],
+    ['unreachable', /^Check the machine and the network of node3\.$/],
+  ] as const)('is not restarted as long as it may run: %s', (type, next) => {
+    const answers = threeNodes({ 3: null }).with(2, { url: 'http://node-3', answer: { type, reason: '' } });
+
+    expect(problems(answers)[0]?.suggestions).toEqual([expect.stringMatching(next)]);
   });
 
   it('is started with this release, if it still runs the first one', () => {
@@ -199,7 +208,10 @@ describe('a slow node', () => {
 
   it('has a slow disk if one write does not end', () => {
     expect(problems(threeNodes({ 2: { stats: { writingForMs: 3_000 } } }))).toMatchObject([
-      { code: 'slow-disk', message: 'The disk of node2 is slow: a write takes 3000 ms.' },
+      {
+        code: 'slow-disk',
+        message: 'The disk of node2 has not finished a write for 3 s: it is very slow, or hangs.',
+      },
     ]);
   });
 

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import type { Cut } from '../../../src/lib/link-faults.ts';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
+import { HealingLinks } from '../../../src/operate/health/healing-links.ts';
 import {
   type AddressAnswer,
   type ObservationContext,
@@ -8,7 +10,7 @@ import {
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import type { LinkStats } from '../../../src/raft/stats.ts';
-import { threeNodes } from './reports.ts';
+import { latency, statsWith, threeNodes } from './reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}:7600` }));
 
@@ -59,10 +61,10 @@ describe('two followers that do not reach each other', () => {
           code: 'partition',
           nodes: ['node2', 'node3'],
           message:
-            'node2 and node3 do not reach each other within a second. If node1, the leader, fails, the others cannot elect another one.',
+            'node2 and node3 do not reach each other within a second. If node1, the leader, fails, the others may not be able to elect another one.',
           suggestions: [
-            'curl -m 2 http://node-3:7600/raft/id   # on the machine of node2: answers within a second?',
-            'Let the machine of node2 connect to node-3:7600, and that of node3 to node-2:7600: check firewalls and routes.',
+            'curl -m 2 http://node-3/raft/id   # on the machine of node2: answers within a second?',
+            'Let the machine of node2 connect to node-3:7600, and that of node3 to node-2:7600: check firewalls, routes and lost packets.',
           ],
         },
       ],
@@ -100,6 +102,21 @@ it('a link that is broken in one direction is named with it, and the other one i
 });
 
 describe('a link is not called broken', () => {
+  it('just after the user has healed it, until the node has greeted the other one again', () => {
+    const healing = new HealingLinks();
+    const cut = { from: 'http://node-2', to: 'http://node-3' };
+    const answers = threeNodes({ 1: { stats: linksOf('1') }, 2: { stats: linksOf('2', { 3: CUT }) } });
+    const problems = (userCuts: readonly Cut[], nowMs: number) =>
+      buildOverview(observe(healing.without(answers, userCuts, nowMs), { known: KNOWN }, 0), {
+        isLocal: true,
+      }).problems;
+
+    expect(problems([cut], 0)).toMatchObject([{ code: 'partition' }]);
+    expect(problems([], 1_000)).toEqual([]);
+    expect(problems([], 2_000)).toEqual([]);
+    expect(problems([], 4_000)).toMatchObject([{ code: 'partition' }]);
+  });
+
   const silent = { greetedForMs: 3_600_000, reachedMs: 60_000, acceptedMs: 60_000 };
   const fresh = { greetedForMs: 500, reachedMs: null, acceptedMs: null };
 
@@ -129,4 +146,35 @@ it('without a leader, voters that do not reach each other are too few', () => {
   expect(overview.problems[0]?.message).toBe(
     'Writes are not possible: node1 is down, node3 cannot reach node2, and 2 of 3 voters are needed.',
   );
+});
+
+it('without a leader, nodes that are all apart are not called cut off from one of them', () => {
+  const alone = { role: 'candidate', leaderId: null } as const;
+  const cutFrom = (id: string, ...others: readonly string[]) => ({
+    status: alone,
+    stats: linksOf(id, Object.fromEntries(others.map((other) => [other, CUT]))),
+  });
+  const answers = threeNodes({
+    1: cutFrom('1', '2', '3'),
+    2: cutFrom('2', '1', '3'),
+    3: cutFrom('3', '1', '2'),
+  });
+  const overview = buildOverview(observe(answers, { known: KNOWN }, 0), { isLocal: true });
+
+  expect(overview.problems[0]?.message).toBe(
+    'Writes are not possible: node1, node2 and node3 cannot reach each other, and 2 of 3 voters are needed.',
+  );
+});
+
+it('a slow leader is to hand over only if another node would be heard', () => {
+  const { latencies } = statsWith();
+  const slow = { stats: { latencies: { ...latencies, disk: latency(100) }, ...linksOf('1') } };
+  const suggestionsWith = (broken: Broken) => {
+    const answers = threeNodes({ 1: slow, 2: { stats: linksOf('2', broken) }, 3: null });
+    const { problems } = buildOverview(observe(answers, { known: KNOWN }, 0), { isLocal: true });
+    return problems.find(({ code }) => code === 'slow-disk')?.suggestions;
+  };
+
+  expect(suggestionsWith({})).toContain('raft leader transfer');
+  expect(suggestionsWith({ 1: CUT })).not.toContain('raft leader transfer');
 });

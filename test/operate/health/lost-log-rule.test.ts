@@ -5,11 +5,15 @@ import { statsWith, threeNodes } from './reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
 
+const lost = { stats: { disk: { ...statsWith().disk, isLogLost: true } } };
+
 /** The overview if the logs of these nodes were deleted. */
 function overviewWithout(...ids: readonly string[]) {
-  const lost = { stats: { disk: { ...statsWith().disk, isLogLost: true } } };
-  const answers = threeNodes(Object.fromEntries(ids.map((id) => [id, lost])));
-  return buildOverview(observe(answers, { known: KNOWN }, 0), { isLocal: true });
+  return overviewWith(Object.fromEntries(ids.map((id) => [id, lost])));
+}
+
+function overviewWith(changes: Parameters<typeof threeNodes>[0]) {
+  return buildOverview(observe(threeNodes(changes), { known: KNOWN }, 0), { isLocal: true });
 }
 
 describe('a node whose log was deleted', () => {
@@ -47,5 +51,14 @@ describe('a node whose log was deleted', () => {
         },
       ],
     });
+  });
+
+  it('is restarted once a node that is down has come back, if that makes a majority', () => {
+    const [, problem] = overviewWith({ 2: lost, 3: null }).problems;
+
+    expect(problem?.suggestions).toEqual([
+      'raft cluster start node3',
+      'raft cluster stop node2 && raft cluster start node2   # once node3 can vote: copies the log from the others',
+    ]);
   });
 });

@@ -33,7 +33,7 @@ describe('a leader that does not answer', () => {
           code: 'leader-silent',
           nodes: ['node1'],
           message:
-            'node1, the leader, accepts connections, but does not answer. The others still follow it, so clients that are already connected to it can write. It is unknown whether others can.',
+            'node1, the leader, accepts connections, but does not answer. The others still follow it. It is unknown whether clients can write; those that are already connected to it may.',
           suggestions: [
             'raft leader transfer',
             expect.stringContaining('open files'),
@@ -51,6 +51,8 @@ describe('a leader that does not answer', () => {
       ['leader-silent', expect.stringContaining('node1, the leader,')],
       ['node-down', 'node3 is down.'],
     ]);
+    // One follower could not elect another leader.
+    expect(problems[0]?.suggestions.join()).not.toContain('restart');
   });
 
   it('may be behind a firewall, or have a certificate that nobody accepts any more', () => {

@@ -31,10 +31,10 @@ it('a long way asks for a longer election timeout', () => {
       code: 'slow-network',
       nodes: ['node2'],
       message:
-        'A round trip between node1 and node2 takes 64 ms, which is long for an election timeout of 250 ms.',
+        'A round trip between node1 and node2 takes 64 ms, which is long for an election timeout of 250 ms: they are far apart, or packets are lost.',
       suggestions: [
-        'Start all nodes with --election-timeout-ms 700, one after the other.',
-        'ping node-2   # on the machine of node1: shows whether it is the network',
+        'ping -c 20 node-2   # on the machine of node1: shows the time, and lost packets',
+        'If they are that far apart, start all nodes with --election-timeout-ms 700, one after the other.',
       ],
     },
   ]);
@@ -61,6 +61,13 @@ it('no node can fail for certain while a long way may keep the others from elect
 it('a long way is no problem with a timeout that fits', () => {
   expect(problems(40, 250)).toEqual([]);
   expect(problems(64, 700)).toEqual([]);
+});
+
+it('a few late answers, which a cut has held back, are no long way', () => {
+  const roundTrip = { ...latency(633).recent, count: 4 };
+  const peers = [{ id: nodeId('2'), lastContactMs: 5, lagMs: 0, snapshotBytes: null, roundTrip }];
+  const answers = threeNodes({ 1: { stats: { peers } } });
+  expect(diagnose(observe(answers, { known: KNOWN }, 0), { isLocal: true })).toEqual([]);
 });
 
 it('without a leader, a long way is named as the cause', () => {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { observe, type ProbeFailure } from '../../../src/operate/health/observation.ts';
+import { member } from '../../commands/statuses.ts';
 import { threeNodes } from './reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
@@ -31,6 +32,21 @@ describe('a majority that nobody who answers can see', () => {
         },
       ],
     });
+  });
+
+  it('may have a leader although a node beside this one is down', () => {
+    const nodes = ['1', '2', '3', '4', '5'];
+    const alone = { role: 'candidate', leaderId: null, members: nodes.map((id) => member(id)) } as const;
+    const [, , third] = threeNodes({ 3: { status: alone } });
+    const away = ['1', '2', '4', '5'].map((id) => {
+      const type = id === '4' ? ('refused' as const) : ('unreachable' as const);
+      return { url: `http://node-${id}`, answer: { type, reason: type } };
+    });
+    const answers = [...away, ...(third === undefined ? [] : [third])];
+    const { problems } = buildOverview(observe(answers, { known: KNOWN }, 0), { isLocal: false });
+    const messages = problems.map(({ message }) => message).join(' ');
+    expect(messages).toContain('they accept writes without');
+    expect(messages).not.toContain('There is no leader yet');
   });
 
   it('is none if one of its nodes certainly does not run', () => {

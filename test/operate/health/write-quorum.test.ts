@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { observe } from '../../../src/operate/health/observation.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
+import { member } from '../../commands/statuses.ts';
 import { latency, statsWith, threeNodes } from './reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
@@ -49,4 +50,22 @@ it('a node whose certificate is refused is not there when another one fails', ()
       : each,
   );
   expect(overviewOf(answers)).toMatchObject({ writes: 'accepted', toleratedFailures: 0 });
+});
+
+/** The overview if the leader says that it hears nobody. Node 3 follows none. */
+function overviewUnheard(leaderForMs: number, lastContactMs: number) {
+  const members = ['1', '2', '3'].map((id) => member(id, { isHeard: id === '1' }));
+  const peer = { lastContactMs, roundTrip: latency(1).recent, snapshotBytes: null, lagMs: 0 };
+  const peers = ['2', '3'].map((id) => ({ ...peer, id: nodeId(id) }));
+  const leader = { status: { members }, stats: { leaderForMs, peers } };
+  return overviewOf(threeNodes({ 1: leader, 3: { status: { leaderId: null } } }));
+}
+
+it('a new leader has the votes of a majority, although it has not heard from the others yet', () => {
+  expect(overviewUnheard(500, 5_000)).toMatchObject({ writes: 'accepted', problems: [] });
+  expect(overviewUnheard(5_000, 5_000)).toMatchObject({ writes: 'refused' });
+});
+
+it('a leader that is short of CPU may not have read yet what a follower has sent', () => {
+  expect(overviewUnheard(60_000, 400)).toMatchObject({ writes: 'accepted' });
 });

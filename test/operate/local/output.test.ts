@@ -3,11 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
+  byTime,
   followOutputs,
   lastLines,
   limitOutput,
   OutputReader,
   olderOutput,
+  recentLines,
 } from '../../../src/operate/local/output.ts';
 
 let directory: string;
@@ -30,6 +32,14 @@ describe('the last lines of an output', () => {
 
     expect(await lastLines(path, 3)).toEqual(lines(99_997, 100_000));
     expect(await lastLines(path, 20_000)).toEqual(lines(80_000, 100_000));
+  });
+
+  it('are whole if only the end of the file is read', async () => {
+    await writeFile(path, text(lines(0, 100_000)));
+    const recent = await recentLines(path);
+    expect(recent).toEqual(lines(100_000 - recent.length, 100_000));
+    expect(recent.length).toBeGreaterThan(1_000);
+    expect(await recentLines(join(directory, 'missing'))).toEqual([]);
   });
 
   it('include an unfinished one, and are none in a missing file', async () => {
@@ -133,4 +143,32 @@ describe('an output file that is full', () => {
     expect(kept.length).toBeGreaterThan(50);
     expect(kept).toEqual(lines(500 - kept.length, 500));
   });
+});
+
+it('merges the output of several nodes by time, and keeps together what has none', () => {
+  const of = (node: string, ...all: readonly string[]) => all.map((line) => ({ node, line }));
+  const merged = byTime([
+    ...of(
+      'node1',
+      '2026-12-24T22:00:01.000Z info a',
+      '2026-12-24T22:00:03.000Z info b',
+      'Error: c',
+      '  raft d',
+    ),
+    ...of(
+      'node2',
+      'late',
+      '{"time":"2026-12-24T22:00:02.000Z","level":"info"}',
+      '2026-12-24T22:00:04.000Z info e',
+    ),
+  ]);
+  expect(merged.map(({ line }) => line.slice(-6))).toEqual([
+    'late',
+    'info a',
+    'info"}',
+    'info b',
+    'ror: c',
+    'raft d',
+    'info e',
+  ]);
 });

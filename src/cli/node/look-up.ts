@@ -1,0 +1,26 @@
+import { selectNodes } from '../../operate/local/cluster-file.ts';
+import type { Cluster } from '../../operate/local/cluster-format.ts';
+import { NodeNames } from '../../operate/local/node-names.ts';
+import { recentLines } from '../../operate/local/output.ts';
+import { requireCluster } from '../find-cluster.ts';
+import { type FoundLog, findLog } from '../log/find-log.ts';
+import { timeNear } from '../log/time-flag.ts';
+import { withLocalTime } from './output-line.ts';
+
+/** What the files of a local cluster tell about its nodes, for `raft top`. */
+export function lookUpIn({ dir }: Cluster) {
+  const names = new NodeNames(dir);
+  // Each reads the directory again, because nodes may have been added.
+  const find = async (name: string) => selectNodes(await requireCluster(dir), [name]);
+  return {
+    async output(name: string): Promise<readonly string[]> {
+      const nodes = await find(name);
+      const lines = await Promise.all(nodes.map(({ output }) => recentLines(output)));
+      return Promise.all(lines.flat().map(async (line) => withLocalTime(await names.replaceIds(line))));
+    },
+    async log(name: string): Promise<FoundLog & { readonly timeNear: typeof timeNear }> {
+      const [node] = await find(name);
+      return { ...(await findLog(node?.dataDir ?? name, dir, () => {})), timeNear };
+    },
+  };
+}

@@ -1,0 +1,60 @@
+import type { NodeStatus } from '../../api/schema.ts';
+import { VERSION } from '../../node/version.ts';
+import { buildOverview } from '../../operate/health/build-overview.ts';
+import { type AddressAnswer, observe } from '../../operate/health/observation.ts';
+import type { ClusterOverview } from '../../operate/health/overview.ts';
+import { withFaults } from '../../operate/recording/with-faults.ts';
+import { RecordingWriter } from '../../operate/recording/write-recording.ts';
+import { type SimNode, statusOf } from '../../testing/sim/cluster.ts';
+import { type SimulationOptions, type SimView, simulate, WATCH_MS } from '../../testing/sim/simulation.ts';
+
+/** Runs a seed, and records what happens. Errors: those of `RecordingWriter`. */
+export async function recordSeed(file: string, options: SimulationOptions): Promise<void> {
+  const writer = new RecordingWriter(file, { version: VERSION, intervalMs: WATCH_MS, utcOffsetMinutes: 0 });
+  try {
+    await simulate({ ...options, watch: (view) => writer.add(overviewOf(view)) });
+  } finally {
+    writer.close();
+  }
+}
+
+function overviewOf({ cluster: { nodes, isCut }, atMs, faults }: SimView): ClusterOverview {
+  const userCuts = nodes.flatMap((from) =>
+    nodes
+      .filter((to) => from !== to && isCut(from, to))
+      .map((to) => ({ from: from.address, to: to.address })),
+  );
+  const known = nodes.map(({ id, address }) => ({ id, name: `node${id}`, url: address }));
+  const answers = nodes.map((node) => answerOf(node, atMs));
+  return withFaults(buildOverview(observe(answers, { known, userCuts }, atMs), { isLocal: false }), faults);
+}
+
+function answerOf(node: SimNode, atMs: number): AddressAnswer {
+  const { address: url, server, pausedWork, failure } = node;
+  if (pausedWork !== undefined) return { url, answer: { type: 'paused', reason: 'its process is paused' } };
+  const status = statusOf(node);
+  if (status === undefined || server === undefined) {
+    const isStarting = server !== undefined && failure === undefined;
+    if (isStarting) return { url, answer: { type: 'starting', reason: 'it is reading its log' } };
+    return { url, answer: { type: 'stopped', reason: failure?.message ?? 'its process has ended' } };
+  }
+  const stats = server.stats();
+  // The clocks of the nodes jump.
+  const aheadMs = stats.atMs - atMs;
+  const events = stats.events.map((event) => ({ ...event, atMs: event.atMs - aheadMs }));
+  const identity: Omit<NodeStatus, keyof typeof status> = {
+    clusterId: 'simulated',
+    incarnation: '',
+    version: VERSION,
+    pid: node.life,
+    machine: 'simulated',
+  };
+  return {
+    url,
+    answeredAtMs: atMs,
+    answer: {
+      type: 'report',
+      report: { status: { ...status, ...identity }, stats: { ...stats, atMs, events } },
+    },
+  };
+}

@@ -1,0 +1,47 @@
+import { createHash } from 'node:crypto';
+import type { PageData } from './page-data.ts';
+import { SCRIPT, STYLE } from './page-module.ts';
+
+/** A page that shows a recording, in one file that needs no network. */
+export function pageOf(data: PageData): string {
+  // Inside a script element, only `<` could end it.
+  const json = JSON.stringify(data).replaceAll('<', '\\u003c');
+  const policy = `default-src 'none'; style-src ${hashOf(STYLE)}; script-src ${hashOf(SCRIPT)}`;
+  return `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta http-equiv="Content-Security-Policy" content="${policy}">
+<meta name="viewport" content="width=device-width">
+<title>Recording of a Raft cluster</title>
+<style>${STYLE}</style>
+<header><h1></h1><p id="about"></p></header>
+<main>
+  <section id="story"><h2>What happened</h2><ol></ol></section>
+  <section id="stage">
+    <div id="timeline">
+      <div id="names"></div>
+      <div id="track" role="slider" tabindex="0" aria-label="Time" aria-valuemin="0" aria-valuemax="${Math.round(data.spanMs / 1_000)}">
+        <div id="lanes"></div><div id="writes"></div><div id="ticks"></div><div id="cursor"></div>
+      </div>
+    </div>
+    <ul id="legend"></ul>
+    <p id="note">Each election has a number, its term. If nobody wins, its number is left out.</p>
+    <div id="controls"><button id="play" type="button">Play</button><select id="speed" aria-label="Speed"></select><span id="now"></span></div>
+    <p id="remark"></p>
+    <div id="picture">
+      <div id="circle"></div>
+      <div id="logs"><h2>Who has the latest data</h2><ul></ul><p>The end of each log. Filled: committed.</p></div>
+    </div>
+  </section>
+</main>
+<noscript>This page needs JavaScript.</noscript>
+<script type="application/json" id="data">${json}</script>
+<script>${SCRIPT}</script>
+</html>
+`;
+}
+
+/** Only this text may run, whatever else gets into the page. */
+function hashOf(text: string): string {
+  return `'sha256-${createHash('sha256').update(text).digest('base64')}'`;
+}

@@ -1,0 +1,239 @@
+import {
+  describeFailure,
+  describeMissing,
+  type Finding,
+  names,
+  type Suggestion,
+} from '../../../operate/health/finding.ts';
+import { availabilityOf, isDown, isOutOfReach, writesOf } from './availability.ts';
+import { serverCertificateAdvice } from './certificate-trouble.ts';
+import { isRunning, type Member, type Observation } from './observation.ts';
+import { anyOf, type Rule } from './rule.ts';
+
+const WHICH_ONE: Suggestion = {
+  text: 'raft status DIR DIR   # with copies of all data directories, if none comes back: which one to continue from',
+};
+
+const OTHERS: Suggestion = {
+  text: 'If it has other members, give their addresses too: --endpoints URL,URL',
+};
+
+/** Addresses that belong to another cluster. Everything else is said about one cluster. */
+export const otherClusters: Rule = ({ strangers, clusterId }) => {
+  if (strangers.length === 0) return [];
+  const urls = strangers.map(({ url }) => url).join(', ');
+  const ids = [...new Set(strangers.map(({ status }) => status?.clusterId))].join(', ');
+  const message = `The addresses belong to different clusters: ${urls} to ${ids}, the others to ${clusterId}, which is shown.`;
+  return [
+    { code: 'other-cluster', nodes: [], message, next: [{ text: 'Give the addresses of one cluster.' }] },
+  ];
+};
+
+/** Too few voters take part in writes. */
+export const lostQuorum: Rule = (observation) => {
+  const { members, alarms } = observation;
+  const { voters, quorum, serving } = availabilityOf(observation);
+  const missing = members.filter(
+    (member) => !isRunning(member) && !member.isLearner && !isOutOfReach(member),
+  );
+  if (serving.length >= quorum || missing.length === 0) return [];
+  const running = members.filter((member) => isRunning(member) && !member.isLearner);
+  // The others can elect a leader.
+  if (running.length + members.filter(isOutOfReach).length >= quorum) return [];
+  // Then there is no list of the members.
+  if (running.length === 0 && members.every(({ peerUrls }) => peerUrls.length === 0)) {
+    const message = `No member answers: ${describeMissing(missing)}.`;
+    return [{ code: 'no-quorum', nodes: missing, message, next: [OTHERS, ...bringBack(missing), WHICH_ONE] }];
+  }
+  const isKnown = writesOf({ ...observation, alarms: [] }) === 'refused';
+  const why = `${describeMissing(missing)}, and ${quorum} of ${voters} voters are needed`;
+  const message = isKnown
+    ? `Writes are not possible: ${why}.`
+    : `It is unknown whether writes are possible: ${why}.${alone(running)}`;
+  const next = [
+    ...(isKnown ? [] : [{ text: 'Run this command on the machine of a member that does not answer here.' }]),
+    ...bringBack(missing),
+    ...upgradeStopped(observation),
+    ...(isKnown && alarms.length === 0 && missing.some(({ hasStarted }) => hasStarted) ? [WHICH_ONE] : []),
+  ];
+  return [{ code: isKnown ? 'no-quorum' : 'out-of-reach', nodes: missing, message, next }];
+};
+
+/** Members that are cut off from this machine may still serve each other. */
+function alone(running: readonly Member[]): string {
+  if (running.length === 0 || running.some(({ facts }) => facts?.hasLeader === true)) return '';
+  return ` ${names(running)} ${running.length === 1 ? 'has' : 'have'} no leader.`;
+}
+
+/** In a cluster that is being upgraded, one request of the new version ends the members of the old one. */
+function upgradeStopped({ members }: Observation): readonly Suggestion[] {
+  const newer = members.filter(isRunning).find(({ facts: { version, clusterVersion } }) => {
+    return clusterVersion === '3.4' && version !== null && !version.startsWith('3.4.');
+  });
+  if (newer === undefined) return [];
+  const { version } = newer.facts;
+  const text = `The cluster was being upgraded from 3.4. If the others end with "panic: not implemented", start them with ${version}.`;
+  return [{ text }];
+}
+
+/** Members that do not answer, if the others can go on. */
+export const missingMembers: Rule = (observation, { explained }) => {
+  const { members, leader } = observation;
+  return members
+    .filter((member) => !isRunning(member) && member.hasStarted && !explained.has(member))
+    .map((member): Finding => {
+      if (isOutOfReach(member)) return outOfReach(member, member === leader);
+      const reason = describeFailure([member]);
+      const isSilent = member.probeFailure?.type === 'silent';
+      // Then this machine is not the only one that gets no answer.
+      const isLost = !isSilent && member.isConnected === false;
+      const seen = isLost ? ', and the other members get nothing from it' : '';
+      const led = member === leader ? `${member.name}, the last leader,` : member.name;
+      const then = member === leader ? ' There is no other leader yet.' : '';
+      return {
+        code: isSilent ? 'node-paused' : 'node-down',
+        nodes: [member],
+        message: `${led} ${reason}${seen}.${then}`,
+        next: bringBack([member]),
+      };
+    });
+};
+
+function outOfReach(member: Member, isLeader: boolean): Finding {
+  const who = isLeader ? `${member.name}, the leader,` : member.name;
+  const message = `This machine gets no response from ${who} (${member.probeFailure?.reason}), but the other members do.`;
+  const text =
+    serverCertificateAdvice(member.probeFailure?.reason ?? '', member.name) ??
+    `Give an address of ${member.name} that works from this machine, with --endpoints or --server.`;
+  const next = [{ text }];
+  return { code: 'out-of-reach', nodes: [member], message, next };
+}
+
+/** What brings back members that do not answer. How etcd is started, only their machines know. */
+function bringBack(missing: readonly Member[]): readonly Suggestion[] {
+  const kinds: readonly (readonly [Member[], (them: string) => readonly string[]])[] = [
+    [
+      missing.filter(({ probeFailure }) => probeFailure?.type === 'silent'),
+      (them) => [
+        `ps -o pid,stat,pcpu,args -C etcd   # on the machine of ${them}: T in STAT is a paused process, which kill -CONT PID resumes; else its log says what it waits for`,
+      ],
+    ],
+    [
+      missing.filter(({ probeFailure }) => ['refused', 'stranger'].includes(probeFailure?.type ?? '')),
+      (them) => [
+        `Start ${them} again.`,
+        'raft log verify DIR   # with its data directory, if it ends again: finds damage',
+      ],
+    ],
+    [
+      missing.filter(({ probeFailure }) => probeFailure?.type === 'unreachable'),
+      (them) => [`Check the machine and the network of ${them}.`],
+    ],
+    [
+      missing.filter(({ probeFailure }) => probeFailure?.type === 'unresolved'),
+      (them) => [`Check the address of ${them}.`],
+    ],
+  ];
+  const certificates = missing.flatMap(
+    ({ name, probeFailure }) => serverCertificateAdvice(probeFailure?.reason ?? '', name) ?? [],
+  );
+  const texts = kinds.flatMap(([members, textsFor]) =>
+    members.length === 0 ? [] : textsFor(names(members)),
+  );
+  return [...texts, ...certificates].map((text) => ({ text }));
+}
+
+/** Members that run, but do not follow the leader of the others. */
+export const cutOff: Rule = (observation, { explained }) => {
+  const { leader, members } = observation;
+  if (leader === null || !isRunning(leader)) return [];
+  const { serving } = availabilityOf(observation);
+  const apart = members.filter(
+    (member) =>
+      isRunning(member) &&
+      !member.isLearner &&
+      !member.isLate &&
+      !explained.has(member) &&
+      !serving.includes(member),
+  );
+  if (apart.length === 0 || isDown(leader)) return [];
+  const [runs, does, it] = apart.length === 1 ? ['runs', 'does', 'it'] : ['run', 'do', 'them'];
+  const disk = {
+    text: `iostat -x 1   # on the machine of ${names(apart)}: a disk that hangs looks the same`,
+  };
+  const isLost = apart.every(({ isConnected }) => isConnected === false);
+  // It may follow the leader, which does not know that.
+  const message = isLost
+    ? `${names(apart)} ${runs}, but ${leader.name}, the leader, gets no answers from ${it}.`
+    : `${names(apart)} ${runs}, but ${does} not follow ${leader.name}, the leader.`;
+  return [{ code: 'partition', nodes: apart, message, next: [...tryPeers(apart[0], leader), disk] }];
+};
+
+/** Followers that do not hear each other. Writes do not need that, but the election after the next failure does. */
+export const followersApart: Rule = (observation, { explained }) => {
+  const { apart } = availabilityOf(observation);
+  const [first, second] = apart;
+  if (first === undefined || apart.some((member) => explained.has(member))) return [];
+  const message =
+    second === undefined
+      ? `${first.name} gets nothing from another follower. If the leader fails, there may be no new one.`
+      : `${names(apart)} get nothing from each other. If the leader fails, there may be no new one.`;
+  return [{ code: 'partition', nodes: apart, message, next: tryPeers(first, second) }];
+};
+
+/** All members that are needed answer, but none leads. */
+export const noLeader: Rule = (observation, { explained }) => {
+  const { members, leader, hasLeader } = observation;
+  const running = members.filter(isRunning);
+  if (running.length === 0 || explained.size > 0 || hasLeader || leader !== null) return [];
+  const isApart = running.length > 1 && running.every(({ isConnected }) => isConnected === false);
+  if (!isApart) {
+    const message = 'No leader: an election is in progress.';
+    return [{ code: 'no-leader', nodes: [], message, next: [{ text: 'Look again in a few seconds.' }] }];
+  }
+  const message = `Writes are not possible: ${names(running)} run, but have no connections to each other.`;
+  return [{ code: 'partition', nodes: running, message, next: tryPeer(running[0], running[1]) }];
+};
+
+/** A connection may fail in one direction only. */
+function tryPeers(one: Member | undefined, other: Member | undefined): readonly Suggestion[] {
+  const [there, log] = tryPeer(one, other);
+  return [there, ...tryPeer(other, one).slice(0, 1), log].filter((each) => each !== undefined);
+}
+
+function tryPeer(from: Member | undefined, to: Member | undefined): readonly Suggestion[] {
+  const [url] = to?.peerUrls ?? [];
+  if (from === undefined || to === undefined || url === undefined) return [];
+  const insecure = url.startsWith('https:') ? '-k ' : '';
+  return [
+    {
+      text: `curl -m 2 ${insecure}${url}/version   # on the machine of ${from.name}: does ${to.name} answer?`,
+    },
+    {
+      text: `If it does, the log of ${from.name} says why they do not connect, such as a certificate that has expired.`,
+    },
+  ];
+}
+
+/** Members that were cut off when they were removed, so that nobody has told them. */
+export const removedMembers: Rule = ({ removed }) =>
+  removed.map(({ url }) => ({
+    code: 'not-added',
+    nodes: [],
+    message: `The member at ${url} was removed from the cluster, but still runs.`,
+    next: [{ text: 'Stop it, and move its data directory away.' }],
+  }));
+
+/** Members that were added, but have never run. They count as voters that are down. */
+export const neverStarted: Rule = (observation, { etcdctl }) =>
+  observation.members
+    .filter(({ hasStarted }) => !hasStarted)
+    .map((member) => ({
+      code: 'change-stuck',
+      nodes: [member],
+      message: `The member at ${member.peerUrls.join(', ')} was added, but has never started.`,
+      next: [
+        { text: 'Start it with --initial-cluster-state=existing, or remove it, which needs a majority:' },
+        { text: etcdctl(anyOf(observation), `member remove ${member.id}`) },
+      ],
+    }));

@@ -1,0 +1,100 @@
+import { counted } from '../../../lib/counted.ts';
+import { differentClocks } from '../../../operate/health/clock-rule.ts';
+import { type Finding, names } from '../../../operate/health/finding.ts';
+import type { Problem } from '../../../operate/health/overview.ts';
+import { expiresSoon, type Validity } from '../../../tls/validity.ts';
+import {
+  cutOff,
+  followersApart,
+  lostQuorum,
+  missingMembers,
+  neverStarted,
+  noLeader,
+  otherClusters,
+  removedMembers,
+} from './availability-rules.ts';
+import { differentData, fullDatabase, nearlyFullDatabase, unusedSpace } from './database-rules.ts';
+import { isRunning, type Member, type Observation } from './observation.ts';
+import type { Rule, RuleContext } from './rule.ts';
+import {
+  differentVersions,
+  frequentElections,
+  membersBehind,
+  readyLearners,
+  slowDisks,
+  slowNetwork,
+} from './speed-rules.ts';
+
+const DAY_MS = 86_400_000;
+
+const WARNING_MS = 30 * DAY_MS;
+
+/** Certificates that live this long are renewed by a program. */
+const SHORT_MS = 7 * DAY_MS;
+
+function endsSoon(validity: Validity, nowMs: number): boolean {
+  const isShort = validity.endsMs - validity.startsMs <= SHORT_MS;
+  return isShort ? expiresSoon(validity, nowMs) : validity.endsMs - nowMs < WARNING_MS;
+}
+
+const expiringCertificates: Rule = ({ atMs, members }) =>
+  members.filter(isRunning).flatMap((member): readonly Finding[] => {
+    const { validity } = member.answer;
+    if (validity === undefined || !endsSoon(validity, atMs)) return [];
+    const days = Math.floor((validity.endsMs - atMs) / DAY_MS);
+    const when = days < 1 ? 'today' : `in ${counted(days, 'day')}`;
+    const message = `The certificate of ${member.name} expires ${when}.`;
+    const text = `Renew it, and put the new one in the place of the old: etcd reads it again for each connection.`;
+    return [{ code: 'certificate-expires', nodes: [member], message, next: [{ text }] }];
+  });
+
+/** Members that this command was not told about, if there is no list of them. */
+const unseenMembers: Rule = ({ unseen, members }) => {
+  if (unseen === 0) return [];
+  const message = `The cluster has ${counted(unseen, 'more member')}, whose ${unseen === 1 ? 'address is' : 'addresses are'} not known: ${names(members.filter(isRunning))} does not give the list.`;
+  const text = 'Give the addresses of all members with --endpoints or --server.';
+  return [{ code: 'out-of-reach', nodes: [], message, next: [{ text }] }];
+};
+
+/** The rules, causes before their effects. */
+const RULES: readonly Rule[] = [
+  otherClusters,
+  lostQuorum,
+  missingMembers,
+  cutOff,
+  followersApart,
+  fullDatabase,
+  differentData,
+  neverStarted,
+  slowDisks,
+  slowNetwork,
+  membersBehind,
+  noLeader,
+  frequentElections,
+  nearlyFullDatabase,
+  readyLearners,
+  differentVersions,
+  ({ members }) => differentClocks({ nodes: members }),
+  expiringCertificates,
+  unusedSpace,
+  unseenMembers,
+  removedMembers,
+];
+
+/** The problems of a cluster, the root cause first. */
+export function diagnose(observation: Observation, etcdctl: RuleContext['etcdctl']): readonly Problem[] {
+  const explained = new Set<Member>();
+  const problems: Problem[] = [];
+  for (const rule of RULES) {
+    const found = rule(observation, { explained, etcdctl });
+    for (const { code, nodes, message, next } of found) {
+      const suggestions = next.flatMap((each) =>
+        'text' in each ? each.text : 'raft' in each ? `raft ${each.raft}` : [],
+      );
+      problems.push({ code, message, nodes: nodes.map(({ name }) => name), suggestions });
+    }
+    const affected = found.flatMap(({ nodes }) => nodes);
+    for (const member of observation.members) if (affected.includes(member)) explained.add(member);
+  }
+  return problems;
+}

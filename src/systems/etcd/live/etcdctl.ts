@@ -1,0 +1,38 @@
+import { shellWord } from '../../../lib/shell-word.ts';
+import type { Member } from './observation.ts';
+
+/** How `etcdctl` is to reach the members, as the user has said it. */
+export interface EtcdctlOptions {
+  /** Names without dashes, such as `cacert`, and their values. */
+  readonly flags: Readonly<Record<string, string>>;
+  /** Names whose variables are set, such as `endpoints` for ETCDCTL_ENDPOINTS. */
+  readonly variables: readonly string[];
+}
+
+/** A command that can be pasted. `etcdctl` ends if a flag and its variable are both there, so a variable is replaced. */
+export function etcdctlCommand(
+  { flags, variables }: EtcdctlOptions,
+  members: readonly Member[],
+  command: string,
+): string {
+  const endpoints = members.map(endpointOf).join(',');
+  const all = Object.entries({ endpoints, ...flags }).filter(([, value]) => value !== '');
+  const replaced = all.filter(([name]) => variables.includes(name));
+  const given = all.filter(([name]) => !variables.includes(name));
+  return [
+    ...replaced.map(([name, value]) => `${variableOf(name)}=${shellWord(value)}`),
+    'etcdctl',
+    ...given.map(([name, value]) => `--${name}=${shellWord(value)}`),
+    command,
+  ].join(' ');
+}
+
+function variableOf(name: string): string {
+  return `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`;
+}
+
+/** With `--listen-client-http-urls`, a member answers HTTP at another port of its machine than `etcdctl`. */
+function endpointOf({ url, clientUrls }: Member): string {
+  if (clientUrls.includes(url)) return url;
+  return clientUrls.find((each) => new URL(each).hostname === new URL(url).hostname) ?? url;
+}

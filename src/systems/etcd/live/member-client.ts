@@ -1,0 +1,81 @@
+import { Agent as PlainAgent } from 'node:http';
+import { Agent, type AgentOptions } from 'node:https';
+import { checkServerIdentity, type PeerCertificate } from 'node:tls';
+import { httpCall } from '../../../client/http-call.ts';
+import type { Exchange } from '../../../http/exchange.ts';
+import { findName } from '../../../http/name-lookup.ts';
+import { utf8 } from '../../../lib/bytes.ts';
+import type { Validity } from '../../../tls/validity.ts';
+import type { MemberRequest } from './requests.ts';
+
+/** Certificates in PEM. Without `ca`, the authorities of the system count. */
+export type MemberTls = Pick<AgentOptions, 'ca' | 'cert' | 'key' | 'rejectUnauthorized'>;
+
+interface Connection {
+  readonly agent: PlainAgent;
+  /** Of the certificate that the member has shown. */
+  validity?: Validity;
+}
+
+/**
+ * Sends requests to members. It keeps one connection to each, because a TLS handshake costs a member more than an answer.
+ */
+export class MemberClient {
+  readonly #tls: MemberTls;
+  readonly #connections = new Map<string, Connection>();
+
+  constructor(tls: MemberTls = {}) {
+    this.#tls = tls;
+  }
+
+  /** Never rejects. */
+  async send(
+    url: string,
+    request: MemberRequest,
+    { timeoutMs, token }: { readonly timeoutMs: number; readonly token?: string | undefined },
+  ): Promise<Exchange> {
+    const { agent } = this.#connectionTo(url);
+    const { method, path, body, bytesMax } = request;
+    const call = {
+      method,
+      path,
+      headers: token === undefined ? {} : { authorization: token },
+      ...(body === undefined ? {} : { body: utf8(body) }),
+      timeoutMs,
+      responseBytesMax: bytesMax,
+    };
+    const exchange = await httpCall({ for: () => agent, cluster: undefined }, url, call);
+    // The member may have closed the connection while it was not used.
+    const isBroken = exchange.type === 'failed' && exchange.code === 'ECONNRESET';
+    return isBroken && request.writes !== true
+      ? httpCall({ for: () => agent, cluster: undefined }, url, call)
+      : exchange;
+  }
+
+  /** How long the certificate of a member is valid; undefined without TLS. */
+  validityOf(url: string): Validity | undefined {
+    return this.#connections.get(url)?.validity;
+  }
+
+  close(): void {
+    for (const { agent } of this.#connections.values()) agent.destroy();
+  }
+
+  #connectionTo(url: string): Connection {
+    const known = this.#connections.get(url);
+    if (known !== undefined) return known;
+    const options = { keepAlive: true, lookup: findName };
+    const check = (host: string, certificate: PeerCertificate): Error | undefined => {
+      const { valid_from, valid_to } = certificate;
+      connection.validity = { startsMs: Date.parse(valid_from), endsMs: Date.parse(valid_to) };
+      return checkServerIdentity(host, certificate);
+    };
+    const connection: Connection = {
+      agent: url.startsWith('https:')
+        ? new Agent({ ...options, ...this.#tls, checkServerIdentity: check })
+        : new PlainAgent(options),
+    };
+    this.#connections.set(url, connection);
+    return connection;
+  }
+}

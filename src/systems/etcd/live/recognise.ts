@@ -1,0 +1,73 @@
+import { ONLY_HTTP2 } from '../../../client/http-call.ts';
+import { field, jsonIn } from '../../../http/json.ts';
+import { textOf } from '../../../lib/bytes.ts';
+import { RaftError } from '../../../lib/errors.ts';
+import { MemberClient, type MemberTls } from './member-client.ts';
+import { metricsIn } from './metrics.ts';
+import { REQUESTS } from './requests.ts';
+
+const TIMEOUT_MS = 1_000;
+
+/**
+ * The addresses if etcd answers at one of them, else undefined. Ends with the first answer, because a cluster has one program.
+ * Throws `not-permitted` if the program there asks for a certificate, and there is none, and `unreachable` if all that answers
+ * is gRPC.
+ */
+export async function etcdAt(
+  urls: readonly string[],
+  tls: MemberTls,
+): Promise<readonly string[] | undefined> {
+  // The name of a program is no secret, and the authority of its certificate may not be known yet.
+  const client = new MemberClient({ ...tls, rejectUnauthorized: false });
+  let grpcUrl: string | undefined;
+  const asking = urls.map(async (url) => {
+    const answer = await askVersion(client, url);
+    // etcd closes such a connection without a word; nodes of this program answer.
+    const isClosed = answer === 'closed' && url.startsWith('http:');
+    const secure = isClosed ? await askVersion(client, withTls(url)) : answer;
+    // With TLS 1.3, a program refuses a client without a certificate after the connection was made.
+    if (secure === 'closed' && tls.cert === undefined) return 'certificate' as const;
+    if (secure === 'grpc') grpcUrl = url;
+    if (secure === undefined || secure === 'grpc' || secure === 'closed') throw new Error('no answer');
+    return !secure ? undefined : isClosed ? urls.map(withTls) : urls;
+  });
+  const found = await Promise.any(asking).catch(() => undefined);
+  client.close();
+  if (found === undefined && grpcUrl !== undefined)
+    throw new RaftError(
+      'unreachable',
+      `${grpcUrl} answers only gRPC, as etcd does with --listen-client-http-urls.`,
+      {
+        suggestions: ['Give the addresses in that flag of etcd, or those in its --listen-metrics-urls.'],
+      },
+    );
+  if (found !== 'certificate') return found;
+  throw new RaftError(
+    'not-permitted',
+    `${urls.map(withTls).join(', ')} asks for the certificate of a client.`,
+    {
+      suggestions: ['Of etcd: --cacert FILE --cert FILE --key FILE. Of a node of this program: --tls FILE'],
+    },
+  );
+}
+
+/** Whether etcd answers; undefined if nothing does. */
+async function askVersion(
+  client: MemberClient,
+  url: string,
+): Promise<boolean | 'closed' | 'grpc' | undefined> {
+  const exchange = await client.send(url, REQUESTS.version, { timeoutMs: TIMEOUT_MS });
+  if (exchange.type === 'answered') {
+    const json = jsonIn(exchange.body);
+    if (json !== undefined) return field(json, 'etcdserver') !== undefined;
+    // An address of --listen-metrics-urls has no version.
+    const metrics = await client.send(url, REQUESTS.metrics, { timeoutMs: TIMEOUT_MS });
+    return metrics.type === 'answered' && metricsIn(textOf(metrics.body)) !== undefined;
+  }
+  if (exchange.code === ONLY_HTTP2) return 'grpc';
+  return exchange.sent && exchange.cause === 'connection' ? 'closed' : undefined;
+}
+
+function withTls(url: string): string {
+  return url.replace(/^http:/, 'https:');
+}

@@ -1,0 +1,28 @@
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { buildOverview } from '../../../src/operate/health/build-overview.ts';
+import { observe } from '../../../src/operate/health/observation.ts';
+import { pageDataOf } from '../../../src/operate/recording/page/page-data.ts';
+import { threeNodes } from '../health/reports.ts';
+import { PAGE_MODULE, pageModuleText } from './page-module.ts';
+
+it('has the script and the style of its sources', async () => {
+  const written = readFileSync(PAGE_MODULE, 'utf8');
+
+  expect(written, 'npx tsx scripts/recording-page.ts writes it anew').toBe(await pageModuleText());
+});
+
+it('marks when nobody could write, so that it differs from a time when nobody wrote', () => {
+  const startMs = 1_800_000_000_400;
+  const overviews = Array.from({ length: 12 }, (_, second) => {
+    const isLost = second >= 4 && second < 8;
+    const answers = threeNodes(isLost ? { 2: null, 3: null } : {});
+    return buildOverview(observe(answers, { known: [] }, startMs + 1_000 * second), { isLocal: true });
+  });
+
+  const data = pageDataOf({ version: '0.2.0', intervalMs: 1_000, utcOffsetMinutes: 0 }, overviews);
+
+  expect([data.refused, data.unknown]).toEqual([[[4_000, 8_000]], []]);
+  expect(data.writes.every(([, perSecond]) => perSecond === 0)).toBe(true);
+  expect(data.fromMs).toBe(1_800_000_000_000);
+});

@@ -1,0 +1,186 @@
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { buildOverview } from '../../../src/operate/health/build-overview.ts';
+import { observe } from '../../../src/operate/health/observation.ts';
+import type { ClusterOverview, NodeOverview } from '../../../src/operate/health/overview.ts';
+import { headlineOf } from '../../../src/operate/recording/headline.ts';
+import { watched } from '../../../src/operate/recording/lanes.ts';
+import { readRecording } from '../../../src/operate/recording/read-recording.ts';
+import { storyOf } from '../../../src/operate/recording/story.ts';
+import { RecordingWriter } from '../../../src/operate/recording/write-recording.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { threeNodes } from '../health/reports.ts';
+
+const START_MS = 1_800_000_000_000;
+const HEADER = { version: '0.2.0', intervalMs: 1_000, utcOffsetMinutes: 60 };
+
+/** The overview of a second, in which node 1 leads. */
+function second(at: number, changes: Parameters<typeof threeNodes>[0] = {}): ClusterOverview {
+  const observation = observe(threeNodes(changes), { known: [] }, START_MS + 1_000 * at);
+  return buildOverview(observation, { isLocal: true });
+}
+
+const SECONDS = [
+  second(0),
+  second(1, { 2: { status: { commitIndex: 150, lastIndex: 151 } } }),
+  second(2, { 2: null }),
+  second(3, { 2: null }),
+];
+
+function record(overviews: readonly ClusterOverview[]): string {
+  const path = join(temporaryDirectory(), 'recording');
+  const writer = new RecordingWriter(path, HEADER);
+  for (const overview of overviews) writer.add(overview);
+  writer.close();
+  return path;
+}
+
+const withoutPast = (overviews: readonly ClusterOverview[]) =>
+  overviews.map(({ events: _events, history: _history, ...rest }) => rest);
+
+describe('a recording', () => {
+  it('gives back what was seen, and later lines say only what is new', async () => {
+    const path = record(SECONDS);
+
+    const { header, overviews, damage } = await readRecording(path);
+
+    expect([header, damage]).toEqual([HEADER, undefined]);
+    expect(withoutPast(overviews)).toEqual(withoutPast(SECONDS));
+    const [, first = '', , , last = ''] = readFileSync(path, 'utf8').split('\n');
+    expect(last.length).toBeLessThan(first.length / 5);
+  });
+
+  it('corrects what was said of an event, when more is known', async () => {
+    const event = {
+      atMs: START_MS + 500,
+      node: 'node2',
+      type: 'answers',
+      message: 'does not answer',
+    } as const;
+    const first = { atMs: START_MS - 500, node: 'node1', type: 'started', message: 'started' } as const;
+    const down = { ...event, message: 'went down' };
+    const overviews = [[first], [event, first], [down, first]].map((events, i) => ({ ...second(i), events }));
+
+    const read = await readRecording(record(overviews));
+
+    expect(read.overviews.map(({ events }) => events)).toEqual([[first], [event, first], [down, first]]);
+  });
+
+  it('can be the output of raft top --json', async () => {
+    const path = join(temporaryDirectory(), 'output');
+    writeFileSync(path, SECONDS.map((overview) => `${JSON.stringify(overview)}\n`).join(''));
+
+    const { header, overviews } = await readRecording(path);
+
+    expect(header.intervalMs).toBe(1_000);
+    expect(overviews).toEqual(SECONDS);
+  });
+
+  it('loses the last line if that is incomplete, and says so', async () => {
+    const path = record(SECONDS);
+    appendFileSync(path, '{"change":{"atMs":18');
+
+    const { overviews, damage } = await readRecording(path);
+
+    expect(overviews).toHaveLength(SECONDS.length);
+    expect(damage).toMatch(/^The last line of .* is incomplete, and is left out\.$/);
+  });
+
+  it('never replaces a file', () => {
+    const path = record(SECONDS);
+
+    expect(() => new RecordingWriter(path, HEADER)).toThrow(`${path} already exists.`);
+  });
+
+  const others: readonly (readonly [string, string, string])[] = [
+    ['an empty file', '', 'damaged'],
+    ['a text', 'Dear cluster,\n', 'damaged'],
+    ['other JSON', '{"atMs":1,"nodes":{}}\n', 'damaged'],
+    ['a recording without overviews', '{"format":"raft-recording","formatVersion":1}\n', 'damaged'],
+    ['a later format', '{"format":"raft-recording","formatVersion":2,"version":"9.0.0"}\n', 'unsupported'],
+  ];
+  for (const [what, text, code] of others)
+    it(`is not ${what}`, async () => {
+      const path = join(temporaryDirectory(), 'other');
+      writeFileSync(path, text);
+
+      await expect(readRecording(path)).rejects.toMatchObject({ code });
+    });
+});
+
+describe('the story of a recording', () => {
+  const storyFor = (overviews: readonly ClusterOverview[]) => {
+    const { lanes } = watched(HEADER.intervalMs, overviews);
+    return storyOf(lanes, overviews).map(({ text }) => text);
+  };
+
+  it('tells the failure of several nodes as one event, with its length, and how it ends', () => {
+    const story = storyFor([second(0), second(1), second(2, { 2: null, 3: null }), second(3), second(4)]);
+
+    expect(story).toEqual([
+      'The recording of 3 nodes begins. node1 leads.',
+      'node2 and node3 were down for 1.0 s. Nobody could write for 1.0 s.',
+      'The recording ends. All 3 nodes run and have the latest data. Writes are accepted.',
+    ]);
+  });
+
+  it('tells of a lost contact only if it lasts longer than an overview may have missed', () => {
+    const alone = { 3: { status: { role: 'candidate', leaderId: null } } } as const;
+    const storyWith = (seconds: number) =>
+      storyFor(Array.from({ length: 12 }, (_, at) => second(at, at > 2 && at <= 2 + seconds ? alone : {})));
+
+    expect(storyWith(2).join()).not.toContain('contact');
+    expect(storyWith(5).join()).toContain('node3 had no contact with the leader for 4.0 s');
+  });
+
+  it('tells a partition as one event, from the links that were cut', () => {
+    const cutLinks = ['2', '3'].flatMap((id) => [
+      { from: '1', to: id },
+      { from: id, to: '1' },
+    ]);
+    const withoutNode1 = (at: number, links = cutLinks): ClusterOverview => {
+      const overview = second(at);
+      const nodes = overview.nodes.map((node) => {
+        const role: NodeOverview['role'] = node.id === '2' ? 'leader' : 'follower';
+        return {
+          ...node,
+          role,
+          term: 3,
+          lastContactMs: node.id === '1' && links.length > 0 ? 1_000 * at : 0,
+        };
+      });
+      return { ...overview, nodes, cutLinks: links, leader: '2', leaderForMs: 1_000 * at - 1_500 };
+    };
+
+    const story = storyFor([
+      second(0),
+      second(1),
+      ...[2, 3, 4, 5].map((at) => withoutNode1(at)),
+      withoutNode1(6, []),
+    ]);
+
+    expect(story[1]).toBe(
+      'node1 (the leader) was cut off from the other 2 nodes for 4.0 s. Nobody could write for 0.5 s, until node2 took over.',
+    );
+  });
+
+  it('begins with whether people could write', () => {
+    const headlineFor = (overviews: readonly ClusterOverview[]) =>
+      headlineOf(watched(HEADER.intervalMs, overviews).lanes, overviews);
+    const withWrites = (writes: ClusterOverview['writes'], from: number) =>
+      Array.from({ length: 10 }, (_, i): ClusterOverview => ({ ...second(from + i), writes }));
+
+    const [idle, refused, unknown] = [
+      [second(0), second(9)],
+      [second(0), ...withWrites('refused', 1), second(11)],
+      [second(0), ...withWrites('unknown', 1), second(11)],
+    ].map(headlineFor);
+
+    expect(idle).toBe('Writes were always possible. The leader did not change in 9 s.');
+    expect(refused).toBe('Nobody could write for 10 s. The leader did not change in 11 s.');
+    expect(unknown).toMatch(
+      /^As far as is known, writes were always possible\. For 9\.0 s, this is unknown\./,
+    );
+  });
+});

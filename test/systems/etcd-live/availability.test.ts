@@ -1,0 +1,205 @@
+import { describe, expect, it } from 'vitest';
+import type { MemberStatus } from '../../../src/systems/etcd/live/answers.ts';
+import { metricsIn } from '../../../src/systems/etcd/live/metrics.ts';
+import { type MemberAnswer, observe } from '../../../src/systems/etcd/live/observation.ts';
+import { buildOverview } from '../../../src/systems/etcd/live/overview.ts';
+
+const NAMES = ['m1', 'm2', 'm3'];
+const MEMBERS = NAMES.map((name) => {
+  return {
+    id: name,
+    name,
+    peerUrls: [`http://${name}:2380`],
+    clientUrls: [`http://${name}:2379`],
+    isLearner: false,
+  };
+});
+
+interface Traffic {
+  /** From whom it gets messages. Without it, there is only one reading. */
+  readonly hears?: readonly string[];
+  /** How many messages that keep a connection open come in 3.6 s: 2 or 3 on each of two from each peer. */
+  readonly keepAlives?: number;
+}
+
+/** A member that answers: whom it follows, and to whom it says that it has a connection. */
+function runs(
+  name: string,
+  leaderId: string | null,
+  connected: readonly string[],
+  { hears, keepAlives = 8 }: Traffic = {},
+): MemberAnswer {
+  const status: MemberStatus = {
+    id: name,
+    clusterId: 'c',
+    version: '3.5.30',
+    leaderId,
+    term: 2,
+    revision: 1,
+    commitIndex: 9,
+    appliedIndex: 9,
+    isLearner: false,
+    dbBytes: 20_480,
+    dbBytesInUse: 20_480,
+    errors: [],
+  };
+  const peers = NAMES.filter((peer) => peer !== name).map(
+    (peer) =>
+      `etcd_network_active_peers{Local="${name}",Remote="${peer}"} ${connected.includes(peer) ? 1 : 0}`,
+  );
+  const readings = (hears === undefined ? [0] : [0, 3_600]).flatMap((atMs) => {
+    const received = ['0', ...(hears ?? [])].map(
+      (from) =>
+        `etcd_network_peer_received_bytes_total{From="${from}"} ${atMs === 0 ? 60 : 60 + 30 * keepAlives}`,
+    );
+    const leads = `etcd_server_is_leader ${leaderId === name ? 1 : 0}`;
+    const metrics = metricsIn(['etcd_server_has_leader 1', leads, ...peers, ...received].join('\n'));
+    return metrics === undefined ? [] : { atMs, metrics };
+  });
+  return { url: `http://${name}:2379`, status, members: MEMBERS, readings };
+}
+
+function fails(name: string, type: 'refused' | 'silent' | 'unreachable'): MemberAnswer {
+  return { url: `http://${name}:2379`, readings: [], failure: { type, reason: 'it is tested' } };
+}
+
+function verdict(...answers: readonly MemberAnswer[]) {
+  const past = { leaderForMs: null, events: [] };
+  const { writes, leader, problems } = buildOverview(observe(answers, 0), past, () => 'etcdctl');
+  return { writes, leader, codes: problems.map(({ code }) => code) };
+}
+
+function tolerated(...answers: readonly MemberAnswer[]) {
+  const past = { leaderForMs: null, events: [] };
+  const { toleratedFailures, problems } = buildOverview(observe(answers, 0), past, () => 'etcdctl');
+  return [toleratedFailures, ...problems.map(({ message }) => message)];
+}
+
+describe('a member of etcd that does not answer', () => {
+  it('runs if the others get messages from it', () => {
+    const hears = ['m2', 'm3'];
+    const answers = [
+      runs('m1', 'm1', ['m2', 'm3'], { hears }),
+      fails('m2', 'refused'),
+      fails('m3', 'refused'),
+    ];
+    expect(verdict(...answers)).toEqual({
+      writes: 'accepted',
+      leader: 'm1',
+      codes: ['out-of-reach', 'out-of-reach'],
+    });
+  });
+
+  it('may have ended if it answered a moment ago, whatever the others have heard', () => {
+    const m2 = { ...fails('m2', 'refused'), answeredAtMs: -2_000 };
+    const answers = [runs('m1', 'm1', ['m2', 'm3'], { hears: ['m2', 'm3'] }), m2, runs('m3', 'm1', [])];
+    expect(tolerated(...answers)[0]).toBe(0);
+    expect(verdict(...answers).codes).toEqual(['node-down']);
+  });
+
+  it('is down if the others have lost it, too', () => {
+    const answers = [runs('m1', null, []), fails('m2', 'refused'), fails('m3', 'silent')];
+    expect(verdict(...answers)).toEqual({ writes: 'refused', leader: null, codes: ['no-quorum'] });
+  });
+
+  it('may serve the others if the one that answers is cut off as well', () => {
+    const answers = [runs('m1', null, []), fails('m2', 'unreachable'), fails('m3', 'unreachable')];
+    expect(verdict(...answers)).toEqual({ writes: 'unknown', leader: null, codes: ['out-of-reach'] });
+  });
+});
+
+describe('what can fail', () => {
+  const all = ['m1', 'm2', 'm3'];
+  const [follower, leader] = [{ hears: ['m1'] }, { hears: ['m2', 'm3'] }];
+
+  it('is one of three that hear each other', () => {
+    const answers = [runs('m1', 'm1', all, leader), runs('m2', 'm1', all, follower)];
+    expect(tolerated(...answers, runs('m3', 'm1', all, follower))).toEqual([1]);
+  });
+
+  it('is nothing without a machine that has lost its power, although the others say that they are connected to it', () => {
+    const answers = [runs('m1', 'm1', all, { hears: ['m2'] }), runs('m2', 'm1', all, follower)];
+    expect(tolerated(...answers, fails('m3', 'unreachable'))).toEqual([
+      0,
+      'm3 does not answer: it is tested, and the other members get nothing from it.',
+    ]);
+  });
+
+  it('is nothing if the followers do not hear each other', () => {
+    const apart = { ...follower, keepAlives: 6 };
+    const answers = [runs('m1', 'm1', all, leader), runs('m2', 'm1', all, apart)];
+    expect(tolerated(...answers, runs('m3', 'm1', all, apart))).toEqual([
+      0,
+      'm2 and m3 get nothing from each other. If the leader fails, there may be no new one.',
+    ]);
+  });
+
+  it('is one of three while a member that has just returned makes its connections', () => {
+    const late = { ...follower, keepAlives: 6 };
+    const back = runs('m3', 'm1', all, late);
+    const answers = [runs('m1', 'm1', all, leader), runs('m2', 'm1', all, late)];
+    expect(tolerated(...answers, { ...back, readings: back.readings.slice(1) })).toEqual([1]);
+  });
+
+  it('is nothing if the leader does not hear a follower that follows it', () => {
+    const answers = [runs('m1', 'm1', all, { hears: ['m3'] }), runs('m2', 'm1', all, follower)];
+    expect(tolerated(...answers, runs('m3', 'm1', all, follower))).toEqual([
+      0,
+      'm2 runs, but m1, the leader, gets no answers from it.',
+    ]);
+  });
+
+  it('is unknown to a member without a leader that still says that it is connected', () => {
+    const answers = [
+      runs('m1', null, all, { hears: [] }),
+      fails('m2', 'unreachable'),
+      fails('m3', 'unreachable'),
+    ];
+    expect(tolerated(...answers)).toEqual([0, expect.stringContaining('m1 has no leader.')]);
+  });
+});
+
+it('a member that was removed is none, although it still runs', () => {
+  const left = MEMBERS.slice(0, 2);
+  const answers = [runs('m1', 'm1', ['m2']), runs('m2', 'm1', ['m1'])].map((answer) => ({
+    ...answer,
+    members: left,
+  }));
+  const old = runs('m3', null, []);
+  const status = old.status && { ...old.status, commitIndex: 8 };
+  expect(tolerated({ ...old, status }, ...answers)).toEqual([
+    0,
+    'The member at http://m3:2379 was removed from the cluster, but still runs.',
+  ]);
+});
+
+it('a database at its quota takes no write, although the alarm was turned off', () => {
+  const reached = [0, 300].map((free) => {
+    const answer = runs('m1', 'm1', []);
+    const metrics = metricsIn('etcd_server_has_leader 1\netcd_server_quota_backend_bytes 16777216');
+    const status = answer.status && { ...answer.status, dbBytes: 16_777_216 - free };
+    const readings = metrics === undefined ? [] : [{ atMs: 0, metrics }];
+    return verdict({ ...answer, members: MEMBERS.slice(0, 1), status, readings });
+  });
+  expect(reached).toEqual([
+    { writes: 'refused', leader: 'm1', codes: ['state-full'] },
+    { writes: 'accepted', leader: 'm1', codes: ['quota-near'] },
+  ]);
+});
+
+describe('a leader of etcd', () => {
+  it('that has stepped down is not the one that the others still name', () => {
+    const answers = [runs('m1', null, ['m2', 'm3']), runs('m2', 'm1', ['m1']), runs('m3', 'm1', ['m1'])];
+    expect(verdict(...answers)).toEqual({ writes: 'refused', leader: null, codes: ['no-leader'] });
+  });
+
+  it('without any connection is about to step down', () => {
+    const answers = [runs('m1', 'm1', []), runs('m2', 'm1', ['m3']), runs('m3', 'm1', ['m2'])];
+    expect(verdict(...answers)).toMatchObject({ writes: 'refused', leader: null });
+  });
+
+  it('leads with connections of one direction', () => {
+    const answers = [runs('m1', 'm1', ['m2', 'm3']), runs('m2', 'm1', ['m3']), runs('m3', 'm1', ['m2'])];
+    expect(verdict(...answers)).toEqual({ writes: 'accepted', leader: 'm1', codes: [] });
+  });
+});

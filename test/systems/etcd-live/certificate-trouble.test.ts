@@ -1,0 +1,23 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { clientCertificateTrouble } from '../../../src/systems/etcd/live/certificate-trouble.ts';
+import { Authority } from '../../../src/tls/authority.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+it('names what is wrong with the certificate that members do not accept', async () => {
+  const [own, other] = [temporaryDirectory(), temporaryDirectory()];
+  const [authority, foreign] = [await Authority.create(own), await Authority.create(other)];
+  const ca = readFileSync(join(own, 'ca.crt'), 'utf8');
+  const client = { name: 'anna', role: 'read', hosts: [], days: 1 } as const;
+  const certificates = [
+    await authority.issue(client),
+    await authority.issue({ ...client, days: -2 }),
+    await foreign.issue(client),
+  ];
+  expect(certificates.map((cert) => clientCertificateTrouble({ cert, ca }))).toEqual([
+    undefined,
+    expect.stringMatching(/^it expired on \d{4}-\d\d-\d\d$/),
+    'it is not from the authority in --cacert',
+  ]);
+});

@@ -1,0 +1,58 @@
+import { expect, it } from 'vitest';
+import { utf8 } from '../../../src/lib/bytes.ts';
+import { askMember } from '../../../src/systems/etcd/live/ask-member.ts';
+import { type DataHash, observe } from '../../../src/systems/etcd/live/observation.ts';
+import { buildOverview } from '../../../src/systems/etcd/live/overview.ts';
+import { REQUESTS } from '../../../src/systems/etcd/live/requests.ts';
+
+const NAMES = ['m1', 'm2', 'm3'];
+
+/** What is said about the members with these hashes, after one of them has raised the alarm. */
+function saidAbout(hashes: readonly DataHash[]): string | undefined {
+  const members = NAMES.map((name) => {
+    return { id: name, name, peerUrls: [], clientUrls: [`http://${name}:2379`], isLearner: false };
+  });
+  const answers = NAMES.map((name, i) => {
+    const index = { term: 2, revision: 62, commitIndex: 9, appliedIndex: 9 };
+    const rest = { isLearner: false, dbBytes: 0, dbBytesInUse: 0, errors: ['alarm:CORRUPT '] };
+    const status = { id: name, clusterId: 'c', version: '3.5.30', leaderId: 'm3', ...index, ...rest };
+    return { url: `http://${name}:2379`, status, members, readings: [], hash: hashes[i] };
+  });
+  const overview = buildOverview(observe(answers, 0), { leaderForMs: null, events: [] }, () => 'etcdctl');
+  return overview.problems.find(({ code }) => code === 'states-differ')?.message;
+}
+
+it.each([
+  [
+    'of the same round and revision',
+    { round: 1, revision: '62' },
+    'the data of m1 differs from that of the others',
+  ],
+  ['of an earlier round', { round: 0, revision: '62' }, 'the data of the members differs'],
+  ['at another revision', { round: 1, revision: '61' }, 'the data of the members differs'],
+])('a hash %s', (_, first, said) => {
+  const other = { round: 1, revision: '62', value: 7 };
+  expect(saidAbout([{ ...first, value: 8 }, other, other])).toBe(`Reads and writes are refused: ${said}.`);
+});
+
+it('a hash is asked for again in the next round, and forgotten with the alarm', async () => {
+  let hash = 0;
+  let errors = ['alarm:CORRUPT '];
+  const client: Parameters<typeof askMember>[0] = {
+    validityOf: () => undefined,
+    send: async (_, { path }) => {
+      const header = { member_id: '1', cluster_id: '2', revision: '62' };
+      const body =
+        path === REQUESTS.hash.path ? { header, hash: ++hash } : { header, version: '3.5.30', errors };
+      return { type: 'answered', status: 200, headers: {}, body: utf8(JSON.stringify(body)) };
+    },
+  };
+  const ask = (before: Parameters<typeof askMember>[2], hashRound: number) =>
+    askMember(client, 'http://m1', before, { timeoutMs: 1_000, metricsAfterMs: 0, hashRound });
+  const first = await ask(undefined, 1);
+  expect(first.hash).toEqual({ round: 1, revision: '62', value: 1 });
+  expect((await ask(first, 1)).hash).toEqual(first.hash);
+  expect((await ask(first, 2)).hash).toEqual({ round: 2, revision: '62', value: 2 });
+  errors = [];
+  expect((await ask(first, 1)).hash).toBeUndefined();
+});

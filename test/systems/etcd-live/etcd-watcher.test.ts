@@ -1,0 +1,97 @@
+import { createServer } from 'node:http';
+import { createServer as createHttp2Server } from 'node:http2';
+import type { AddressInfo, Server } from 'node:net';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { type EtcdTarget, EtcdWatcher } from '../../../src/systems/etcd/live/etcd-watcher.ts';
+import { etcdctlCommand } from '../../../src/systems/etcd/live/etcdctl.ts';
+import { etcdAt } from '../../../src/systems/etcd/live/recognise.ts';
+import { memberServer } from './member-server.ts';
+
+function watcherOf(target: Pick<EtcdTarget, 'urls' | 'login'>): EtcdWatcher {
+  const watcher = new EtcdWatcher({ ...target, etcdctl: { flags: {}, variables: [] } });
+  onTestFinished(() => watcher.close());
+  return watcher;
+}
+
+/** Measured on an idle etcd: these write nothing. Another one may end a cluster, so add none without measuring it. */
+const HARMLESS = [
+  'GET /health?serializable=true',
+  'GET /metrics',
+  'GET /version',
+  'POST /v3/cluster/member/list',
+  'POST /v3/maintenance/hash',
+  'POST /v3/maintenance/status',
+];
+
+describe('an address of etcd', () => {
+  const serverWith = async (server: Server) => {
+    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    onTestFinished(() => void server.close());
+    return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  };
+
+  it('may have only metrics', async () => {
+    const url = await serverWith(
+      createServer((request, response) => {
+        response.statusCode = request.url === '/metrics' ? 200 : 404;
+        response.end(request.url === '/metrics' ? 'etcd_server_has_leader 1\n' : '404 page not found\n');
+      }),
+    );
+    expect(await etcdAt([url], {})).toEqual([url]);
+  });
+
+  it('may have only gRPC', async () => {
+    const url = await serverWith(createHttp2Server());
+    await expect(etcdAt([url], {})).rejects.toMatchObject({
+      code: 'unreachable',
+      message: `${url} answers only gRPC, as etcd does with --listen-client-http-urls.`,
+    });
+  });
+});
+
+describe('watching etcd', () => {
+  it('sends only requests that write nothing', async () => {
+    const { url, requests } = await memberServer();
+    expect(await etcdAt([url], {})).toEqual([url]);
+    const watcher = watcherOf({ urls: [url] });
+    for (let looks = 0; looks < 3; looks++)
+      expect(await watcher.look(3_000)).toMatchObject({ writes: 'accepted', problems: [] });
+    expect(requests.length).toBeGreaterThan(5);
+    expect(requests.filter((request) => !HARMLESS.includes(request))).toEqual([]);
+  });
+
+  it('logs in once, if it is told to, and says so', async () => {
+    const { url, requests } = await memberServer({ hasLogin: true });
+    const watcher = watcherOf({ urls: [url], login: { name: 'root', password: 'secret' } });
+    await watcher.look(3_000);
+    const overview = await watcher.look(3_000);
+    expect(overview.system?.title).toContain('Logging in has written 1 entry to its log.');
+    expect(requests.filter((request) => request.includes('/auth/'))).toEqual(['POST /v3/auth/authenticate']);
+    expect(JSON.stringify(overview)).not.toMatch(/secret|token-1/);
+  });
+
+  it('does not log in if no member asks for it', async () => {
+    const { url, requests } = await memberServer();
+    await watcherOf({ urls: [url], login: { name: 'root', password: 'secret' } }).look(3_000);
+    expect(requests.filter((request) => request.includes('/auth/'))).toEqual([]);
+  });
+
+  it('says what is missing if a member tells nothing', async () => {
+    const { url } = await memberServer({ hasLogin: true });
+    await expect(watcherOf({ urls: [url] }).look(3_000)).rejects.toMatchObject({
+      code: 'not-permitted',
+      message: `The state of this etcd is not known. ${url}: it tells its status only to root (--user root).`,
+    });
+  });
+});
+
+it('a command replaces variables that are set, because etcdctl refuses a flag beside its variable', () => {
+  const options = { flags: { cacert: '/etc/my ca.crt', user: 'root' }, variables: ['endpoints'] };
+  expect(etcdctlCommand(options, [], 'alarm disarm')).toBe(
+    "etcdctl --cacert='/etc/my ca.crt' --user=root alarm disarm",
+  );
+  const member = { url: 'http://a:1', clientUrls: [] } as unknown as Parameters<typeof etcdctlCommand>[1][0];
+  expect(etcdctlCommand({ flags: {}, variables: ['endpoints'] }, [member], 'defrag')).toBe(
+    'ETCDCTL_ENDPOINTS=http://a:1 etcdctl defrag',
+  );
+});
