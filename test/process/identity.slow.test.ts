@@ -164,9 +164,9 @@ it('nothing of this stops a cluster whose nodes all restart, lose their memory o
   await cluster.settle();
 });
 
-/** A node cannot copy its socket, and a copy of its lock would not count. */
+/** Without the lock, which is a socket, and without files that a running node is about to rename. */
 function copyData(from: string, to: string): void {
-  cpSync(from, to, { recursive: true, filter: (path) => !basename(path).startsWith('lock') });
+  cpSync(from, to, { recursive: true, filter: (path) => !/^lock|\.new$/.test(basename(path)) });
 }
 
 async function leaderFirst(cluster: RealCluster): Promise<readonly [RealNode, RealNode, RealNode]> {
