@@ -51,10 +51,22 @@ export interface CommandLine {
  */
 export type WatchLine = WatchEvent | WatchHeartbeatLine | WatchErrorLine;
 
-/** A change of a key. `index` is that of its log entry, so it is different for each change. */
+/** A change of a key. `index` is that of its log entry. With `more`, the next change belongs to the same entry. */
 export type WatchEvent =
-  | { readonly type: 'put'; readonly index: number; readonly key: string; readonly value: string }
-  | { readonly type: 'delete'; readonly index: number; readonly key: string; readonly value: null };
+  | {
+      readonly type: 'put';
+      readonly index: number;
+      readonly key: string;
+      readonly value: string;
+      readonly more?: true;
+    }
+  | {
+      readonly type: 'delete';
+      readonly index: number;
+      readonly key: string;
+      readonly value: null;
+      readonly more?: true;
+    };
 
 /**
  * The node is alive, and has sent all changes up to and including `index`. A watch that moves to another node continues

@@ -1,6 +1,7 @@
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import { EntryValues } from './expression/entry-values.ts';
 import type { LogLocation } from './locate.ts';
+import type { LockChange } from './lock-changes.ts';
 import { callerOf, timeOf } from './payload.ts';
 import {
   beginReplay,
@@ -25,6 +26,8 @@ export interface KeyChange {
   /** Null if the key did not exist. */
   readonly before: string | null;
   readonly after: string | null;
+  /** Only for a lock of this name. `before` and `after` are then its holders, and `token` is that of the new one. */
+  readonly lock?: { readonly slot: number; readonly token: number | null };
 }
 
 /** The changes of a key, the oldest first. */
@@ -36,6 +39,8 @@ export interface KeyHistory {
   readonly changes: AsyncIterable<KeyChange>;
   /** The key after the last change, also if it changed before the log begins. Undefined if it does not exist or is not known. */
   current(): ReplayedItem | undefined;
+  /** The same for the holders of the lock of this name. */
+  heldLocks?(): readonly LockChange[];
 }
 
 export interface HistoryOptions extends Omit<ReplayOptions, 'at'> {
@@ -53,6 +58,7 @@ export async function historyOf(
   return {
     startIndex: replay.startIndex,
     changes: changesIn(location, replay, options),
+    heldLocks: () => replay.heldLocks,
     current: () => [...replay.items()].find(([name]) => name === key)?.[1],
   };
 }
@@ -62,8 +68,15 @@ export async function* changesIn(
   replay: Replay,
   options: ReplayOptions = {},
 ): AsyncGenerator<KeyChange, void> {
-  for await (const { frame, change } of replayLog(location, replay, options))
-    if (change !== undefined) yield keyChange(frame, change);
+  for await (const { frame, changes, lock } of replayLog(location, replay, options)) {
+    for (const change of changes) yield keyChange(frame, change);
+    if (lock !== undefined) yield holderChange(frame, lock);
+  }
+}
+
+function holderChange(frame: LogEntry, { name, slot, before, after }: LockChange): KeyChange {
+  const owners = { key: name, before: before?.owner ?? null, after: after?.owner ?? null };
+  return { ...keyChange(frame, owners), lock: { slot, token: after?.token ?? null } };
 }
 
 export function keyChange(frame: LogEntry, { before, after }: ReplayedChange): KeyChange {

@@ -5,6 +5,7 @@ import { SEARCH_TEXT_CHARACTERS_MAX } from '../lib/limits.ts';
 import { quotedValue } from '../lib/quoted-value.ts';
 import type { KvCommand } from '../raft/machine/kv-command.ts';
 import type { Configuration, Member } from '../raft/model/configuration.ts';
+import { conditionWords, type Transaction } from '../raft/model/transaction.ts';
 import { kvCommandOf } from './expression/entry-values.ts';
 import type { AnyPayload } from './payload.ts';
 import { previewOf, shortText } from './preview.ts';
@@ -75,9 +76,29 @@ export function kvWords(command: KvCommand): string {
     }
     case 'list':
       return `list at most ${counted(command.limit, 'key')} with the prefix ${quoted(command.prefix)}`;
+    case 'txn':
+      return transactionWords(command);
+    case 'grant':
+      return `grant a lease of ${command.ttlMs / 1_000} s`;
+    case 'lock': {
+      const slots = command.slots === 1 ? '' : `, ${command.slots} slots`;
+      return `${command.wait ? 'ask for' : 'try'} lock ${quoted(command.lock)} as ${command.owner}, lease of ${command.ttlMs / 1_000} s${slots}`;
+    }
+    case 'release':
+    case 'expire':
+      return `${command.op} lease ${command.lease}${command.lock === undefined ? '' : ` of lock ${quoted(command.lock)}`}`;
     default:
       return assertNever(command, 'operation');
   }
+}
+
+function transactionWords({ changes, conditions = [], ttlMs, lease }: Transaction): string {
+  return [
+    changes.length === 0 ? 'check' : changes.map(kvWords).join(', '),
+    ...(ttlMs === undefined ? [] : [`for ${ttlMs / 1_000} s`]),
+    ...(lease === undefined ? [] : [`with lease ${lease}`]),
+    ...(conditions.length === 0 ? [] : [`if ${conditions.map(conditionWords).join(' and ')}`]),
+  ].join(' ');
 }
 
 /** The counts come first, because ids are long and a list has little room. */

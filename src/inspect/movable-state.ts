@@ -17,9 +17,9 @@ export interface StateItem {
 
 export interface StateExcerpt {
   readonly keyCount: number;
-  /** The change by the entry itself, if any. */
-  readonly change: ReplayedChange | undefined;
-  /** All keys in order. If there are too many, they start at the changed key. */
+  /** The changes by the entry itself. */
+  readonly changes: readonly ReplayedChange[];
+  /** All keys in order. If there are too many, they start at the first changed key. */
   readonly items: readonly StateItem[];
 }
 
@@ -75,7 +75,7 @@ export class MovableState {
   /** Applies a new change, which must be the latest one. */
   push(index: bigint, { key, before, after }: ReplayedChange): void {
     this.moveTo(index);
-    assert((this.#changes.at(-1)?.index ?? 0n) < index, `The change of entry ${index} comes late`);
+    assert((this.#changes.at(-1)?.index ?? 0n) <= index, `The change of entry ${index} comes late`);
     const change = { index, key, before, after };
     this.#changes.push(change);
     this.#changesBytes += bytesOf(change);
@@ -100,8 +100,10 @@ export class MovableState {
 
   /** Describes the current state. `index` is that of the selected entry. */
   excerpt(index: bigint): StateExcerpt {
-    const last = this.#last();
-    const change = last?.index === index ? last : undefined;
+    let start = this.#done;
+    while (start > this.#first && this.#changes[start - 1]?.index === index) start--;
+    const changes = this.#changes.slice(start, this.#done);
+    const [change] = changes;
     const keyCount = this.#values.size;
     const items: StateItem[] = [];
     const from = change === undefined || keyCount <= STATE_ITEMS_SHOWN_MAX ? '' : change.key;
@@ -109,7 +111,7 @@ export class MovableState {
       if (items.length === STATE_ITEMS_SHOWN_MAX) break;
       items.push({ key: cut(key), value: cut(this.#values.get(key) ?? '') });
     }
-    return { keyCount, change: change === undefined ? undefined : cutChange(change), items };
+    return { keyCount, changes: changes.map(cutChange), items };
   }
 
   #last(): Change | undefined {

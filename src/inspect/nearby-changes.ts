@@ -45,9 +45,9 @@ export class OwnChanges implements NearbyChanges {
     const { key, writer = 'none' } = this.#options;
     const replay = await beginReplay(this.#location, key === undefined ? {} : { key });
     const steps = new ShortSteps();
-    for await (const { frame, change } of replayLog(this.#location, replay, { writer })) {
+    for await (const { frame, changes } of replayLog(this.#location, replay, { writer })) {
       const { index } = frame;
-      if (change !== undefined) {
+      for (const change of changes) {
         const valueBytes = (change.before?.length ?? 0) + (change.after?.length ?? 0);
         this.window.add({ key: change.key, index, item: keyChange(frame, change), valueBytes });
       }

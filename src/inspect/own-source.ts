@@ -84,8 +84,8 @@ export class OwnSource implements LogSource {
     const location = this.#location;
     const replay = await beginReplay(location);
     async function* steps(): AsyncGenerator<WalkStep, void> {
-      for await (const { found, frame, change } of replayLog(location, replay, options))
-        yield { found, frame, changes: () => (change === undefined ? [] : [change]) };
+      for await (const { found, frame, changes } of replayLog(location, replay, options))
+        yield { found, frame, changes: () => changes };
     }
     return { values: replay.values, startIndex: replay.startIndex, steps: steps(), gaps: [] };
   }

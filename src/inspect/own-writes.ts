@@ -1,3 +1,4 @@
+import { present } from '../lib/assert.ts';
 import type { EntryWrites, KeyWrite } from '../systems/entry-writes.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import { EntryValues } from './expression/entry-values.ts';
@@ -5,8 +6,9 @@ import { callerOf, kindOf } from './payload.ts';
 
 /** What an entry of this program writes, and the client that sent it. */
 export function ownWrites(entry: LogEntry): EntryWrites {
-  const values = new EntryValues(entry);
-  return { kind: kindOf(values.payload), client: callerOf(entry), changes: writeIn(values) };
+  const values = EntryValues.allOf(entry);
+  const { payload } = present(values[0], 'the values of an entry');
+  return { kind: kindOf(payload), client: callerOf(entry), changes: values.flatMap(writeIn) };
 }
 
 function writeIn({ op, key, written }: EntryValues): readonly KeyWrite[] {

@@ -1,4 +1,4 @@
-import { assertNever } from '../lib/assert.ts';
+import { assertNever, present } from '../lib/assert.ts';
 import { RaftError } from '../lib/errors.ts';
 import { INDEX_MAX } from '../lib/limits.ts';
 import { shellWord } from '../lib/shell-word.ts';
@@ -6,12 +6,14 @@ import { KvMachine } from '../raft/machine/kv.ts';
 import { KvHistory } from '../raft/machine/kv-history.ts';
 import { SessionMachine } from '../raft/machine/sessions.ts';
 import { type LogIndex, logIndex, term } from '../raft/model/brands.ts';
-import { decodePayload, levelOf } from '../raft/model/entry.ts';
+import { decodePayload, levelOf, type Payload, timeOf } from '../raft/model/entry.ts';
 import type { Snapshot } from '../raft/model/snapshot.ts';
+import type { Change } from '../raft/state-machine.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
+import { kvCommandOf } from './expression/entry-values.ts';
 import { dataDirectoryOf, type LogLocation } from './locate.ts';
+import { type LockChange, LockChanges } from './lock-changes.ts';
 import type { SegmentItem } from './log-file.ts';
-import { oneKeyMachine } from './one-key-machine.ts';
 import type { LogProgress } from './progress.ts';
 import { type ReadOptions, readLog } from './read-log.ts';
 import { loadSnapshot, snapshotsIn } from './snapshot-file.ts';
@@ -30,15 +32,31 @@ export interface ReplayedChange {
   readonly after: string | null;
 }
 
-/**
- * The key-value machine with its sessions, as on a node: a repeated command is applied once. It also keeps the state as
- * maps.
- */
+/** What an entry did. */
+export interface ReplayedEffect {
+  readonly changes: readonly ReplayedChange[];
+  readonly lock?: LockChange | undefined;
+}
+
+const NO_EFFECT: ReplayedEffect = { changes: [] };
+
+/** Keeps the changes of one entry, however many they are. */
+class EntryChanges extends KvHistory {
+  readonly added: Change[] = [];
+
+  override add(change: Change): void {
+    this.added.push(change);
+  }
+}
+
+/** The key-value machine with its sessions, as on a node: a repeated command is applied once. */
 export class Replay {
-  readonly #kv = new KvMachine(new KvHistory({ changesMax: 1, bytesMax: Number.POSITIVE_INFINITY }));
-  readonly #machine: SessionMachine;
+  readonly #history = new EntryChanges();
+  readonly #kv = new KvMachine(this.#history);
+  readonly #machine = new SessionMachine(this.#kv);
   readonly #values = new Map<string, string>();
-  readonly #indexes = new Map<string, LogIndex>();
+  readonly #locks: LockChanges;
+  readonly #isWanted: (key: string) => boolean;
   #level: number;
   /** The replay began with the state after this index; 0n if it began with nothing. */
   readonly startIndex: bigint;
@@ -47,19 +65,21 @@ export class Replay {
   /** The latest time up to `startIndex`; 0 if there is none. */
   readonly startTimeMs: number;
 
-  /** With a `key`, only that key is kept up to date. */
+  /** With a `key`, it tells only of the key and the lock of this name. A transaction can depend on all others. */
   constructor(snapshot?: Snapshot, key?: string) {
-    this.#machine = new SessionMachine(key === undefined ? this.#kv : oneKeyMachine(this.#kv, key));
+    this.#isWanted = (name) => key === undefined || name === key;
     this.startIndex = BigInt(snapshot?.info.index ?? 0);
     this.startTerm = BigInt(snapshot?.info.term ?? 0);
     this.startTimeMs = snapshot?.info.timeMs ?? 0;
     this.#level = snapshot?.info.level ?? 0;
-    if (snapshot === undefined) return;
-    this.#machine.restore(snapshot.state, snapshot.info.index);
-    for (const [key, { value, index }] of this.#kv.items) {
-      this.#values.set(key, value);
-      this.#indexes.set(key, index);
-    }
+    if (snapshot !== undefined) this.#machine.restore(snapshot.state, snapshot.info.index);
+    for (const [name, { value }] of this.#kv.items) if (this.#isWanted(name)) this.#values.set(name, value);
+    this.#locks = new LockChanges(this.#kv.leaseTable);
+  }
+
+  /** See `LockChanges`. */
+  get heldLocks(): readonly LockChange[] {
+    return this.#locks.held.filter(({ name }) => this.#isWanted(name));
   }
 
   /** This map changes with every entry. */
@@ -70,31 +90,35 @@ export class Replay {
   /** The state, sorted by key. */
   *items(): Generator<readonly [string, ReplayedItem], void> {
     for (const key of [...this.#values.keys()].sort()) {
-      const value = this.#values.get(key);
-      const index = this.#indexes.get(key);
-      if (value !== undefined && index !== undefined) yield [key, { value, index }];
+      const { value, index } = present(this.#kv.items.get(key), 'a replayed key');
+      yield [key, { value, index }];
     }
   }
 
-  /** Applies the next entry and returns its change, if any. Errors: `unsupported` for an unknown kind of entry. */
-  apply(frame: LogEntry): ReplayedChange | undefined {
+  /** Applies the next entry. Errors: `unsupported` for an unknown kind of entry. */
+  apply(frame: LogEntry): ReplayedEffect {
     const index = logIndex(Number(frame.index));
     const payload = decodePayload(frame.command);
     const level = levelOf(payload, this.#level);
     switch (payload.kind) {
       case 'noop':
         this.#machine.beginTerm(index, level);
-        return undefined;
+        return NO_EFFECT;
       case 'level':
         this.#level = Math.max(this.#level, payload.level);
-        return undefined;
+        return NO_EFFECT;
       case 'configuration':
-        return undefined;
+        return NO_EFFECT;
       case 'command':
-        this.#machine.apply(index, payload.command, level);
+        this.#machine.apply(index, payload.command, level, timeOf(payload));
         break;
       case 'session':
-        this.#machine.applyInSession({ index, term: term(Number(frame.term)) }, payload, level);
+        this.#machine.applyInSession(
+          { index, term: term(Number(frame.term)) },
+          payload,
+          level,
+          timeOf(payload),
+        );
         break;
       case 'unknown':
         throw new RaftError('unsupported', `Entry ${index} has an unknown kind.`, {
@@ -103,23 +127,25 @@ export class Replay {
       default:
         return assertNever(payload, 'kind of entry');
     }
-    return this.#noteChange(index);
+    const changes = this.#history.added.splice(0).filter(({ key }) => this.#isWanted(key));
+    const lock = this.#locks.after(index, () => leaseIn(payload));
+    return {
+      changes: changes.map((change) => this.#note(change)),
+      lock: lock && this.#isWanted(lock.name) ? lock : undefined,
+    };
   }
 
-  #noteChange(index: LogIndex): ReplayedChange | undefined {
-    const [change] = this.#kv.changes.read(index, { type: 'prefix', prefix: '' }).changes;
-    if (change === undefined) return undefined;
-    const { key, value } = change;
+  #note({ key, value }: Change): ReplayedChange {
     const before = this.#values.get(key) ?? null;
-    if (value === null) {
-      this.#values.delete(key);
-      this.#indexes.delete(key);
-    } else {
-      this.#values.set(key, value);
-      this.#indexes.set(key, index);
-    }
+    if (value === null) this.#values.delete(key);
+    else this.#values.set(key, value);
     return { key, before, after: value };
   }
+}
+
+function leaseIn(payload: Payload): number | undefined {
+  const command = kvCommandOf(payload);
+  return command !== null && 'lease' in command ? command.lease : undefined;
 }
 
 export interface ReplayOptions extends ReadOptions {
@@ -129,10 +155,9 @@ export interface ReplayOptions extends ReadOptions {
 }
 
 /** An entry that was applied. */
-export interface ReplayStep {
+export interface ReplayStep extends ReplayedEffect {
   readonly found: SegmentItem;
   readonly frame: LogEntry;
-  readonly change: ReplayedChange | undefined;
 }
 
 /**
@@ -192,9 +217,9 @@ export async function* replayItems(
       throw notWhole(location, expected, `the next entry has index ${frame.index}`);
     if (frame.term > BigInt(Number.MAX_SAFE_INTEGER))
       throw notWhole(location, expected, `its term ${frame.term} is over the limit of a node`);
-    const change = replay.apply(frame);
+    const { changes, lock } = replay.apply(frame);
     progress?.(found);
-    yield { found, frame, change };
+    yield { found, frame, changes, lock };
     expected++;
   }
 }

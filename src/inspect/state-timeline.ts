@@ -6,13 +6,14 @@ import { Runs } from './columns.ts';
 import { kvCommandOf } from './expression/entry-values.ts';
 import { followLog } from './follow.ts';
 import type { LogLocation } from './locate.ts';
+import { lockTexts } from './lock-changes.ts';
 import type { SegmentItem } from './log-file.ts';
 import { MovableState, type StateExcerpt } from './movable-state.ts';
 import { beginReplay, type ReplayStep, replayItems } from './replay.ts';
 import { ShortSteps } from './short-steps.ts';
 
 export type StateAnswer =
-  | ({ readonly type: 'state'; readonly index: bigint } & StateExcerpt)
+  | ({ readonly type: 'state'; readonly index: bigint; readonly locks: StateExcerpt } & StateExcerpt)
   /** The log is being replayed, up to index `reached` so far. */
   | { readonly type: 'replaying'; readonly index: bigint; readonly reached: bigint }
   | { readonly type: 'refused'; readonly reason: string };
@@ -42,6 +43,8 @@ interface Failure {
 /** A replay of the log from its first entry. */
 interface Run {
   readonly state: MovableState;
+  /** The holders of locks: see `lockTexts`. */
+  readonly locks: MovableState;
   /** The terms of the applied entries, by index. */
   readonly terms: Runs;
   readonly steps: AsyncGenerator<ReplayStep, void>;
@@ -87,8 +90,9 @@ export class StateTimeline {
         type: 'refused',
         reason: `The state before index ${this.#run.startIndex} is unknown: a snapshot has replaced it.`,
       };
-    if (index < this.#run.state.oldestIndex || mayTryAgain(this.#run, index)) this.#beginAnew();
-    const { state, reached, failure, hasCommands, isUnderstood } = this.#run;
+    const isForgotten = [this.#run.state, this.#run.locks].some(({ oldestIndex }) => index < oldestIndex);
+    if (isForgotten || mayTryAgain(this.#run, index)) this.#beginAnew();
+    const { state, locks, reached, failure, hasCommands, isUnderstood } = this.#run;
     if (index > reached) {
       if (failure !== undefined) return { type: 'refused', reason: failure.error.message };
       this.#goOn(this.#run);
@@ -99,7 +103,8 @@ export class StateTimeline {
       return { type: 'refused', reason };
     }
     state.moveTo(index);
-    return { type: 'state', index, ...state.excerpt(index) };
+    locks.moveTo(index);
+    return { type: 'state', index, ...state.excerpt(index), locks: locks.excerpt(index) };
   }
 
   close(): void {
@@ -110,6 +115,7 @@ export class StateTimeline {
     const ending = new AbortController();
     const run: Run = {
       state: new MovableState(),
+      locks: new MovableState(),
       terms: new Runs(),
       ending,
       startIndex: 0n,
@@ -130,6 +136,10 @@ export class StateTimeline {
     run.startIndex = replay.startIndex;
     run.reached = replay.startIndex;
     run.state.begin(replay.startIndex, replay.values);
+    run.locks.begin(
+      replay.startIndex,
+      new Map(replay.heldLocks.map(lockTexts).map(({ key, after }) => [key, after ?? ''])),
+    );
     yield* replayItems(itemsUntilCut(this.#location, run.ending.signal), { location, replay });
   }
 
@@ -197,15 +207,15 @@ function mayTryAgain({ failure, reached }: Run, index: bigint): boolean {
   return !FINAL.has(failure.error.code);
 }
 
-function take(run: Run, { frame, change }: ReplayStep): void {
+function take(run: Run, { frame, changes, lock }: ReplayStep): void {
   run.reached = frame.index;
   const { length } = run.terms;
   if (length === 0 || run.terms.valueOf(length - 1) !== frame.term) {
     run.terms.start(Number(frame.index), frame.term);
   }
   if (!run.isUnderstood) noteCommand(run, frame);
-  if (change === undefined) return;
-  run.state.push(frame.index, change);
+  if (lock !== undefined) run.locks.push(frame.index, lockTexts(lock));
+  for (const change of changes) run.state.push(frame.index, change);
   if (run.state.bytes <= STATE_BYTES_MAX) return;
   throw new RaftError(
     'too-large',

@@ -15,6 +15,7 @@ export type RaftErrorCode =
   | 'unreachable'
   | 'outcome-unknown'
   | 'session-expired'
+  | 'lease-lost'
   | 'answered-no'
   | 'quorum-at-risk'
   | 'change-in-progress'
@@ -54,6 +55,7 @@ const MEANINGS: Readonly<Record<RaftErrorCode, ErrorMeaning>> = {
   unreachable: { exitCode: 69, httpStatus: 502 },
   'outcome-unknown': { exitCode: 75, httpStatus: 504 },
   'session-expired': { exitCode: 75, httpStatus: 410 },
+  'lease-lost': { exitCode: 75, httpStatus: 410 },
   'answered-no': { exitCode: 3, httpStatus: 409 },
   'quorum-at-risk': { exitCode: 3, httpStatus: 409 },
   'change-in-progress': { exitCode: 69, httpStatus: 409 },

@@ -11,6 +11,7 @@ import type { Network, OpenedStore } from './ports.ts';
 import { checkMembers, notRunning } from './runtime/checks.ts';
 import { membersOfCore, progressOf } from './runtime/describe-server.ts';
 import { OUTDATED, wasOutdated } from './runtime/outdated.ts';
+import { answerQuery } from './runtime/queries.ts';
 import { Recorder } from './runtime/recorder.ts';
 import { restoreCore } from './runtime/restore-core.ts';
 import { RunningServer } from './runtime/running-server.ts';
@@ -25,6 +26,7 @@ import type {
   MembershipRequest,
   MembershipResult,
   OpenWatchOptions,
+  QueryOptions,
   RaftService,
   RequestOptions,
   ServiceStatus,
@@ -143,12 +145,8 @@ export class Server implements RaftService {
     return this.#requireRunning().requests.commands(commands, options);
   }
 
-  async query(
-    query: Uint8Array,
-    consistency: Consistency,
-    options: RequestOptions = {},
-  ): Promise<Uint8Array> {
-    return await this.#requireRunning().requests.query(query, consistency, options);
+  async query(query: Uint8Array, consistency: Consistency, options: QueryOptions = {}): Promise<Uint8Array> {
+    return await answerQuery(this.#requireRunning(), query, consistency, options);
   }
 
   async readIndex(options: RequestOptions = {}): Promise<LogIndex> {

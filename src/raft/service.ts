@@ -35,6 +35,11 @@ export interface CommandOptions extends RequestOptions {
   readonly place?: SessionPlace | undefined;
 }
 
+export interface QueryOptions extends RequestOptions {
+  /** The client may only read, so it cannot renew a lease. */
+  readonly isReadOnly?: boolean;
+}
+
 /** The interface of a running node, which `Server` implements. */
 export interface RaftService {
   readonly id: NodeId;
@@ -53,7 +58,7 @@ export interface RaftService {
    */
   commands(commands: readonly ClientCommand[], options?: RequestOptions): AsyncIterable<CommandResult>;
   /** Queries the machine without writing to the log. */
-  query(query: Uint8Array, consistency: Consistency, options?: RequestOptions): Promise<Uint8Array>;
+  query(query: Uint8Array, consistency: Consistency, options?: QueryOptions): Promise<Uint8Array>;
   /**
    * An index that covers every command acknowledged before the call (dissertation 6.4). A node that has applied it can
    * serve a linearizable read. Errors: `no-leader`, `unreachable`.
@@ -161,6 +166,11 @@ export interface OpenWatchOptions extends RequestOptions {
    * before the call.
    */
   readonly from?: LogIndex;
+  /**
+   * The reader knows that several changes can have the same index. Otherwise the watch fails with `unsupported` at the first
+   * entry that changes two of its keys: a reader that continues after the index of the first one would miss the second.
+   */
+  readonly together?: boolean;
 }
 
 /** An open watch. It counts towards the node's limit until it is closed. */

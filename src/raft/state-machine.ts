@@ -38,9 +38,9 @@ export interface StateMachine {
 export interface BuiltInMachine extends StateMachine {
   /**
    * Applies a command by the rules of a level (see `LEVEL_MAX`): -1 in data of the first release. The rules for a level never
-   * change.
+   * change. `timeMs` is the time in its entry.
    */
-  apply(index: LogIndex, command: Uint8Array, level?: number): Uint8Array;
+  apply(index: LogIndex, command: Uint8Array, level?: number, timeMs?: number): Uint8Array;
   /**
    * Called before a command enters the log. Returns the command that was meant, as another program may write it. Throws a
    * `RaftError` (`bad-request`) if `apply` would misread it: how that reads stored commands cannot change. `isLine`: it was a
@@ -62,7 +62,7 @@ export type ChangeSelector =
   | { readonly type: 'prefix'; readonly prefix: string };
 
 export interface ChangePage {
-  /** In log order. Each index appears at most once, because a command changes at most one key. */
+  /** In log order. The changes of one command have the same index, and are on the same page. */
   readonly changes: readonly Change[];
   /** Where to continue reading; undefined if this is the last page. */
   readonly next: LogIndex | undefined;

@@ -1,5 +1,6 @@
 import type { CoreEvent } from './core/effects.ts';
 import type { LogIndex, NodeId } from './model/brands.ts';
+import type { LockSummary } from './model/lock.ts';
 
 /** Measurements of a node about itself and its peers. Times are in milliseconds. */
 export interface ServiceStats {
@@ -23,6 +24,9 @@ export interface ServiceStats {
   readonly links?: readonly LinkStats[];
   /** Watches that clients have open on this node. Missing in d840308. */
   readonly watches?: number;
+  /** Of the key-value store. Missing in d840308. */
+  readonly leases?: number;
+  readonly locks?: LockSummary;
   /** The peers whose state differs from that of this node. */
   readonly differences: readonly StateDifference[];
   /** One value for each of the last seconds, oldest first. */

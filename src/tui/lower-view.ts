@@ -1,3 +1,4 @@
+import type { StateExcerpt } from '../inspect/movable-state.ts';
 import type { ReplayedChange } from '../inspect/replay.ts';
 import type { StateAnswer } from '../inspect/state-timeline.ts';
 import { assertNever } from '../lib/assert.ts';
@@ -83,23 +84,26 @@ function stateOf(answer: StateAnswer, { rows, columns, top }: PaneSize & { reado
 }
 
 function known(
-  { index, keyCount, change, items }: Extract<StateAnswer, { readonly type: 'state' }>,
+  { index, keyCount, changes, items, locks }: Extract<StateAnswer, { readonly type: 'state' }>,
   { rows, columns, top }: PaneSize & { readonly top: number },
 ): Held {
-  const head = wrapWords(changeWords(change), columns)
+  const [change] = changes;
+  const effects = [...locks.changes.map(lockWords), ...changes.slice(0, CHANGE_LINES_MAX).map(changeWords)];
+  const count = changes.length > 1 ? `${changes.length} keys: ` : '';
+  const nothing =
+    locks.keyCount === 0 ? 'This entry changes nothing.' : 'This entry changes no key and no holder.';
+  const head = wrapWords(effects.length === 0 ? nothing : `${count}${effects.join('; ')}`, columns)
     .slice(0, CHANGE_LINES_MAX)
-    .map((text) => line(text, change === undefined ? 'dim' : 'note'));
-  const lines = items.map(({ key, value }): Line => {
-    const isChanged = key === change?.key;
-    return line(harmlessLine(`${isChanged ? '*' : ' '} ${key} = ${value}`), isChanged ? 'note' : 'plain');
-  });
+    .map((text) => line(text, effects.length === 0 ? 'dim' : 'note'));
+  const lines = [...itemLines(locks, ': '), ...itemLines({ items, changes }, ' = ')];
   const more = keyCount - items.length;
   if (more > 0)
     lines.push(
       line(`${more.toLocaleString('en')} more ${nounFor(more, 'key')}: raft log state prints all`, 'dim'),
     );
   const room = Math.max(1, rows - head.length);
-  const place = change === undefined ? -1 : items.findIndex(({ key }) => key >= change.key);
+  const place =
+    change === undefined ? -1 : locks.items.length + items.findIndex(({ key }) => key >= change.key);
   const end = Math.max(0, lines.length - room);
   const begin = Math.min(Math.max(0, place - KEYS_BEFORE), end);
   const from = Math.min(begin + top, end);
@@ -110,9 +114,23 @@ function known(
   };
 }
 
-function changeWords(change: ReplayedChange | undefined): string {
-  if (change === undefined) return 'This entry changes nothing.';
-  const { key, before, after } = change;
+function itemLines({ items, changes }: Omit<StateExcerpt, 'keyCount'>, between: string): readonly Line[] {
+  const changed = new Set(changes.map(({ key }) => key));
+  return items.map(({ key, value }) =>
+    line(
+      harmlessLine(`${changed.has(key) ? '*' : ' '} ${key}${between}${value}`),
+      changed.has(key) ? 'note' : 'plain',
+    ),
+  );
+}
+
+function lockWords({ key, before, after }: ReplayedChange): string {
+  return harmlessLine(
+    `${key} ${after === null ? 'is free' : 'has a new holder'}${before === null ? '' : `, was ${before}`}`,
+  );
+}
+
+function changeWords({ key, before, after }: ReplayedChange): string {
   const quoted = (text: string) => JSON.stringify(text);
   if (after === null) return harmlessLine(`removed ${quoted(key)}, which was ${quoted(before ?? '')}`);
   if (before === null) return harmlessLine(`new ${quoted(key)} = ${quoted(after)}`);

@@ -1,5 +1,6 @@
 import { kvCommandOf } from '../inspect/expression/entry-values.ts';
 import { KeyStories, type StoryAnswer, type StoryOptions } from '../inspect/key-story.ts';
+import { transactionChanges } from '../inspect/kv-changes.ts';
 import type { LogLocation } from '../inspect/locate.ts';
 import type { LogIndex, LogLookup } from '../inspect/log-index.ts';
 import { type AnyPayload, payloadOf } from '../inspect/payload.ts';
@@ -129,5 +130,7 @@ export function stepsIn(payload: AnyPayload): readonly ChangingStep[] {
     return [...new Map(steps.map((step) => [step.key, step])).values()];
   }
   const command = kvCommandOf(payload);
-  return command === null || command.op === 'get' || command.op === 'list' ? [] : [command];
+  return command !== null && 'key' in command && command.op !== 'get'
+    ? [command]
+    : transactionChanges(command).map(({ key }) => ({ key, op: 'txn' }));
 }

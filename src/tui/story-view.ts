@@ -71,11 +71,15 @@ function effectOf(change: KeyChange): string {
     : `${quotedValue(before)} -> ${quotedValue(after)}`;
 }
 
+const UNCHANGED = new Map([
+  ['delete', 'the key did not exist'],
+  ['txn', 'the transaction was refused, or had nothing to delete'],
+]);
+
 /** Why an entry did not change its key, as far as that is clear without the state. */
 function unchangedWords({ step, isRepeatable }: EntryStory): string {
   const { op = '' } = step ?? {};
-  const reason =
-    op === 'delete' ? 'the key did not exist' : op.endsWith('cas') ? 'its condition was false' : '';
+  const reason = op.endsWith('cas') ? 'its condition was false' : (UNCHANGED.get(op) ?? '');
   const reasons = [reason, isRepeatable ? 'it repeats an earlier command' : ''].filter((each) => each !== '');
   return ['not changed', ...(reasons.length === 0 ? [] : [reasons.join(', or ')])].join(': ');
 }

@@ -24,6 +24,7 @@ import {
   textOfLine,
   wrapPieces,
 } from './line.ts';
+import { lockLines } from './lock-lines.ts';
 import { hasText, shownNodes } from './node-order.ts';
 import { tableLines } from './node-table.ts';
 import { pageFrame } from './page-view.ts';
@@ -102,7 +103,7 @@ function linesOf(
 function sectionsOf(
   overview: ClusterOverview,
   room: HeaderLayout,
-  nodes: readonly Section[],
+  [table, lanes]: readonly [Section, Section],
 ): readonly Section[] {
   const { columns } = room;
   return [
@@ -110,7 +111,9 @@ function sectionsOf(
     () => problemLines(overview, room),
     () => changeLines(overview, room),
     () => upgradeLines(overview, room),
-    ...nodes,
+    table,
+    (rows) => lockLines(overview, Math.ceil(rows / 4)),
+    lanes,
     (rows) => eventLines(overview.events.slice(0, Math.max(0, rows)), overview),
   ];
 }

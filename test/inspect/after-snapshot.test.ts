@@ -73,7 +73,7 @@ it('the inspector shows the state from the snapshot on', async () => {
   expect(await answerAt(8n)).toMatchObject({
     type: 'state',
     keyCount: 3,
-    change: { key: 'key-1', before: '5' },
+    changes: [{ key: 'key-1', before: '5' }],
   });
   expect(await answerAt(6n)).toMatchObject({
     type: 'state',

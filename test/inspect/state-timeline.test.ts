@@ -106,10 +106,10 @@ describe('the state after any entry of a log', () => {
       [1, NOOP],
     ]);
     const timeline = new Asked(await locateLog(await dir.write('a.log', encodeFrames(entries))));
-    expect(await timeline.at(3n)).toMatchObject({ change: { key: 'a', before: '2', after: null } });
-    expect(await timeline.at(2n)).toMatchObject({ change: { key: 'a', before: '1', after: '2' } });
-    expect(await timeline.at(1n)).toMatchObject({ change: { key: 'a', before: null, after: '1' } });
-    expect(await timeline.at(4n)).toMatchObject({ change: undefined, keyCount: 0 });
+    expect(await timeline.at(3n)).toMatchObject({ changes: [{ key: 'a', before: '2', after: null }] });
+    expect(await timeline.at(2n)).toMatchObject({ changes: [{ key: 'a', before: '1', after: '2' }] });
+    expect(await timeline.at(1n)).toMatchObject({ changes: [{ key: 'a', before: null, after: '1' }] });
+    expect(await timeline.at(4n)).toMatchObject({ changes: [], keyCount: 0 });
   });
 
   it('goes on with a log that grows, also in another segment, and anew with one that was cut', async () => {
@@ -185,7 +185,7 @@ describe('a state that goes back and forth', () => {
     }
     expect(state.oldestIndex).toBe(3n);
     state.moveTo(3n);
-    expect(state.excerpt(3n)).toMatchObject({ keyCount: 3, change: undefined });
+    expect(state.excerpt(3n)).toMatchObject({ keyCount: 3, changes: [] });
     expect(() => state.moveTo(2n)).toThrow('are not kept');
     state.moveTo(6n);
     expect(state.excerpt(6n).keyCount).toBe(6);
@@ -200,8 +200,8 @@ describe('a state that goes back and forth', () => {
     const replay = new Replay();
     const state = new MovableState();
     for (const [at, command] of commands(100_000)) {
-      const change = replay.apply({ offset: 0, index: BigInt(at), term: 1n, command });
-      if (change !== undefined) state.push(BigInt(at), change);
+      const { changes } = replay.apply({ offset: 0, index: BigInt(at), term: 1n, command });
+      for (const change of changes) state.push(BigInt(at), change);
     }
     collectGarbage();
     expect(process.memoryUsage().heapUsed - before).toBeLessThan(state.bytes);
@@ -220,7 +220,7 @@ describe('a state that goes back and forth', () => {
     expect(state.excerpt(200_001n)).toEqual({
       keyCount: 0,
       items: [],
-      change: { key: 'k', before: '200000', after: null },
+      changes: [{ key: 'k', before: '200000', after: null }],
     });
   });
 

@@ -32,12 +32,19 @@ export class ChangeLines {
   }
 }
 
-function changeLine({ index, term, time, op, caller, before, after }: KeyChange, width?: number): string {
+function changeLine(
+  { index, term, time, op, caller, before, after, lock }: KeyChange,
+  width?: number,
+): string {
   const start = head(index, term, time === null ? '' : localTime(Date.parse(time)), op);
-  const by = caller === null ? '' : ` by ${harmlessLine(caller)}`;
+  const by = `${lock === undefined ? '' : lockWords(lock)}${caller === null ? '' : ` by ${harmlessLine(caller)}`}`;
   const room = width === undefined ? VALUES_CHARACTERS : width - start.length - by.length;
   const old = shortText(valueText(before), Math.max(1, Math.floor((room - ARROW.length) / 2)));
   return `${start}${old}${ARROW}${shortText(valueText(after), Math.max(1, room - ARROW.length - old.length))}${by}`;
+}
+
+function lockWords({ slot, token }: NonNullable<KeyChange['lock']>): string {
+  return ` (lock${slot === 1 ? '' : `, slot ${slot}`}${token === null ? '' : `, token ${token}`})`;
 }
 
 /** The change as the operators of that system would describe it. */
@@ -60,5 +67,5 @@ export function valueText(value: string | null): string {
 }
 
 function head(index: string, term: string, time: string, op: string): string {
-  return `${index.padStart(8)}  ${term.padStart(6)}  ${time.padEnd(19)}  ${op.padEnd(6)}  `;
+  return `${index.padStart(8)}  ${term.padStart(6)}  ${time.padEnd(19)}  ${op.padEnd(7)} `;
 }

@@ -8,6 +8,7 @@ import { withProgressBar } from '../../cli/log/progress.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
+import { lockTexts } from '../../inspect/lock-changes.ts';
 import { logProgress } from '../../inspect/progress.ts';
 import { requireLog } from '../../inspect/require-log.ts';
 import { sourceOf } from '../../inspect/source-of.ts';
@@ -15,7 +16,7 @@ import { RaftError } from '../../lib/errors.ts';
 
 /** Shows who changed a key when. */
 export class LogBlame extends BaseCommand {
-  static override summary = 'Show the history of a key, the oldest change first.';
+  static override summary = 'Show the history of a key or a lock, the oldest change first.';
 
   static override description =
     prose`Replays the log, from the first entry or from a snapshot. Commands that changed nothing are left out: a
@@ -62,6 +63,12 @@ writing.`;
     this.noteIf(secretsNote(flags, secrets));
     if (isChanged) return;
     const item = history.current();
+    const held = history.heldLocks?.() ?? [];
+    for (const lock of held) {
+      const texts = lockTexts(lock);
+      this.printResult({ key, holder: lock.after }, () => lineFor(`${texts.key} is held by ${texts.after}`));
+    }
+    if (item === undefined && held.length > 0) return;
     if (item === undefined)
       throw new RaftError('answered-no', `No entry of ${location.path} changed the key "${key}".`);
     this.printResult({ key, ...item }, () =>

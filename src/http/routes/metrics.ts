@@ -27,6 +27,7 @@ export function metricsText({ status, stats, certificate }: NodeReport): string 
       [status.lastApplied],
     ]),
     ...sizeMetrics(stats),
+    ...leaseMetrics(stats),
     counter('raft_commands_total', 'Client commands answered by this node as the leader.', totals.commands),
     counter('raft_refused_total', 'Requests refused because too many were waiting.', totals.refused),
     counter('raft_applied_entries_total', 'Entries applied to the state machine.', totals.applied),
@@ -139,4 +140,11 @@ function family(name: string, type: string, help: string, lines: readonly string
 function line(name: string, value: number, labels: Labels = {}): string {
   const text = Object.entries(labels).map(([label, each]) => `${label}="${each}"`);
   return `${name}${text.length === 0 ? '' : `{${text.join(',')}}`} ${value}\n`;
+}
+
+function leaseMetrics({ leases = 0, locks }: NodeReport['stats']): readonly string[] {
+  return [
+    gauge('raft_leases', 'Leases of the key-value store.', [[leases]]),
+    gauge('raft_locks', 'Locks that are held.', [[locks?.count ?? 0]]),
+  ];
 }

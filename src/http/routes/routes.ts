@@ -150,7 +150,8 @@ async function handleSessionCommand(service: RaftService, request: RouteRequest)
 }
 
 async function handleQuery(service: RaftService, request: RouteRequest): Promise<RouteResponse> {
-  const response = await service.query(request.body, consistencyOf(request), optionsOf(request));
+  const options = { ...optionsOf(request), isReadOnly: request.caller?.role === 'read' };
+  const response = await service.query(request.body, consistencyOf(request), options);
   return { status: 200, contentType: contentTypeOf(response), body: response };
 }
 

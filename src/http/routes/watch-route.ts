@@ -24,7 +24,12 @@ async function handleWatch(
   { query, signal, headersOnly }: RouteRequest,
 ): Promise<RouteStream> {
   const from = fromOf(query);
-  const watch = await service.watch(selectorOf(query), { signal, ...(from === undefined ? {} : { from }) });
+  const together = query.get('together') === 'true';
+  const watch = await service.watch(selectorOf(query), {
+    signal,
+    together,
+    ...(from === undefined ? {} : { from }),
+  });
   if (signal.aborted || headersOnly) watch.close();
   else signal.addEventListener('abort', () => watch.close(), { once: true });
   return { status: 200, contentType: NDJSON, chunks: linesOf(watch, service) };
@@ -43,7 +48,10 @@ async function* linesOf(watch: Watch, service: RaftService): AsyncGenerator<stri
 }
 
 function textOf({ changes, index, leader }: WatchNews, members: readonly string[]): string {
-  if (changes.length > 0) return changes.map((change) => lineOf(change)).join('');
+  const lines = changes.map((change, at) =>
+    lineOf(changes[at + 1]?.index === change.index ? { ...change, more: true } : change),
+  );
+  if (lines.length > 0) return lines.join('');
   return lineOf({ type: 'heartbeat', index, leaderId: leader?.id ?? null, members });
 }
 

@@ -1,7 +1,9 @@
 import { parseAtLevel } from '../../raft/machine/format-1-command.ts';
 import type { KvCommand } from '../../raft/machine/kv-command.ts';
 import { levelOf } from '../../raft/model/entry.ts';
+import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { KeyChange, LogEntry } from '../../systems/foreign-entry.ts';
+import { transactionChanges } from '../kv-changes.ts';
 import { type AnyPayload, callerOf, commandBytes, kindOf, payloadOf, timeOf } from '../payload.ts';
 import { textOfEntry } from '../readable.ts';
 import { utcTime } from '../time-text.ts';
@@ -37,24 +39,23 @@ export class EntryValues {
   #payload: AnyPayload | undefined;
   #command: KvCommand | null | undefined;
 
-  /** Of the entries of other systems, these are the values for one of the changes. */
+  /** Of transactions, and of the entries of other systems, these are the values for one of the changes. */
   constructor(frame: LogEntry, change: KeyChange | undefined = frame.foreign?.payload.changes[0]) {
     this.#frame = frame;
     this.#change = change;
   }
 
   /**
-   * The values for each key that an entry changes: a transaction of etcd can have several. Of the keys that it deletes
+   * The values for each key that an entry changes: a transaction can have several. Of the keys that it deletes
    * together, the first one and those of `keys`. At least one.
    */
   static allOf(frame: LogEntry, keys: readonly string[] = []): readonly EntryValues[] {
-    const changes = (frame.foreign?.payload.changes ?? []).flatMap((change) => [
+    const whole = new EntryValues(frame);
+    const changes = (frame.foreign?.payload.changes ?? transactionChanges(whole.#kv())).flatMap((change) => [
       change,
       ...keys.filter((key) => change.covers?.(key)).map((key) => ({ ...change, key })),
     ]);
-    return changes.length < 2
-      ? [new EntryValues(frame)]
-      : changes.map((change) => new EntryValues(frame, change));
+    return changes.length === 0 ? [whole] : changes.map((change) => new EntryValues(frame, change));
   }
 
   get index(): bigint {
@@ -81,14 +82,16 @@ export class EntryValues {
     return textOfEntry(this.payload);
   }
 
-  /** `put`, `get`, `delete`, `cas` or `list` for a key-value command. */
+  /** The operation of a key-value command. */
   get op(): string {
     return this.#change?.op ?? this.#kv()?.op ?? '';
   }
 
+  /** Or the name of a lock. */
   get key(): string {
     if (this.#change !== undefined) return this.#change.key;
     const command = this.#kv();
+    if (command !== null && 'lock' in command) return command.lock ?? '';
     return command !== null && 'key' in command ? command.key : '';
   }
 
@@ -151,6 +154,6 @@ export class EntryValues {
 /** The key-value command in an entry; null if there is none. */
 export function kvCommandOf(payload: AnyPayload): KvCommand | null {
   if (!('command' in payload)) return null;
-  const parsed = parseAtLevel(payload.command, levelOf(payload));
+  const parsed = parseAtLevel(payload.command, levelOf(payload, LEVEL_MAX));
   return parsed.ok ? parsed.command : null;
 }

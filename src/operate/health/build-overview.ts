@@ -17,6 +17,7 @@ import { hasJustBegun, hasWriteQuorum, isConfirming } from './write-quorum.ts';
 /** The overview of a cluster. `place` is for suggested commands. */
 export function buildOverview(observation: Observation, place: SuggestionContext): ClusterOverview {
   const { atMs, leader, silentLeader, source, nodes } = observation;
+  const locks = leader?.stats.locks;
   const events = clusterEvents(nodes);
   return {
     atMs,
@@ -32,6 +33,7 @@ export function buildOverview(observation: Observation, place: SuggestionContext
     cutLinks: cutLinks(observation),
     configuration: source?.configuration ?? null,
     upgrade: upgradeProgress(observation),
+    ...(locks === undefined || locks.count === 0 ? {} : { locks }),
     problems: diagnose(observation, place),
     events,
     history: lastMinute(nodes, { atMs, events }),

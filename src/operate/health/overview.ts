@@ -1,4 +1,5 @@
 import type { ConfigurationStatus, MemberStatus, NodeStatus } from '../../api/schema.ts';
+import type { LockSummary } from '../../raft/model/lock.ts';
 
 /** A cluster at one moment, as `raft status --json` and `raft top --json` print it. Times are in milliseconds. */
 export interface ClusterOverview {
@@ -24,6 +25,8 @@ export interface ClusterOverview {
   /** The leader's configuration, else the newest that a node knows; null if no node answers. */
   readonly configuration: ConfigurationStatus | null;
   readonly upgrade: UpgradeProgress;
+  /** As the leader knows them. Missing if none is held, or there is no leader. */
+  readonly locks?: LockSummary;
   /** The root cause first; empty if there is no problem. */
   readonly problems: readonly Problem[];
   /** The last events on all nodes, the newest first. */

@@ -1,6 +1,9 @@
 import { startsWith, strictTextOf, utf8 } from '../../lib/bytes.ts';
-import { KEY_BYTES_MAX, LIST_ITEMS_MAX } from '../../lib/limits.ts';
-import { LEVEL_MAX } from '../model/level.ts';
+import { LIST_ITEMS_MAX } from '../../lib/limits.ts';
+import { LEASE_LEVEL, LEVEL_MAX } from '../model/level.ts';
+import { bad, badKey, type Fields, hasOnly, type Parsed } from './command-fields.ts';
+import { type LeaseCommand, type LeaseQuery, parseLeaseCommand, parseLeaseQuery } from './lease-command.ts';
+import { parseTxn, type TxnCommand } from './txn-command.ts';
 
 /** A command or query of the key-value machine. */
 export type KvCommand =
@@ -20,26 +23,31 @@ export type KvCommand =
       readonly value: string | null;
     }
   /** Lists keys that begin with `prefix`. For the next page, `after` is the last key of the previous one. */
-  | { readonly op: 'list'; readonly prefix: string; readonly limit: number; readonly after: string | null };
+  | { readonly op: 'list'; readonly prefix: string; readonly limit: number; readonly after: string | null }
+  | TxnCommand
+  | LeaseCommand;
 
-/** Why a command is invalid. */
-export interface KvProblem {
-  readonly code: 'bad-command' | 'bad-key';
-  readonly message: string;
-}
-
-export type ParsedKvCommand =
-  | { readonly ok: true; readonly command: KvCommand }
-  | { readonly ok: false; readonly problem: KvProblem };
+export type ParsedKvCommand = Parsed<KvCommand>;
 
 /** The level of the first release that knows `replace`. */
 const REPLACE_LEVEL = 1;
 
+/** The operations that were added later, with their levels. */
+const LEVELS: Readonly<Partial<Record<KvCommand['op'], number>>> = {
+  replace: REPLACE_LEVEL,
+  txn: LEASE_LEVEL,
+  grant: LEASE_LEVEL,
+  lock: LEASE_LEVEL,
+  release: LEASE_LEVEL,
+  expire: LEASE_LEVEL,
+};
+
 /** The response to another command, which must stay as it was at each level. */
 function formsAt(level: number): string {
+  const added = Object.entries(LEVELS).flatMap(([op, needed]) => (level < needed ? [] : `, ${op}`));
   return (
     'expected "put KEY VALUE", "get KEY", "delete KEY", or JSON such as {"op":"put","key":"k","value":"v"} ' +
-    `with op put, get, delete, cas${level < REPLACE_LEVEL ? '' : ', replace'} or list`
+    `with op put, get, delete, cas${added.join('')} or list`
   );
 }
 
@@ -47,7 +55,17 @@ function formsAt(level: number): string {
 export function neededLevelOf(bytes: Uint8Array): number {
   if (bytes[0] !== BRACE || startsWith(bytes, PUT_HEAD)) return 0;
   const parsed = parseKvCommand(bytes);
-  return parsed.ok && parsed.command.op === 'replace' ? REPLACE_LEVEL : 0;
+  return parsed.ok ? (LEVELS[parsed.command.op] ?? 0) : 0;
+}
+
+const GET_HEAD = utf8('{"op":"get",');
+
+/** A query about leases or locks; undefined for any other. These are never in the log, so they have no level. */
+export function leaseQueryIn(bytes: Uint8Array): Parsed<LeaseQuery> | undefined {
+  const text = startsWith(bytes, GET_HEAD) ? undefined : strictTextOf(bytes);
+  if (text === undefined || !JSON_START.test(text)) return undefined;
+  const fields = fieldsIn(text);
+  return fields && parseLeaseQuery(fields);
 }
 
 /**
@@ -59,8 +77,14 @@ export function parseKvCommand(bytes: Uint8Array, level = LEVEL_MAX): ParsedKvCo
   if (put !== undefined) return withKey(put);
   const text = strictTextOf(bytes);
   if (text === undefined) return bad('the command is not UTF-8');
-  return /^\s*\{/.test(text) ? parseJson(text, level) : parseTyped(text, level);
+  if (!JSON_START.test(text)) return parseTyped(text, level);
+  const fields = fieldsIn(text);
+  return fields === undefined
+    ? bad('the command begins with { but is not valid JSON')
+    : parseFields(fields, level);
 }
+
+const JSON_START = /^\s*\{/;
 
 /** Above this, `JSON.parse` is faster than `plainPut`. */
 const SHORT_BYTES_MAX = 512;
@@ -114,17 +138,14 @@ function withoutLineBreak(text: string): string {
   return text.endsWith('\n') ? text.slice(0, -1) : text;
 }
 
-function parseJson(text: string, level: number): ParsedKvCommand {
+function fieldsIn(text: string): Fields | undefined {
   try {
-    return parseFields(JSON.parse(text), level);
+    return JSON.parse(text);
   } catch {
     // Invalid JSON is an ordinary result here.
-    return bad('the command begins with { but is not valid JSON');
+    return undefined;
   }
 }
-
-/** The fields of a command in JSON. */
-type Fields = Readonly<Record<string, unknown>>;
 
 function parseFields(fields: Fields, level: number): ParsedKvCommand {
   const op = fields.op;
@@ -149,7 +170,8 @@ function parseFields(fields: Fields, level: number): ParsedKvCommand {
     case 'replace':
       return level < REPLACE_LEVEL ? bad(formsAt(level)) : parseReplace(fields, key, value);
     default:
-      return bad(formsAt(level));
+      if (level < LEASE_LEVEL) return bad(formsAt(level));
+      return op === 'txn' ? parseTxn(fields) : (parseLeaseCommand(fields) ?? bad(formsAt(level)));
   }
 }
 
@@ -194,24 +216,6 @@ function parseList(fields: Fields): ParsedKvCommand {
   return { ok: true, command: { op: 'list', prefix, limit: Math.min(limit, LIST_ITEMS_MAX), after } };
 }
 
-/** An unknown field may be misspelled. Ignoring it could do something other than intended. */
-function hasOnly(fields: Fields, names: readonly string[]): boolean {
-  for (const name in fields) if (!names.includes(name)) return false;
-  return true;
-}
-
-function withKey(command: Exclude<KvCommand, { op: 'list' }>): ParsedKvCommand {
-  const { key } = command;
-  // A UTF-16 code unit takes at most three bytes in UTF-8, so most keys need not be encoded to check their length.
-  if (key.length >= 1 && 3 * key.length <= KEY_BYTES_MAX) return { ok: true, command };
-  const { length } = utf8(key);
-  if (length >= 1 && length <= KEY_BYTES_MAX) return { ok: true, command };
-  return {
-    ok: false,
-    problem: { code: 'bad-key', message: `a key must have 1 to ${KEY_BYTES_MAX} bytes, not ${length}` },
-  };
-}
-
-function bad(message: string): ParsedKvCommand {
-  return { ok: false, problem: { code: 'bad-command', message } };
+function withKey(command: Extract<KvCommand, { key: string }>): ParsedKvCommand {
+  return badKey(command.key) ?? { ok: true, command };
 }

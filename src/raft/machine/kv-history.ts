@@ -48,9 +48,9 @@ export class KvHistory implements ChangeHistory {
     return logIndex(this.#before.index + 1);
   }
 
-  /** Adds a change. Its index must be higher than all others. */
+  /** Adds a change. Its index must not be lower than any other. */
   add(change: Change): void {
-    assert(change.index > (this.#at(this.#count - 1)?.index ?? 0), 'A change comes late:', change.index);
+    assert(change.index >= (this.#at(this.#count - 1)?.index ?? 0), 'A change comes late:', change.index);
     if (this.#count === this.#limits.changesMax) this.#dropOldest();
     const slot = (this.#head + this.#count) % this.#limits.changesMax;
     const bytes = bytesOf(change);
@@ -79,8 +79,8 @@ export class KvHistory implements ChangeHistory {
     for (let position = start; position < this.#count; position++) {
       const change = this.#at(position);
       if (change === undefined) break;
-      if (position - start === pageChangesMax || bytes >= pageBytesMax)
-        return { changes, next: change.index };
+      const isFull = position - start >= pageChangesMax || bytes >= pageBytesMax;
+      if (isFull && change.index !== this.#at(position - 1)?.index) return { changes, next: change.index };
       if (!isSelected(change, selector)) continue;
       changes.push(change);
       bytes += bytesOf(change);

@@ -3,6 +3,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { otherVersion } from '../../lib/other-version.ts';
 import { logIndex } from '../model/brands.ts';
 import type { Change } from '../state-machine.ts';
+import type { SavedLease } from './lease-table.ts';
 
 /**
  * The last change of a key that exists. The store and the history share it, which takes less memory, and less work for the
@@ -12,6 +13,8 @@ export type KvItem = Extract<Change, { readonly type: 'put' }>;
 
 const FORMAT = 'raft-kv';
 const VERSION = 1;
+/** Only a store with leases has this version, so that older releases can read all that they can take part in. */
+const LEASES_VERSION = 2;
 const LINE_FEED = 0x0a;
 
 /** Chunks are at least this long, in code units, so that there are not too many. */
@@ -19,12 +22,16 @@ const CHUNK_LENGTH = 64 * 1024;
 
 /**
  * Encodes the store as lines of JSON: `["raft-kv",1,COUNT]`, then `[KEY,VALUE,INDEX]` for each item. A single JSON text
- * could exceed the maximum length of a JavaScript string.
+ * could exceed the maximum length of a JavaScript string. With leases, the first line is `["raft-kv",2,COUNT,LEASES]`, and
+ * `[LEASE]` for each of them comes before the items.
  */
-export function* encodeKvSnapshot(items: readonly KvItem[]): Generator<Uint8Array, void> {
-  let text = `${JSON.stringify([FORMAT, VERSION, items.length])}\n`;
-  for (const { key, value, index } of items) {
-    text += `${JSON.stringify([key, value, index])}\n`;
+export function* encodeKvSnapshot(
+  items: readonly KvItem[],
+  leases: readonly SavedLease[],
+): Generator<Uint8Array, void> {
+  let text = '';
+  for (const row of rowsOf(items, leases)) {
+    text += `${JSON.stringify(row)}\n`;
     if (text.length < CHUNK_LENGTH) continue;
     yield utf8(text);
     text = '';
@@ -32,15 +39,42 @@ export function* encodeKvSnapshot(items: readonly KvItem[]): Generator<Uint8Arra
   yield utf8(text);
 }
 
+function* rowsOf(items: readonly KvItem[], leases: readonly SavedLease[]): Generator<readonly unknown[]> {
+  yield leases.length === 0
+    ? [FORMAT, VERSION, items.length]
+    : [FORMAT, LEASES_VERSION, items.length, leases.length];
+  for (const lease of leases) yield [lease];
+  for (const { key, value, index } of items) yield [key, value, index];
+}
+
 /**
- * Iterates over the items of a snapshot. Throws a `RaftError`: `damaged` if it is invalid or incomplete, `unsupported` if
- * it has another version.
+ * Reads a snapshot. It throws a `RaftError`, also while the items are read: `damaged` if it is invalid or incomplete,
+ * `unsupported` if it has another version.
  */
-export function* decodeKvSnapshot(snapshot: Uint8Array): Generator<KvItem> {
+export function decodeKvSnapshot(snapshot: Uint8Array): {
+  readonly leases: readonly SavedLease[];
+  readonly items: Iterable<KvItem>;
+} {
   const lines = linesOf(snapshot);
-  const [format, version, count] = arrayIn(lines.next().value);
+  const [format, version, count, leaseCount = 0] = arrayIn(lines.next().value);
   if (format !== FORMAT) throw damaged('it has no valid header');
-  if (version !== VERSION) throw otherVersion(`Could not read a store of version ${String(version)}`);
+  if (version !== VERSION && version !== LEASES_VERSION)
+    throw otherVersion(`Could not read a store of version ${String(version)}`);
+  const leases: SavedLease[] = [];
+  while (leases.length < Number(leaseCount)) {
+    const [lease] = arrayIn(lines.next().value);
+    if (!isLease(lease)) throw damaged(`lease ${leases.length + 1} is incomplete`);
+    leases.push(lease);
+  }
+  return { leases, items: itemsIn(lines, count) };
+}
+
+function isLease(value: unknown): value is SavedLease {
+  const { id, ttlMs, keys }: Partial<SavedLease> = Object(value);
+  return Number.isSafeInteger(id) && Number.isSafeInteger(ttlMs) && Array.isArray(keys);
+}
+
+function* itemsIn(lines: Iterable<string>, count: unknown): Generator<KvItem> {
   let seen = 0;
   for (const line of lines) {
     const [key, value, index] = arrayIn(line);

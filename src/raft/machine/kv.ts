@@ -1,15 +1,19 @@
-import { assertNever } from '../../lib/assert.ts';
 import { utf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { hashText } from '../../lib/hash.ts';
 import { LIST_BYTES_MAX } from '../../lib/limits.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
 import type { LogIndex } from '../model/brands.ts';
+import type { Condition } from '../model/transaction.ts';
 import type { BuiltInMachine, ChangeHistory } from '../state-machine.ts';
+import { type KvProblem, refusal } from './command-fields.ts';
 import { parseAtLevel } from './format-1-command.ts';
-import { type KvCommand, type KvProblem, neededLevelOf, parseKvCommand } from './kv-command.ts';
+import { type KvCommand, leaseQueryIn, neededLevelOf, parseKvCommand } from './kv-command.ts';
 import { KvHistory } from './kv-history.ts';
 import { decodeKvSnapshot, encodeKvSnapshot, type KvItem } from './kv-snapshot.ts';
+import { answerLeaseQuery, applyLeaseCommand } from './lease-requests.ts';
+import { LeaseTable } from './lease-table.ts';
+import type { TxnCommand } from './txn-command.ts';
 import { asMeant, type TypedProblem } from './typed-command.ts';
 
 /** The memory for an item besides its key and value, in bytes, as measured with a million items. */
@@ -55,6 +59,7 @@ type KvQuery = Extract<KvCommand, { op: 'get' | 'list' }>;
 export class KvMachine implements BuiltInMachine {
   #items = new Map<string, StoredItem>();
   #keys = new SortedKeys();
+  #leaseTable = new LeaseTable();
   #stateBytes = 0;
   /** The sum of the hashes of all items, so that their order does not matter. */
   #hash = 0;
@@ -70,12 +75,16 @@ export class KvMachine implements BuiltInMachine {
     return this.#items;
   }
 
+  get leaseTable(): LeaseTable {
+    return this.#leaseTable;
+  }
+
   get stateBytes(): number {
-    return this.#stateBytes;
+    return this.#stateBytes + this.#leaseTable.bytes;
   }
 
   hash(): number {
-    return this.#hash;
+    return (this.#hash + this.#leaseTable.hash) >>> 0;
   }
 
   get changes(): ChangeHistory {
@@ -89,15 +98,18 @@ export class KvMachine implements BuiltInMachine {
     throw new RaftError('bad-request', `The command was not applied: ${message}.`, { suggestions });
   }
 
-  apply(index: LogIndex, command: Uint8Array, level = 0): Uint8Array {
+  apply(index: LogIndex, command: Uint8Array, level = 0, timeMs = 0): Uint8Array {
     const parsed = parseAtLevel(command, level);
     if (!parsed.ok) return json(refusal(parsed.problem));
-    if (parsed.command.op !== 'put') return json(this.#execute(index, parsed.command));
+    if (parsed.command.op !== 'put') return json(this.#execute(index, parsed.command, timeMs));
     this.#write(parsed.command.key, parsed.command.value, index);
     return written(index);
   }
 
   query(query: Uint8Array): Uint8Array {
+    const ofLeases = leaseQueryIn(query);
+    if (ofLeases?.ok === false) throw invalidQuery(ofLeases.problem);
+    if (ofLeases !== undefined) return json(answerLeaseQuery(this.#leaseTable, ofLeases.command));
     const meant = asMeant(query, true);
     if (!(meant instanceof Uint8Array)) throw invalidQuery(meant);
     const parsed = parseKvCommand(meant);
@@ -117,7 +129,7 @@ export class KvMachine implements BuiltInMachine {
 
   canGrow(command: Uint8Array): boolean {
     const parsed = parseKvCommand(command);
-    return parsed.ok && 'value' in parsed.command && parsed.command.value !== null;
+    return parsed.ok && addsToState(parsed.command);
   }
 
   /**
@@ -125,7 +137,7 @@ export class KvMachine implements BuiltInMachine {
    * commands, also after a restore.
    */
   snapshot(): Iterable<Uint8Array> {
-    return encodeKvSnapshot([...this.#items.values()]);
+    return encodeKvSnapshot([...this.#items.values()], this.#leaseTable.save());
   }
 
   /** Throws a `RaftError` (`damaged`) if the snapshot is invalid. The state is then unchanged. */
@@ -134,13 +146,15 @@ export class KvMachine implements BuiltInMachine {
     const keys = new SortedKeys();
     let stateBytes = 0;
     let hash = 0;
-    for (const { index, key, value } of decodeKvSnapshot(snapshot)) {
+    const saved = decodeKvSnapshot(snapshot);
+    for (const { index, key, value } of saved.items) {
       const item = new StoredItem(index, key, value);
       hash = (hash + item.hash) >>> 0;
       stateBytes += item.bytes;
       items.set(key, item);
       keys.add(key);
     }
+    this.#leaseTable = new LeaseTable(saved.leases);
     this.#items = items;
     this.#keys = keys;
     this.#stateBytes = stateBytes;
@@ -148,7 +162,7 @@ export class KvMachine implements BuiltInMachine {
     this.#history.beginAfter(index);
   }
 
-  #execute(index: LogIndex, command: Exclude<KvCommand, { op: 'put' }>): object {
+  #execute(index: LogIndex, command: Exclude<KvCommand, { op: 'put' }>, timeMs: number): object {
     switch (command.op) {
       case 'get':
       case 'list':
@@ -159,8 +173,12 @@ export class KvMachine implements BuiltInMachine {
         return this.#compareAndSet(index, command);
       case 'replace':
         return this.#replace(index, command);
+      case 'txn':
+        return this.#transact(index, command, timeMs);
       default:
-        return assertNever(command, 'operation');
+        return applyLeaseCommand(this.#leaseTable, command, { index, timeMs }, (key) =>
+          this.#delete(key, index),
+        );
     }
   }
 
@@ -169,10 +187,19 @@ export class KvMachine implements BuiltInMachine {
     const item = this.#items.get(query.key);
     return item === undefined
       ? { ok: true, found: false }
-      : { ok: true, found: true, value: item.value, index: item.index };
+      : {
+          ok: true,
+          found: true,
+          value: item.value,
+          index: item.index,
+          lease: this.#leaseTable.leaseOf(item.key),
+        };
   }
 
-  #write(key: string, value: string, index: LogIndex): void {
+  /** Without a lease, the key stays for ever, even if it had one. */
+  #write(key: string, value: string, index: LogIndex, lease?: number): void {
+    if (lease === undefined) this.#leaseTable.detach(key);
+    else this.#leaseTable.attach(key, lease);
     const former = this.#items.get(key);
     if (former === undefined) this.#keys.add(key);
     else this.#forget(former);
@@ -188,6 +215,7 @@ export class KvMachine implements BuiltInMachine {
     const item = this.#items.get(key);
     if (item === undefined) return false;
     this.#items.delete(key);
+    this.#leaseTable.detach(key);
     this.#forget(item);
     this.#keys.remove(key);
     this.#history.add({ index, type: 'delete', key, value: null });
@@ -220,6 +248,35 @@ export class KvMachine implements BuiltInMachine {
     return { ok: true, replaced: true, index };
   }
 
+  #transact(index: LogIndex, { conditions, changes, ttlMs, lease }: TxnCommand, timeMs: number): object {
+    const record = lease === undefined ? undefined : this.#leaseTable.leases.get(lease);
+    // A lease that only limits the life of keys could end in the middle of this transaction.
+    if (lease !== undefined && (record === undefined || record.isForKeys))
+      return refusal({
+        code: 'no-lease',
+        message: `lease ${lease} has ended, or was not granted to a client`,
+      });
+    const failed = conditions.flatMap((condition, position) => (this.#holds(condition) ? [] : position));
+    if (failed.length > 0) return { ok: true, applied: false, failed };
+    const beginsLease = ttlMs !== undefined && changes.some(addsToState);
+    if (beginsLease) this.#leaseTable.begin({ ttlMs, isForKeys: true }, { index, timeMs });
+    for (const change of changes) {
+      if (change.op === 'put') this.#write(change.key, change.value, index, beginsLease ? index : lease);
+      else this.#delete(change.key, index);
+    }
+    return { ok: true, applied: true, index };
+  }
+
+  #holds(condition: Condition): boolean {
+    if ('lock' in condition)
+      return (
+        this.#leaseTable.lock(condition.lock)?.holders.some(({ token }) => token === condition.token) ?? false
+      );
+    const item = this.#items.get(condition.key);
+    if ('exists' in condition) return condition.exists === (item !== undefined);
+    return 'index' in condition ? item?.index === condition.index : item?.value === condition.value;
+  }
+
   #list({ prefix, limit, after }: Extract<KvCommand, { op: 'list' }>): object {
     const items: object[] = [];
     let length = 0;
@@ -235,6 +292,11 @@ export class KvMachine implements BuiltInMachine {
     }
     return { ok: true, items, more: false };
   }
+}
+
+function addsToState(command: KvCommand): boolean {
+  if (command.op === 'txn') return command.changes.some(addsToState);
+  return 'ttlMs' in command || ('value' in command && command.value !== null);
 }
 
 function invalidQuery(problem: KvProblem | TypedProblem): RaftError {
@@ -254,10 +316,6 @@ function written(index: LogIndex): Uint8Array {
   for (let i = 0; i < digits.length; i++) bytes[end - digits.length + i] = digits.charCodeAt(i);
   bytes[end] = CLOSING_BRACE;
   return bytes;
-}
-
-function refusal(error: KvProblem): object {
-  return { ok: false, error };
 }
 
 function json(value: object): Uint8Array {

@@ -7,6 +7,9 @@ import type { SessionPlace } from '../model/session-command.ts';
 import type { BuiltInMachine } from '../state-machine.ts';
 import { ApplyError, returned, thrown } from './apply-error.ts';
 import { Format1Sessions } from './format-1-sessions.ts';
+import { leaseQueryIn } from './kv-command.ts';
+import type { LeaseQuery } from './lease-command.ts';
+import { LeaseTable } from './lease-table.ts';
 import { decodeSessionSnapshot, encodeSessions } from './session-snapshot.ts';
 import {
   SESSION_LIMITS,
@@ -18,6 +21,8 @@ import {
 
 /** To hash a snapshot of this size takes a few milliseconds. */
 const HASHED_BYTES_MAX = 1024 * 1024;
+
+const NO_LEASES = new LeaseTable();
 
 /**
  * The result of a committed command: the machine's response and the entry that it belongs to, or why it was not
@@ -52,6 +57,24 @@ export class SessionMachine {
   /** See `StateMachine`. */
   get stateBytes(): number | undefined {
     return this.#machine.stateBytes;
+  }
+
+  /** Empty, unless the machine is the key-value store. A restore replaces it. */
+  get leaseTable(): LeaseTable {
+    const machine = this.#machine;
+    return 'leaseTable' in machine && machine.leaseTable instanceof LeaseTable
+      ? machine.leaseTable
+      : NO_LEASES;
+  }
+
+  get hasLeases(): boolean {
+    return this.leaseTable !== NO_LEASES;
+  }
+
+  /** The query, if it is about leases or locks of the key-value store. */
+  leaseQueryIn(query: Uint8Array): LeaseQuery | undefined {
+    const parsed = this.hasLeases ? leaseQueryIn(query) : undefined;
+    return parsed?.ok === true ? parsed.command : undefined;
   }
 
   /** Whether a snapshot can be taken now, from which the machine can be restored. */
@@ -93,10 +116,10 @@ export class SessionMachine {
    * Applies a command outside a session. If it was committed twice, it is applied twice. Throws an `ApplyError` if the
    * machine fails.
    */
-  apply(index: LogIndex, command: Uint8Array, level = 0): Uint8Array {
+  apply(index: LogIndex, command: Uint8Array, level = 0, timeMs = 0): Uint8Array {
     let answer: unknown;
     try {
-      answer = this.#machine.apply(index, command, level);
+      answer = this.#machine.apply(index, command, level, timeMs);
     } catch (error) {
       throw new ApplyError(index, thrown(error));
     }
@@ -110,10 +133,11 @@ export class SessionMachine {
     { index, term }: EntryPosition,
     { place, command }: { readonly place: SessionPlace | Format1Place; readonly command: Uint8Array },
     level = 0,
+    timeMs = 0,
   ): ApplyResult {
     const verdict = this.#decide(place, index);
     if (verdict.type !== 'apply') return verdict;
-    const response = this.apply(index, command, level);
+    const response = this.apply(index, command, level, timeMs);
     this.#table.note(place, { index, term }, response);
     return { type: 'answered', index, term, response };
   }

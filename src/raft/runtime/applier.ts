@@ -192,13 +192,14 @@ export class Applier {
     );
     const payload = decodePayload(entry.command);
     const level = levelOf(payload, this.level);
+    const entryMs = timeOf(payload);
     let { configuration, level: next } = this.#position;
     switch (payload.kind) {
       case 'command':
-        this.#handlers.applied(entry, this.#answer(entry, payload.command, level));
+        this.#handlers.applied(entry, this.#answer(entry, payload.command, level, entryMs));
         break;
       case 'session':
-        this.#handlers.applied(entry, this.#machine.applyInSession(entry, payload, level));
+        this.#handlers.applied(entry, this.#machine.applyInSession(entry, payload, level, entryMs));
         break;
       case 'configuration':
         configuration = { index: entry.index, configuration: payload.configuration };
@@ -225,7 +226,6 @@ export class Applier {
       default:
         assertNever(payload, 'payload');
     }
-    const entryMs = timeOf(payload);
     const timeMs =
       entryMs === undefined ? this.#position.timeMs : Math.max(this.#position.timeMs ?? 0, entryMs);
     this.#position = {
@@ -239,8 +239,8 @@ export class Applier {
     this.#stateHashes.applied(entry.index);
   }
 
-  #answer({ index, term }: Entry, command: Uint8Array, level: number): ApplyResult {
-    return { type: 'answered', index, term, response: this.#machine.apply(index, command, level) };
+  #answer({ index, term }: Entry, command: Uint8Array, level: number, timeMs?: number): ApplyResult {
+    return { type: 'answered', index, term, response: this.#machine.apply(index, command, level, timeMs) };
   }
 
   #wake(): void {

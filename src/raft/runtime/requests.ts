@@ -7,14 +7,13 @@ import { latestConfiguration } from '../core/configuration-log.ts';
 import { isSpaceScarce } from '../core/proposals.ts';
 import type { CoreState } from '../core/state.ts';
 import type { SessionMachine } from '../machine/sessions.ts';
-import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
+import { type LogIndex, logIndex, type NodeId, type Term } from '../model/brands.ts';
 import { encodePayload } from '../model/entry.ts';
 import type { Clock, Connection, PeerMemory, Self } from '../ports.ts';
 import type {
   ClientCommand,
   CommandOptions,
   CommandResult,
-  Consistency,
   MembershipRequest,
   MembershipResult,
   RequestOptions,
@@ -105,15 +104,26 @@ export class Requests {
     if (refusal !== undefined) throw refusal;
   }
 
-  async query(query: Uint8Array, consistency: Consistency, options: RequestOptions): Promise<Uint8Array> {
-    const { machine, connection } = this.#parts;
-    if (consistency === 'stale') return machine.query(query);
+  /** Appends a command of the leader itself. Unlike a client's, it never goes to another leader. */
+  async commandHere(command: Uint8Array): Promise<CommandResult> {
+    return await this.#propose({ command, place: undefined }, waitLimitsOf({}));
+  }
+
+  /** A linearizable query. The leader calls `confirmed` before it asks the machine, with the term in which it was asked. */
+  async read(
+    query: Uint8Array,
+    options: RequestOptions,
+    confirmed?: (term: Term) => Promise<void>,
+  ): Promise<Uint8Array> {
+    const { machine, connection, core } = this.#parts;
     return await this.#throughHandover(options, (limits) =>
       this.#atLeader(
         options,
         limits,
         async () => {
+          const term = core.currentTerm;
           await this.#parts.applier.applied(await this.#confirmedIndex(limits), limits);
+          await confirmed?.(term);
           return machine.query(query);
         },
         (leader, signal) =>

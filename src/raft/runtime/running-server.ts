@@ -1,6 +1,6 @@
 import { assertNever } from '../../lib/assert.ts';
 import { asRaftError, type RaftError } from '../../lib/errors.ts';
-import { SNAPSHOT_LOG_BYTES_MIN } from '../../lib/limits.ts';
+import { SNAPSHOT_LOG_BYTES_MIN, STATS_LOCKS_MAX } from '../../lib/limits.ts';
 import type { Committed, CoreEvent, Outcome, Outgoing } from '../core/effects.ts';
 import type { CoreState } from '../core/state.ts';
 import { ApplyError } from '../machine/apply-error.ts';
@@ -17,6 +17,8 @@ import { CoreDriver, type DriverHandlers } from './core-driver.ts';
 import { describeEvent, describeServer, leaderHint } from './describe-server.ts';
 import { DiskCheck } from './disk-check.ts';
 import { FreeSpace } from './free-space.ts';
+import { LeaseExpiry } from './lease-expiry.ts';
+import { LockWaits } from './lock-waits.ts';
 import { LogUpkeep } from './log-upkeep.ts';
 import { noteOutdated, OUTDATED } from './outdated.ts';
 import { PeerRequests } from './peer-requests.ts';
@@ -55,6 +57,9 @@ export interface RunningServerParts {
 export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly core: CoreState;
   readonly requests: Requests;
+  readonly machine: SessionMachine;
+  readonly leaseExpiry: LeaseExpiry;
+  readonly lockWaits: LockWaits;
   readonly watches: Watches;
   readonly clusterLevel: ClusterLevel;
   readonly #parts: RunningServerParts;
@@ -96,6 +101,12 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       readIndex,
       leader: () => leaderHint(core),
     });
+    this.machine = machine;
+    this.leaseExpiry = new LeaseExpiry({
+      ...common,
+      propose: (command) => this.requests.commandHere(command),
+    });
+    this.lockWaits = new LockWaits(common);
     this.#parts = parts;
     this.#driver = driver;
     this.#applier = applier;
@@ -147,6 +158,8 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#pending.stop();
     this.#applier.stop();
     this.watches.stop();
+    this.leaseExpiry.stop();
+    this.lockWaits.stop();
     const writes = await this.#driver.stop(WRITE_WAIT_MS);
     await connection.transport.stop();
     // If a write hangs, the files and the lock stay open until the process ends.
@@ -175,7 +188,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       ...(failure === undefined ? {} : { failure }),
     };
     const links = connection.transport.links?.();
-    const { stateBytes: bytes } = machine;
+    const { stateBytes: bytes, leaseTable } = machine;
     const report = recorder.report(core, this.#applier.lastApplied, disk);
     return {
       ...report,
@@ -183,6 +196,8 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       electionTimeoutMs: core.options.electionTimeoutMsMin,
       differences: stateHashes.differences,
       watches: this.watches.count,
+      leases: leaseTable.leases.size,
+      locks: { count: leaseTable.lockCount, first: leaseTable.locks(STATS_LOCKS_MAX) },
       ...(links === undefined ? {} : { links }),
       ...(bytes === undefined ? {} : { state: { bytes, bytesMax: stateBytesMaxIn(options) } }),
     };
@@ -233,16 +248,21 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
 
   applied(entry: Entry, answer: ApplyResult): void {
     this.#parts.recorder.applied(entry.command.length);
+    this.leaseExpiry.applied(entry.index);
     this.#pending.applied(entry.index, answer);
   }
 
   progressed(): void {
     this.watches.wake();
+    this.lockWaits.wake();
+    this.leaseExpiry.followLeadership();
     this.#snapshotter.takeIfDue();
   }
 
   replaced(bytes: number): void {
     this.#snapshotter.replaced(bytes);
+    // The state has other leases now.
+    this.leaseExpiry.stop();
   }
 
   /** The disk or the machine has failed, or the core cannot continue safely. */

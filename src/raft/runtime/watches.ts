@@ -4,7 +4,7 @@ import type { CoreState } from '../core/state.ts';
 import { type LogIndex, logIndex } from '../model/brands.ts';
 import type { Clock } from '../ports.ts';
 import type { OpenWatchOptions, Watch, WatchNews } from '../service.ts';
-import type { Change, ChangeHistory, ChangeSelector, StateMachine } from '../state-machine.ts';
+import type { Change, ChangeHistory, ChangePage, ChangeSelector, StateMachine } from '../state-machine.ts';
 import type { Applier } from './applier.ts';
 
 export interface WatchedServer {
@@ -52,6 +52,7 @@ export class Watches {
         throw compacted(from, history.oldestIndex);
       const watch: OpenWatch = new OpenWatch(this.#server, history, selector, {
         from,
+        together: options.together === true,
         whenClosed: () => this.#open.delete(watch),
       });
       this.#open.add(watch);
@@ -82,6 +83,7 @@ class OpenWatch implements Watch {
   readonly #server: WatchedServer;
   readonly #history: ChangeHistory;
   readonly #selector: ChangeSelector;
+  readonly #together: boolean;
   readonly #whenClosed: () => void;
   /** Changes before this index have been delivered. */
   #next: LogIndex;
@@ -92,12 +94,17 @@ class OpenWatch implements Watch {
     server: WatchedServer,
     history: ChangeHistory,
     selector: ChangeSelector,
-    { from, whenClosed }: { readonly from: LogIndex; readonly whenClosed: () => void },
+    {
+      from,
+      together,
+      whenClosed,
+    }: { readonly from: LogIndex; readonly together: boolean; readonly whenClosed: () => void },
   ) {
     this.#server = server;
     this.#history = history;
     this.#selector = selector;
     this.#next = from;
+    this.#together = together;
     this.#whenClosed = whenClosed;
   }
 
@@ -138,7 +145,8 @@ class OpenWatch implements Watch {
     if (this.#next > lastApplied) return { changes: [], isMore: false };
     const { oldestIndex } = this.#history;
     if (this.#next < oldestIndex) throw compacted(this.#next, oldestIndex);
-    const { changes, next } = this.#history.read(this.#next, this.#selector);
+    const page = this.#history.read(this.#next, this.#selector);
+    const { changes, next } = this.#together ? page : singleChanges(page);
     this.#next = next ?? logIndex(lastApplied + 1);
     return { changes, isMore: next !== undefined };
   }
@@ -165,6 +173,22 @@ class OpenWatch implements Watch {
       };
     });
   }
+}
+
+/** The page up to the first entry with several changes. Throws `unsupported` if it begins with that entry. */
+function singleChanges(page: ChangePage): ChangePage {
+  const { changes } = page;
+  const end = changes.findIndex(({ index }, position) => index === changes[position + 1]?.index);
+  if (end === -1) return page;
+  const next = changes[end]?.index;
+  if (end > 0) return { changes: changes.slice(0, end), next };
+  throw new RaftError(
+    'unsupported',
+    `Entry ${next} changes several keys, and this watch expects one per index.`,
+    {
+      suggestions: [`Watch from index ${next} with the option together=true.`],
+    },
+  );
 }
 
 function unwatchable(): RaftError {

@@ -161,6 +161,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
       query('key', 'Either this or `prefix`.'),
       query('prefix', 'Either this or `key`.'),
       query('from', 'The first index to report. Required on nodes that do not lead.', integer),
+      query('together', '`true`: accept several changes with the same index. All but the last have `more`.'),
     ],
     answer: lines(watchLine),
     errors: ['bad-request', 'no-leader', 'not-leader', 'too-many', 'compacted', 'unsupported'],

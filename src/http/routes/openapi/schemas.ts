@@ -1,5 +1,6 @@
 import type { NoReport, PeerAnswer } from '../../../api/peer-answer.ts';
 import type { CommandLine, MemberStatus, NodeReport, NodeStatus, WatchLine } from '../../../api/schema.ts';
+import type { LockState } from '../../../raft/model/lock.ts';
 import type { TransferResult, UpgradeResult } from '../../../raft/service.ts';
 import type {
   Latency,
@@ -14,6 +15,13 @@ import { about, choice, flag, integer, list, nullable, number, object, optional,
 
 /** The id of a node. Many are above 2^53, so it is not a number. */
 const id = about('An integer up to 2^64-1 in decimal.', string);
+
+const lockState = object<LockState>({
+  name: string,
+  slots: integer,
+  holders: list(object({ owner: string, lease: integer, slot: integer, token: integer, sinceMs: integer })),
+  waiting: integer,
+});
 
 const error = object<ErrorBody['error']>({
   code: about('Stable, unlike the message. Later versions may have other codes.', string),
@@ -138,6 +146,8 @@ const serviceStats = object<ServiceStats>({
   peers: list(peerStats),
   links: optional(list(linkStats)),
   watches: optional(integer),
+  leases: optional(integer),
+  locks: optional(object({ count: integer, first: list(lockState) })),
   electionTimeoutMs: optional(number),
   differences: list(object({ id: string, after: integer, through: integer })),
   history: object({ commandsPerSecond: list(number), commitP99Ms: list(nullable(number)) }),
@@ -182,6 +192,7 @@ export const watchLine = object<WatchLine>({
   index: optional(integer),
   key: optional(string),
   value: optional(nullable(string)),
+  more: optional(flag),
   leaderId: optional(nullable(id)),
   members: optional(list(string)),
   error: optional(error),

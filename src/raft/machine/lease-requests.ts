@@ -1,0 +1,61 @@
+import { assertNever } from '../../lib/assert.ts';
+import { counted } from '../../lib/counted.ts';
+import { LIST_LOCKS_MAX } from '../../lib/limits.ts';
+import { refusal } from './command-fields.ts';
+import type { LeaseCommand, LeaseQuery, LockCommand } from './lease-command.ts';
+import type { AppliedEntry, LeaseTable } from './lease-table.ts';
+
+/** Applies a command and returns its response. Calls `deleteKey` for each key of a lease that ends. */
+export function applyLeaseCommand(
+  table: LeaseTable,
+  command: LeaseCommand,
+  entry: AppliedEntry,
+  deleteKey: (key: string) => void,
+): object {
+  if (command.op === 'lock') return claim(table, command, entry);
+  if (command.op === 'grant') {
+    table.begin({ ttlMs: command.ttlMs }, entry);
+    return { ok: true, lease: entry.index };
+  }
+  const lease = table.leases.get(command.lease);
+  if (lease === undefined || (command.lock !== undefined && command.lock !== lease.claim?.lock))
+    return { ok: true, found: false };
+  for (const key of table.end(lease, entry)) deleteKey(key);
+  return { ok: true, found: true };
+}
+
+export function answerLeaseQuery(table: LeaseTable, query: LeaseQuery): object {
+  switch (query.op) {
+    case 'renew':
+      return { ok: true, ended: query.leases.filter((id) => !table.leases.has(id)) };
+    case 'lease':
+      return { ok: true, found: table.leases.has(query.lease), holder: table.holder(query.lease) };
+    case 'locks': {
+      const locks = table.locks(LIST_LOCKS_MAX + 1, query.prefix, query.after);
+      return { ok: true, locks: locks.slice(0, LIST_LOCKS_MAX), more: locks.length > LIST_LOCKS_MAX };
+    }
+    default:
+      return assertNever(query, 'operation');
+  }
+}
+
+function claim(
+  table: LeaseTable,
+  { lock, owner, slots, ttlMs, wait }: LockCommand,
+  entry: AppliedEntry,
+): object {
+  const before = table.lock(lock);
+  // Its holders rely on the number that they asked for.
+  if (before !== undefined && before.slots !== slots) {
+    const message = `the lock ${JSON.stringify(lock)} is held with ${counted(before.slots, 'slot')}, not ${slots}`;
+    return refusal({ code: 'other-slots', message });
+  }
+  const isTaken = before?.holders.length === slots;
+  if (isTaken && !wait) return { ok: true, taken: before };
+  table.begin({ ttlMs, claim: { lock, owner, slots } }, entry);
+  return {
+    ok: true,
+    lease: entry.index,
+    ...(isTaken ? { taken: before } : { holder: table.holder(entry.index) }),
+  };
+}

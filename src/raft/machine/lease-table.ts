@@ -1,0 +1,217 @@
+import { present } from '../../lib/assert.ts';
+import { hashText } from '../../lib/hash.ts';
+import { SortedKeys } from '../../lib/sorted-keys.ts';
+import type { LockHolder, LockState } from '../model/lock.ts';
+
+/** An estimate of the memory for a lease, and for each of its keys, in bytes. */
+const LEASE_BYTES = 400;
+const KEY_BYTES = 80;
+
+/** What the nodes agree on about a lease. Only the leader knows how much of its time is left. */
+export interface LeaseRecord {
+  /** The index of the entry that began it. */
+  readonly id: number;
+  readonly ttlMs: number;
+  /** It only limits the life of keys, so it ends with the last of them. */
+  readonly isForKeys?: true;
+  /** The lock that it holds or waits for. */
+  readonly claim?: Claim;
+  readonly grant?: Pick<LockHolder, 'slot' | 'token' | 'sinceMs'>;
+}
+
+interface Claim {
+  readonly lock: string;
+  readonly owner: string;
+  readonly slots: number;
+}
+
+/** A lease in a snapshot. */
+export interface SavedLease extends LeaseRecord {
+  readonly keys: readonly string[];
+}
+
+/** The entry that is being applied. */
+export interface AppliedEntry {
+  readonly index: number;
+  readonly timeMs: number;
+}
+
+interface Lock {
+  readonly slots: number;
+  /** Ids of leases, by slot. */
+  readonly holders: Map<number, number>;
+  /** Ids of leases, in the order of their arrival. */
+  readonly queue: Set<number>;
+}
+
+/**
+ * The leases of the key-value store, with their keys and locks. An entry begins or ends at most one lease with a lock, so no
+ * two holders get the same token.
+ */
+export class LeaseTable {
+  readonly #leases = new Map<number, LeaseRecord>();
+  readonly #keys = new Map<number, Set<string>>();
+  readonly #leaseOfKey = new Map<string, number>();
+  readonly #locks = new Map<string, Lock>();
+  readonly #lockNames = new SortedKeys();
+  #hash = 0;
+
+  constructor(saved: Iterable<SavedLease> = []) {
+    for (const { keys, ...lease } of saved) {
+      this.#add(lease);
+      for (const key of keys) this.attach(key, lease.id);
+    }
+  }
+
+  /** By id, the oldest first. */
+  get leases(): ReadonlyMap<number, LeaseRecord> {
+    return this.#leases;
+  }
+
+  /** A sum over everything here. It is 0 without leases, so that the state has the same hash as in older releases. */
+  get hash(): number {
+    return this.#hash;
+  }
+
+  get bytes(): number {
+    return LEASE_BYTES * this.#leases.size + KEY_BYTES * this.#leaseOfKey.size;
+  }
+
+  get lockCount(): number {
+    return this.#locks.size;
+  }
+
+  /** Begins a lease. It gets the lock that it claims at once if a slot is free. */
+  begin(terms: Pick<LeaseRecord, 'ttlMs' | 'isForKeys' | 'claim'>, entry: AppliedEntry): void {
+    this.#add({ id: entry.index, ...terms });
+    if (terms.claim !== undefined) this.#passOn(terms.claim.lock, entry);
+  }
+
+  /** Ends a lease, and gives its lock to the next in the queue. Returns its keys, which must be deleted. */
+  end(lease: LeaseRecord, entry: AppliedEntry): readonly string[] {
+    const keys = [...(this.#keys.get(lease.id) ?? [])];
+    this.#remove(lease);
+    for (const key of keys) this.detach(key);
+    if (lease.claim !== undefined) this.#passOn(lease.claim.lock, entry);
+    return keys;
+  }
+
+  leaseOf(key: string): number | undefined {
+    return this.#leaseOfKey.get(key);
+  }
+
+  /** Binds a key to a lease, instead of the one that it has. */
+  attach(key: string, id: number): void {
+    if (this.leaseOf(key) === id) return;
+    this.detach(key);
+    this.#keys.set(id, (this.#keys.get(id) ?? new Set<string>()).add(key));
+    this.#leaseOfKey.set(key, id);
+    this.#addToHash(hashText(id, key));
+  }
+
+  detach(key: string): void {
+    const id = this.leaseOf(key);
+    if (id === undefined) return;
+    this.#leaseOfKey.delete(key);
+    this.#addToHash(-hashText(id, key));
+    const keys = present(this.#keys.get(id), 'the keys of a lease');
+    keys.delete(key);
+    if (keys.size > 0) return;
+    this.#keys.delete(id);
+    const lease = this.#leases.get(id);
+    if (lease?.isForKeys) this.#remove(lease);
+  }
+
+  /** Undefined if the lease does not hold a lock. */
+  holder(id: number): LockHolder | undefined {
+    const { claim, grant } = this.#leases.get(id) ?? {};
+    return claim && grant && { owner: claim.owner, lease: id, ...grant };
+  }
+
+  isWaiting(id: number): boolean {
+    const { claim, grant } = this.#leases.get(id) ?? {};
+    return claim !== undefined && grant === undefined;
+  }
+
+  /** Undefined if nobody holds it. */
+  lock(name: string): LockState | undefined {
+    const lock = this.#locks.get(name);
+    if (lock === undefined) return undefined;
+    const holders = [...lock.holders.values()].flatMap((id) => this.holder(id) ?? []);
+    return {
+      name,
+      slots: lock.slots,
+      holders: holders.sort((a, b) => a.slot - b.slot),
+      waiting: lock.queue.size,
+    };
+  }
+
+  /** At most `limit` locks with a prefix, in the order of their names, behind the name `after`. */
+  locks(limit: number, prefix = '', after = ''): readonly LockState[] {
+    const locks: LockState[] = [];
+    for (const name of this.#lockNames.from(after > prefix ? after : prefix)) {
+      if (locks.length === limit || !name.startsWith(prefix)) break;
+      if (name !== after) locks.push(present(this.lock(name), 'a listed lock'));
+    }
+    return locks;
+  }
+
+  /** A copy that later commands do not change. */
+  save(): readonly SavedLease[] {
+    return [...this.#leases.values()].map((lease) => ({
+      ...lease,
+      keys: [...(this.#keys.get(lease.id) ?? [])],
+    }));
+  }
+
+  #add(lease: LeaseRecord): void {
+    const { id, claim, grant } = lease;
+    this.#leases.set(id, lease);
+    this.#addToHash(hashOf(lease));
+    if (claim === undefined) return;
+    const lock = this.#locks.get(claim.lock) ?? this.#createLock(claim);
+    if (grant === undefined) lock.queue.add(id);
+    else lock.holders.set(grant.slot, id);
+  }
+
+  #remove(lease: LeaseRecord): void {
+    const { id, claim, grant } = lease;
+    this.#leases.delete(id);
+    this.#addToHash(-hashOf(lease));
+    const lock = claim && this.#locks.get(claim.lock);
+    if (grant === undefined) lock?.queue.delete(id);
+    else lock?.holders.delete(grant.slot);
+  }
+
+  #createLock({ lock: name, slots }: Claim): Lock {
+    const lock: Lock = { slots, holders: new Map(), queue: new Set() };
+    this.#locks.set(name, lock);
+    this.#lockNames.add(name);
+    return lock;
+  }
+
+  /** Gives a free slot to the first in the queue. Forgets a lock that nobody wants. */
+  #passOn(name: string, { index, timeMs }: AppliedEntry): void {
+    const { slots, holders, queue } = present(this.#locks.get(name), 'a claimed lock');
+    const [next] = queue;
+    if (next === undefined && holders.size === 0) {
+      this.#locks.delete(name);
+      this.#lockNames.remove(name);
+    }
+    if (next === undefined || holders.size === slots) return;
+    let slot = 1;
+    while (holders.has(slot)) slot++;
+    const waiting = present(this.#leases.get(next), 'a waiting lease');
+    queue.delete(next);
+    this.#addToHash(-hashOf(waiting));
+    this.#add({ ...waiting, grant: { slot, token: index, sinceMs: timeMs } });
+  }
+
+  #addToHash(part: number): void {
+    this.#hash = (this.#hash + part) >>> 0;
+  }
+}
+
+function hashOf({ id, ttlMs, claim, grant }: LeaseRecord): number {
+  return hashText(id, [ttlMs, claim?.lock, grant?.slot, grant?.token].join());
+}

@@ -1,0 +1,48 @@
+import type { SessionMachine } from '../machine/sessions.ts';
+import type { Clock } from '../ports.ts';
+import type { Applier } from './applier.ts';
+
+export interface LockWaitsParts {
+  readonly machine: Pick<SessionMachine, 'leaseTable'>;
+  readonly applier: Pick<Applier, 'lastApplied'>;
+  readonly clock: Clock;
+}
+
+/** Clients that wait on this node for their turn at a lock. Any node can tell them, so no connection to the leader is held. */
+export class LockWaits {
+  readonly #parts: LockWaitsParts;
+  readonly #waits = new Set<{ readonly lease: number; end(): void }>();
+
+  constructor(parts: LockWaitsParts) {
+    this.#parts = parts;
+  }
+
+  /** Resolves when the lease has left the queue of its lock, or after `waitMs`. */
+  async whileQueued(lease: number, waitMs: number): Promise<void> {
+    if (waitMs === 0 || !this.#isQueued(lease)) return;
+    await new Promise<void>((resolve) => {
+      const end = (): void => {
+        cancelTimer();
+        this.#waits.delete(wait);
+        resolve();
+      };
+      const cancelTimer = this.#parts.clock.after(waitMs, end);
+      const wait = { lease, end };
+      this.#waits.add(wait);
+    });
+  }
+
+  /** More entries have been applied. */
+  wake(): void {
+    for (const { lease, end } of this.#waits) if (!this.#isQueued(lease)) end();
+  }
+
+  stop(): void {
+    for (const { end } of this.#waits) end();
+  }
+
+  #isQueued(lease: number): boolean {
+    const { applier, machine } = this.#parts;
+    return applier.lastApplied < lease || machine.leaseTable.isWaiting(lease);
+  }
+}

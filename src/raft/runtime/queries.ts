@@ -1,0 +1,32 @@
+import { RaftError } from '../../lib/errors.ts';
+import type { SessionMachine } from '../machine/sessions.ts';
+import type { Consistency, QueryOptions } from '../service.ts';
+import type { LeaseExpiry } from './lease-expiry.ts';
+import type { LockWaits } from './lock-waits.ts';
+import type { Requests } from './requests.ts';
+
+export interface QueryParts {
+  readonly machine: Pick<SessionMachine, 'query' | 'leaseQueryIn'>;
+  readonly requests: Pick<Requests, 'read'>;
+  readonly leaseExpiry: Pick<LeaseExpiry, 'renew'>;
+  readonly lockWaits: Pick<LockWaits, 'whileQueued'>;
+}
+
+/** See `RaftService.query`. Two queries of the key-value store need a clock, which a machine must not have. */
+export async function answerQuery(
+  { machine, requests, leaseExpiry, lockWaits }: QueryParts,
+  query: Uint8Array,
+  consistency: Consistency,
+  options: QueryOptions,
+): Promise<Uint8Array> {
+  const timed = machine.leaseQueryIn(query);
+  if (timed?.op === 'renew') {
+    if (options.isReadOnly === true)
+      throw new RaftError('not-permitted', 'To renew a lease needs the role write.');
+    if (consistency === 'stale') throw new RaftError('bad-request', 'A stale query cannot renew a lease.');
+    return await requests.read(query, options, (term) => leaseExpiry.renew(timed.leases, term));
+  }
+  if (timed?.op === 'lease' && options.forwarded !== true)
+    await lockWaits.whileQueued(timed.lease, timed.waitMs);
+  return consistency === 'stale' ? machine.query(query) : await requests.read(query, options);
+}
