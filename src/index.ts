@@ -6,6 +6,17 @@
 
 export type { WatchEvent } from './api/schema.ts';
 export { createClient } from './client/client.ts';
+export type { RaftClient } from './client/client-types.ts';
+export type {
+  ElectOptions,
+  Lease,
+  LeaseOptions,
+  Lock,
+  LockOptions,
+  RegisterOptions,
+  Registration,
+  TransactionResult,
+} from './client/coordination/types.ts';
 export type { WatchNotice, WatchOptions, WatchTarget } from './client/watch.ts';
 export { RaftError, type RaftErrorCode } from './lib/errors.ts';
 export type { Logger } from './lib/logger.ts';
@@ -24,7 +35,9 @@ export {
   type Term,
 } from './raft/model/brands.ts';
 export type { PeerAddress } from './raft/model/configuration.ts';
+export type { LockHolder, LockState } from './raft/model/lock.ts';
 export type { SessionPlace } from './raft/model/session-command.ts';
+export type { Condition, Transaction, Write } from './raft/model/transaction.ts';
 export { Server } from './raft/server.ts';
 export type {
   CommandOptions,

@@ -13,7 +13,7 @@ const SESSION_ID_BYTES = 16;
  * Successive sequence numbers of a session, for one command or more. They keep them from their first try until the client
  * no longer needs the responses.
  */
-export interface SequenceLease {
+export interface SequenceNumbers {
   /** The place of the first command. It is the same in every try, except for `acknowledgedBelow`. */
   place(): SessionPlace;
   /** The client has the responses, or no longer wants them. */
@@ -42,7 +42,7 @@ export class ClientSession {
    * Takes the next `count` sequences, as soon as the cluster would keep their responses. `count` is at most
    * `SESSION_COMMANDS_MAX`. Errors: `too-many`.
    */
-  async reserve(deadline: Deadline, count = 1): Promise<SequenceLease> {
+  async reserve(deadline: Deadline, count = 1): Promise<SequenceNumbers> {
     try {
       while (this.#next + count - this.#lowest() > SESSION_COMMANDS_MAX) {
         if (deadline.isCancelled) throw cancelled('command');
@@ -56,7 +56,7 @@ export class ClientSession {
     return this.#take(count);
   }
 
-  #take(count: number): SequenceLease {
+  #take(count: number): SequenceNumbers {
     const sequence = this.#next;
     this.#next += count;
     this.#open.add(sequence);
@@ -120,7 +120,7 @@ function tooMany(): RaftError {
 export class SentCommand {
   readonly #firstTimeoutMs: number;
   #session: ClientSession | undefined;
-  #lease: SequenceLease | undefined;
+  #numbers: SequenceNumbers | undefined;
   #count = 0;
   /** Why an earlier try may have been applied, or may be applied later. */
   #doubt: RaftError | undefined;
@@ -136,16 +136,16 @@ export class SentCommand {
   }
 
   /** The sequence numbers of `count` commands in the session. The first call reserves them. */
-  async leaseIn(session: ClientSession, deadline: Deadline, count: number): Promise<SequenceLease> {
-    if (this.#lease !== undefined) return this.#lease;
+  async numbersIn(session: ClientSession, deadline: Deadline, count: number): Promise<SequenceNumbers> {
+    if (this.#numbers !== undefined) return this.#numbers;
     this.#session = session;
-    this.#lease = await session.reserve(deadline, count);
-    return this.#lease;
+    this.#numbers = await session.reserve(deadline, count);
+    return this.#numbers;
   }
 
   /** The session that has sequence numbers for this command, if any. */
   get session(): ClientSession | undefined {
-    return this.#lease === undefined ? undefined : this.#session;
+    return this.#numbers === undefined ? undefined : this.#session;
   }
 
   /**
@@ -183,7 +183,7 @@ export class SentCommand {
   }
 
   end(): void {
-    this.#lease?.release();
-    this.#lease = undefined;
+    this.#numbers?.release();
+    this.#numbers = undefined;
   }
 }

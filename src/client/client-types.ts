@@ -10,6 +10,7 @@ import type {
 } from '../raft/service.ts';
 import type { Credentials } from '../tls/credentials.ts';
 import type { Commands } from './command-batches.ts';
+import type { Coordination } from './coordination/types.ts';
 import type { ServerReport } from './survey.ts';
 import type { WatchOptions } from './watch.ts';
 
@@ -56,7 +57,7 @@ export interface Leader {
 }
 
 /** A client for a cluster. It finds the leader, and tries another server if that is safe. */
-export interface RaftClient {
+export interface RaftClient extends Coordination {
   /**
    * Sends a command to the cluster and resolves with the response of the state machine. Text is sent as UTF-8. The
    * client retries until it has a response or time is up. The command is applied once, because all commands of a client
@@ -107,6 +108,6 @@ export interface RaftClient {
    * machine cannot be watched; until a server accepts the watch, also `unreachable` and `no-leader`.
    */
   watch(options: WatchOptions): AsyncIterable<WatchEvent>;
-  /** Closes all connections, and ends all watches. */
+  /** Closes all connections, and ends all watches. Leases and locks that were not released expire. */
   close(): void;
 }

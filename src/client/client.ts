@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { sessionHeaders } from '../api/command-headers.ts';
 import { indexResultIn, membershipJson, transferResultIn, upgradeResultIn } from '../api/membership.ts';
 import type { NodeStatus, WatchEvent } from '../api/schema.ts';
@@ -11,11 +12,13 @@ import {
   CLIENT_CONNECTIONS_MAX,
   CLIENT_TIMEOUT_MS,
   IDLE_CONNECTION_TIMEOUT_MS,
-  RESPONSE_BYTES_MAX,
   SESSION_TRY_TIMEOUT_MS,
 } from '../lib/limits.ts';
 import { baseUrl, baseUrls, schemeWith } from '../lib/node-url.ts';
+import { notUpgraded } from '../lib/not-upgraded.ts';
+import { systemClock } from '../raft/clock.ts';
 import type { NodeId } from '../raft/model/brands.ts';
+import { LEASE_LEVEL } from '../raft/model/level.ts';
 import type {
   CommandResult,
   MembershipRequest,
@@ -23,11 +26,13 @@ import type {
   TransferResult,
   UpgradeResult,
 } from '../raft/service.ts';
-import { ClientSession, SentCommand, type SequenceLease } from './client-session.ts';
+import { ClientSession, SentCommand, type SequenceNumbers } from './client-session.ts';
 import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient } from './client-types.ts';
 import { batchesOf, type CommandBatch, type Commands, checkLength } from './command-batches.ts';
-import { type Call, cancelled, Deadline, giveUpError } from './deadline.ts';
-import { httpCall } from './http-call.ts';
+import { Coordinator } from './coordination/coordinator.ts';
+import type { StoreOptions } from './coordination/store.ts';
+import { type Call, Deadline } from './deadline.ts';
+import { type PostRequest, post } from './http-call.ts';
 import { LeaderWatchdog } from './leader-watchdog.ts';
 import {
   administrationOutcome,
@@ -37,6 +42,7 @@ import {
   queryOutcome,
   seriesOutcome,
 } from './response-outcome.ts';
+import { retryUntilDone } from './retry.ts';
 import {
   askStatus,
   assertAdmitted,
@@ -44,6 +50,7 @@ import {
   leaderAmong,
   leaderUrlIn,
   membersIn,
+  namesBelow,
   type ServerReport,
   serverForStaleReads,
   serverForWrites,
@@ -62,16 +69,6 @@ const READ_ATTEMPT_TIMEOUT_MS = 1_500;
 /** A leader that does not return its status within this time may have been replaced, in milliseconds. */
 const SILENCE_TIMEOUT_MS = 250;
 
-/** Pauses between attempts while no leader is known, in milliseconds. The last one repeats. */
-const PAUSES_MS: readonly number[] = [20, 50, 100, 200];
-
-interface PostRequest {
-  readonly path: string;
-  readonly body: Uint8Array;
-  readonly timeoutMs: number;
-  readonly headers?: Readonly<Record<string, string>>;
-}
-
 /** One command, or several in one body. */
 interface CommandRequest extends CommandBatch {
   readonly path: string;
@@ -85,7 +82,7 @@ export function createClient(options: ClientOptions): RaftClient {
   return new HttpClient(baseUrls(options?.servers, schemeWith(options?.credentials)), options);
 }
 
-class HttpClient implements RaftClient {
+class HttpClient extends Coordinator implements RaftClient {
   readonly #servers: readonly string[];
   /** The members' addresses from the last survey, in case the user's servers are gone one day. */
   #members: readonly string[] = [];
@@ -97,7 +94,8 @@ class HttpClient implements RaftClient {
    * sends at that moment could be lost.
    */
   readonly #agents: Agents;
-  readonly #closed = new AbortController();
+  /** For requests that wait at a node. They must not take all connections from the renewals of leases. */
+  readonly #waitingAgents: Agents;
   readonly #leaderWatchdog = new LeaderWatchdog((server) => this.#isReplaced(server));
   #session: ClientSession | undefined;
   /**
@@ -109,6 +107,7 @@ class HttpClient implements RaftClient {
   #serverForWrites: string | undefined;
 
   constructor(servers: readonly string[], options: ClientOptions) {
+    super(systemClock, `${hostname()}:${process.pid}`);
     this.#servers = servers;
     const connections = {
       keepAlive: true,
@@ -116,6 +115,11 @@ class HttpClient implements RaftClient {
       timeout: IDLE_CONNECTION_TIMEOUT_MS / 2,
     };
     this.#agents = new Agents(connections, options.credentials, new ExpectedCluster(options.clusterId));
+    this.#waitingAgents = new Agents(
+      { ...connections, maxSockets: Number.POSITIVE_INFINITY },
+      options.credentials,
+      this.#agents.cluster,
+    );
     this.#timeoutMs = options.timeoutMs ?? CLIENT_TIMEOUT_MS;
     this.#statusTimeoutMs = options.serverTimeoutMs ?? STATUS_TIMEOUT_MS;
     this.#tryTimeoutMs = options.serverTimeoutMs ?? SESSION_TRY_TIMEOUT_MS;
@@ -138,19 +142,25 @@ class HttpClient implements RaftClient {
     }
   }
 
-  async query(bytesOrText: Uint8Array | string, options: QueryOptions = {}): Promise<Uint8Array> {
+  async query(
+    bytesOrText: Uint8Array | string,
+    options: QueryOptions & StoreOptions = {},
+  ): Promise<Uint8Array> {
     const query = bytesOf(bytesOrText);
-    const consistency = options.consistency ?? 'linearizable';
-    const deadline = this.#deadline(options);
-    return this.#retryUntilDone(consistency === 'stale' ? 'stale read' : 'read', deadline, async () => {
+    const { consistency = 'linearizable', delayMs = 0 } = options;
+    const deadline = new Deadline((options.timeoutMs ?? this.#timeoutMs) + delayMs, options.signal);
+    return retryUntilDone(consistency === 'stale' ? 'stale read' : 'read', deadline, async () => {
       const server =
         consistency === 'stale'
           ? serverForStaleReads(this.#servers, assertAdmitted(await this.#survey(deadline)))
           : await this.#findServerForWrites(deadline);
       if (server === undefined || deadline.isOver) return undefined;
-      const timeoutMs = Math.min(READ_ATTEMPT_TIMEOUT_MS, deadline.leftMs());
+      const timeoutMs = Math.min(READ_ATTEMPT_TIMEOUT_MS + delayMs, deadline.leftMs());
       const path = `${PATHS.query}?consistency=${consistency}`;
-      const exchange = await this.#postRepeatable(server, { path, body: query, timeoutMs }, deadline);
+      const request = { path, body: query, timeoutMs };
+      const exchange = await (delayMs === 0
+        ? this.#postRepeatable(server, request, deadline)
+        : post(this.#waitingAgents, server, request, deadline));
       return consistency === 'stale'
         ? queryOutcome(server, exchange)
         : this.#judge(server, exchange, queryOutcome);
@@ -170,7 +180,7 @@ class HttpClient implements RaftClient {
 
   async leader(options: CallOptions = {}): Promise<Leader> {
     const deadline = this.#deadline(options);
-    return this.#retryUntilDone('leader', deadline, async () => {
+    return retryUntilDone('leader', deadline, async () => {
       const reports = assertAdmitted(await this.#survey(deadline));
       const report = leaderAmong(reports) ?? (await this.#askForLeader(reports, deadline));
       if (report?.type !== 'status' || report.status.role !== 'leader') return undefined;
@@ -199,12 +209,19 @@ class HttpClient implements RaftClient {
 
   watch(options: WatchOptions): AsyncIterable<WatchEvent> {
     const client = { agents: this.#agents, servers: this.#servers, timeoutMs: this.#timeoutMs };
-    return watchCluster({ ...client, closed: this.#closed.signal }, options);
+    return watchCluster({ ...client, closed: this.closed }, options);
   }
 
-  close(): void {
-    this.#closed.abort();
+  override close(): void {
+    super.close();
     this.#agents.destroy();
+    this.#waitingAgents.destroy();
+  }
+
+  protected async upgradeNeeded(): Promise<RaftError> {
+    const servers = [...new Set([...this.#servers, ...this.#members])];
+    const reports = await Promise.all(servers.map((server) => this.#ask(server, this.#timeoutMs)));
+    return notUpgraded(namesBelow(LEASE_LEVEL, reports));
   }
 
   /** Sends a request that changes the members or the leader. Retries it only if it certainly had no effect. */
@@ -217,10 +234,15 @@ class HttpClient implements RaftClient {
   ): Promise<T> {
     const body = utf8(JSON.stringify(json));
     const deadline = this.#deadline(options);
-    return this.#retryUntilDone(call, deadline, async () => {
+    return retryUntilDone(call, deadline, async () => {
       const server = await this.#findServerForWrites(deadline);
       if (server === undefined || deadline.isOver) return undefined;
-      const exchange = await this.#post(server, { path, body, timeoutMs: deadline.leftMs() }, deadline);
+      const exchange = await post(
+        this.#agents,
+        server,
+        { path, body, timeoutMs: deadline.leftMs() },
+        deadline,
+      );
       return this.#judge(server, exchange, (at, exchange) => administrationOutcome(at, exchange, resultIn));
     });
   }
@@ -234,7 +256,7 @@ class HttpClient implements RaftClient {
   ): Promise<T> {
     const deadline = this.#deadline(options);
     try {
-      return await this.#retryUntilDone('command', deadline, async () => {
+      return await retryUntilDone('command', deadline, async () => {
         const sent = await this.#tryCommands(commands, tries, deadline);
         if (sent === undefined) return undefined;
         return this.#judge(sent.server, sent.exchange, (server, exchange) =>
@@ -259,24 +281,24 @@ class HttpClient implements RaftClient {
       throw error;
     });
     if (server === undefined) return undefined;
-    const lease = await this.#leaseFor(tries, deadline, count);
+    const numbers = await this.#numbersFor(tries, deadline, count);
     // There is no time left for a response. Not sending the command keeps its outcome certain.
     if (deadline.isOver) return undefined;
     const request = {
       path,
       body,
       timeoutMs: tries.nextTimeoutMs(deadline),
-      headers: sessionHeaders(lease.place()),
+      headers: sessionHeaders(numbers.place()),
     };
     return { server, exchange: await this.#postRepeatable(server, request, deadline) };
   }
 
   /** Reserves sequence numbers for `count` commands in the client's session. Opens a session if there is none. */
-  async #leaseFor(tries: SentCommand, deadline: Deadline, count: number): Promise<SequenceLease> {
-    if (tries.session !== undefined) return tries.leaseIn(tries.session, deadline, count);
+  async #numbersFor(tries: SentCommand, deadline: Deadline, count: number): Promise<SequenceNumbers> {
+    if (tries.session !== undefined) return tries.numbersIn(tries.session, deadline, count);
     if (this.#session === undefined && this.#lastApplied === undefined) await this.#survey(deadline);
     this.#session ??= new ClientSession(this.#lastApplied ?? 0);
-    return tries.leaseIn(this.#session, deadline, count);
+    return tries.numbersIn(this.#session, deadline, count);
   }
 
   #forget(session: ClientSession): void {
@@ -287,24 +309,6 @@ class HttpClient implements RaftClient {
 
   #deadline(options: CallOptions): Deadline {
     return new Deadline(options.timeoutMs ?? this.#timeoutMs, options.signal);
-  }
-
-  /** Repeats `attempt` until it succeeds or time is up. `attempt` returns undefined if no server knows a leader. */
-  async #retryUntilDone<T>(
-    call: Call,
-    deadline: Deadline,
-    attempt: () => Promise<Outcome<T> | undefined>,
-  ): Promise<T> {
-    let last: RaftError | undefined;
-    for (let round = 0; ; round++) {
-      const outcome = await attempt();
-      if (outcome?.type === 'done') return outcome.value;
-      last = outcome?.error ?? last;
-      const pauseMs = PAUSES_MS[Math.min(round, PAUSES_MS.length - 1)] ?? 0;
-      if (deadline.leftMs() <= pauseMs) throw giveUpError(call, deadline, last);
-      await deadline.pause(pauseMs);
-      if (deadline.isCancelled) throw cancelled(call);
-    }
   }
 
   /** Remembers a server that succeeds for the next request, and forgets one that does not. */
@@ -360,7 +364,7 @@ class HttpClient implements RaftClient {
    */
   #postRepeatable(server: string, request: PostRequest, { signal }: Deadline): Promise<Exchange> {
     return this.#leaderWatchdog.during(server, (replaced) =>
-      this.#post(server, request, {
+      post(this.#agents, server, request, {
         signal: signal === undefined ? replaced : AbortSignal.any([signal, replaced]),
       }),
     );
@@ -373,22 +377,5 @@ class HttpClient implements RaftClient {
     const ask = (each: string) => this.#ask(each, SILENCE_TIMEOUT_MS);
     const [reports, own] = await Promise.all([survey([...others], ask), ask(server)]);
     return own.type === 'silent' && leaderAmong(reports) !== undefined;
-  }
-
-  #post(
-    server: string,
-    request: PostRequest,
-    { signal }: { readonly signal?: AbortSignal | undefined },
-  ): Promise<Exchange> {
-    const { path, body, timeoutMs, headers = {} } = request;
-    return httpCall(this.#agents, server, {
-      method: 'POST',
-      path,
-      headers: { 'content-type': 'application/octet-stream', ...headers },
-      body,
-      timeoutMs,
-      responseBytesMax: RESPONSE_BYTES_MAX,
-      ...(signal === undefined ? {} : { signal }),
-    });
   }
 }

@@ -4,6 +4,7 @@ import type { Agents, ExpectedCluster } from '../http/agents.ts';
 import type { Exchange, ExchangeRequest, FailureCause } from '../http/exchange.ts';
 import { tlsProblem } from '../http/tls-problem.ts';
 import { concatBytes } from '../lib/bytes.ts';
+import { RESPONSE_BYTES_MAX } from '../lib/limits.ts';
 
 /**
  * Sends one request with `node:http`, and resolves when it is answered or has failed. The command line uses this
@@ -135,4 +136,27 @@ function codeOf(error: NodeJS.ErrnoException & { readonly rawPacket?: Uint8Array
 /** If a host has several addresses and all refuse, the message of Node's error is empty, but its code is not. */
 function reasonOf(error: NodeJS.ErrnoException): string {
   return error.message === '' ? (error.code ?? 'the connection failed') : error.message;
+}
+
+export interface PostRequest {
+  readonly path: string;
+  readonly body: Uint8Array;
+  readonly timeoutMs: number;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** `httpCall` for a client's request with a body. */
+export function post(
+  agents: Agents,
+  server: string,
+  { headers, ...request }: PostRequest,
+  { signal }: { readonly signal?: AbortSignal | undefined },
+): Promise<Exchange> {
+  return httpCall(agents, server, {
+    ...request,
+    method: 'POST',
+    headers: { 'content-type': 'application/octet-stream', ...headers },
+    responseBytesMax: RESPONSE_BYTES_MAX,
+    ...(signal === undefined ? {} : { signal }),
+  });
 }

@@ -230,3 +230,10 @@ function isNodeStatus(value: unknown): value is NodeStatus {
     typeof field(field(value, 'configuration'), 'phase') === 'string'
   );
 }
+
+/** The nodes whose release does not know a level, after the leader has refused a command of that level. */
+export function namesBelow(level: number, reports: readonly ServerReport[]): readonly string[] {
+  const statuses = reports.flatMap((report) => (report.type === 'status' ? report.status : []));
+  const names = new Set(statuses.filter(({ levelMax = 0 }) => levelMax < level).map(({ name }) => name));
+  return names.size === 0 ? ['the leader'] : [...names];
+}

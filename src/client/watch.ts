@@ -24,6 +24,11 @@ export type WatchOptions = WatchTarget & {
    * before the call.
    */
   readonly from?: number;
+  /**
+   * Accept several changes with the same index, as from a transaction. All but the last have `more`, and none is reported
+   * before all have arrived. Without it, the watch ends with `unsupported` at an entry that changes two of its keys.
+   */
+  readonly together?: boolean;
   /** Ends the watch without an error. */
   readonly signal?: AbortSignal;
   /**
@@ -147,6 +152,7 @@ class ClusterWatch {
   #open(server: string): Promise<StreamResponse> {
     const query = new URLSearchParams(this.#target);
     if (this.#next !== undefined) query.set('from', String(this.#next));
+    if (this.#options.together === true) query.set('together', 'true');
     const leftMs = this.#phase === 'starting' ? this.#timeoutMs - this.#sinceProgressMs() : WATCH_SILENCE_MS;
     return openStream(this.#client.agents, {
       server,
@@ -160,6 +166,7 @@ class ClusterWatch {
 
   async *#read(server: string, response: StreamResponse): AsyncGenerator<WatchEvent, ServerFailure> {
     let goodMs = performance.now();
+    const ofEntry: WatchEvent[] = [];
     for await (const text of response.lines()) {
       const line = jsonIn(utf8(text));
       if (!isWatchLine(line))
@@ -167,10 +174,7 @@ class ClusterWatch {
       switch (line.type) {
         case 'put':
         case 'delete':
-          // A server may repeat a change.
-          if (this.#next !== undefined && line.index < this.#next) break;
-          this.#advance(server, line.index);
-          yield line;
+          yield* this.#collect(server, line, ofEntry);
           break;
         case 'heartbeat': {
           const knowsLeader = line.leaderId !== null;
@@ -193,6 +197,16 @@ class ClusterWatch {
       this.#lastProgressMs = goodMs;
     }
     return broken(server, new Error('it ended the watch'));
+  }
+
+  /** Adds a change to those of its entry, and takes them out when they are complete. */
+  #collect(server: string, change: WatchEvent, ofEntry: WatchEvent[]): readonly WatchEvent[] {
+    // A server may repeat a change.
+    if (this.#next !== undefined && change.index < this.#next) return [];
+    ofEntry.push(change);
+    if (change.more === true) return [];
+    this.#advance(server, change.index);
+    return ofEntry.splice(0);
   }
 
   /** Records that a server has sent everything up to `index`. */
