@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base-command.ts';
 import { requireCluster } from '../cli/find-cluster.ts';
-import { dirFlags, seconds } from '../cli/flags.ts';
+import { dirFlags, seconds, wholeNumber } from '../cli/flags.ts';
 import { jsonLine } from '../cli/json.ts';
 import { LiveArea } from '../cli/live-area.ts';
 import { writeNewFile } from '../cli/new-file.ts';
@@ -19,6 +19,7 @@ import { Chaos, type ChaosReport } from '../testing/chaos/chaos.ts';
 import { healthyCluster } from '../testing/chaos/healthy-cluster.ts';
 
 const DURATION_MS = 60_000;
+const LOCK_CLIENTS = 4;
 const REFRESH_MS = 500;
 
 /** The time between two overviews of a recording: most faults are short. */
@@ -29,7 +30,8 @@ export class ChaosCommand extends BaseCommand {
 
   static override description =
     prose`Kills, pauses and isolates nodes, and changes their votes. Then it repairs everything, and checks that no
-acknowledged write is lost and that the history of the clients is linearizable. The exit code is 4 if a check fails,
+acknowledged write is lost, that the history of the clients is linearizable, and that a lock has one holder at a time.
+The exit code is 4 if a check fails,
 and 5 if the cluster does not recover. The keys of the clients begin with chaos/, and are deleted if all checks pass.
 Ctrl-C ends the faults early.`;
 
@@ -42,6 +44,12 @@ Ctrl-C ends the faults early.`;
     duration: seconds({
       char: 'd',
       description: `How long faults happen. Default: ${DURATION_MS / 1_000}.`,
+    }),
+    'lock-clients': wholeNumber({
+      min: 0,
+      max: 1_000,
+      description: `How many clients compete for one lock. Default: ${LOCK_CLIENTS}.`,
+      helpValue: 'N',
     }),
     history: Flags.custom<string>({
       description:
@@ -64,6 +72,7 @@ Ctrl-C ends the faults early.`;
     const chaos = new Chaos({
       cluster,
       durationMs,
+      lockClients: flags['lock-clients'] ?? LOCK_CLIENTS,
       stop: stop.signal,
       actions: await chaosActions(cluster),
       note: (sentence) => {

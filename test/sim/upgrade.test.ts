@@ -62,7 +62,7 @@ describe('a cluster that is upgraded node by node', () => {
     expect(await outcomeOf(cluster, serverOf(await nextLeader(cluster)).command(SET))).toBe('unsupported');
 
     await restart(third, NEXT_RELEASE);
-    expect(await finish()).toMatchObject({ level: 1 });
+    expect(await finish()).toMatchObject({ level: NEXT_RELEASE });
     await outcomeOf(cluster, serverOf(await nextLeader(cluster)).command(SET));
     await runUntil(cluster, SETTLE_MS_MAX, () => cluster.nodes.every(isCurrent));
     for (const node of cluster.nodes) expect(await valueAt(node, 'color')).toBe('blue');
@@ -109,7 +109,7 @@ describe('a cluster that is upgraded node by node', () => {
     expect(node.failure?.code).toBe('unsupported');
     expect(node.disk.files()).toEqual(files);
     await restart(node, NEXT_RELEASE);
-    expect(statusOf(node)?.level).toBe(1);
+    expect(statusOf(node)?.level).toBe(NEXT_RELEASE);
   });
 
   it("gives a node that is behind the new level with the leader's snapshot", async () => {
@@ -118,7 +118,7 @@ describe('a cluster that is upgraded node by node', () => {
     const behind = cluster.nodes.find((node) => node !== cluster.leader()) as SimNode;
     // The leader hears it, but it gets nothing.
     cluster.isCut = (_, to) => to === behind;
-    expect(await finish()).toMatchObject({ level: 1 });
+    expect(await finish()).toMatchObject({ level: NEXT_RELEASE });
     cluster.kill(behind);
     cluster.isCut = () => false;
     for (let i = 0; i < 200; i++) await outcomeOf(cluster, serverOf(await nextLeader(cluster)).command(SET));
@@ -128,7 +128,7 @@ describe('a cluster that is upgraded node by node', () => {
     expect(behind.failure?.code).toBe('unsupported');
 
     await restart(behind, NEXT_RELEASE);
-    expect(statusOf(behind)?.level).toBe(1);
+    expect(statusOf(behind)?.level).toBe(NEXT_RELEASE);
     expect(await valueAt(behind, 'color')).toBe('blue');
     expect(cluster.applied.filter(({ node }) => node === behind.id).length).toBeLessThan(200);
   });
@@ -186,6 +186,6 @@ describe('the check of what nodes apply', () => {
   it('finds a command that has an effect below its level', () => {
     expect(broken(applied({ command: SET }))).toEqual(['upgrades']);
     expect(broken(applied({ command: SET, response: utf8('{"ok":false}') }))).toEqual([undefined]);
-    expect(broken(applied({ command: SET, level: 1 }))).toEqual([undefined]);
+    expect(broken(applied({ command: SET, level: NEXT_RELEASE }))).toEqual([undefined]);
   });
 });

@@ -27,6 +27,7 @@ export function chaosSummary({
   writes,
   linearizable,
   longestGap,
+  locks,
   violation,
   keptKeys,
 }: ChaosReport): string {
@@ -40,6 +41,9 @@ export function chaosSummary({
     `Acknowledged writes: ${acknowledged.toLocaleString('en')}, ${lossText(lost)}. ` +
       `${unanswered.toLocaleString('en')} more were not answered.`,
     `Linearizable: ${linearizable === null ? 'undecided: there are too many possible orders' : linearizable ? 'yes' : 'no'}.`,
+    locks.taken === 0
+      ? 'Locks: not tested.'
+      : `A lock was taken ${counted(locks.taken, 'time')}, and ${locks.abandoned} of its holders died. Transactions: ${locks.transactions} applied, ${locks.fenced} refused for an old token.`,
     `Longest time without an acknowledged write: ${(longestGap.ms / 1_000).toFixed(1)} s, after this: ${longestGap.after}.`,
     ...(keptKeys === null ? [] : [`The keys of the clients were kept: raft kv list ${keptKeys}`]),
   ].join('\n');

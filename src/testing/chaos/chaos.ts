@@ -5,20 +5,25 @@ import { type Membership, membershipOf } from '../../api/membership-plan.ts';
 import { askStatuses } from '../../client/ask-statuses.ts';
 import { createClient } from '../../client/client.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { createPrng, nextInteger } from '../../lib/prng.ts';
 import { changeMembers } from '../../operate/change-members.ts';
 import { foundIn, requireLeader, viewCluster } from '../../operate/cluster-view.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { until } from '../../operate/local/until.ts';
+import { systemClock } from '../../raft/clock.ts';
 import { type Action, History, type Operation } from '../check/history.ts';
 import { checkLinearizability, type Linearizability } from '../check/linearizability.ts';
+import { type LockReport, LockWorkload } from '../check/lock-workload.ts';
 import { ChaosClient, readAll } from './client.ts';
 import { type ChaosActions, chooseFault } from './faults.ts';
 
 export interface ChaosOptions {
   readonly cluster: Cluster;
   readonly durationMs: number;
+  /** How many more clients compete for a lock. */
+  readonly lockClients: number;
   readonly actions: ChaosActions;
   /** Ends the faults early. The cluster is repaired and checked all the same. */
   readonly stop: AbortSignal;
@@ -42,6 +47,7 @@ export interface ChaosReport {
   readonly linearizable: boolean | null;
   /** The longest time in which no write of any client was acknowledged. */
   readonly longestGap: { readonly ms: number; readonly after: string };
+  readonly locks: LockReport;
   readonly violation: ChaosViolation | null;
   /** The beginning of the clients' keys, if they were not deleted. */
   readonly keptKeys: string | null;
@@ -59,6 +65,9 @@ const CLIENTS = 8;
 /** The number of the client that reads all keys in the end. */
 export const FINAL_CHECK = CLIENTS;
 
+/** Some faults last longer than this, and some do not. In milliseconds. */
+const LOCK_TTL_MS = 3_000;
+
 /** How long a fault lasts, and how long nothing happens before the next one, in milliseconds. */
 const FAULT_MS = [500, 3_000] as const;
 const PAUSE_MS = [100, 1_500] as const;
@@ -73,6 +82,7 @@ export class Chaos {
   readonly #prefix = `chaos/${randomUUID().slice(0, 8)}/`;
   readonly #prng = createPrng(randomUUID());
   readonly #startedMs = performance.now();
+  readonly #locks: LockWorkload;
   #faults = 0;
   #last = 'the start';
   #acknowledgedMs = performance.now();
@@ -83,6 +93,16 @@ export class Chaos {
 
   constructor(options: ChaosOptions) {
     this.#options = options;
+    this.#locks = new LockWorkload({
+      clients: options.lockClients,
+      firstClient: FINAL_CHECK + 1,
+      prefix: this.#prefix,
+      ttlMs: LOCK_TTL_MS,
+      clock: systemClock,
+      prng: this.#prng,
+      history: this.history,
+      connect: () => this.#client(CLIENT_TIMEOUT_MS),
+    });
   }
 
   progress(): { readonly elapsedMs: number; readonly answered: number } {
@@ -97,7 +117,9 @@ export class Chaos {
     stop.addEventListener('abort', () => noFaults.abort());
     const timer = setTimeout(() => noFaults.abort(), durationMs);
     const noClients = new AbortController();
-    const clients = Promise.all(this.#clients().map((client) => client.run(noClients.signal)));
+    const clients = Promise.all(
+      [...this.#clients(), this.#locks].map((client) => client.run(noClients.signal)),
+    );
     // Whatever happens, the nodes are repaired first.
     clients.catch(() => noFaults.abort());
     const problem = await this.#cause(noFaults.signal).then(
@@ -196,7 +218,7 @@ export class Chaos {
     const problem = lost instanceof RaftError ? lost : undefined;
     const missing = lost instanceof RaftError ? null : lost;
     const verdict = checkLinearizability(operations);
-    const violation = violationIn(verdict, problem, missing ?? []);
+    const violation = violationIn(verdict, problem, missing ?? [], this.#locks.violation);
     const isClean =
       violation === null &&
       (await this.#clean().then(
@@ -213,6 +235,7 @@ export class Chaos {
       },
       linearizable: verdict.type === 'undecided' ? null : verdict.type === 'linearizable',
       longestGap: this.#longestGap,
+      locks: this.#locks.report,
       violation,
       keptKeys: isClean ? null : this.#prefix,
     };
@@ -236,12 +259,12 @@ export class Chaos {
     raft.close();
   }
 
-  #client() {
+  #client(timeoutMs = RECOVERY_MS_MAX) {
     const { nodes, credentials } = this.#options.cluster;
     return createClient({
       servers: nodes.map(({ url }) => url),
       credentials,
-      timeoutMs: RECOVERY_MS_MAX,
+      timeoutMs,
     });
   }
 }
@@ -250,12 +273,14 @@ function violationIn(
   verdict: Linearizability,
   problem: RaftError | undefined,
   lost: readonly string[],
+  ofLocks: string | undefined,
 ): ChaosViolation | null {
   if (verdict.type === 'violated') {
     const { key, operations } = verdict;
     const detail = `No order of the requests explains what clients saw of the key ${key}.`;
     return { kind: 'safety', detail, operations };
   }
+  if (ofLocks !== undefined) return { kind: 'safety', detail: ofLocks, operations: [] };
   if (lost.length > 0) return { kind: 'safety', detail: 'Acknowledged writes are missing.', operations: [] };
   return problem === undefined ? null : { kind: 'liveness', detail: problem.message, operations: [] };
 }

@@ -331,21 +331,13 @@ export class SimCluster {
 
   #observed(node: SimNode): BuiltInMachine {
     const machine = this.#options.createMachine(node.program);
-    return {
-      get stateBytes() {
-        return machine.stateBytes ?? 0;
-      },
-      canGrow: (command) => machine.canGrow?.(command) ?? true,
-      neededLevel: (command) => machine.neededLevel?.(command) ?? 0,
-      apply: (index, command, level = 0) => {
-        const response = machine.apply(index, command, level);
-        this.applied.push({ node: node.id, index, command, level, response });
-        return response;
-      },
-      query: (query) => machine.query(query),
-      snapshot: () => machine.snapshot?.() ?? [],
-      restore: (snapshot, index) => machine.restore?.(snapshot, index),
+    const apply = machine.apply.bind(machine);
+    machine.apply = (index, command, level = 0, timeMs = 0) => {
+      const response = apply(index, command, level, timeMs);
+      this.applied.push({ node: node.id, index, command, level, response });
+      return response;
     };
+    return machine;
   }
 }
 

@@ -1,19 +1,21 @@
 import { startsWith, utf8 } from '../../lib/bytes.ts';
 import { nextChance, nextInteger, type Prng } from '../../lib/prng.ts';
 import { KvMachine } from '../../raft/machine/kv.ts';
+import { neededLevelOf } from '../../raft/machine/kv-command.ts';
 import type { LogIndex } from '../../raft/model/brands.ts';
+import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { BuiltInMachine } from '../../raft/state-machine.ts';
 
 /** The releases of a simulated upgrade, by the highest level that they know. */
 export const OLD_RELEASE = 0;
-export const NEXT_RELEASE = 1;
+export const NEXT_RELEASE = LEVEL_MAX;
 
 const SET_HEAD = utf8('{"op":"set",');
 const PUT_HEAD = utf8('{"op":"put",');
 
 /** The level that a command needs. */
 export function levelOfCommand(command: Uint8Array): number {
-  return startsWith(command, SET_HEAD) ? NEXT_RELEASE : OLD_RELEASE;
+  return startsWith(command, SET_HEAD) ? NEXT_RELEASE : neededLevelOf(command);
 }
 
 /**
@@ -25,8 +27,8 @@ class NextKvMachine extends KvMachine {
     return levelOfCommand(command);
   }
 
-  override apply(index: LogIndex, command: Uint8Array, level = 0): Uint8Array {
-    return super.apply(index, level < levelOfCommand(command) ? command : translated(command), level);
+  override apply(index: LogIndex, command: Uint8Array, level = 0, timeMs = 0): Uint8Array {
+    return super.apply(index, level < levelOfCommand(command) ? command : translated(command), level, timeMs);
   }
 
   override canGrow(command: Uint8Array): boolean {

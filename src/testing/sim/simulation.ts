@@ -4,12 +4,14 @@ import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { createPrng, nextInteger } from '../../lib/prng.ts';
 import { History } from '../check/history.ts';
 import { checkLinearizability, type Linearizability } from '../check/linearizability.ts';
+import { LockWorkload } from '../check/lock-workload.ts';
 import { AppliedCheck } from './applied-check.ts';
 import { SimCluster, type SimNode, statusOf } from './cluster.ts';
+import { SimCoordinator } from './coordinator.ts';
 import { type Fault, FaultInjector, mergePlans, planFaults, planUpgrades } from './faults.ts';
 import { finishUpgrade, rejoin } from './operator.ts';
 import { createMachineOf, firstReleases, NEXT_RELEASE } from './releases.ts';
-import { SimClient } from './workload.ts';
+import { chooseNode, SimClient } from './workload.ts';
 
 export interface SimulationOptions {
   readonly seed: number;
@@ -79,6 +81,7 @@ class Simulation {
   readonly #plan: readonly Fault[];
   readonly #history = new History();
   readonly #clients: readonly SimClient[];
+  readonly #locks: LockWorkload;
   readonly #transcript: string[] = [];
   readonly #begun: { readonly atMs: number; readonly words: string }[] = [];
   readonly #leaders = new Map<number, SimNode>();
@@ -123,13 +126,24 @@ class Simulation {
       const parts = { cluster: this.#cluster, history: this.#history };
       return new SimClient(i, { ...parts, prng: createPrng(`client ${seed} ${i}`) });
     });
+    this.#locks = new LockWorkload({
+      clients: 3,
+      firstClient: CLIENTS,
+      prefix: '',
+      ttlMs: nextInteger(prng, 1_000, 3_000),
+      clock: this.#cluster.clock,
+      prng,
+      history: this.#history,
+      connect: () => new SimCoordinator(this.#cluster, () => chooseNode(this.#cluster, prng)),
+    });
   }
 
   async run(): Promise<SimulationReport> {
     const { clock, nodes } = this.#cluster;
     for (const node of nodes) this.#cluster.start(node);
-    const running = this.#clients.map((client) =>
-      client.run().catch((error: unknown) => this.#unexpected(error)),
+    const stop = new AbortController();
+    const running = [...this.#clients.map((client) => client.run()), this.#locks.run(stop.signal)].map(
+      (work) => work.catch((error: unknown) => this.#unexpected(error)),
     );
     await this.#runUntil(this.#options.durationMs, () => false);
     this.#faults.heal();
@@ -141,6 +155,7 @@ class Simulation {
     if (this.#violation === undefined && nodes.some(({ program }) => program === NEXT_RELEASE))
       await this.#finish(finishUpgrade(this.#cluster), 'the upgrade is finished');
     for (const client of this.#clients) client.stop();
+    stop.abort();
     await this.#finish(Promise.all(running), 'the clients end');
     await this.#finish(
       Promise.all(this.#clients.slice(0, 1).map((client) => client.readAll())),
@@ -200,6 +215,7 @@ class Simulation {
 
   /** Paper, figure 3: Election Safety and State Machine Safety. */
   #check(): void {
+    if (this.#locks.violation !== undefined) this.#fail('safety', 'locks', this.#locks.violation);
     for (const node of this.#cluster.nodes) {
       const status = statusOf(node);
       if (node.failure?.code === 'unexpected')

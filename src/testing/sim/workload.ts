@@ -121,7 +121,7 @@ export class SimClient {
   }
 
   async #try(request: Uint8Array, action: Action, place: SessionPlace | undefined): Promise<Attempt> {
-    const { server, program } = this.#choose() ?? {};
+    const { server, program } = chooseNode(this.#cluster, this.#prng) ?? {};
     if (server === undefined) return { type: 'nothing' };
     try {
       const response =
@@ -143,20 +143,17 @@ export class SimClient {
     }
   }
 
-  /**
-   * Any node that believes to be the leader, because a deposed one must notice that it is not. Sometimes any other
-   * node.
-   */
-  #choose(): SimNode | undefined {
-    const running = this.#cluster.nodes.filter(({ server }) => server?.isRunning === true);
-    const leading = running.filter((node) => statusOf(node)?.role === 'leader');
-    const from = leading.length === 0 || nextChance(this.#prng, 0.05) ? running : leading;
-    return from[nextInteger(this.#prng, 0, from.length - 1)];
-  }
-
   #pause(ms: number): Promise<undefined> {
     return new Promise((resolve) => this.#cluster.clock.after(ms, () => resolve(undefined)));
   }
+}
+
+/** Any node that believes to be the leader, because a deposed one must notice that it is not. Sometimes any other node. */
+export function chooseNode({ nodes }: SimCluster, prng: Prng): SimNode | undefined {
+  const running = nodes.filter(({ server }) => server?.isRunning === true);
+  const leading = running.filter((node) => statusOf(node)?.role === 'leader');
+  const from = leading.length === 0 || nextChance(prng, 0.05) ? running : leading;
+  return from[nextInteger(prng, 0, from.length - 1)];
 }
 
 /** `set` is the command of the next release that does the same as `put`. */
