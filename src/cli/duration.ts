@@ -1,3 +1,4 @@
+import { LEASE_TTL_MS_MAX } from '../lib/limits.ts';
 import { usage } from './values.ts';
 
 /** Each unit as it can be written, and its milliseconds. */
@@ -29,10 +30,21 @@ export function durationMs(text: string): number | undefined {
 
 /** A duration above 0 in milliseconds. A number without a unit is in seconds. */
 export function parseSeconds(text: string): number {
-  const given = text.trim();
-  const milliseconds = durationMs(/^\d+(\.\d{1,3})?$/.test(given) ? `${given}s` : given) ?? 0;
+  const milliseconds = secondsOrDurationMs(text) ?? 0;
   if (milliseconds >= 1 && milliseconds <= SECONDS_MAX * 1000) return milliseconds;
   throw usage(
     `Expected a number of seconds above 0, at most ${SECONDS_MAX}, or a time such as 1m30s, not "${text}".`,
   );
+}
+
+/** As `parseSeconds`, but from `minMs` up to a year. */
+export function parseLongTime(text: string, minMs = 0): number {
+  const milliseconds = secondsOrDurationMs(text) ?? -1;
+  if (milliseconds >= minMs && milliseconds <= LEASE_TTL_MS_MAX) return milliseconds;
+  throw usage(`Expected a time from ${minMs / 1_000}s to 365d, such as 30s or 1h30m, not "${text}".`);
+}
+
+function secondsOrDurationMs(text: string): number | undefined {
+  const given = text.trim();
+  return durationMs(/^\d+(\.\d{1,3})?$/.test(given) ? `${given}s` : given);
 }

@@ -1,10 +1,10 @@
 import type { Command } from '@oclif/core/command';
 import * as Flags from '@oclif/core/flags';
-import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
+import { CLIENT_TIMEOUT_MS, LEASE_TTL_MS_MIN } from '../lib/limits.ts';
 import type { Scheme } from '../lib/node-url.ts';
 import { DEFAULT_CLUSTER_DIR } from '../operate/local/names.ts';
 import { tlsVariable } from './cluster-flags.ts';
-import { parseSeconds } from './duration.ts';
+import { parseLongTime, parseSeconds } from './duration.ts';
 import { parseSize } from './size.ts';
 import { parseDirectory, parseNodeUrls, parseTlsFiles, parseWholeNumber } from './values.ts';
 
@@ -32,6 +32,18 @@ export const dirFlags = {
 export const seconds = Flags.custom<number>({
   helpValue: 'SECONDS',
   parse: async (text) => parseSeconds(text),
+});
+
+/** A duration of up to a year, parsed to milliseconds. */
+export const longTime = Flags.custom<number>({
+  helpValue: 'TIME',
+  parse: async (text) => parseLongTime(text),
+});
+
+/** The same for the time of a lease. */
+export const leaseTime = Flags.custom<number>({
+  helpValue: 'TIME',
+  parse: async (text) => parseLongTime(text, LEASE_TTL_MS_MIN),
 });
 
 export const timeoutFlags = {

@@ -1,10 +1,12 @@
 import * as Args from '@oclif/core/args';
 import type { RaftClient } from '../client/client-types.ts';
-import { field, jsonIn } from '../http/json.ts';
+import { answerIn, otherMachine } from '../client/kv-answer.ts';
+import { field } from '../http/json.ts';
 import { strictTextOf, utf8 } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
 import { encodingOf } from '../lib/saved-text.ts';
 import { SAVE_AS_UTF8 } from '../raft/machine/typed-command.ts';
+import { conditionWords, type Transaction } from '../raft/model/transaction.ts';
 import type { Consistency } from '../raft/service.ts';
 import { readStandardInput } from './standard-input.ts';
 import { STREAM, usage } from './values.ts';
@@ -25,6 +27,17 @@ export async function sendKv(
 ): Promise<{ readonly answer: unknown; readonly index: number }> {
   const { index, response } = await client.command(utf8(JSON.stringify(command)));
   return { answer: answerIn(response), index };
+}
+
+/** Applies a transaction. Throws `answered-no` if a condition does not hold. */
+export async function transact(
+  client: RaftClient,
+  transaction: Transaction,
+): Promise<{ readonly index: number }> {
+  const result = await client.transaction(transaction);
+  if (result.applied) return result;
+  const failed = result.failed.map(conditionWords).join(', nor that ');
+  throw new RaftError('answered-no', `Nothing was changed: it is not true that ${failed}.`);
 }
 
 /** Queries the key-value store without a log entry. */
@@ -64,31 +77,4 @@ export function itemsField(answer: unknown): readonly KvItem[] {
     value: textField(item, 'value'),
     index: numberField(item, 'index'),
   }));
-}
-
-function answerIn(response: Uint8Array): unknown {
-  throwIfRefused(response);
-  const answer = jsonIn(response);
-  if (field(answer, 'ok') !== true) throw otherMachine();
-  return answer;
-}
-
-/** Throws `machine-error` if the state machine refused the command. */
-export function throwIfRefused(response: Uint8Array): void {
-  const message = refusalIn(response);
-  if (message !== undefined)
-    throw new RaftError('machine-error', `The state machine refused the command: ${message}.`);
-}
-
-/** The message of a response like `{"ok":false,"error":{"message"}}`. */
-export function refusalIn(response: Uint8Array): string | undefined {
-  const answer = jsonIn(response);
-  const message = field(field(answer, 'error'), 'message');
-  return field(answer, 'ok') === false && typeof message === 'string' ? message : undefined;
-}
-
-function otherMachine(): RaftError {
-  return new RaftError('machine-error', 'This cluster does not run the key-value store.', {
-    suggestions: ['Use commands that its state machine understands: raft command --help'],
-  });
 }

@@ -2,6 +2,7 @@ import { fileURLToPath } from 'node:url';
 import type { Interfaces } from '@oclif/core';
 import { flush } from '@oclif/core/flush';
 import { run } from '@oclif/core/run';
+import { keepUserEnvironment } from './environment.ts';
 import { failureJson, failureOf, failureText, isUnknownCommand, requestedExitCode } from './failure.ts';
 import { jsonLine } from './json.ts';
 import { commandNames, unknownCommand } from './unknown-command.ts';
@@ -9,12 +10,15 @@ import { commandNames, unknownCommand } from './unknown-command.ts';
 export interface Program {
   /** The directory of package.json, as a file URL. */
   readonly root: URL;
+  /** The variables of the process, before any was changed. */
+  readonly environment?: NodeJS.ProcessEnv;
   /** Replaces package.json and the manifest, to run from the sources. */
   readonly plugins?: Map<string, Interfaces.Plugin>;
 }
 
 /** Runs the command line. Commands report their own failures; this reports those before a command runs. */
 export async function main(args: readonly string[], program: Program): Promise<void> {
+  keepUserEnvironment(program.environment ?? process.env);
   respectNoColor();
   try {
     await run(asFlags(args), loadOptions(program));

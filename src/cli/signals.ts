@@ -14,6 +14,6 @@ export function onEndingSignal(handler: (signal: EndingSignal) => void): () => v
 }
 
 /** The exit code that shells use for a signal: 130 for SIGINT, 143 for SIGTERM, 129 for SIGHUP. */
-export function signalExitCode(signal: EndingSignal): number {
+export function signalExitCode(signal: NodeJS.Signals): number {
   return 128 + constants.signals[signal];
 }

@@ -19,7 +19,7 @@ export function problemOf(call: string, kind: 'complete' | 'mentioned'): string 
   if (call === '--version') return undefined;
   const words = wordsOf(call);
   if (words.at(-1) === '--help') return problemWithHelp(words.slice(0, -1));
-  const end = words.findIndex((word) => !/^[a-z]+$/.test(word));
+  const end = words.findIndex((word) => !/^[a-z][a-z-]*$/.test(word));
   const names = words.slice(0, end === -1 ? words.length : end);
   const command = commands
     .filter(({ id }) => `${names.join(':')}:`.startsWith(`${id}:`))
@@ -45,6 +45,8 @@ function problemWithRest(
   let count = 0;
   for (let at = 0; at < words.length; at++) {
     const word = words[at] ?? '';
+    // The rest belongs to another program.
+    if (word === '--') break;
     if (!/^-./.test(word)) {
       count++;
       continue;

@@ -36,7 +36,8 @@ pipe or a file is exactly the value, without a trailing newline.`;
     if (field(answer, 'found') !== true)
       throw new RaftError('answered-no', `The key "${key}" does not exist.`);
     const value = textField(answer, 'value');
-    if (this.jsonEnabled()) this.printJson({ key, value, index: numberField(answer, 'index') });
+    if (this.jsonEnabled())
+      this.printJson({ key, value, index: numberField(answer, 'index'), lease: field(answer, 'lease') });
     else if (process.stdout.isTTY) this.print(linesFor(value));
     else await this.write(value);
   }

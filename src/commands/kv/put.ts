@@ -1,20 +1,26 @@
 import * as Args from '@oclif/core/args';
+import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/find-cluster.ts';
-import { serverFlags, timeoutFlags } from '../../cli/flags.ts';
-import { keyArgument, sendKv, valueFrom } from '../../cli/kv.ts';
+import { leaseTime, serverFlags, timeoutFlags } from '../../cli/flags.ts';
+import { keyArgument, sendKv, transact, valueFrom } from '../../cli/kv.ts';
 import { onceFlag } from '../../cli/old-flags.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
+import type { RaftClient } from '../../client/client-types.ts';
+import { LEASE_TTL_MS } from '../../lib/limits.ts';
 
 export class KvPut extends BaseCommand {
   static override summary = 'Set the value of a key.';
 
-  static override description = prose`Returns once a majority of the voters has the write on disk.`;
+  static override description =
+    prose`Returns once a majority of the voters has the write on disk. Without --ttl or --keep-alive, the key stays for ever, even if it had a time before.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> greeting hello',
     '<%= config.bin %> <%= command.id %> motd - < motd.txt',
+    '<%= config.bin %> <%= command.id %> maintenance on --ttl 30m',
+    '<%= config.bin %> <%= command.id %> services/web/host-a 10.0.0.5:80 --keep-alive',
   ];
 
   static override args = {
@@ -26,15 +32,50 @@ export class KvPut extends BaseCommand {
     }),
   };
 
-  static override flags = { ...onceFlag, ...serverFlags, ...timeoutFlags };
+  static override flags = {
+    ttl: leaseTime({ description: 'Delete the key after this time. It starts again with each new leader.' }),
+    'keep-alive': Flags.boolean({
+      description: `Keep running, and keep the key as long. If this process dies, the key is deleted after --ttl, by default ${LEASE_TTL_MS / 1_000}s.`,
+    }),
+    ...onceFlag,
+    ...serverFlags,
+    ...timeoutFlags,
+  };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(KvPut);
     const { key } = args;
     const value = await valueFrom(args.value);
+    const { ttl: ttlMs } = flags;
+    if (flags['keep-alive'])
+      return await withClient(flags, (client) => this.#keep(client, key, value, ttlMs));
+    const put = { op: 'put', key, value } as const;
     const { index } = await this.whileSent(() =>
-      withClient(flags, (client) => sendKv(client, { op: 'put', key, value })),
+      withClient(flags, (client) =>
+        ttlMs === undefined ? sendKv(client, put) : transact(client, { changes: [put], ttlMs }),
+      ),
     );
+    this.#printWritten(key, index);
+  }
+
+  async #keep(client: RaftClient, key: string, value: string, ttlMs: number | undefined): Promise<void> {
+    const signalled = new Promise((resolve) => this.takeSignals(resolve));
+    this.continueWithoutOutput();
+    const onChange = (state: 'lost' | 'written'): void =>
+      this.note(
+        state === 'lost'
+          ? 'The lease was lost, so the key may be gone. Trying again.'
+          : 'The key was written again.',
+      );
+    const registration = await client.register(key, value, { ttlMs, onChange });
+    this.#printWritten(key, registration.index);
+    if (process.stderr.isTTY) this.note('Press Ctrl-C to delete it.');
+    await signalled;
+    if (!(await registration.release()))
+      this.note('The cluster has not confirmed that the key is deleted. It will expire.');
+  }
+
+  #printWritten(key: string, index: number): void {
     this.printResult({ key, index }, () => `${lineFor(key)} was written at index ${index}`);
   }
 }

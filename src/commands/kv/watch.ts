@@ -15,7 +15,8 @@ export class KvWatch extends BaseCommand {
   static override summary = 'Print changes to keys as they happen.';
 
   static override description =
-    prose`Prints each change once and in log order, even if nodes fail: its index, put or delete, the key and the value. The exit
+    prose`Prints each change once and in log order, even if nodes fail: its index, put or delete, the key and the value. The changes of a
+transaction have the same index. The exit
 code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the command.`;
 
   static override examples = [
@@ -39,7 +40,7 @@ code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the 
     count: wholeNumber({
       min: 1,
       max: Number.MAX_SAFE_INTEGER,
-      description: 'Exit after this many changes.',
+      description: 'Exit after this many changes, but not in the middle of a transaction.',
       helpValue: 'N',
     }),
     ...serverFlags,
@@ -54,19 +55,24 @@ code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the 
     const target = key === undefined ? { prefix } : { key };
     await withClient(flags, async (client) => {
       const onNotice = (notice: WatchNotice): void => this.#note(notice, target);
-      const watch = client.watch({ ...target, onNotice, ...(from === undefined ? {} : { from }) });
+      const watch = client.watch({
+        ...target,
+        onNotice,
+        together: true,
+        ...(from === undefined ? {} : { from }),
+      });
       let shown = 0;
       for await (const event of watch) {
         await this.#show(event);
         shown++;
-        if (shown === count) break;
+        if (count !== undefined && shown >= count && event.more !== true) break;
       }
     });
   }
 
   async #show(event: WatchEvent): Promise<void> {
-    const { type, index, key, value } = event;
-    if (this.jsonEnabled()) await this.writeJson({ index, type, key, value });
+    const { type, index, key, value, more } = event;
+    if (this.jsonEnabled()) await this.writeJson({ index, type, key, value, more });
     else await this.write(`${index} ${type} ${lineFor(key)}${value === null ? '' : ` ${lineFor(value)}`}\n`);
   }
 

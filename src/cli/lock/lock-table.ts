@@ -1,0 +1,23 @@
+import { localTime } from '../../inspect/time-text.ts';
+import { harmlessLine } from '../../lib/terminal-escape.ts';
+import type { LockState } from '../../raft/model/lock.ts';
+import { type Column, renderTable } from '../table.ts';
+
+const COLUMNS: readonly Column[] = [
+  ...['lock', 'slot', 'holder', 'since'].map((title) => ({ title })),
+  ...['token', 'lease', 'waiting'].map((title): Column => ({ title, align: 'right' })),
+];
+
+/** A row for each holder. */
+export function lockTable(locks: readonly LockState[]): string {
+  const rows = locks.flatMap(({ name, slots, holders, waiting }) =>
+    holders.map(({ slot, owner, sinceMs, token, lease }) => [
+      harmlessLine(name),
+      `${slot}/${slots}`,
+      harmlessLine(owner),
+      localTime(sinceMs),
+      ...[token, lease, waiting].map(String),
+    ]),
+  );
+  return renderTable(COLUMNS, rows);
+}

@@ -1,0 +1,19 @@
+import { BaseCommand } from '../cli/base-command.ts';
+import { standGuard } from '../cli/lock/guard.ts';
+
+export class GuardCommand extends BaseCommand {
+  static override hidden = true;
+
+  static override summary = 'End the command of a raft lock that was killed or stopped.';
+
+  static override description = 'Only raft lock starts it.';
+
+  static override examples = ['<%= config.bin %> <%= command.id %>'];
+
+  async run(): Promise<void> {
+    await this.parse(GuardCommand);
+    // A service manager signals all processes at once. This one has to be the last.
+    this.takeSignals(() => {});
+    if (!process.stdin.isTTY) await standGuard(process.stdin);
+  }
+}

@@ -1,0 +1,66 @@
+import * as Args from '@oclif/core/args';
+import { BaseCommand } from '../../cli/base-command.ts';
+import { SEE_HELP } from '../../cli/failure.ts';
+import { withClient } from '../../cli/find-cluster.ts';
+import { leaseTime, serverFlags, timeoutFlags } from '../../cli/flags.ts';
+import { transact } from '../../cli/kv.ts';
+import { prose } from '../../cli/prose.ts';
+import { fileContent, readStandardInput } from '../../cli/standard-input.ts';
+import { transactionFlags, transactionIn } from '../../cli/transaction-flags.ts';
+import { STREAM, usage } from '../../cli/values.ts';
+
+export class KvTxn extends BaseCommand {
+  static override summary = 'Change several keys at once, if all conditions hold.';
+
+  static override description =
+    prose`All changes take effect in one log entry, or none does. The exit code is 3 if a condition does not hold. Each flag for a
+condition or a change can be repeated. For keys that contain "=", give the transaction as JSON.`;
+
+  static override examples = [
+    '<%= config.bin %> <%= command.id %> --if ann=10 --if bob=0 --put ann=7 --put bob=3',
+    '<%= config.bin %> <%= command.id %> --if-lock deploy=42 --put version=1.4 --delete pending',
+    '<%= config.bin %> <%= command.id %> - < transaction.json',
+  ];
+
+  static override args = {
+    file: Args.string({
+      description:
+        'A file with {"conditions":[…],"changes":[…]}, or - for standard input. The flags add to it.',
+      ignoreStdin: true,
+    }),
+  };
+
+  static override flags = {
+    ...transactionFlags,
+    ttl: leaseTime({ description: 'Delete the keys that it sets after this time.' }),
+    ...serverFlags,
+    ...timeoutFlags,
+  };
+
+  async run(): Promise<void> {
+    const {
+      args: { file },
+      flags,
+    } = await this.parse(KvTxn);
+    const given =
+      file === undefined
+        ? undefined
+        : transactionIn(await (file === STREAM ? readStandardInput() : fileContent(file)));
+    const conditions = [
+      given?.conditions,
+      flags.if,
+      flags['if-index'],
+      flags['if-exists'],
+      flags['if-absent'],
+      flags['if-lock'],
+    ].flatMap((each) => each ?? []);
+    const changes = [given?.changes, flags.put, flags.delete].flatMap((each) => each ?? []);
+    if (conditions.length + changes.length === 0)
+      throw usage('Give --put, --delete or a condition.', [SEE_HELP]);
+    const transaction = { conditions, changes, ttlMs: flags.ttl ?? given?.ttlMs, lease: given?.lease };
+    const { index } = await this.whileSent(() =>
+      withClient(flags, (client) => transact(client, transaction)),
+    );
+    this.printResult({ index }, () => `The transaction was applied at index ${index}`);
+  }
+}
