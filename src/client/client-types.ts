@@ -5,6 +5,8 @@ import type {
   Consistency,
   MembershipRequest,
   MembershipResult,
+  ReservationRequest,
+  ReservationResult,
   TransferResult,
   UpgradeResult,
 } from '../raft/service.ts';
@@ -98,6 +100,8 @@ export interface RaftClient extends Coordination {
   transferLeadership(target: NodeId | null, options?: CallOptions): Promise<TransferResult>;
   /** Allows what a new version adds, after all nodes were upgraded. Errors: those of `RaftService.finishUpgrade`. */
   finishUpgrade(options?: CallOptions): Promise<UpgradeResult>;
+  /** See `RaftService.reserveStop`. The leader must be among the servers. */
+  reserveStop(request: ReservationRequest, options?: CallOptions): Promise<ReservationResult>;
   /** Errors: `no-leader`, `unreachable`. */
   leader(options?: CallOptions): Promise<Leader>;
   /**

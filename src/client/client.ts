@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import { sessionHeaders } from '../api/command-headers.ts';
 import { indexResultIn, membershipJson, transferResultIn, upgradeResultIn } from '../api/membership.ts';
+import { reservationResultIn } from '../api/reservation.ts';
 import type { NodeStatus, WatchEvent } from '../api/schema.ts';
 import { Agents, ExpectedCluster } from '../http/agents.ts';
 import type { Exchange } from '../http/exchange.ts';
@@ -23,6 +24,8 @@ import type {
   CommandResult,
   MembershipRequest,
   MembershipResult,
+  ReservationRequest,
+  ReservationResult,
   TransferResult,
   UpgradeResult,
 } from '../raft/service.ts';
@@ -205,6 +208,10 @@ class HttpClient extends Coordinator implements RaftClient {
 
   async finishUpgrade(options: CallOptions = {}): Promise<UpgradeResult> {
     return this.#administer('upgrade', PATHS.upgrade, {}, options, upgradeResultIn);
+  }
+
+  async reserveStop(request: ReservationRequest, options: CallOptions = {}): Promise<ReservationResult> {
+    return this.#administer('change', PATHS.reserve, request, options, reservationResultIn);
   }
 
   watch(options: WatchOptions): AsyncIterable<WatchEvent> {

@@ -24,7 +24,6 @@ export async function* fetchSnapshot(
       const times = {
         answerMs: timeoutMs,
         silenceMs: WATCH_SILENCE_MS,
-        signal: new AbortController().signal,
       };
       const call = { server, path: PATHS.snapshot, headers: {}, ...times };
       const response = await openStream(agents, call).catch((error: unknown) => {

@@ -16,7 +16,7 @@ export interface StreamCall {
   readonly answerMs: number;
   /** The stream fails if nothing arrives for this long while its reader waits, in milliseconds. */
   readonly silenceMs: number;
-  readonly signal: AbortSignal;
+  readonly signal?: AbortSignal;
 }
 
 export interface StreamResponse {

@@ -12,6 +12,8 @@ export interface WholeFileOptions {
   readonly mode?: number;
   /** Is called with the temporary path when the file is whole and synced. If this throws, the file never gets its name. */
   readonly beforeNaming?: (temporary: string) => Promise<unknown>;
+  /** The same for a new file whose content decides its name. Returns another path in the same directory. */
+  readonly nameOf?: (temporary: string) => Promise<string>;
 }
 
 /**
@@ -21,7 +23,7 @@ export interface WholeFileOptions {
 export async function writeWhole(
   path: string,
   pieces: AsyncIterable<string | Uint8Array> | Iterable<string | Uint8Array>,
-  { replaces = false, mode, beforeNaming }: WholeFileOptions = {},
+  { replaces = false, mode, beforeNaming, nameOf }: WholeFileOptions = {},
 ): Promise<void> {
   const before = await (replaces ? stat(path) : lstat(path)).catch(() => undefined);
   if (before !== undefined && !replaces) throw alreadyExists(path);
@@ -34,7 +36,7 @@ export async function writeWhole(
     await writeSynced(temporary, pieces, { before, mode });
     await beforeNaming?.(temporary);
     if (replaces) await rename(temporary, path);
-    else await nameNew(temporary, path);
+    else await nameNew(temporary, (await nameOf?.(temporary)) ?? path);
   } finally {
     process.off('exit', discard);
     discard();

@@ -18,6 +18,9 @@ export const PATHS = {
   commands: '/raft/commands',
   query: '/raft/query',
   snapshot: '/raft/snapshot',
+  log: '/raft/log',
+  /** Reserves the stop of a node. */
+  reserve: '/raft/reserve',
   readIndex: '/raft/readindex',
   watch: '/raft/watch',
   status: '/raft/status',
@@ -39,6 +42,9 @@ export const HEADERS = {
   /** Index and term of a command's log entry, in the response to `POST /raft/command`. */
   index: 'raft-index',
   term: 'raft-term',
+  /** In the response to `GET /raft/log`: see `LogPage`. */
+  commitIndex: 'raft-commit-index',
+  stateHash: 'raft-state-hash',
   /** A command's place in its session (`SessionPlace`). */
   session: 'raft-session',
   sequence: 'raft-sequence',

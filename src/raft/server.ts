@@ -23,12 +23,15 @@ import type {
   CommandOptions,
   CommandResult,
   Consistency,
+  LogPage,
   MembershipRequest,
   MembershipResult,
   OpenWatchOptions,
   QueryOptions,
   RaftService,
   RequestOptions,
+  ReservationRequest,
+  ReservationResult,
   ServiceStatus,
   StateSnapshot,
   TransferResult,
@@ -174,6 +177,14 @@ export class Server implements RaftService {
 
   async finishUpgrade(options: RequestOptions = {}): Promise<UpgradeResult> {
     return await this.#requireRunning().clusterLevel.finish(waitLimitsOf(options));
+  }
+
+  async readLog(from: LogIndex): Promise<LogPage> {
+    return await this.#requireRunning().readLog(from);
+  }
+
+  async reserveStop(request: ReservationRequest, options: RequestOptions = {}): Promise<ReservationResult> {
+    return await this.#requireRunning().reservations.reserve(request, options);
   }
 
   async watch(selector: ChangeSelector, options: OpenWatchOptions = {}): Promise<Watch> {

@@ -2,6 +2,7 @@ import type { LeaderHint, RaftError } from '../lib/errors.ts';
 import type { Role } from './core/effects.ts';
 import type { LogIndex, NodeId, Term } from './model/brands.ts';
 import type { PeerAddress } from './model/configuration.ts';
+import type { Entry } from './model/entry.ts';
 import type { SessionPlace } from './model/session-command.ts';
 import type { SnapshotInfo } from './model/snapshot.ts';
 import type { Change, ChangeSelector } from './state-machine.ts';
@@ -100,9 +101,40 @@ export interface RaftService {
    * Errors: `not-leader`, `unsupported` if a member does not run or has an older program; `outcome-unknown`.
    */
   finishUpgrade(options?: RequestOptions): Promise<UpgradeResult>;
+  /** Committed entries from this node's log. It needs no leader. Errors: `compacted`. */
+  readLog(from: LogIndex): Promise<LogPage>;
+  /**
+   * Reserves the stop of a node, if the other voters that are up, complete and not reserved are a quorum. It lasts until the
+   * node has started again and caught up, or its time is over. Errors: `not-leader`, `usage`, and those of a command.
+   */
+  reserveStop(request: ReservationRequest, options?: RequestOptions): Promise<ReservationResult>;
   status(): ServiceStatus;
   /** Measurements and recent events of this node. */
   stats(): ServiceStats;
+}
+
+export interface LogPage {
+  /** About `LOG_PAGE_BYTES_MAX` at most. */
+  readonly entries: readonly Entry[];
+  /** As the node has last heard it from the leader; null if it knows none. */
+  readonly commitIndex: LogIndex | null;
+  /** The hash of the state after the last of these entries, if that is the present state. */
+  readonly stateHash: number | undefined;
+}
+
+export interface ReservationRequest {
+  readonly id: NodeId;
+  readonly ttlMs: number;
+  /** Who asks. A request that is repeated with the same name gets the same reservation. */
+  readonly owner: string;
+}
+
+export interface ReservationResult {
+  /** The entry of the reservation; null if it is refused. */
+  readonly index: number | null;
+  /** Why it is refused: the ids of the nodes that are reserved, and of the voters that are silent or lack entries. */
+  readonly reserved: readonly string[];
+  readonly unready: readonly string[];
 }
 
 /** The level of the cluster after an upgrade: see `LEVEL_MAX`. */

@@ -112,6 +112,8 @@ export function fakeService(
     changeConfiguration: unused('changes no members'),
     transferLeadership: unused('hands nothing over'),
     finishUpgrade: unused('finishes no upgrade'),
+    readLog: unused('reads no log'),
+    reserveStop: unused('reserves nothing'),
     watch: unused('watches nothing'),
     ready: unused('asks for no readiness'),
     status: () => IDLE_STATUS,

@@ -1,4 +1,5 @@
 import { membershipIn, setConfigurationIn, transferTargetIn } from '../../api/membership.ts';
+import { reservationIn } from '../../api/reservation.ts';
 import { asRaftError, httpStatusOf } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import type { RaftService, RequestOptions } from '../../raft/service.ts';
@@ -29,6 +30,9 @@ export function administrationRoutes(
       jsonResponse(200, await service.transferLeadership(transferTargetIn(body), options)),
     ),
     // Not forwarded: only the leader answers.
+    post(PATHS.reserve, async (body, options) =>
+      jsonResponse(200, await service.reserveStop(reservationIn(body), options)),
+    ),
     post(PATHS.upgrade, async (_, options) => jsonResponse(200, await service.finishUpgrade(options))),
   ];
 }

@@ -21,6 +21,7 @@ import {
 import { administrationRoutes } from './administration-routes.ts';
 import { commandsRoute } from './commands-route.ts';
 import { type ItemStore, itemRoutes } from './item-routes.ts';
+import { logRoute } from './log-route.ts';
 import { METRICS_TYPE, metricsText } from './metrics.ts';
 import { snapshotRoutes } from './snapshot-route.ts';
 import { watchRoute } from './watch-route.ts';
@@ -72,6 +73,7 @@ export function userRoutes(options: UserRoutesOptions): readonly AnyRoute[] {
     ...administrationRoutes(service, optionsHere),
     ...snapshotRoutes(service, optionsHere),
     ...(node.machine === 'kv' ? itemRoutes(itemStore(service, node.clusterId)) : []),
+    logRoute(service, (request) => refuseOtherCluster(node.clusterId, request)),
     watchRoute(service, (request) => refuseOtherCluster(node.clusterId, request)),
     get(PATHS.status, 'read', () => jsonResponse(200, statusOf(options))),
     get(PATHS.stats, 'read', async () => {

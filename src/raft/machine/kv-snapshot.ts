@@ -1,4 +1,4 @@
-import { textOf, utf8 } from '../../lib/bytes.ts';
+import { startsWith, textOf, utf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { otherVersion } from '../../lib/other-version.ts';
 import { logIndex } from '../model/brands.ts';
@@ -67,6 +67,15 @@ export function decodeKvSnapshot(snapshot: Uint8Array): {
     leases.push(lease);
   }
   return { leases, items: itemsIn(lines, count) };
+}
+
+export function isKvSnapshot(snapshot: Uint8Array): boolean {
+  return startsWith(snapshot, utf8(`["${FORMAT}",`));
+}
+
+/** False for the snapshots of other machines, too. */
+export function hasLeases(snapshot: Uint8Array): boolean {
+  return startsWith(snapshot, utf8(`["${FORMAT}",${LEASES_VERSION},`));
 }
 
 function isLease(value: unknown): value is SavedLease {

@@ -288,7 +288,7 @@ export class KvMachine implements BuiltInMachine {
       length += utf8(key).length + utf8(item.value).length;
       if (items.length === limit || (items.length > 0 && length > LIST_BYTES_MAX))
         return { ok: true, items, more: true };
-      items.push({ key, value: item.value, index: item.index });
+      items.push({ key, value: item.value, index: item.index, lease: this.#leaseTable.leaseOf(key) });
     }
     return { ok: true, items, more: false };
   }

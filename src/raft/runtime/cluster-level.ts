@@ -12,15 +12,13 @@ import type { Applier } from './applier.ts';
 import type { CoreDriver } from './core-driver.ts';
 import type { PendingRequests } from './pending-requests.ts';
 import { rejection } from './refusals.ts';
-import { type WaitLimits, waitLimitsOf } from './waiting.ts';
+import { pollUntil, type WaitLimits, waitLimitsOf } from './waiting.ts';
 
 /** How long a command that needs a higher level waits for a new cluster to get it, in milliseconds. */
 const NEW_CLUSTER_WAIT_MS = 1_000;
 
 /** Members greet each other every second. One that has not done so for this long is not running now. */
 const SILENT_MS = 3_000;
-
-const POLL_MS = 50;
 
 /** The first entry of a new cluster is its first leader's. */
 const FIRST_INDEX = 1;
@@ -86,12 +84,16 @@ export class ClusterLevel {
    * to start, or with how to finish the upgrade.
    */
   async require(command: Uint8Array, options: RequestOptions): Promise<void> {
-    const { applier, machine, readIndex } = this.#parts;
+    const { applier, machine, readIndex, clock } = this.#parts;
     const level = machine.neededLevel(command);
     // A node that has just started may not have applied the entry that raised it.
     await applier.applied(await readIndex(options), waitLimitsOf(options));
     // In a new cluster, the leader is about to raise it.
-    await this.#until(() => this.current >= level || this.#whyNot(level) !== undefined, NEW_CLUSTER_WAIT_MS);
+    await pollUntil(
+      clock,
+      () => this.current >= level || this.#whyNot(level) !== undefined,
+      NEW_CLUSTER_WAIT_MS,
+    );
     if (this.current >= level) return;
     throw (
       this.#whyNot(level) ??
@@ -117,7 +119,7 @@ export class ClusterLevel {
     if (this.current >= level) return { level: this.current, isRaised: false };
     // A member may have been stopped or replaced a moment ago, so each has to introduce itself again.
     const beganMs = clock.nowMs();
-    await this.#until(() => this.#whyNot(level, beganMs) === undefined, SILENT_MS);
+    await pollUntil(clock, () => this.#whyNot(level, beganMs) === undefined, SILENT_MS);
     const why = this.#whyNot(level, beganMs);
     if (why !== undefined) throw why;
     await this.#raise(level, limits);
@@ -144,14 +146,6 @@ export class ClusterLevel {
     const { driver, pending, clock } = this.#parts;
     const command = encodePayload({ kind: 'level', timeMs: clock.wallMs(), level });
     await pending.command(limits, (proposalId) => driver.propose({ proposalId, command }));
-  }
-
-  /** Waits for a condition, but not longer than this. */
-  async #until(isMet: () => boolean, timeoutMs: number): Promise<void> {
-    const { clock } = this.#parts;
-    const endMs = clock.nowMs() + timeoutMs;
-    while (!isMet() && clock.nowMs() < endMs)
-      await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
   }
 
   /**

@@ -5,14 +5,16 @@ import type { Committed, CoreEvent, Outcome, Outgoing } from '../core/effects.ts
 import type { CoreState } from '../core/state.ts';
 import { ApplyError } from '../machine/apply-error.ts';
 import type { ApplyResult, SessionMachine } from '../machine/sessions.ts';
+import type { LogIndex } from '../model/brands.ts';
 import { membersOf } from '../model/configuration.ts';
 import type { Entry } from '../model/entry.ts';
 import type { Clock, Connection, OpenedStore } from '../ports.ts';
-import type { RequestOptions, ServiceStatus } from '../service.ts';
+import type { LogPage, RequestOptions, ServiceStatus } from '../service.ts';
 import type { ServiceStats } from '../stats.ts';
 import { Applier, type ApplierHandlers, emptyPosition } from './applier.ts';
 import { removed } from './checks.ts';
 import { ClusterLevel } from './cluster-level.ts';
+import { readCommitted } from './committed-entries.ts';
 import { CoreDriver, type DriverHandlers } from './core-driver.ts';
 import { describeEvent, describeServer, leaderHint } from './describe-server.ts';
 import { DiskCheck } from './disk-check.ts';
@@ -25,6 +27,7 @@ import { PeerRequests } from './peer-requests.ts';
 import { PendingRequests } from './pending-requests.ts';
 import type { Recorder } from './recorder.ts';
 import { Requests } from './requests.ts';
+import { Reservations } from './reservations.ts';
 import { Scrubber } from './scrubber.ts';
 import { type ServerOptions, stateBytesMaxIn } from './server-options.ts';
 import { SnapshotTransfer } from './snapshot-transfer.ts';
@@ -60,6 +63,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly machine: SessionMachine;
   readonly leaseExpiry: LeaseExpiry;
   readonly lockWaits: LockWaits;
+  readonly reservations: Reservations;
   readonly watches: Watches;
   readonly clusterLevel: ClusterLevel;
   readonly #parts: RunningServerParts;
@@ -107,6 +111,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       propose: (command) => this.requests.commandHere(command),
     });
     this.lockWaits = new LockWaits(common);
+    this.reservations = new Reservations({ ...common, requests: this.requests, clusterLevel, opened });
     this.#parts = parts;
     this.#driver = driver;
     this.#applier = applier;
@@ -145,6 +150,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       () => this.#snapshotter.checkSpace(),
       () => this.clusterLevel.raiseIfNew(),
       () => this.#logUpkeep.checkFiles(),
+      () => this.reservations.endFulfilled(),
     ];
     this.#stopChecks = checks.map((check) => repeat(options.clock, CHECK_INTERVAL_MS, check));
     void this.#scrubber.start();
@@ -171,6 +177,10 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const { options, core, opened } = this.#parts;
     const { self, peerMemory } = opened;
     return describeServer({ name: options.name, core, self, peerMemory, applier: this.#applier });
+  }
+
+  readLog(from: LogIndex): Promise<LogPage> {
+    return readCommitted({ ...this.#parts, store: this.#parts.opened.store, applier: this.#applier }, from);
   }
 
   /** Makes sure that `stats` knows whether the disk takes writes. */

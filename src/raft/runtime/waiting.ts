@@ -24,6 +24,15 @@ export async function withDeadline<T>(
   }
 }
 
+const POLL_MS = 50;
+
+/** Waits for a condition, but not longer than this. */
+export async function pollUntil(clock: Clock, isMet: () => boolean, timeoutMs: number): Promise<void> {
+  const endMs = clock.nowMs() + timeoutMs;
+  while (!isMet() && clock.nowMs() < endMs)
+    await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
+}
+
 /** The limits of a client's request, by default `timeoutMs`. */
 export function waitLimitsOf(options: RequestOptions, timeoutMs: number = REQUEST_TIMEOUT_MS): WaitLimits {
   return { timeoutMs: options.timeoutMs ?? timeoutMs, signal: options.signal };

@@ -22,6 +22,8 @@ import {
   nodeStatus,
   peerAnswer,
   peers,
+  reservation,
+  reservationResult,
   transfer,
   transferred,
   upgraded,
@@ -173,6 +175,14 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     answer: BYTES_CONTENT,
     errors: [...LEADER, 'unsupported'],
   },
+  'GET /raft/log': {
+    id: 'getLog',
+    tag: 'cluster',
+    summary: 'Committed entries of this node, as frames.',
+    parameters: [query('from', 'The first index. Default: 1.', integer)],
+    answer: BYTES_CONTENT,
+    errors: ['bad-request', 'compacted'],
+  },
   'GET /raft/status': {
     id: 'getStatus',
     tag: 'cluster',
@@ -234,6 +244,14 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     summary: 'Finish an upgrade. Only the leader accepts this.',
     answer: json(upgraded),
     errors: ['not-leader', 'unsupported', 'outcome-unknown'],
+  },
+  'POST /raft/reserve': {
+    id: 'reserveStop',
+    tag: 'cluster',
+    summary: 'Reserve the stop of a node. Only the leader accepts this.',
+    body: json(reservation),
+    answer: json(reservationResult),
+    errors: [...LEADER, 'bad-request', 'usage', 'unsupported', 'outcome-unknown'],
   },
   'GET /metrics': {
     id: 'getMetrics',

@@ -1,7 +1,12 @@
 import type { NoReport, PeerAnswer } from '../../../api/peer-answer.ts';
 import type { CommandLine, MemberStatus, NodeReport, NodeStatus, WatchLine } from '../../../api/schema.ts';
 import type { LockState } from '../../../raft/model/lock.ts';
-import type { TransferResult, UpgradeResult } from '../../../raft/service.ts';
+import type {
+  ReservationRequest,
+  ReservationResult,
+  TransferResult,
+  UpgradeResult,
+} from '../../../raft/service.ts';
 import type {
   Latency,
   LinkStats,
@@ -199,7 +204,7 @@ export const watchLine = object<WatchLine>({
 });
 
 export const itemPage = object({
-  items: list(object({ key: string, value: string, index: integer })),
+  items: list(object({ key: string, value: string, index: integer, lease: optional(integer) })),
   next: about('The address of the next page, if there is one.', nullable(string)),
 });
 
@@ -222,6 +227,14 @@ export const peers = object({ peers: list(address) });
 export const transfer = object({ target: about('Null for the best candidate.', nullable(id)) });
 
 export const transferred = object<TransferResult>({ leaderId: id });
+
+export const reservation = object<ReservationRequest>({ id, ttlMs: integer, owner: string });
+
+export const reservationResult = object<ReservationResult>({
+  index: about('Null if it is refused.', nullable(integer)),
+  reserved: list(id),
+  unready: list(id),
+});
 
 export const upgraded = object<UpgradeResult>({ level: integer, isRaised: flag });
 

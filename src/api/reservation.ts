@@ -1,0 +1,24 @@
+import { field, jsonIn } from '../http/json.ts';
+import { RaftError } from '../lib/errors.ts';
+import { parseNodeId } from '../raft/model/brands.ts';
+import type { ReservationRequest, ReservationResult } from '../raft/service.ts';
+
+/** The body of `POST /raft/reserve`. Errors: `bad-request`. */
+export function reservationIn(body: Uint8Array): ReservationRequest {
+  const json = jsonIn(body);
+  const [text, ttlMs, owner] = ['id', 'ttlMs', 'owner'].map((name) => field(json, name));
+  const id = typeof text === 'string' ? parseNodeId(text) : undefined;
+  if (id !== undefined && typeof ttlMs === 'number' && typeof owner === 'string') return { id, ttlMs, owner };
+  throw new RaftError('bad-request', 'Expected {"id":"2","ttlMs":600000,"owner":"a name of this request"}.');
+}
+
+export function reservationResultIn(body: Uint8Array): ReservationResult {
+  const json = jsonIn(body);
+  const index = field(json, 'index');
+  const ids = (name: string) => [field(json, name) ?? []].flat().map(String);
+  return {
+    index: typeof index === 'number' ? index : null,
+    reserved: ids('reserved'),
+    unready: ids('unready'),
+  };
+}

@@ -1,0 +1,57 @@
+import type { Agents } from '../http/agents.ts';
+import { errorIn } from '../http/error-body.ts';
+import { HEADERS, PATHS } from '../http/paths.ts';
+import { concatBytes } from '../lib/bytes.ts';
+import { asRaftError, RaftError } from '../lib/errors.ts';
+import { notUpgraded } from '../lib/not-upgraded.ts';
+import { decodeEntries } from '../logfmt/frame.ts';
+import { logIndex } from '../raft/model/brands.ts';
+import type { LogPage } from '../raft/service.ts';
+import { openStream, type StreamResponse } from './line-stream.ts';
+import { noNode, unreachable } from './response-outcome.ts';
+
+export interface FetchedLog extends LogPage {
+  /** The entries as they have arrived. */
+  readonly frames: Uint8Array;
+}
+
+export interface LogRequest {
+  readonly server: string;
+  readonly from: number;
+  /** How long the node may send nothing, in milliseconds. */
+  readonly silenceMs: number;
+}
+
+/** Committed entries from one node. Errors: `compacted`, `unreachable`, `unsupported` for an older release. */
+export async function fetchLog(agents: Agents, { from, ...request }: LogRequest): Promise<FetchedLog> {
+  const { server, silenceMs } = request;
+  try {
+    const response = await openStream(agents, {
+      ...request,
+      path: `${PATHS.log}?from=${from}`,
+      headers: {},
+      answerMs: silenceMs,
+    });
+    if (response.status === 200) return await pageIn(response, from);
+    const error = errorIn(await response.body()) ?? noNode(server, response.status);
+    throw error.code === 'not-found' ? notUpgraded([server]) : error;
+  } catch (error) {
+    throw error instanceof RaftError ? error : unreachable(server, asRaftError(error).message);
+  }
+}
+
+async function pageIn(response: StreamResponse, from: number): Promise<FetchedLog> {
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of response.chunks()) chunks.push(chunk);
+  const frames = concatBytes(chunks);
+  const { entries, end } = decodeEntries(frames);
+  if (end !== 'complete' || entries.some(({ index }, at) => index !== from + at))
+    throw new Error('the entries arrived damaged');
+  const { [HEADERS.commitIndex]: commit, [HEADERS.stateHash]: hash } = response.headers;
+  return {
+    entries,
+    frames,
+    commitIndex: commit === undefined ? null : logIndex(Number(commit)),
+    stateHash: hash === undefined ? undefined : Number(hash),
+  };
+}

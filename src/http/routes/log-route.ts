@@ -1,0 +1,28 @@
+import { RaftError } from '../../lib/errors.ts';
+import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+import { encodeFrames } from '../../logfmt/frame.ts';
+import { logIndex } from '../../raft/model/brands.ts';
+import type { RaftService } from '../../raft/service.ts';
+import { HEADERS, PATHS } from '../paths.ts';
+import type { Route, RouteRequest } from '../route.ts';
+
+/** `GET /raft/log?from=INDEX`: committed entries as frames, for backups. */
+export function logRoute(service: RaftService, check: (request: RouteRequest) => RouteRequest): Route {
+  return {
+    method: 'GET',
+    path: PATHS.log,
+    role: 'read',
+    bodyBytesMax: SMALL_BODY_BYTES_MAX,
+    handle: async (request) => {
+      const from = check(request).query.get('from') ?? '1';
+      if (!/^[1-9]\d{0,14}$/.test(from))
+        throw new RaftError('bad-request', `"from" must be an index, not "${from}".`);
+      const { entries, commitIndex, stateHash } = await service.readLog(logIndex(Number(from)));
+      const headers = {
+        ...(commitIndex === null ? {} : { [HEADERS.commitIndex]: String(commitIndex) }),
+        ...(stateHash === undefined ? {} : { [HEADERS.stateHash]: String(stateHash) }),
+      };
+      return { status: 200, contentType: 'application/octet-stream', body: encodeFrames(entries), headers };
+    },
+  };
+}

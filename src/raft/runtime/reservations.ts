@@ -1,0 +1,140 @@
+import { utf8 } from '../../lib/bytes.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { contains, isQuorum, voterIds } from '../core/configuration.ts';
+import { isHeard } from '../core/peers.ts';
+import type { CoreState } from '../core/state.ts';
+import { parseKvCommand } from '../machine/kv-command.ts';
+import type { SessionMachine } from '../machine/sessions.ts';
+import type { NodeId } from '../model/brands.ts';
+import { membersOf } from '../model/configuration.ts';
+import type { LockHolder } from '../model/lock.ts';
+import { RESERVATION_PREFIX, type ReservedNode, reservationName, reservedBy } from '../model/reservation.ts';
+import type { Clock, OpenedStore } from '../ports.ts';
+import type { RequestOptions, ReservationRequest, ReservationResult } from '../service.ts';
+import type { Applier } from './applier.ts';
+import type { ClusterLevel } from './cluster-level.ts';
+import { rejection } from './refusals.ts';
+import type { Requests } from './requests.ts';
+import { pollUntil, waitLimitsOf } from './waiting.ts';
+
+export interface ReservationsParts {
+  readonly core: CoreState;
+  readonly machine: Pick<SessionMachine, 'leaseTable' | 'hasLeases'>;
+  readonly applier: Pick<Applier, 'applied'>;
+  readonly requests: Pick<Requests, 'commandHere'>;
+  readonly clusterLevel: Pick<ClusterLevel, 'require'>;
+  readonly opened: Pick<OpenedStore, 'peerMemory' | 'recovered'>;
+  readonly clock: Clock;
+}
+
+type Reservation = ReservedNode & LockHolder;
+
+/** The leader grants the right to stop a node, one request at a time, so that two operators cannot both use the last spare. */
+export class Reservations {
+  readonly #parts: ReservationsParts;
+  #queue: Promise<unknown> = Promise.resolve();
+  /** The commit index at the last look for nodes that are back. Under load, none ever has the very last entry. */
+  #committedBefore = Number.POSITIVE_INFINITY;
+
+  constructor(parts: ReservationsParts) {
+    this.#parts = parts;
+  }
+
+  /** See `RaftService.reserveStop`. */
+  async reserve(request: ReservationRequest, options: RequestOptions): Promise<ReservationResult> {
+    const { core, machine, clusterLevel, clock } = this.#parts;
+    if (!machine.hasLeases) throw new RaftError('unsupported', 'Reservations need the key-value store.');
+    if (core.role !== 'leader') throw rejection('not-leader');
+    if (!contains(membersOf(core.configuration), request.id))
+      throw new RaftError('usage', `Node ${request.id} is not a member.`);
+    await clusterLevel.require(this.#commandFor(request), options);
+    // A node that died a moment ago still counts as heard, so each has to answer a later message.
+    const { commitIndex, nextRequestId } = core;
+    const isReady = (id: NodeId) => this.#isComplete(id, commitIndex, nextRequestId);
+    await pollUntil(
+      clock,
+      () => [...voterIds(core.configuration)].every(isReady),
+      core.options.electionTimeoutMsMax,
+    );
+    const result = this.#queue.then(() => this.#decide(request, isReady, options));
+    this.#queue = result.catch(() => {});
+    return await result;
+  }
+
+  /** Called now and then: ends the reservations of nodes that have started again and caught up, or are no members any more. */
+  async endFulfilled(): Promise<void> {
+    const { core, requests } = this.#parts;
+    const index = this.#committedBefore;
+    this.#committedBefore = core.commitIndex;
+    if (core.role !== 'leader') return;
+    for (const reservation of this.#all()) {
+      const id = membersOf(core.configuration).find((member) => member.id === reservation.id)?.id;
+      const isBack =
+        id === undefined || (this.#startCountOf(id) > reservation.startCount && this.#isComplete(id, index));
+      const release = { op: 'release', lease: reservation.lease, lock: reservationName(reservation) };
+      // If it fails, the next look tries again.
+      if (isBack) await requests.commandHere(utf8(JSON.stringify(release))).catch(() => {});
+    }
+  }
+
+  async #decide(
+    request: ReservationRequest,
+    isReady: (id: NodeId) => boolean,
+    options: RequestOptions,
+  ): Promise<ReservationResult> {
+    const { core, applier, requests } = this.#parts;
+    const term = core.currentTerm;
+    if (core.role !== 'leader') throw rejection('not-leader');
+    // Also reservations whose clients have given up, and those of earlier leaders.
+    await applier.applied(core.log.lastIndex, waitLimitsOf(options));
+    if (core.role !== 'leader' || core.currentTerm !== term) throw rejection('not-leader');
+    const all = this.#all();
+    const own = all.find(({ id }) => id === request.id);
+    if (own?.owner === request.owner) return { index: own.token, reserved: [], unready: [] };
+    const reserved = all.map(({ id }) => id);
+    const remains = (id: NodeId) => id !== request.id && !reserved.includes(id) && isReady(id);
+    if (own !== undefined || !isQuorum(core.configuration, remains))
+      return {
+        index: null,
+        reserved,
+        unready: [...voterIds(core.configuration)].filter((id) => !isReady(id)),
+      };
+    return {
+      index: (await requests.commandHere(this.#commandFor(request))).index,
+      reserved: [],
+      unready: [],
+    };
+  }
+
+  #commandFor({ id, ttlMs, owner }: ReservationRequest): Uint8Array {
+    const lock = reservationName({ id, startCount: this.#startCountOf(id) });
+    const command = utf8(JSON.stringify({ op: 'lock', lock, owner, ttlMs }));
+    const parsed = parseKvCommand(command);
+    if (parsed.ok) return command;
+    throw new RaftError('bad-request', `Invalid reservation: ${parsed.problem.message}.`);
+  }
+
+  #all(): readonly Reservation[] {
+    const { leaseTable } = this.#parts.machine;
+    return leaseTable.locks(leaseTable.lockCount, RESERVATION_PREFIX).flatMap(({ name, holders }) => {
+      const node = reservedBy(name);
+      return node === undefined ? [] : holders.map((holder) => ({ ...node, ...holder }));
+    });
+  }
+
+  #startCountOf(id: NodeId): number {
+    const { core, opened } = this.#parts;
+    return id === core.options.id
+      ? opened.recovered.startCount
+      : (opened.peerMemory.recall(id)?.startCount ?? 0);
+  }
+
+  /** Whether a node has the log up to an index and room for more, and has answered this request of the leader or a later one. */
+  #isComplete(id: NodeId, index: number, requestId = 0): boolean {
+    const { core } = this.#parts;
+    if (id === core.options.id) return core.durableIndex >= index;
+    const peer = core.peers.get(id);
+    if (peer === undefined || !isHeard(core, id)) return false;
+    return peer.matchIndex >= index && peer.confirmedRequestId >= requestId && peer.spareBytes >= 0;
+  }
+}

@@ -1,0 +1,62 @@
+import { beforeEach, expect, it } from 'vitest';
+import { present } from '../../src/lib/assert.ts';
+import type { SimCluster, SimNode } from '../../src/testing/sim/cluster.ts';
+import { calmCluster, nextLeader, outcomeOf, serverOf } from '../support/sim-scenario.ts';
+
+let cluster: SimCluster;
+let leader: SimNode;
+let requests = 0;
+
+const run = (ms: number) => cluster.clock.run(cluster.clock.nowMs() + ms);
+const follower = (at: number) => present(cluster.nodes.filter((node) => node !== leader)[at], 'a follower');
+const reservations = () => serverOf(leader).stats().locks?.count;
+
+/** Asks for all at once, and counts those that are granted. */
+async function granted(nodes: readonly SimNode[], owner?: string): Promise<number> {
+  const results = Promise.all(
+    nodes.map(({ id }) =>
+      serverOf(leader).reserveStop({ id, ttlMs: 20_000, owner: owner ?? `${++requests}` }),
+    ),
+  );
+  await outcomeOf(cluster, results);
+  return (await results).filter(({ index }) => index !== null).length;
+}
+
+beforeEach(async () => {
+  ({ cluster, leader } = await calmCluster(5));
+  await run(1_500);
+});
+
+it('two of ten stops at once are granted, and none more by the next leader', async () => {
+  expect(await granted([...cluster.nodes, ...cluster.nodes])).toBe(2);
+  await outcomeOf(cluster, serverOf(leader).transferLeadership(null));
+  leader = await nextLeader(cluster, leader);
+  expect(await granted(cluster.nodes)).toBe(0);
+  await run(21_000);
+  expect(reservations()).toBe(0);
+});
+
+it('a node that has died this very moment does not count', async () => {
+  cluster.kill(follower(0));
+  expect(await granted([follower(1), follower(2)])).toBe(1);
+});
+
+it('a reservation is repeated only for the one who has it', async () => {
+  const nodes = [follower(0)];
+  expect([await granted(nodes, 'ann'), await granted(nodes, 'ann'), await granted(nodes, 'bob')]).toEqual([
+    1, 1, 0,
+  ]);
+});
+
+it('a reservation lasts until its node has been away and is back', async () => {
+  const old = leader;
+  await granted([old]);
+  await run(3_000);
+  cluster.kill(old);
+  leader = await nextLeader(cluster, old);
+  await run(3_000);
+  expect(reservations()).toBe(1);
+  cluster.start(old);
+  await run(3_000);
+  expect(reservations()).toBe(0);
+});
