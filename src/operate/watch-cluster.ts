@@ -62,6 +62,12 @@ export async function lookAtCluster(options: FoundCluster): Promise<ClusterOverv
   }
 }
 
+/** What `lookAtCluster` judges by. */
+export function observeCluster(options: FoundCluster): Promise<Observation> {
+  const watcher = new ClusterWatcher(options);
+  return watcher.observe(FIRST_WAIT_MS).finally(() => watcher.close());
+}
+
 /** The same as `lookAtCluster`, at once and then every `intervalMs`, until `signal`. */
 export async function* watchCluster(options: WatchClusterOptions): AsyncGenerator<ClusterOverview> {
   const watcher = options.watcher ?? new ClusterWatcher(options);
@@ -109,6 +115,13 @@ class ClusterWatcher implements Watcher {
 
   async look(waitMs: number): Promise<ClusterOverview> {
     const { cluster } = this.#options;
+    return buildOverview(await this.observe(waitMs), {
+      isLocal: cluster !== undefined,
+      tlsDirectory: cluster && join(cluster.dir, TLS_DIR),
+    });
+  }
+
+  async observe(waitMs: number): Promise<Observation> {
     this.#lookMs = performance.now();
     if (waitMs > WAIT_MS) {
       // Nodes that answer early can probe the others while those still have time to answer.
@@ -121,10 +134,7 @@ class ClusterWatcher implements Watcher {
     this.#throwIfForbidden(answers);
     const peerProbes = await this.#probePeers(peerProbesFor(direct), waitMs);
     const lastErrors = await this.#lastErrors(direct);
-    return buildOverview(observe(answers, { ...context, peerProbes, lastErrors }, direct.atMs), {
-      isLocal: cluster !== undefined,
-      tlsDirectory: cluster && join(cluster.dir, TLS_DIR),
-    });
+    return observe(answers, { ...context, peerProbes, lastErrors }, direct.atMs);
   }
 
   /** Asks the nodes directly. */

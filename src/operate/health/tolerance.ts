@@ -29,9 +29,18 @@ export function toleratedFailures(observation: Observation): number {
 
 /** Whether the others could elect a leader if the present one failed. */
 export function canReplaceLeader(observation: Observation): boolean {
-  const { id, members } = observation.leader?.status ?? { id: '', members: [] };
-  const sets = voterSets(members);
-  return candidatesIn(observation).some((candidate) => spareOf(candidate, new Set([id]), sets) >= 0);
+  return canLose(observation, new Set([observation.leader?.status.id ?? '']));
+}
+
+/** Whether one of the others could lead without these nodes. */
+export function canLose(observation: Observation, ids: ReadonlySet<string>): boolean {
+  const sets = voterSets(observation.leader?.status.members ?? []);
+  return candidatesIn(observation).some((candidate) => spareOf(candidate, ids, sets) >= 0);
+}
+
+/** The ids of the voters that follow the leader and have no problem of their own. */
+export function reliableVoters(observation: Observation): readonly string[] {
+  return candidatesIn(observation).map(({ id }) => id);
 }
 
 /** Whether another node could lead while the present leader still votes for it. */

@@ -1,0 +1,72 @@
+import { askStatuses } from '../../client/ask-statuses.ts';
+import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { shellWord } from '../../lib/shell-word.ts';
+import { foundIn, requireLeader, viewCluster } from '../../operate/cluster-view.ts';
+import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
+import { stopNodes } from '../../operate/local/stop-nodes.ts';
+import { until } from '../../operate/local/until.ts';
+import { mayStop } from '../../operate/may-stop.ts';
+import { startStopped } from './actions.ts';
+
+/** A majority of two is two, so that none may stop. */
+const VOTERS_MIN = 3;
+
+/** If this command dies, its reservation ends after this time, in milliseconds. */
+const RESERVE_MS = 120_000;
+
+/**
+ * Restarts members with this program, and yields each when it has caught up. Those that do not answer come first, and the
+ * leader last. Errors: `quorum-at-risk` if one may not stop within `waitMs`, `unreachable` if one does not catch up.
+ */
+export async function* restartInTurn(
+  cluster: Cluster,
+  nodes: readonly ClusterNode[],
+  waitMs: number,
+): AsyncGenerator<ClusterNode, void> {
+  const found = foundIn(cluster);
+  const view = await viewCluster(found, CLIENT_TIMEOUT_MS);
+  const { id: leaderId, members } = requireLeader(view);
+  const voters = members.filter(({ part }) => part !== 'learner');
+  if (voters.length < VOTERS_MIN && nodes.some(({ id }) => voters.some((voter) => voter.id === id)))
+    throw new RaftError(
+      'quorum-at-risk',
+      `With fewer than ${VOTERS_MIN} voters, a restart interrupts writes.`,
+      {
+        suggestions: ['raft cluster stop && raft cluster start   # if that is acceptable'],
+      },
+    );
+  const rank = (id: string) =>
+    Number(view.answers.some(({ status }) => status?.id === id)) + Number(id === leaderId);
+  const turns = members.toSorted((a, b) => rank(a.id) - rank(b.id));
+  for (const node of turns.flatMap((member) => nodes.filter(({ id }) => id === member.id))) {
+    await mayStop(found, node.id, { waitMs, reserveMs: RESERVE_MS }).catch((error: unknown) => {
+      // During an upgrade, or with another state machine.
+      if (asRaftError(error).code === 'unsupported') return mayStop(found, node.id, { waitMs });
+      throw error;
+    });
+    await stopNodes([node]);
+    await startStopped(cluster.dir, [node.name]);
+    await caughtUp(cluster, node, waitMs);
+    yield node;
+  }
+}
+
+async function caughtUp(cluster: Cluster, { name, url }: ClusterNode, waitMs: number): Promise<void> {
+  let wanted: number | undefined;
+  const check = async () => {
+    wanted ??= (await viewCluster(foundIn(cluster), 0)).leader?.commitIndex;
+    const [status] = await askStatuses([url], cluster);
+    return wanted !== undefined && status?.leaderId != null && status.lastApplied >= wanted
+      ? status
+      : undefined;
+  };
+  if ((await until(check, waitMs)) !== undefined) return;
+  throw new RaftError(
+    'unreachable',
+    `${name} has not caught up within ${waitMs / 1_000} s. No further node was restarted.`,
+    {
+      suggestions: ['raft status', `raft cluster logs ${shellWord(name)}`],
+    },
+  );
+}

@@ -1,0 +1,58 @@
+import * as Args from '@oclif/core/args';
+import * as Flags from '@oclif/core/flags';
+import { BaseCommand } from '../../cli/base-command.ts';
+import { findCluster } from '../../cli/find-cluster.ts';
+import { leaseTime, longTime, serverFlags } from '../../cli/flags.ts';
+import { prose } from '../../cli/prose.ts';
+import { lineFor } from '../../cli/terminal.ts';
+import { timeWords } from '../../operate/health/format-amounts.ts';
+import { mayStop, releaseStop } from '../../operate/may-stop.ts';
+
+export class NodeMayStop extends BaseCommand {
+  static override summary = 'Ask whether the cluster keeps its majority without a node.';
+
+  static override description =
+    prose`The exit code is 0 if the other voters that are up, complete and not reserved are a majority, and otherwise 3. With
+--reserve, later questions count this node as gone, so that two people cannot both get a yes for the last node to spare.
+A reservation ends when the node has started again and caught up, or its time is over.`;
+
+  static override examples = [
+    '<%= config.bin %> <%= command.id %> node2',
+    '<%= config.bin %> <%= command.id %> node2 --reserve 10m --wait 5m',
+  ];
+
+  static override args = {
+    node: Args.string({
+      description: 'The name, id or address of the node.',
+      required: true,
+      ignoreStdin: true,
+    }),
+  };
+
+  static override flags = {
+    reserve: leaseTime({ description: 'Reserve the stop for this long.' }),
+    wait: longTime({ description: 'Wait this long for a yes.' }),
+    release: Flags.boolean({
+      description: 'End the reservation of the node.',
+      exclusive: ['reserve', 'wait'],
+    }),
+    ...serverFlags,
+  };
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(NodeMayStop);
+    const found = await findCluster(flags);
+    if (flags.release) {
+      const ended = await releaseStop(found, args.node);
+      return this.printResult(ended, () =>
+        lineFor(`${ended.name} ${ended.index === null ? 'was not' : 'is no longer'} reserved.`),
+      );
+    }
+    const permit = await mayStop(found, args.node, { reserveMs: flags.reserve, waitMs: flags.wait });
+    const reserved =
+      flags.reserve === undefined
+        ? ''
+        : ` It is reserved for ${timeWords(flags.reserve)}, or until it is back.`;
+    this.printResult(permit, () => lineFor(`${permit.name} may stop: the others are a majority.${reserved}`));
+  }
+}

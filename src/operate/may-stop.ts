@@ -1,0 +1,120 @@
+import { randomBytes } from 'node:crypto';
+import { hostname } from 'node:os';
+import { setTimeout as delay } from 'node:timers/promises';
+import { createClient } from '../client/client.ts';
+import type { RaftClient } from '../client/client-types.ts';
+import { isOutage } from '../client/coordination/store.ts';
+import { asRaftError, RaftError } from '../lib/errors.ts';
+import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
+import { shellWord } from '../lib/shell-word.ts';
+import { nodeId } from '../raft/model/brands.ts';
+import type { LockHolder } from '../raft/model/lock.ts';
+import { RESERVATION_PREFIX, reservedBy } from '../raft/model/reservation.ts';
+import { accessIn, type FoundCluster, requireKnown, requireLeader, viewCluster } from './cluster-view.ts';
+import { whyNotStop } from './health/may-stop.ts';
+import { observeCluster } from './watch-cluster.ts';
+
+const RETRY_MS = 250;
+
+export interface StopOptions {
+  /** Reserves the stop for this long, in milliseconds. */
+  readonly reserveMs?: number | undefined;
+  /** How long to ask again while the answer is no. */
+  readonly waitMs?: number | undefined;
+}
+
+export interface StopPermit {
+  readonly id: string;
+  readonly name: string;
+  /** The entry of the reservation; null without one. */
+  readonly index: number | null;
+}
+
+interface StopRequest extends Omit<StopPermit, 'index'> {
+  readonly found: FoundCluster;
+  readonly client: RaftClient;
+}
+
+/** Resolves if the cluster keeps its majority without a node. Errors: `quorum-at-risk` with the reason, `usage`. */
+export async function mayStop(
+  found: FoundCluster,
+  node: string,
+  { reserveMs, waitMs = 0 }: StopOptions = {},
+): Promise<StopPermit> {
+  const beganMs = performance.now();
+  // With this name, a request that is sent again gets the reservation of the first one.
+  const owner = `${hostname()}:${process.pid}:${randomBytes(2).toString('hex')}`;
+  for (;;) {
+    try {
+      return await withRequest(found, node, (request) => ask(request, owner, reserveMs));
+    } catch (error) {
+      const isNo = asRaftError(error).code === 'quorum-at-risk';
+      const patienceMs = isNo ? waitMs : Math.max(waitMs, 2 * CLIENT_TIMEOUT_MS);
+      if ((!isNo && !isOutage(error)) || performance.now() - beganMs >= patienceMs) throw error;
+      await delay(RETRY_MS);
+    }
+  }
+}
+
+/** Ends the reservation of a node. `index` is null if it had none. */
+export function releaseStop(found: FoundCluster, node: string): Promise<StopPermit> {
+  return withRequest(found, node, async ({ client, id, name }) => {
+    const own = (await reservations(client)).get(id);
+    if (own !== undefined) await client.command(JSON.stringify({ op: 'release', lease: own.lease }));
+    return { id, name, index: own?.token ?? null };
+  });
+}
+
+async function withRequest<T>(
+  found: FoundCluster,
+  node: string,
+  use: (request: StopRequest) => Promise<T>,
+): Promise<T> {
+  const view = await viewCluster(found, CLIENT_TIMEOUT_MS);
+  if (view.source === undefined) requireLeader(view);
+  const { id, name } = requireKnown(view, node);
+  const client = createClient(accessIn(view));
+  try {
+    return await use({ found, client, id, name: name ?? id });
+  } finally {
+    client.close();
+  }
+}
+
+/** This command sees more than the leader, such as the links between followers. But only the leader knows who asked first. */
+async function ask(
+  { found, client, id, name }: StopRequest,
+  owner: string,
+  ttlMs: number | undefined,
+): Promise<StopPermit> {
+  const observation = await observeCluster(found);
+  const hasLocks = (observation.leader?.stats.locks?.count ?? 0) > 0;
+  const reserved = hasLocks ? await reservations(client) : new Map<string, LockHolder>();
+  const why = whyNotStop(observation, id, { reserved: [...reserved.keys()] });
+  if (why !== undefined) throw mustNotStop(name, why);
+  if (ttlMs === undefined) return { id, name, index: null };
+  const { index, ...absences } = await client.reserveStop({ id: nodeId(id), ttlMs, owner });
+  if (index !== null) return { id, name, index };
+  if (absences.reserved.includes(id))
+    throw new RaftError('quorum-at-risk', `The stop of ${name} is already reserved.`, {
+      suggestions: [
+        `raft lock --list ${RESERVATION_PREFIX}   # shows by whom`,
+        `raft node may-stop ${shellWord(name)} --release   # if that is no longer needed`,
+      ],
+    });
+  throw mustNotStop(name, whyNotStop(observation, id, absences) ?? 'The members are changing.');
+}
+
+/** By the ids of their nodes. */
+async function reservations(client: RaftClient): Promise<ReadonlyMap<string, LockHolder>> {
+  const locks = await client.locks(RESERVATION_PREFIX);
+  return new Map(
+    locks.flatMap(({ name, holders }) => holders.map((holder) => [reservedBy(name)?.id ?? '', holder])),
+  );
+}
+
+function mustNotStop(name: string, why: string): RaftError {
+  return new RaftError('quorum-at-risk', `Do not stop ${name}. ${why}`, {
+    suggestions: ['raft status   # shows the state of each node'],
+  });
+}
