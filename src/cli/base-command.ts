@@ -115,9 +115,9 @@ export abstract class BaseCommand extends Command {
     if (!this.#runsWithoutOutput) this.outputClosed();
   }
 
-  /** Names the cluster that the command has found without the user's help, for commands that it suggests. */
-  protected foundIn(dir: string): void {
-    this.#clusterFlags = { dir };
+  /** Names the cluster that the command has found without the usual flags, for commands that it suggests. */
+  protected foundBy(place: ServerFlags): void {
+    this.#clusterFlags = place;
   }
 
   /** Called when standard output is closed or full. */

@@ -13,13 +13,6 @@ import { STREAM, usage } from './values.ts';
 
 export const keyArgument = Args.string({ description: 'The key.', required: true, ignoreStdin: true });
 
-export interface KvItem {
-  readonly key: string;
-  readonly value: string;
-  /** The index of the log entry that set the value. */
-  readonly index: number;
-}
-
 /** Sends a key-value command. Throws `machine-error` if the state machine refuses it. */
 export async function sendKv(
   client: RaftClient,
@@ -67,14 +60,4 @@ export function numberField(answer: unknown, name: string): number {
   const value = field(answer, name);
   if (typeof value !== 'number') throw otherMachine();
   return value;
-}
-
-export function itemsField(answer: unknown): readonly KvItem[] {
-  const items = field(answer, 'items');
-  if (!Array.isArray(items)) throw otherMachine();
-  return items.map((item: unknown) => ({
-    key: textField(item, 'key'),
-    value: textField(item, 'value'),
-    index: numberField(item, 'index'),
-  }));
 }

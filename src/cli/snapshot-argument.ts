@@ -1,24 +1,74 @@
+import { stat } from 'node:fs/promises';
 import * as Args from '@oclif/core/args';
 import { loadSnapshot } from '../inspect/snapshot-file.ts';
+import { localTime } from '../inspect/time-text.ts';
 import { RaftError } from '../lib/errors.ts';
 import { unreadable } from '../lib/fs-errors.ts';
+import { INDEX_MAX } from '../lib/limits.ts';
 import { readerOf } from '../logfmt/read-stream.ts';
 import { readSnapshot } from '../logfmt/snapshot.ts';
 import type { Snapshot } from '../raft/model/snapshot.ts';
+import { wholeNumber } from './flags.ts';
+import { indexOrTimeFlag } from './log/selection.ts';
 import { standardInput } from './standard-input.ts';
 import { requireRedirected } from './standard-streams.ts';
-import { STREAM } from './values.ts';
+import { STREAM, usage } from './values.ts';
 
 export const snapshotArgument = {
   file: Args.string({
-    description: 'A file from raft snapshot save, or - for standard input.',
+    description: 'A file from raft snapshot save, a directory from raft backup, or - for standard input.',
     required: true,
     ignoreStdin: true,
   }),
 };
 
+export const momentFlags = {
+  at: indexOrTimeFlag('Of a backup, take the state at this time or index. Default: the last one.'),
+  index: wholeNumber({
+    min: 1,
+    max: INDEX_MAX,
+    description: 'Of a backup, take the state after this index.',
+    helpValue: 'INDEX',
+    exclusive: ['at'],
+  }),
+};
+
+export interface MomentFlags {
+  readonly at: bigint | Date | undefined;
+  readonly index: number | undefined;
+}
+
+/** The state in a snapshot, or in a backup at a moment. */
+export async function requireState(
+  path: string,
+  { index, at }: MomentFlags,
+  note: (text: string) => void,
+): Promise<Snapshot> {
+  const moment = index ?? at;
+  const found = path === STREAM ? undefined : await stat(path).catch(() => undefined);
+  if (found?.isDirectory() !== true) {
+    const snapshot = await requireSnapshot(path);
+    if (moment === undefined) return snapshot;
+    throw usage(`${path} has one state only. --at and --index need a directory from raft backup.`);
+  }
+  const { lastIndexOf, requireBackup } = await import('../operate/backup/directory.ts');
+  const { indexAt, stateAt } = await import('../operate/backup/state-at.ts');
+  const backup = await requireBackup(path);
+  const last = lastIndexOf(backup);
+  const wanted = moment instanceof Date ? await indexAt(backup, moment.getTime()) : Number(moment ?? last);
+  const snapshot = await stateAt(backup, wanted);
+  if (moment instanceof Date && wanted === last)
+    note(`The backup ends with ${momentWords(snapshot)}. It cannot show whether anything was written later.`);
+  return snapshot;
+}
+
+/** `index 12 of 2026-12-21 14:05:00` */
+export function momentWords({ info: { index, timeMs } }: Snapshot): string {
+  return `index ${index}${timeMs === null ? '' : ` of ${localTime(timeMs)}`}`;
+}
+
 /** A snapshot from a file or from standard input. Errors: `damaged`, and those of `unreadable`. */
-export async function requireSnapshot(path: string): Promise<Snapshot> {
+async function requireSnapshot(path: string): Promise<Snapshot> {
   const snapshot = await (path === STREAM ? fromInput() : loadSnapshot(path)).catch((cause: unknown) => {
     throw cause instanceof RaftError ? cause : unreadable(path, cause);
   });

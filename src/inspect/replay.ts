@@ -1,4 +1,5 @@
 import { assertNever, present } from '../lib/assert.ts';
+import { concatBytes } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
 import { INDEX_MAX } from '../lib/limits.ts';
 import { shellWord } from '../lib/shell-word.ts';
@@ -75,6 +76,20 @@ export class Replay {
     if (snapshot !== undefined) this.#machine.restore(snapshot.state, snapshot.info.index);
     for (const [name, { value }] of this.#kv.items) if (this.#isWanted(name)) this.#values.set(name, value);
     this.#locks = new LockChanges(this.#kv.leaseTable);
+  }
+
+  get level(): number {
+    return this.#level;
+  }
+
+  /** As a node would compute it. */
+  get hash(): number {
+    return this.#kv.hash();
+  }
+
+  /** The state for a snapshot. */
+  state(): Uint8Array {
+    return concatBytes([...present(this.#machine.snapshot(), 'a state that can be saved')]);
   }
 
   /** See `LockChanges`. */

@@ -8,7 +8,7 @@ import { ignoredFlags } from '../../cli/node/ignored-flags.ts';
 import { outputLine } from '../../cli/node/output-line.ts';
 import { prose } from '../../cli/prose.ts';
 import { signalExitCode } from '../../cli/signals.ts';
-import { requireSnapshot } from '../../cli/snapshot-argument.ts';
+import { momentFlags, requireState } from '../../cli/snapshot-argument.ts';
 import { STREAM } from '../../cli/values.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
@@ -61,9 +61,12 @@ nodes keep running.`;
       helpValue: 'PORT',
     }),
     restore: Flags.string({
-      description: 'Start a new cluster with the state of this snapshot, or with - from standard input.',
+      description:
+        'Start a new cluster with the state of this snapshot or backup, or with - from standard input.',
       helpValue: 'FILE',
     }),
+    at: { ...momentFlags.at, dependsOn: ['restore'] },
+    index: { ...momentFlags.index, dependsOn: ['restore'] },
     tls: Flags.boolean({
       description: 'Encrypt all connections of a new cluster, and accept only requests with a certificate.',
     }),
@@ -85,7 +88,10 @@ nodes keep running.`;
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ClusterUp);
-    const snapshot = flags.restore === undefined ? undefined : await requireSnapshot(flags.restore);
+    const snapshot =
+      flags.restore === undefined
+        ? undefined
+        : await requireState(flags.restore, flags, (text) => this.note(text));
     const size = { count: flags.nodes, basePort: flags['base-port'] };
     const prepared = await prepareCluster({
       ...size,

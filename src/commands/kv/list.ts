@@ -3,11 +3,9 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/find-cluster.ts';
 import { serverFlags, timeoutFlags, wholeNumber } from '../../cli/flags.ts';
-import { askKv, itemsField, type KvItem } from '../../cli/kv.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
-import { field } from '../../http/json.ts';
-import { LIST_ITEMS_MAX } from '../../lib/limits.ts';
+import { type ListedItem, listItems } from '../../client/kv-list.ts';
 
 export class KvList extends BaseCommand {
   static override summary = 'List keys and their values in order.';
@@ -41,23 +39,17 @@ while it is read.`;
   async run(): Promise<void> {
     const { args, flags } = await this.parse(KvList);
     const consistency = flags.stale ? 'stale' : 'linearizable';
-    let left = flags.limit ?? Number.MAX_SAFE_INTEGER;
-    let after: string | null = null;
     await withClient(flags, async (client) => {
-      for (let more = true; more && left > 0; ) {
-        const limit = Math.min(left, LIST_ITEMS_MAX);
-        const query = { op: 'list', prefix: args.prefix ?? '', after, limit };
-        const answer = await askKv(client, query, consistency);
-        const items = itemsField(answer);
-        for (const item of items) await this.#show(item);
-        left -= items.length;
-        after = items.at(-1)?.key ?? null;
-        more = field(answer, 'more') === true && after !== null;
-      }
+      for await (const item of listItems(client, {
+        prefix: args.prefix ?? '',
+        limit: flags.limit,
+        consistency,
+      }))
+        await this.#show(item);
     });
   }
 
-  async #show(item: KvItem): Promise<void> {
+  async #show(item: ListedItem): Promise<void> {
     if (this.jsonEnabled()) await this.writeJson(item);
     else await this.write(`${lineFor(item.key)}\t${lineFor(item.value)}\n`);
   }

@@ -83,7 +83,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     const cluster = await readCluster(dirname(resolve(dataDir))).catch(() => undefined);
     const own = cluster?.nodes.find((node) => node.dataDir === resolve(dataDir));
     if (cluster !== undefined && own !== undefined) {
-      this.foundIn(cluster.dir);
+      this.foundBy({ dir: cluster.dir });
       return this.#rejoinLocal(own.name, cluster.dir);
     }
     const startup = await readStartup(dataDir);

@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.ts';
 import { bytesText } from '../../cli/log/stats-lines.ts';
-import { requireSnapshot, snapshotArgument } from '../../cli/snapshot-argument.ts';
+import { momentFlags, requireState, snapshotArgument } from '../../cli/snapshot-argument.ts';
 import { renderTable } from '../../cli/table.ts';
 import { type SnapshotStats, snapshotStats } from '../../inspect/snapshot-stats.ts';
 import { counted } from '../../lib/counted.ts';
@@ -15,9 +15,11 @@ export class SnapshotInspect extends BaseCommand {
 
   static override args = snapshotArgument;
 
+  static override flags = momentFlags;
+
   async run(): Promise<void> {
-    const { args } = await this.parse(SnapshotInspect);
-    const stats = snapshotStats(await requireSnapshot(args.file));
+    const { args, flags } = await this.parse(SnapshotInspect);
+    const stats = snapshotStats(await requireState(args.file, flags, (text) => this.note(text)));
     this.printResult({ file: args.file, ...stats }, () => statsText(args.file, stats));
   }
 }

@@ -1,26 +1,39 @@
 import { randomUUID } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
+import { clusterNamed } from '../../cli/backup/arguments.ts';
+import { differenceLine } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { directory } from '../../cli/flags.ts';
+import { SEE_HELP } from '../../cli/failure.ts';
+import { withClient } from '../../cli/find-cluster.ts';
+import { directory, serverFlags, timeoutFlags } from '../../cli/flags.ts';
+import { transact } from '../../cli/kv.ts';
 import { certificateCommands, startCommand } from '../../cli/node/start.ts';
 import { prose } from '../../cli/prose.ts';
-import { requireSnapshot, snapshotArgument } from '../../cli/snapshot-argument.ts';
-import { parsePeers } from '../../cli/values.ts';
+import { momentFlags, momentWords, requireState, snapshotArgument } from '../../cli/snapshot-argument.ts';
+import { parsePeers, usage } from '../../cli/values.ts';
+import type { RaftClient } from '../../client/client-types.ts';
 import { counted } from '../../lib/counted.ts';
+import { compareKeys, restoringTransaction } from '../../operate/backup/restore-keys.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
+import type { Snapshot } from '../../raft/model/snapshot.ts';
 
 export class SnapshotRestore extends BaseCommand {
-  static override summary = 'Create the data of a new cluster from a snapshot.';
+  static override summary =
+    'Restore a snapshot or a backup: as a new cluster, or some keys into a running one.';
 
   static override description =
-    prose`Creates one data directory for each member. Copy each to its machine, and start the nodes. The new cluster has an id of
+    prose`With --peers and --output, it creates one data directory for each member. Copy each to its machine, and start the nodes. The new cluster has an id of
 its own, so nodes of the old one are refused, even if they still run. For a cluster on this machine, use
-<%= config.bin %> cluster up --restore.`;
+<%= config.bin %> cluster up --restore.
+
+With --prefix and --to, it shows how these keys differ, and makes them as they were: it also deletes newer ones. This is one
+transaction, which fails with exit code 3 if one of its keys changes meanwhile. Keys with a lease are left alone.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> backup.snapshot --output ./restored ' +
       '--peers 1=https://10.0.0.1:7600,2=https://10.0.0.2:7600,3=https://10.0.0.3:7600',
+    '<%= config.bin %> <%= command.id %> ./backup --at 14:05 --prefix config/ --to ./raft-data --dry-run',
   ];
 
   static override args = snapshotArgument;
@@ -29,34 +42,84 @@ its own, so nodes of the old one are refused, even if they still run. For a clus
     peers: Flags.custom<readonly PeerAddress[]>({
       description: 'All members of the new cluster.',
       helpValue: 'ID=URL,…',
-      required: true,
+      exclusive: ['to'],
       parse: async (text) => parsePeers(text),
     })(),
     output: directory({
       char: 'o',
       description: 'Create the data directories in this directory.',
-      required: true,
+      exclusive: ['to'],
     }),
+    ...momentFlags,
+    prefix: Flags.string({
+      description: 'Restore the keys with this prefix.',
+      helpValue: 'PREFIX',
+      dependsOn: ['to'],
+    }),
+    to: Flags.string({
+      description: 'The running cluster: its directory, or addresses of nodes.',
+      helpValue: 'CLUSTER',
+    }),
+    'dry-run': Flags.boolean({ description: 'Only show the difference.', dependsOn: ['to'] }),
+    tls: serverFlags.tls,
+    ...timeoutFlags,
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SnapshotRestore);
-    const { peers: members } = flags;
-    const snapshot = await requireSnapshot(args.file);
+    const { peers, output, prefix, to } = flags;
+    const state = () => requireState(args.file, flags, (text) => this.note(text));
+    if (peers !== undefined && output !== undefined)
+      return await this.#createNodes(await state(), peers, output);
+    if (prefix === undefined || to === undefined)
+      throw usage('Give --peers and --output for a new cluster, or --prefix and --to for a running one.', [
+        SEE_HELP,
+      ]);
+    const cluster = clusterNamed(to, flags.tls);
+    this.foundBy(cluster);
+    await withClient({ ...cluster, timeout: flags.timeout }, async (client) =>
+      this.#writeBack(client, await state(), prefix, flags['dry-run']),
+    );
+  }
+
+  async #writeBack(client: RaftClient, snapshot: Snapshot, prefix: string, isDryRun: boolean): Promise<void> {
+    const { changes, leased } = await compareKeys(client, snapshot, prefix);
+    this.continueWithoutOutput();
+    for (const change of changes) this.print(differenceLine(change));
+    if (leased.length > 0) this.print(`Left alone: ${counted(leased.length, 'key')} with a lease.`);
+    const transaction = restoringTransaction(changes);
+    const written =
+      isDryRun || changes.length === 0
+        ? undefined
+        : await this.whileSent(() => transact(client, transaction));
+    const what = `${counted(changes.length, 'key')} to the state after ${momentWords(snapshot)}`;
+    this.printResult(
+      { index: snapshot.info.index, changes, leased, writtenAt: written?.index ?? null },
+      () => {
+        if (changes.length === 0)
+          return `No key with this prefix has to change for the state after ${momentWords(snapshot)}.`;
+        return written === undefined
+          ? `Without --dry-run, this restores ${what}.`
+          : `Restored ${what}, at index ${written.index}.`;
+      },
+    );
+  }
+
+  async #createNodes(snapshot: Snapshot, members: readonly PeerAddress[], output: string): Promise<void> {
     const { restoreNode } = await import('../../node/recovery/restore-node.ts');
     const clusterId = randomUUID();
     const nodes = members.map(({ id, url }) => ({
       id,
       url: url ?? '',
       name: `node-${id}`,
-      dataDir: join(resolve(flags.output), `node-${id}`),
+      dataDir: join(resolve(output), `node-${id}`),
     }));
     for (const node of nodes) await restoreNode({ snapshot, clusterId, members, node });
     const certificates = certificateCommands(nodes);
     this.printResult({ clusterId, index: snapshot.info.index, nodes }, () =>
       this.pasteable(
         [
-          `Created the data of ${counted(nodes.length, 'node')}, with the state after index ${snapshot.info.index}.${certificates.length === 0 ? '' : ' Create certificates:'}`,
+          `Created the data of ${counted(nodes.length, 'node')}, with the state after ${momentWords(snapshot)}.${certificates.length === 0 ? '' : ' Create certificates:'}`,
           ...certificates.map((command) => `  ${command}`),
           'Start each node on its machine:',
           ...nodes.map((node) => `  ${startCommand(node)}`),

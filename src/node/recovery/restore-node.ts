@@ -1,12 +1,16 @@
 import { RaftError } from '../../lib/errors.ts';
 import { otherVersion } from '../../lib/other-version.ts';
 import { shellWord } from '../../lib/shell-word.ts';
-import { INDEX_ZERO } from '../../raft/model/brands.ts';
+import { restoredState } from '../../raft/machine/restored-state.ts';
+import { INDEX_ZERO, logIndex } from '../../raft/model/brands.ts';
 import { configurationOf, type PeerAddress } from '../../raft/model/configuration.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { createDisk, openDataDirectory } from '../data-directory.ts';
 import { putSnapshot } from './begin-cluster.ts';
+
+/** The old cluster went on after the snapshot. Its fencing tokens and ETags must not be given out again. */
+const INDEX_LEAP = 2 ** 32;
 
 export interface RestoreOptions {
   readonly snapshot: Snapshot;
@@ -23,6 +27,8 @@ export interface RestoreOptions {
 export async function restoreNode({ snapshot, clusterId, members, node }: RestoreOptions): Promise<void> {
   const { id, name, dataDir: directory } = node;
   if ((snapshot.info.level ?? 0) > LEVEL_MAX) throw otherVersion('Could not use the snapshot');
+  const index = logIndex(snapshot.info.index + INDEX_LEAP);
+  const state = restoredState(snapshot.state, index);
   const disk = await createDisk(directory);
   if ((await disk.list('.')).length > 0)
     throw new RaftError('cannot-create', `${directory} is not empty.`, {
@@ -35,7 +41,7 @@ export async function restoreNode({ snapshot, clusterId, members, node }: Restor
   const hardState = { currentTerm: snapshot.info.term, votedFor: null, abstainThrough: INDEX_ZERO };
   try {
     await opened.store.persist({ hardState, entries: [] });
-    await putSnapshot(opened, { ...snapshot.info, clusterId, configuration }, snapshot.state);
+    await putSnapshot(opened, { ...snapshot.info, index, clusterId, configuration }, state);
   } finally {
     await opened.store.close();
   }

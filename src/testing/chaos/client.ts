@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { createClient } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
+import { listItems } from '../../client/kv-list.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { nextInteger, type Prng } from '../../lib/prng.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
@@ -90,18 +91,11 @@ export class ChaosClient {
   }
 }
 
-interface Item {
-  readonly key: string;
-  readonly value: string;
-}
-
 /** The answer of the key-value store to any request. */
 function answerIn(bytes: Uint8Array): {
   readonly found: boolean;
   readonly value: string;
   readonly swapped: boolean;
-  readonly items: readonly Item[];
-  readonly more: boolean;
 } {
   return JSON.parse(Buffer.from(bytes).toString());
 }
@@ -109,11 +103,6 @@ function answerIn(bytes: Uint8Array): {
 /** Everything with a prefix, by key. */
 export async function readAll(raft: RaftClient, prefix: string): Promise<ReadonlyMap<string, string>> {
   const found = new Map<string, string>();
-  for (let after: string | null = null; ; ) {
-    const query = JSON.stringify({ op: 'list', prefix, ...(after === null ? {} : { after }) });
-    const { items, more } = answerIn(await raft.query(query));
-    for (const { key, value } of items) found.set(key, value);
-    after = items.at(-1)?.key ?? null;
-    if (!more || after === null) return found;
-  }
+  for await (const { key, value } of listItems(raft, { prefix })) found.set(key, value);
+  return found;
 }

@@ -1,0 +1,76 @@
+import { shortText } from '../../inspect/preview.ts';
+import { localTime } from '../../inspect/time-text.ts';
+import { assertNever } from '../../lib/assert.ts';
+import { counted } from '../../lib/counted.ts';
+import { harmlessLine } from '../../lib/terminal-escape.ts';
+import type { BackupContents, Moment } from '../../operate/backup/contents.ts';
+import type { BackupEvent } from '../../operate/backup/follow.ts';
+import type { KeyDifference } from '../../operate/backup/restore-keys.ts';
+import type { BackupVerdict } from '../../operate/backup/verify.ts';
+import { valueText } from '../log/change-lines.ts';
+import { bytesText } from '../log/stats-lines.ts';
+import { type Column, renderTable } from '../table.ts';
+
+const COLUMNS: readonly Column[] = [
+  { title: 'state' },
+  { title: 'from' },
+  { title: 'to' },
+  { title: 'first index', align: 'right' },
+  { title: 'last index', align: 'right' },
+];
+
+/** `--json` has the whole values. */
+const VALUE_CHARACTERS_MAX = 200;
+
+export function eventText(event: BackupEvent): string {
+  switch (event.type) {
+    case 'snapshot':
+      return `Saved a snapshot of the state after index ${event.index}.`;
+    case 'following':
+      return `Following the cluster after index ${event.index}.`;
+    case 'stopped':
+      return `The backup ends with index ${event.index}.`;
+    case 'gap':
+      return `Entries ${event.from} to ${event.to} are missing: the nodes that answer no longer have the first of them.`;
+    case 'waiting':
+      return `Waiting for the cluster: ${harmlessLine(event.reason)}`;
+    default:
+      return assertNever(event, 'event');
+  }
+}
+
+export function contentsText({
+  clusterId,
+  ranges,
+  lastIndex,
+  snapshots,
+  files,
+  bytes,
+}: BackupContents): string {
+  if (clusterId === null) return 'No snapshot is intact, so nothing can be restored.';
+  const when = ({ time }: Moment) => (time === null ? '?' : localTime(Date.parse(time)));
+  const rows = ranges.flatMap(({ from, to }, at) => {
+    const next = ranges[at + 1]?.from ?? { index: lastIndex + 1, time: null };
+    const row = ['restorable', when(from), when(to), String(from.index), String(to.index)];
+    return next.index > to.index + 1
+      ? [row, ['MISSING', when(to), when(next), String(to.index + 1), String(next.index - 1)]]
+      : [row];
+  });
+  const summary = `Cluster ${harmlessLine(clusterId)}: ${counted(files, 'file')} with ${counted(snapshots.length, 'snapshot')}, ${bytesText(bytes)}.`;
+  return `${renderTable(COLUMNS, rows)}\n${summary}`;
+}
+
+export function verdictText(verdict: BackupVerdict): string {
+  const { ok, problems, hashes } = verdict;
+  if (!ok) return [...problems.map(harmlessLine), '', 'This is left:', contentsText(verdict)].join('\n');
+  const state =
+    hashes === 0
+      ? 'No state was compared with that of a node.'
+      : `The replayed state equals that of the nodes at ${counted(hashes, 'index', 'indexes')}.`;
+  return `${contentsText(verdict)}\nAll files are intact. ${state}`;
+}
+
+export function differenceLine({ key, now, restored }: KeyDifference): string {
+  const [before, after] = [now, restored].map((value) => shortText(valueText(value), VALUE_CHARACTERS_MAX));
+  return harmlessLine(`${now === null ? '+' : restored === null ? '-' : '~'} ${key}: ${before} -> ${after}`);
+}

@@ -1,0 +1,54 @@
+import * as Flags from '@oclif/core/flags';
+import { backupArgument } from '../../cli/backup/arguments.ts';
+import { eventText } from '../../cli/backup/backup-lines.ts';
+import { BaseCommand } from '../../cli/base-command.ts';
+import { findCluster } from '../../cli/find-cluster.ts';
+import { leaseTime, serverFlags } from '../../cli/flags.ts';
+import { prose } from '../../cli/prose.ts';
+import { signalExitCode } from '../../cli/signals.ts';
+import { localTime } from '../../inspect/time-text.ts';
+import { followCluster } from '../../operate/backup/follow.ts';
+
+export class BackupCommand extends BaseCommand {
+  static override summary = 'Back up a cluster continuously, to restore any moment.';
+
+  static override description =
+    prose`Saves a snapshot, and then every committed entry within a second. It waits through outages, and continues where it
+was when you start it again. A file never changes once it has its name, so you can copy the directory while it grows.
+Restore it with raft snapshot restore. Ctrl-C ends the command.`;
+
+  static override examples = [
+    '<%= config.bin %> <%= command.id %> ./backup --keep 7d',
+    '<%= config.bin %> <%= command.id %> ./backup --once',
+  ];
+
+  static override args = backupArgument;
+
+  static override flags = {
+    keep: leaseTime({
+      description: 'Delete what is not needed to go back this far. Default: keep everything.',
+    }),
+    once: Flags.boolean({ description: 'Exit when the backup has caught up.' }),
+    ...serverFlags,
+  };
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(BackupCommand);
+    const stop = new AbortController();
+    this.takeSignals((signal) =>
+      stop.signal.aborted || flags.once ? process.exit(signalExitCode(signal)) : stop.abort(),
+    );
+    this.continueWithoutOutput();
+    await followCluster(await findCluster(flags), {
+      dir: args.backup,
+      keepMs: flags.keep,
+      isOnce: flags.once,
+      stop: stop.signal,
+      report: (event) =>
+        this.printResult(
+          { atMs: Date.now(), ...event },
+          () => `${localTime(Date.now())}  ${eventText(event)}`,
+        ),
+    });
+  }
+}

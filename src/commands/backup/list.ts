@@ -1,0 +1,24 @@
+import { backupArgument } from '../../cli/backup/arguments.ts';
+import { contentsText } from '../../cli/backup/backup-lines.ts';
+import { BaseCommand } from '../../cli/base-command.ts';
+import { prose } from '../../cli/prose.ts';
+import { contentsOf } from '../../operate/backup/contents.ts';
+import { requireBackup } from '../../operate/backup/directory.ts';
+
+export class BackupList extends BaseCommand {
+  static override summary = 'Show which times a backup can restore, and which are missing.';
+
+  static override description =
+    prose`The times are those of entries, so the last one stands still while nobody writes. To find damaged files, use raft
+backup verify.`;
+
+  static override examples = ['<%= config.bin %> <%= command.id %> ./backup'];
+
+  static override args = backupArgument;
+
+  async run(): Promise<void> {
+    const { args } = await this.parse(BackupList);
+    const contents = await contentsOf(await requireBackup(args.backup));
+    this.printResult(contents, () => contentsText(contents));
+  }
+}

@@ -1,0 +1,29 @@
+import { backupArgument } from '../../cli/backup/arguments.ts';
+import { verdictText } from '../../cli/backup/backup-lines.ts';
+import { BaseCommand } from '../../cli/base-command.ts';
+import { withProgressBar } from '../../cli/log/progress.ts';
+import { prose } from '../../cli/prose.ts';
+import { exitCodeOf } from '../../lib/errors.ts';
+import { requireBackup } from '../../operate/backup/directory.ts';
+import { verifyBackup } from '../../operate/backup/verify.ts';
+
+export class BackupVerify extends BaseCommand {
+  static override summary = 'Read a whole backup, and compare its state with that of the nodes.';
+
+  static override description =
+    prose`Replays all entries, and compares the state with the hashes that the nodes have sent, and with later snapshots. It
+needs no cluster. The exit code is 65 if a file is damaged or was lost. Entries that the backup never got are listed as
+missing, but are no damage.`;
+
+  static override examples = ['<%= config.bin %> <%= command.id %> ./backup'];
+
+  static override args = backupArgument;
+
+  async run(): Promise<void> {
+    const { args } = await this.parse(BackupVerify);
+    const backup = await requireBackup(args.backup);
+    const verdict = await withProgressBar('Replaying', (bar) => verifyBackup(backup, bar.update));
+    this.printResult(verdict, () => verdictText(verdict));
+    if (!verdict.ok) this.exit(exitCodeOf('damaged'));
+  }
+}

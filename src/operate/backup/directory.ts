@@ -1,0 +1,109 @@
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { RaftError } from '../../lib/errors.ts';
+import { unreadable } from '../../lib/fs-errors.ts';
+
+/** A file with the state after the entry `index`. */
+export interface SnapshotFile {
+  readonly path: string;
+  readonly index: number;
+}
+
+/** A file with the entries from `first` to `last`. Such files can overlap. */
+export interface EntriesFile {
+  readonly path: string;
+  readonly first: number;
+  readonly last: number;
+  /** It was made of smaller ones. */
+  readonly isMerged: boolean;
+}
+
+/** The files of a backup by their names, in the order of their indexes. */
+export interface Backup {
+  readonly dir: string;
+  readonly snapshots: readonly SnapshotFile[];
+  readonly entries: readonly EntriesFile[];
+  /** Paths of files that are being written, or were left by a process that was killed. */
+  readonly unfinished: readonly string[];
+}
+
+/** A snapshot and all entries that follow it without a gap: the state after each index up to `last` can be restored. */
+export interface Span {
+  readonly snapshot: SnapshotFile;
+  readonly files: readonly EntriesFile[];
+  readonly last: number;
+}
+
+const SNAPSHOT_NAME = /^(\d{20})\.snapshot$/;
+const ENTRIES_NAME = /^(\d{20})-(\d{20})(\.merged)?\.entries\.gz$/;
+const UNFINISHED_NAME = /\.(snapshot|entries\.gz)\.[0-9a-f]{8}\.new$/;
+
+const digits = (index: number) => String(index).padStart(20, '0');
+
+export function snapshotPath(dir: string, index: number): string {
+  return join(dir, `${digits(index)}.snapshot`);
+}
+
+export function entriesPath(dir: string, { first, last, isMerged }: Omit<EntriesFile, 'path'>): string {
+  return join(dir, `${digits(first)}-${digits(last)}${isMerged ? '.merged' : ''}.entries.gz`);
+}
+
+/** Ignores other files. Errors: those of `unreadable`. */
+export async function readBackup(dir: string): Promise<Backup> {
+  const names = await readdir(dir).catch((cause: unknown) => {
+    throw unreadable(dir, cause);
+  });
+  names.sort();
+  const named = (pattern: RegExp) =>
+    names.map((name) => pattern.exec(name)).filter((match) => match !== null);
+  return {
+    dir,
+    snapshots: named(SNAPSHOT_NAME).map(([name, index]) => ({ path: join(dir, name), index: Number(index) })),
+    entries: named(ENTRIES_NAME).map(([name, first, last, merged]) => ({
+      path: join(dir, name),
+      first: Number(first),
+      last: Number(last),
+      isMerged: merged !== undefined,
+    })),
+    unfinished: named(UNFINISHED_NAME).map(({ input }) => join(dir, input)),
+  };
+}
+
+/** As `readBackup`, but throws `no-such-file` if nothing can be restored from it. */
+export async function requireBackup(dir: string): Promise<Backup> {
+  const backup = await readBackup(dir);
+  if (backup.snapshots.length > 0) return backup;
+  throw new RaftError(
+    'no-such-file',
+    `${dir} has no snapshot of a backup, so nothing can be restored from it.`,
+    {
+      suggestions: ['raft backup --help'],
+    },
+  );
+}
+
+/** The highest index that any file has. */
+export function lastIndexOf({ snapshots, entries }: Backup): number {
+  return entries.reduce((highest, { last }) => Math.max(highest, last), snapshots.at(-1)?.index ?? 0);
+}
+
+/** Of overlapping files, it takes the one that reaches furthest. */
+export function spanFrom(snapshot: SnapshotFile, { entries }: Pick<Backup, 'entries'>): Span {
+  const files: EntriesFile[] = [];
+  const endOf = (file: EntriesFile | undefined) => file?.last ?? snapshot.index;
+  for (const file of entries) {
+    if (file.first > endOf(files.at(-1)) + 1) break;
+    if (file.last <= endOf(files.at(-1))) continue;
+    if (file.first <= endOf(files.at(-2)) + 1) files.pop();
+    files.push(file);
+  }
+  return { snapshot, files, last: endOf(files.at(-1)) };
+}
+
+/** The oldest first. Between two of them, entries are missing. */
+export function spansOf(backup: Backup): readonly Span[] {
+  const spans: Span[] = [];
+  for (const snapshot of backup.snapshots)
+    if (snapshot.index > (spans.at(-1)?.last ?? -1)) spans.push(spanFrom(snapshot, backup));
+  return spans;
+}

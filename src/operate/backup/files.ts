@@ -1,0 +1,167 @@
+import { createReadStream } from 'node:fs';
+import { buffer } from 'node:stream/consumers';
+import { promisify } from 'node:util';
+import { constants, gunzip, gzip } from 'node:zlib';
+import { type WholeFileOptions, writeWhole } from '../../files/whole-file.ts';
+import { field, jsonIn } from '../../http/json.ts';
+import { inspectSnapshot, loadSnapshot } from '../../inspect/snapshot-file.ts';
+import { present } from '../../lib/assert.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { systemCodeOf, unreadable, unwritable } from '../../lib/fs-errors.ts';
+import { otherVersion } from '../../lib/other-version.ts';
+import { decodeEntries } from '../../logfmt/frame.ts';
+import { decodePayload, type Entry, timeOf } from '../../raft/model/entry.ts';
+import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
+import { type EntriesFile, entriesPath, type SnapshotFile, snapshotPath } from './directory.ts';
+
+const FORMAT = 'raft-backup';
+const VERSION = 1;
+const LINE_FEED = 0x0a;
+
+/** The header is a gzip member of its own, so that its checksum is within this many bytes. */
+const HEADER_BYTES_MAX = 1_024;
+
+/** An entry in the log of a cluster. */
+export interface Position {
+  readonly clusterId: string;
+  readonly index: number;
+  readonly term: number;
+}
+
+/** The first line of a file with entries. */
+export interface EntriesHeader {
+  /** The entry before the first one. */
+  readonly after: Position;
+  /** The earliest and the latest time in its entries; null if none has one. */
+  readonly timesMs: readonly [number, number] | null;
+  /** The hash of the state on a node after the last entry, if it was known. */
+  readonly stateHash: number | undefined;
+}
+
+export interface Entries extends Omit<EntriesHeader, 'timesMs'> {
+  /** At least one. */
+  readonly entries: readonly Entry[];
+  /** The same, encoded. */
+  readonly frames: Uint8Array;
+}
+
+export function timeOfEntry({ command }: Entry): number | undefined {
+  return timeOf(decodePayload(command));
+}
+
+/** The position of the last one. */
+export function endOf({ after, entries }: Entries): Position {
+  const { index, term } = present(entries.at(-1), 'the last entry');
+  return { clusterId: after.clusterId, index, term };
+}
+
+export async function writeEntries(dir: string, content: Entries, { isMerged = false } = {}): Promise<void> {
+  const {
+    after: { clusterId, index, term },
+    entries,
+    frames,
+    stateHash,
+  } = content;
+  const header: EntriesHeader = { after: { clusterId, index, term }, timesMs: timesOf(entries), stateHash };
+  const line = `${JSON.stringify({ format: FORMAT, version: VERSION, ...header })}\n`;
+  const members = [line, frames].map((part) => promisify(gzip)(part, { level: constants.Z_BEST_SPEED }));
+  await write(
+    entriesPath(dir, { first: index + 1, last: endOf(content).index, isMerged }),
+    await Promise.all(members),
+  );
+}
+
+/** Errors: `damaged`, `unsupported`, and those of `unreadable`. */
+export async function readEntries(file: EntriesFile): Promise<Entries> {
+  const { header, frames } = await unpack(file);
+  const { entries, end } = decodeEntries(frames);
+  const isWhole =
+    end === 'complete' &&
+    entries.at(-1)?.index === file.last &&
+    entries.every(({ index }, at) => index === file.first + at);
+  if (!isWhole) throw damaged(file, 'does not have the entries of its name');
+  return { ...header, entries, frames };
+}
+
+export async function readHeader(file: EntriesFile): Promise<EntriesHeader> {
+  return (await unpack(file, HEADER_BYTES_MAX)).header;
+}
+
+/** Saves a snapshot as it arrives. Errors: `unreachable` if it is damaged, and those of the pieces. */
+export async function writeSnapshot(dir: string, pieces: AsyncIterable<Uint8Array>): Promise<SnapshotInfo> {
+  let info: SnapshotInfo | undefined;
+  await write(snapshotPath(dir, 0), pieces, {
+    async nameOf(temporary) {
+      info = await inspectSnapshot(temporary);
+      if (info === undefined) throw new RaftError('unreachable', 'The snapshot arrived damaged.');
+      return snapshotPath(dir, info.index);
+    },
+  });
+  return present(info, 'what was checked');
+}
+
+export async function readSnapshot(file: SnapshotFile): Promise<Snapshot> {
+  const snapshot = await loadSnapshot(file.path).catch(failing(file));
+  if (snapshot?.info.index !== file.index) throw damaged(file, 'is damaged');
+  return snapshot;
+}
+
+export async function readSnapshotInfo(file: SnapshotFile): Promise<SnapshotInfo> {
+  const info = await inspectSnapshot(file.path).catch(failing(file));
+  if (info?.index !== file.index) throw damaged(file, 'is damaged');
+  return info;
+}
+
+export function damaged({ path }: { readonly path: string }, what: string): RaftError {
+  return new RaftError('damaged', `${path} ${what}.`);
+}
+
+/** For `catch`: damage becomes a value. */
+export function damageOf(error: unknown): RaftError {
+  if (error instanceof RaftError && error.code === 'damaged') return error;
+  throw error;
+}
+
+function timesOf(entries: readonly Entry[]): EntriesHeader['timesMs'] {
+  let [min, max] = [Number.POSITIVE_INFINITY, 0];
+  for (const entry of entries) {
+    const timeMs = timeOfEntry(entry);
+    min = Math.min(min, timeMs ?? min);
+    max = Math.max(max, timeMs ?? max);
+  }
+  return min > max ? null : [min, max];
+}
+
+async function unpack(
+  file: EntriesFile,
+  bytesMax?: number,
+): Promise<{ header: EntriesHeader; frames: Uint8Array }> {
+  const packed = await buffer(createReadStream(file.path, { end: bytesMax })).catch(failing(file));
+  const finishFlush = bytesMax === undefined ? constants.Z_FINISH : constants.Z_SYNC_FLUSH;
+  const bytes = await promisify(gunzip)(packed, { finishFlush }).catch(() => Buffer.alloc(0));
+  const lineEnd = bytes.indexOf(LINE_FEED) + 1;
+  const header = jsonIn(bytes.subarray(0, lineEnd));
+  if (field(header, 'format') !== FORMAT) throw damaged(file, 'is damaged');
+  if (field(header, 'version') !== VERSION) throw otherVersion(`Could not read ${file.path}`);
+  return { header: header as EntriesHeader, frames: bytes.subarray(lineEnd) };
+}
+
+async function write(
+  path: string,
+  pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+  options?: WholeFileOptions,
+): Promise<void> {
+  try {
+    await writeWhole(path, pieces, options);
+  } catch (error) {
+    if (error instanceof RaftError) throw error;
+    // Another process follows the cluster, too. The same name has the same entries.
+    if (systemCodeOf(error) !== 'EEXIST') throw unwritable(path, error);
+  }
+}
+
+function failing({ path }: { readonly path: string }): (cause: unknown) => never {
+  return (cause) => {
+    throw cause instanceof RaftError ? cause : unreadable(path, cause);
+  };
+}

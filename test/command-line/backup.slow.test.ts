@@ -1,0 +1,97 @@
+import { expect, it } from 'vitest';
+import { eventually, TestCluster } from './cluster-runner.ts';
+import { jsonLines, raft } from './runner.ts';
+
+const json = async (ended: ReturnType<typeof raft>) => JSON.parse((await ended).stdout);
+
+it('a backup survives its own death and that of nodes, and restores keys and a cluster', async () => {
+  await using cluster = await TestCluster.up(3);
+  await cluster.do('upgrade finish');
+  const dir = `${cluster.dir}-backup`;
+  const first = cluster.start('backup', dir);
+  await first.line(/Following/);
+  await cluster.do('kv put c/limit 100');
+  first.child.kill('SIGKILL');
+  const good = await json(cluster.run('kv', 'put', 'c/mode', 'safe', '--json'));
+  const at = new Date().toISOString();
+  await cluster.start('backup', dir).line(/Following/);
+  await cluster.kill((await cluster.leader()).name === 'node1' ? 'node2' : 'node1');
+  await cluster.do('kv txn --put c/limit=0 --delete c/mode --put c/test=1 --put other=1');
+  const last = await json(cluster.run('kv', 'put', 'c/alive', '1', '--ttl', '1h', '--json'));
+  await eventually(
+    'it has everything',
+    async () => (await json(raft(['backup', 'list', dir, '--json']))).lastIndex >= last.index,
+  );
+  expect(await json(raft(['backup', 'verify', dir, '--json']))).toMatchObject({ ok: true, ranges: [{}] });
+
+  const restore = [
+    'snapshot',
+    'restore',
+    dir,
+    '--at',
+    at,
+    '--prefix',
+    'c/',
+    '--to',
+    cluster.dir,
+    '--timeout',
+    '60',
+  ];
+  expect(await json(raft([...restore, '--dry-run', '--json']))).toMatchObject({
+    writtenAt: null,
+    leased: ['c/alive'],
+  });
+  expect((await raft(restore)).stdout).toContain(
+    '~ c/limit: "0" -> "100"\n+ c/mode: (none) -> "safe"\n- c/test',
+  );
+  expect((await cluster.run('kv', 'list')).stdout).toBe('c/alive\t1\nc/limit\t100\nc/mode\tsafe\nother\t1\n');
+
+  await using restored = await TestCluster.create();
+  await restored.do(`cluster up -n 1 --base-port 0 --detach --restore ${dir} --index ${good.index}`);
+  expect((await restored.run('kv', 'list')).stdout).toBe('c/limit\t100\nc/mode\tsafe\n');
+  expect((await json(restored.run('kv', 'txn', '--put', 'a=1', '--json'))).index).toBeGreaterThan(
+    2 ** 32 + good.index,
+  );
+  expect((await restored.run('backup', dir, '--once')).code).toBe(78);
+});
+
+it('a backup whose next entry is gone takes a snapshot, and shows the gap', async () => {
+  await using cluster = await TestCluster.up(1);
+  const dir = `${cluster.dir}-backup`;
+  await cluster.do('kv put a 1', `backup ${dir} --once`);
+  const { url } = await cluster.node('node1');
+  await eventually('the first entries are deleted', async () => {
+    await fetch(`${url}/kv/large`, { method: 'PUT', body: 'x'.repeat(1_000_000) });
+    return (await fetch(`${url}/raft/log?from=5`, { method: 'HEAD' })).status === 410;
+  });
+
+  expect(jsonLines((await cluster.run('backup', dir, '--once', '--json')).stdout)).toMatchObject([
+    { type: 'snapshot' },
+    { type: 'gap' },
+    { type: 'stopped' },
+  ]);
+  expect((await cluster.run('backup', dir, '--once')).stdout).not.toContain('missing');
+  expect((await raft(['backup', 'list', dir])).stdout).toMatch(/restorable.*\nMISSING.*\nrestorable/);
+  expect((await raft(['snapshot', 'inspect', dir, '--index', '6'])).code).toBe(3);
+});
+
+it('a node may stop only if the others are a majority, and a cluster restarts in turn', async () => {
+  await using cluster = await TestCluster.up(3);
+  await cluster.do('upgrade finish', 'node may-stop node1 --reserve 10m --wait 1m');
+  expect(await cluster.run('node', 'may-stop', 'node2')).toMatchObject({
+    code: 3,
+    stderr: expect.stringContaining('node1 is reserved'),
+  });
+  await cluster.do('node may-stop node1 --release', 'cluster stop node3');
+  expect(await cluster.run('node', 'may-stop', 'node2')).toMatchObject({
+    code: 3,
+    stderr: expect.stringContaining('node3 does not answer'),
+  });
+  const before = await cluster.pids();
+
+  expect(await cluster.run('cluster', 'restart', '--timeout', '60')).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/^node3 was restarted/),
+  });
+  expect((await cluster.pids()).filter((pid) => !before.includes(pid))).toHaveLength(3);
+});

@@ -1,0 +1,228 @@
+import { readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { Readable } from 'node:stream';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { concatBytes, textOf, utf8 } from '../../src/lib/bytes.ts';
+import { encodeFrames } from '../../src/logfmt/frame.ts';
+import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
+import { entriesPath, readBackup, snapshotPath } from '../../src/operate/backup/directory.ts';
+import { writeEntries, writeSnapshot } from '../../src/operate/backup/files.ts';
+import { restoringTransaction } from '../../src/operate/backup/restore-keys.ts';
+import { indexAt, stateAt } from '../../src/operate/backup/state-at.ts';
+import { isSnapshotDue, tidy } from '../../src/operate/backup/upkeep.ts';
+import { verifyBackup } from '../../src/operate/backup/verify.ts';
+import { KvMachine } from '../../src/raft/machine/kv.ts';
+import { restoredState } from '../../src/raft/machine/restored-state.ts';
+import { SessionMachine } from '../../src/raft/machine/sessions.ts';
+import { INDEX_ZERO, logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
+import { configurationOf } from '../../src/raft/model/configuration.ts';
+import { encodePayload } from '../../src/raft/model/entry.ts';
+import { LEASE_LEVEL } from '../../src/raft/model/level.ts';
+import { sessionIdOfBytes } from '../../src/raft/model/session-command.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+
+const HOUR_MS = 3_600_000;
+const voters = [{ id: nodeId('1'), url: null, incarnation: null }];
+
+/** A cluster whose entry N sets the key `n` to N, by default at second N. */
+let machine: SessionMachine;
+let position: { clusterId: string; index: number; term: number };
+let dir: string;
+
+function write(timeMs = 1_000 * (position.index + 1)) {
+  const index = logIndex(position.index + 1);
+  const command = utf8(`put n ${index}`);
+  position = { ...position, index };
+  machine.apply(index, command);
+  return { index, term: term(1), command: encodePayload({ kind: 'command', timeMs, command }) };
+}
+
+async function saveThrough(last: number, timeMs?: number): Promise<string> {
+  const after = position;
+  const entries = Array.from({ length: last - after.index }, () => write(timeMs));
+  await writeEntries(dir, { after, entries, frames: encodeFrames(entries), stateHash: machine.hash() });
+  return entriesPath(dir, { first: after.index + 1, last, isMerged: false });
+}
+
+async function saveSnapshot(): Promise<string> {
+  const index = logIndex(position.index);
+  const configuration = { index: INDEX_ZERO, configuration: configurationOf({ voters }) };
+  const info = { ...position, index, term: term(1), timeMs: 1_000 * index, configuration };
+  await writeSnapshot(dir, Readable.from(encodeSnapshot(info, machine.snapshot() ?? [])));
+  return snapshotPath(dir, index);
+}
+
+/** The value of `n`, or the code of the error. */
+async function restored(at: number | Date): Promise<string> {
+  const backup = await readBackup(dir);
+  const restore = async () => {
+    const { state, info } = await stateAt(backup, at instanceof Date ? await indexAt(backup, +at) : at);
+    const kv = new KvMachine();
+    new SessionMachine(kv).restore(state, info.index);
+    return String(kv.items.get('n')?.value);
+  };
+  return await restore().catch((error) => error.code);
+}
+
+async function verdict() {
+  const { ranges, ...rest } = await verifyBackup(await readBackup(dir));
+  return { ...rest, ranges: ranges.map(({ from, to }) => `${from.index}-${to.index}`) };
+}
+
+function flipByte(path: string): void {
+  writeFileSync(
+    path,
+    readFileSync(path).map((byte, at, { length }) => (at === length - 20 ? ~byte : byte)),
+  );
+}
+
+beforeEach(async () => {
+  dir = temporaryDirectory();
+  machine = new SessionMachine(new KvMachine());
+  position = { clusterId: 'ours', index: 0, term: 1 };
+  write();
+  await saveSnapshot();
+});
+
+describe('a backup', () => {
+  it('restores each index and time, except in a gap', async () => {
+    await saveThrough(3);
+    await saveThrough(5);
+    for (const _ of [6, 7, 8]) write();
+    await saveSnapshot();
+    await saveThrough(10);
+
+    expect(await Promise.all([1, 4, 5, 6, 8, 10, 11].map(restored))).toEqual([
+      '1',
+      '4',
+      '5',
+      'compacted',
+      '8',
+      '10',
+      'compacted',
+    ]);
+    const times = [999, 1_000, 3_999, 4_000, 6_500, 8_000, 99_000].map((ms) => new Date(ms));
+    expect(await Promise.all(times.map(restored))).toEqual([
+      'compacted',
+      '1',
+      '3',
+      '4',
+      'compacted',
+      '8',
+      '10',
+    ]);
+    expect(await verdict()).toMatchObject({ ok: true, hashes: 3, ranges: ['1-5', '8-10'] });
+  });
+
+  it('does not choose between two moments with the same time', async () => {
+    await saveThrough(5);
+    await saveThrough(6, 3_000);
+    expect([await restored(new Date(4_000)), await restored(new Date(2_000))]).toEqual(['usage', '2']);
+  });
+
+  it.each([
+    ['damaged', flipByte],
+    ['missing', rmSync],
+  ])('with a file that is %s has what is before it, and behind the next snapshot', async (word, harm) => {
+    await saveThrough(3);
+    harm(await saveThrough(5));
+    await saveThrough(7);
+    await saveSnapshot();
+    await saveThrough(9);
+
+    expect(await verdict()).toMatchObject({
+      ok: false,
+      problems: [expect.stringContaining(word)],
+      ranges: ['1-3', '7-9'],
+    });
+    expect(await restored(new Date(4_500))).toMatch(/damaged|compacted/);
+    expect(await restored(new Date(8_000))).toBe('8');
+  });
+
+  it('does without a damaged snapshot, and keeps the one before it', async () => {
+    await saveThrough(3);
+    flipByte(await saveSnapshot());
+    await saveThrough(5);
+    await tidy(dir, { keepMs: HOUR_MS, nowMs: Date.now() + 2 * HOUR_MS });
+
+    expect(await restored(4)).toBe('4');
+    expect(await verdict()).toMatchObject({ ok: false, ranges: ['1-5'] });
+  });
+
+  it.each([
+    ['another state', () => machine.apply(logIndex(1), utf8('put unlogged 1'))],
+    ['another cluster', () => Object.assign(position, { clusterId: 'theirs' })],
+    ['does not follow', () => Object.assign(position, { term: 2 })],
+  ])('notices intact entries of another history: %s', async (words, diverge) => {
+    diverge();
+    await saveThrough(3);
+    expect((await verdict()).problems).toEqual([expect.stringContaining(words)]);
+    expect(await restored(3)).toBe('damaged');
+  });
+});
+
+describe('the upkeep', () => {
+  it('keeps what it takes to go back as far as promised', async () => {
+    for (const [last, hoursAgo] of [
+      [3, 9],
+      [5, 7],
+      [7, 4],
+    ] as const) {
+      await saveThrough(last);
+      utimesSync(await saveSnapshot(), 0, new Date(Date.now() - hoursAgo * HOUR_MS));
+    }
+    const options = { keepMs: 6 * HOUR_MS, nowMs: Date.now() };
+    expect(await isSnapshotDue(dir, options)).toBe(false);
+    await saveThrough(9);
+    await tidy(dir, options);
+
+    expect(await verdict()).toMatchObject({ ok: true, ranges: ['5-9'], files: 4 });
+    expect(await isSnapshotDue(dir, options)).toBe(true);
+  });
+
+  it('merges small files, and deletes them only an hour later', async () => {
+    while (position.index < 260) await saveThrough(position.index + 1);
+    writeFileSync(`${snapshotPath(dir, 0)}.0123abcd.new`, '');
+    for (const _ of [1, 2]) await tidy(dir, { keepMs: undefined, nowMs: Date.now() });
+    expect(await verdict()).toMatchObject({ ok: true, files: 261 });
+    await tidy(dir, { keepMs: undefined, nowMs: Date.now() + 2 * HOUR_MS });
+
+    expect(readdirSync(dir)).toHaveLength(5);
+    expect(await restored(new Date(100_000))).toBe('100');
+    expect(await verdict()).toMatchObject({ ok: true, ranges: ['1-260'] });
+  });
+});
+
+describe('a restore', () => {
+  const apply = (index: number, command: object) =>
+    JSON.parse(textOf(machine.apply(logIndex(index), utf8(JSON.stringify(command)), LEASE_LEVEL)));
+
+  it('of a cluster ends its locks and sessions, and lets leased keys expire', () => {
+    apply(2, { op: 'lock', lock: 'job', owner: 'ann', ttlMs: 5_000 });
+    apply(3, { op: 'txn', changes: [{ op: 'put', key: 'alive', value: '' }], lease: 2 });
+    machine.restore(
+      restoredState(concatBytes([...(machine.snapshot() ?? [])]), logIndex(100)),
+      logIndex(100),
+    );
+
+    expect(machine.leaseTable.save()).toEqual([{ id: 99, ttlMs: 5_000, isForKeys: true, keys: ['alive'] }]);
+    const place = {
+      session: sessionIdOfBytes(new Uint8Array(16)),
+      sequence: 1,
+      acknowledgedBelow: 1,
+      openedAt: 3,
+    };
+    expect(
+      machine.applyInSession({ index: logIndex(101), term: term(1) }, { place, command: utf8('put a 1') })
+        .type,
+    ).toBe('refused');
+  });
+
+  it('of keys is refused if one has changed since, or if they exceed one command', () => {
+    const difference = { key: 'n', now: '1', index: 1, restored: '0' };
+    write();
+    expect(apply(3, { op: 'txn', ...restoringTransaction([difference]) }).applied).toBe(false);
+    expect(() => restoringTransaction([{ ...difference, restored: '"'.repeat(600_000) }])).toThrow(
+      'Nothing was written',
+    );
+  });
+});
