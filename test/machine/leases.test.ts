@@ -121,6 +121,15 @@ describe('a lease', () => {
     expect(store.query({ op: 'renew', leases: [lease] }).ended).toEqual([lease]);
   });
 
+  it('has a limited number of keys, which can be written again', () => {
+    const store = new Store();
+    const { lease } = store.apply({ op: 'grant', ttlMs: 1_000 });
+    store.apply({ op: 'txn', changes: Array.from({ length: 1_000 }, (_, i) => put(`${i}`)), lease });
+
+    expect(store.apply({ op: 'txn', changes: [put('7')], lease }).applied).toBe(true);
+    expect(store.apply({ op: 'txn', changes: [put('new')], lease }).error.code).toBe('lease-full');
+  });
+
   it('of a key with a time is replaced by the next one', () => {
     const store = new Store();
     for (const _ of [1, 2]) store.apply({ op: 'txn', changes: [put('a')], ttlMs: 1_000 });

@@ -2,7 +2,7 @@ import type { RaftClient } from '../../client/client-types.ts';
 import { listItems } from '../../client/kv-list.ts';
 import { counted } from '../../lib/counted.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
+import { COMMAND_BYTES_MAX, TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
 import { decodeKvSnapshot, isKvSnapshot } from '../../raft/machine/kv-snapshot.ts';
 import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
@@ -66,13 +66,14 @@ export function restoringTransaction(differences: readonly KeyDifference[]): Tra
   );
   // The whole state could exceed the longest string.
   if (
+    differences.length <= TRANSACTION_ITEMS_MAX &&
     length <= COMMAND_BYTES_MAX &&
     Buffer.byteLength(JSON.stringify({ op: 'txn', ...transaction })) <= COMMAND_BYTES_MAX
   )
     return transaction;
   throw new RaftError(
     'too-large',
-    `The changes of ${counted(differences.length, 'key')} exceed one command of ${COMMAND_BYTES_MAX / 2 ** 20} MiB. Nothing was written.`,
+    `The changes of ${counted(differences.length, 'key')} exceed one transaction: ${COMMAND_BYTES_MAX / 2 ** 20} MiB, or ${TRANSACTION_ITEMS_MAX} keys. Nothing was written.`,
     {
       suggestions: ['Choose a longer --prefix, or restore a new cluster.'],
     },

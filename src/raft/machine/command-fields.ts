@@ -6,7 +6,7 @@ export type Fields = Readonly<Record<string, unknown>>;
 
 /** Why the store refuses a command. */
 export interface KvProblem {
-  readonly code: 'bad-command' | 'bad-key' | 'no-lease' | 'other-slots';
+  readonly code: 'bad-command' | 'bad-key' | 'no-lease' | 'lease-full' | 'other-slots';
   readonly message: string;
 }
 

@@ -249,16 +249,12 @@ export class KvMachine implements BuiltInMachine {
   }
 
   #transact(index: LogIndex, { conditions, changes, ttlMs, lease }: TxnCommand, timeMs: number): object {
-    const record = lease === undefined ? undefined : this.#leaseTable.leases.get(lease);
-    // A lease that only limits the life of keys could end in the middle of this transaction.
-    if (lease !== undefined && (record === undefined || record.isForKeys))
-      return refusal({
-        code: 'no-lease',
-        message: `lease ${lease} has ended, or was not granted to a client`,
-      });
+    const putKeys = changes.filter(addsToState).map(({ key }) => key);
+    const problem = lease === undefined ? undefined : this.#leaseTable.whyNotAttach(putKeys, lease);
+    if (problem !== undefined) return refusal(problem);
     const failed = conditions.flatMap((condition, position) => (this.#holds(condition) ? [] : position));
     if (failed.length > 0) return { ok: true, applied: false, failed };
-    const beginsLease = ttlMs !== undefined && changes.some(addsToState);
+    const beginsLease = ttlMs !== undefined && putKeys.length > 0;
     if (beginsLease) this.#leaseTable.begin({ ttlMs, isForKeys: true }, { index, timeMs });
     for (const change of changes) {
       if (change.op === 'put') this.#write(change.key, change.value, index, beginsLease ? index : lease);
@@ -268,10 +264,7 @@ export class KvMachine implements BuiltInMachine {
   }
 
   #holds(condition: Condition): boolean {
-    if ('lock' in condition)
-      return (
-        this.#leaseTable.lock(condition.lock)?.holders.some(({ token }) => token === condition.token) ?? false
-      );
+    if ('lock' in condition) return this.#leaseTable.isHeld(condition.lock, condition.token);
     const item = this.#items.get(condition.key);
     if ('exists' in condition) return condition.exists === (item !== undefined);
     return 'index' in condition ? item?.index === condition.index : item?.value === condition.value;

@@ -1,7 +1,9 @@
 import { present } from '../../lib/assert.ts';
 import { hashText } from '../../lib/hash.ts';
+import { LEASE_KEYS_MAX } from '../../lib/limits.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
 import type { LockHolder, LockState } from '../model/lock.ts';
+import type { KvProblem } from './command-fields.ts';
 
 /** An estimate of the memory for a lease, and for each of its keys, in bytes. */
 const LEASE_BYTES = 400;
@@ -54,6 +56,8 @@ export class LeaseTable {
   readonly #leaseOfKey = new Map<string, number>();
   readonly #locks = new Map<string, Lock>();
   readonly #lockNames = new SortedKeys();
+  /** By valid token, the name of its lock. */
+  readonly #tokens = new Map<number, string>();
   #hash = 0;
 
   constructor(saved: Iterable<SavedLease> = []) {
@@ -100,6 +104,18 @@ export class LeaseTable {
     return this.#leaseOfKey.get(key);
   }
 
+  /** Why a client cannot bind these keys to a lease. */
+  whyNotAttach(keys: readonly string[], id: number): KvProblem | undefined {
+    const lease = this.#leases.get(id);
+    // One that only limits the life of keys could end in the middle of a transaction.
+    if (lease === undefined || lease.isForKeys)
+      return { code: 'no-lease', message: `lease ${id} has ended, or was not granted to a client` };
+    const count = (this.#keys.get(id)?.size ?? 0) + keys.filter((key) => this.leaseOf(key) !== id).length;
+    return count > LEASE_KEYS_MAX
+      ? { code: 'lease-full', message: `a lease has at most ${LEASE_KEYS_MAX} keys` }
+      : undefined;
+  }
+
   /** Binds a key to a lease, instead of the one that it has. */
   attach(key: string, id: number): void {
     if (this.leaseOf(key) === id) return;
@@ -126,6 +142,10 @@ export class LeaseTable {
   holder(id: number): LockHolder | undefined {
     const { claim, grant } = this.#leases.get(id) ?? {};
     return claim && grant && { owner: claim.owner, lease: id, ...grant };
+  }
+
+  isHeld(lock: string, token: number): boolean {
+    return this.#tokens.get(token) === lock;
   }
 
   isWaiting(id: number): boolean {
@@ -171,7 +191,10 @@ export class LeaseTable {
     if (claim === undefined) return;
     const lock = this.#locks.get(claim.lock) ?? this.#createLock(claim);
     if (grant === undefined) lock.queue.add(id);
-    else lock.holders.set(grant.slot, id);
+    else {
+      lock.holders.set(grant.slot, id);
+      this.#tokens.set(grant.token, claim.lock);
+    }
   }
 
   #remove(lease: LeaseRecord): void {
@@ -180,7 +203,10 @@ export class LeaseTable {
     this.#addToHash(-hashOf(lease));
     const lock = claim && this.#locks.get(claim.lock);
     if (grant === undefined) lock?.queue.delete(id);
-    else lock?.holders.delete(grant.slot);
+    else {
+      lock?.holders.delete(grant.slot);
+      this.#tokens.delete(grant.token);
+    }
   }
 
   #createLock({ lock: name, slots }: Claim): Lock {

@@ -1,3 +1,4 @@
+import { TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
 import type { Condition, Transaction, Write } from '../model/transaction.ts';
 import { bad, badKey, type Fields, hasOnly, isInteger, type Parsed } from './command-fields.ts';
 import { isTtl, TTL_FORM } from './lease-command.ts';
@@ -14,8 +15,12 @@ export function parseTxn(fields: Fields): Parsed<TxnCommand> {
     return bad(
       'txn takes a list of "changes", and optionally a list of "conditions", and "ttlMs" or "lease"',
     );
+  if (Math.max(conditions.length, changes.length) > TRANSACTION_ITEMS_MAX)
+    return bad(`txn takes at most ${TRANSACTION_ITEMS_MAX} conditions, and as many changes`);
   if (!conditions.every(isCondition))
-    return bad('a condition is {"key","value"}, {"key","index"}, {"key","exists"} or {"lock","token"}');
+    return bad(
+      'a condition is {"key","value"}, {"key","index"}, {"key","exists"} or {"lock","token"}, with a number as index or token',
+    );
   if (!changes.every(isWrite))
     return bad('a change is {"op":"put","key","value"} or {"op":"delete","key"}, with texts');
   if (ttlMs !== undefined && !isTtl(ttlMs)) return bad(`txn takes ${TTL_FORM}`);
