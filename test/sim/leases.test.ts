@@ -164,7 +164,14 @@ describe('a key', () => {
     await result(registration.release());
 
     expect([...values, await valueAt(leader, 'a')]).toEqual(['v', undefined, 'v', undefined]);
-    expect(states).toEqual(['lost', 'written']);
+    expect([...new Set(states)]).toEqual(['lost', 'written']);
+  });
+
+  it('that is registered comes back when another client has taken it along', async () => {
+    await result(ann.register('a', 'ann', { ttlMs }));
+    await result((await result(bob.register('a', 'bob'))).release());
+    await run(ttlMs);
+    expect([await valueAt(leader, 'a'), serverOf(leader).stats().leases]).toEqual(['ann', 1]);
   });
 });
 

@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { field, jsonIn } from '../../http/json.ts';
 import { assert } from '../../lib/assert.ts';
 import { utf8 } from '../../lib/bytes.ts';
@@ -23,7 +24,7 @@ import type {
   TransactionResult,
 } from './types.ts';
 
-const QUERIES: ReadonlySet<keyof Answers> = new Set(['renew', 'lease', 'locks']);
+const QUERIES: ReadonlySet<keyof Answers> = new Set(['get', 'renew', 'lease', 'locks']);
 
 /** With these words, older releases refuse an operation that they do not know. */
 const UNKNOWN_OPERATION = 'expected "put KEY VALUE"';
@@ -44,6 +45,8 @@ export abstract class Coordinator implements Coordination {
     };
     this.#keeper = new LeaseKeeper(this.#store);
     this.#owner = owner;
+    // Each waiting request listens to it.
+    setMaxListeners(0, this.closed);
   }
 
   abstract command(command: Uint8Array, options?: StoreOptions): Promise<{ readonly response: Uint8Array }>;
@@ -71,11 +74,16 @@ export abstract class Coordinator implements Coordination {
   }
 
   register(key: string, value: string, options: RegisterOptions = {}): Promise<Registration> {
-    return keepWritten(this.#store, () => this.#putLeased(key, value, options), options);
+    return keepWritten(this.#store, key, () => this.#putLeased(key, value, options), options);
   }
 
   async lock(name: string, options: LockOptions = {}): Promise<Lock> {
-    const request = { ...options, name, owner: options.owner ?? this.#owner, isPatient: false };
+    const request = {
+      ...options,
+      name,
+      owner: options.owner ?? this.#owner,
+      isPatient: (options.waitMs ?? 0) > 0,
+    };
     return await new LockRequest(this.#store, this.#keeper, request).acquire();
   }
 

@@ -58,6 +58,8 @@ export class LeaseKeeper {
     if (kept.ageMs() >= RENEW_PART * ttlMs) await this.#renew([kept]);
     this.#check(kept);
     const { signal } = kept.ending;
+    // Its lock would otherwise be held for nobody.
+    if (signal.aborted && !this.#store.closed.aborted) await this.#release(kept);
     signal.throwIfAborted();
     this.#kept.add(kept);
     this.#cancelTimer ??= this.#store.clock.after(LOOK_MS.min, () => this.#look());
@@ -70,15 +72,25 @@ export class LeaseKeeper {
 
   #look(): void {
     let dueInMs = Number.POSITIVE_INFINITY;
-    const idle: Kept[] = [];
+    let isAnyDue = false;
+    const soon: Kept[] = [];
+    // Those that were renewed together share a stopwatch. To read the clocks for each would take most of the time.
+    const ages = new Map<Kept['ageMs'], number>();
     for (const kept of this.#kept) {
-      this.#check(kept);
-      dueInMs = Math.min(dueInMs, RENEW_PART * kept.ttlMs - kept.ageMs());
-      if (!kept.isRenewing && !kept.ending.signal.aborted) idle.push(kept);
+      const ageMs = ages.get(kept.ageMs) ?? kept.ageMs();
+      ages.set(kept.ageMs, ageMs);
+      if (!this.#check(kept, ageMs)) continue;
+      const renewMs = RENEW_PART * kept.ttlMs;
+      dueInMs = Math.min(
+        dueInMs,
+        ageMs < renewMs ? renewMs - ageMs : Math.min(renewMs / 4, GIVE_UP_PART * kept.ttlMs - ageMs),
+      );
+      if (kept.isRenewing) continue;
+      isAnyDue ||= ageMs >= renewMs;
+      if (ageMs >= renewMs / 2) soon.push(kept);
     }
-    const olderThan = (part: number) => idle.filter(({ ageMs, ttlMs }) => ageMs() >= part * ttlMs);
     // Those that are due soon come along, and so stay together from now on.
-    const due = olderThan(RENEW_PART).length === 0 ? [] : olderThan(RENEW_PART / 2);
+    const due = isAnyDue ? soon : [];
     while (due.length > 0) void this.#renew(due.splice(0, BATCH_LEASES_MAX));
     const pauseMs = Math.max(LOOK_MS.min, Math.min(LOOK_MS.max, dueInMs));
     this.#cancelTimer?.();
@@ -86,11 +98,13 @@ export class LeaseKeeper {
       this.#kept.size === 0 ? undefined : this.#store.clock.after(pauseMs, () => this.#look());
   }
 
-  #check(kept: Kept): void {
-    const ageMs = kept.ageMs();
+  /** False if the lease has to be given up. */
+  #check(kept: Kept, ageMs = kept.ageMs()): boolean {
     if (this.#store.closed.aborted) this.#drop(kept, new RaftError('stopping', 'The client was closed.'));
     else if (ageMs >= GIVE_UP_PART * kept.ttlMs)
       this.#drop(kept, lost(kept, `it was not renewed for ${(ageMs / 1_000).toFixed(1)} s`));
+    else return true;
+    return false;
   }
 
   async #renew(batch: readonly Kept[]): Promise<void> {

@@ -1,6 +1,9 @@
-import { once } from 'node:events';
-import { beforeRetry, type Store } from './store.ts';
+import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { isOutage, pause, RETRY_MS, type Store } from './store.ts';
 import type { Lease, RegisterOptions, Registration } from './types.ts';
+
+/** The pause after a refusal that somebody has to correct, in milliseconds. */
+const REFUSED_MS = 5_000;
 
 /** A key, and the lease with which it was written. */
 export interface LeasedKey {
@@ -8,36 +11,54 @@ export interface LeasedKey {
   readonly index: number;
 }
 
-/** Calls `write`, and again whenever its lease is lost. Only the first call may fail. */
+/** Calls `write`, and again whenever the key may be gone. Only the first call may fail. */
 export async function keepWritten(
-  { clock, closed }: Store,
+  store: Store,
+  key: string,
   write: () => Promise<LeasedKey>,
   { onChange }: RegisterOptions,
 ): Promise<Registration> {
-  let current = await write();
-  let isReleased = false;
-  const keep = async (): Promise<void> => {
-    for (let isWritten = true; ; ) {
-      const { signal } = current.lease;
-      if (!signal.aborted) await once(signal, 'abort');
-      if (isReleased || closed.aborted) return;
-      if (isWritten) onChange?.('lost');
-      // The old lease is left to expire, so that the key has no gap if the cluster still has it.
-      const next = await write().catch(() => beforeRetry(clock));
-      isWritten = next !== undefined;
-      current = next ?? current;
-      if (isReleased) return;
-      if (isWritten) onChange?.('written');
+  const first = await write();
+  let { lease } = first;
+  const released = new AbortController();
+  const ended = AbortSignal.any([store.closed, released.signal]);
+  const writeAgain = async (loss: RaftError): Promise<void> => {
+    let told: string | undefined;
+    for (let reason = loss; !ended.aborted; ) {
+      if (reason.code !== told) onChange?.('lost', reason);
+      told = reason.code;
+      const next = await write().catch(asRaftError);
+      if (!(next instanceof RaftError)) {
+        // Only now, so that the key has no gap if the cluster still had it.
+        await lease.release();
+        lease = next.lease;
+        return onChange?.('written');
+      }
+      reason = next;
+      await pause(store.clock, isOutage(next) ? RETRY_MS : REFUSED_MS, ended);
     }
   };
-  const keeping = keep();
+  const keeping = (async () => {
+    while (!ended.aborted) await writeAgain(await lossOf(store, key, lease, ended));
+  })();
   return {
-    index: current.index,
+    index: first.index,
     async release() {
-      isReleased = true;
-      // A write may be under way.
-      if (current.lease.signal.aborted) await keeping;
-      return await current.lease.release();
+      released.abort();
+      await keeping;
+      return await lease.release();
     },
   };
+}
+
+/** Waits until the lease is lost or the key is gone. Another client may have written it, and taken it along. */
+async function lossOf(store: Store, key: string, lease: Lease, ended: AbortSignal): Promise<RaftError> {
+  const signal = AbortSignal.any([lease.signal, ended]);
+  for (;;) {
+    await pause(store.clock, lease.ttlMs / 2, signal);
+    if (signal.aborted) return asRaftError(signal.reason);
+    // An outage shows in the lease.
+    const answer = await store.send('get', { key }, { signal }).catch(() => undefined);
+    if (answer?.found === false) return new RaftError('answered-no', 'It was deleted.');
+  }
 }

@@ -7,6 +7,7 @@ export interface Answers {
   readonly txn:
     | { readonly applied: true; readonly index: number }
     | { readonly applied: false; readonly failed: readonly number[] };
+  readonly get: { readonly found: boolean };
   readonly grant: { readonly lease: number };
   /** Without `lease`, it has not joined the queue. */
   readonly lock: { readonly lease?: number; readonly holder?: LockHolder; readonly taken?: LockState };
@@ -48,8 +49,17 @@ export function isOutage(error: unknown): error is RaftError {
 }
 
 /** The pause before another attempt, in milliseconds. */
-const RETRY_MS = 200;
+export const RETRY_MS = 200;
 
-export function beforeRetry(clock: Clock): Promise<void> {
-  return new Promise((resolve) => clock.after(RETRY_MS, resolve));
+/** Resolves after a time, or with the signal. */
+export function pause(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      cancelTimer();
+      signal.removeEventListener('abort', end);
+      resolve();
+    };
+    const cancelTimer = clock.after(signal.aborted ? 0 : ms, end);
+    signal.addEventListener('abort', end);
+  });
 }

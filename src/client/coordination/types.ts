@@ -13,10 +13,10 @@ export interface Coordination {
   ): Promise<TransactionResult>;
   /** Begins a lease for keys of transactions, and renews it until it is released or lost. */
   lease(options?: LeaseOptions): Promise<Lease>;
-  /** Writes a key that lives as long as this client. If its lease is lost, the key is written again as soon as possible. */
+  /** Writes a key that lives as long as this client. If it is deleted or its lease is lost, it is written again. */
   register(key: string, value: string, options?: RegisterOptions): Promise<Registration>;
   /**
-   * Waits for a lock, in the order of arrival, and holds it until it is released or lost. Once it is in the queue, it also
+   * Waits for a lock, in the order of arrival, and holds it until it is released or lost. In the queue or with `waitMs`, it also
    * waits through outages. Errors: `answered-no` after `waitMs`, `stopping` after the `signal`.
    */
   lock(name: string, options?: LockOptions): Promise<Lock>;
@@ -40,7 +40,7 @@ export interface Lease {
   readonly id: number;
   readonly ttlMs: number;
   /**
-   * Aborted if no renewal was answered for two thirds of `ttlMs`, so before the cluster can end the lease, unless this process
+   * Aborted if no renewal was answered for two thirds of `ttlMs`, so before the lease can expire, unless this process
    * is stopped or blocked. The reason is then a `RaftError` (`lease-lost`). `release` and `close` abort it, too.
    */
   readonly signal: AbortSignal;
@@ -51,8 +51,8 @@ export interface Lease {
 }
 
 export interface RegisterOptions extends LeaseOptions {
-  /** Called when the key may be gone, and when it was written again. */
-  onChange?(state: 'lost' | 'written'): void;
+  /** Called with each new reason why the key may be gone, and when it was written again. It must not throw. */
+  onChange?(state: 'lost' | 'written', reason?: Error): void;
 }
 
 export interface Registration {

@@ -61,10 +61,10 @@ export class KvPut extends BaseCommand {
   async #keep(client: RaftClient, key: string, value: string, ttlMs: number | undefined): Promise<void> {
     const signalled = new Promise((resolve) => this.takeSignals(resolve));
     this.continueWithoutOutput();
-    const onChange = (state: 'lost' | 'written'): void =>
+    const onChange = (state: 'lost' | 'written', reason?: Error): void =>
       this.note(
         state === 'lost'
-          ? 'The lease was lost, so the key may be gone. Trying again.'
+          ? `The key may be gone, and will be written again. ${reason?.message}`
           : 'The key was written again.',
       );
     const registration = await client.register(key, value, { ttlMs, onChange });
