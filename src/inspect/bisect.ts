@@ -1,4 +1,3 @@
-import type { LogEntry } from '../systems/foreign-entry.ts';
 import { EntryValues } from './expression/entry-values.ts';
 import { Expression, type ExpressionSubject } from './expression/expression.ts';
 import type { LogLocation } from './locate.ts';
@@ -82,7 +81,7 @@ export async function bisectLog(
       continue;
     }
     lastIndex = frame.index;
-    const holds = when.holds(momentAfter(frame, walk));
+    const holds = EntryValues.allOf(frame).some((values) => when.holds(momentAfter(values, walk)));
     if (holds && !held) {
       const row = inspectRow(secrets === undefined ? found : withSecrets(found, secrets));
       return { type: 'found', row, changes: changes(), keys: walk.values.size, gaps: walk.gaps };
@@ -93,7 +92,7 @@ export async function bisectLog(
   return { type: 'none', lastIndex, holdsThroughout, heldBefore, gaps: walk.gaps };
 }
 
-function momentAfter(frame: LogEntry, { values: state }: StateWalk): Moment {
-  const { index, term, kind, op, key, value } = new EntryValues(frame);
+function momentAfter(values: EntryValues, { values: state }: StateWalk): Moment {
+  const { index, term, kind, op, key, value } = values;
   return { state, index, term, kind, op, key, value };
 }

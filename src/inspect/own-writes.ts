@@ -6,13 +6,19 @@ import { callerOf, kindOf } from './payload.ts';
 
 /** What an entry of this program writes, and the client that sent it. */
 export function ownWrites(entry: LogEntry): EntryWrites {
-  const values = EntryValues.allOf(entry);
-  const { payload } = present(values[0], 'the values of an entry');
-  return { kind: kindOf(payload), client: callerOf(entry), changes: values.flatMap(writeIn) };
+  const [first, ...parts] = EntryValues.allOf(entry);
+  const whole = present(first, 'the values of an entry');
+  // A transaction is one operation with several keys.
+  const changes =
+    parts.length === 0
+      ? writeIn(whole)
+      : [{ op: whole.op, key: '' }, ...parts.flatMap(writeIn).map((write) => ({ ...write, op: '' }))];
+  return { kind: kindOf(whole.payload), client: callerOf(entry), changes };
 }
 
 function writeIn({ op, key, written }: EntryValues): readonly KeyWrite[] {
   if (op === '') return [];
+  if (op === 'lock' || op === 'release' || op === 'expire') return [{ op, key: '' }];
   const value = written === null ? {} : { valueBytes: Buffer.byteLength(written) };
   return [{ op, key, isRead: op === 'get' || op === 'list', ...value }];
 }

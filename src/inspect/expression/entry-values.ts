@@ -47,7 +47,7 @@ export class EntryValues {
 
   /**
    * The values for each key that an entry changes: a transaction can have several. Of the keys that it deletes
-   * together, the first one and those of `keys`. At least one.
+   * together, the first one and those of `keys`. A transaction of ours also has its own, first.
    */
   static allOf(frame: LogEntry, keys: readonly string[] = []): readonly EntryValues[] {
     const whole = new EntryValues(frame);
@@ -55,7 +55,8 @@ export class EntryValues {
       change,
       ...keys.filter((key) => change.covers?.(key)).map((key) => ({ ...change, key })),
     ]);
-    return changes.length === 0 ? [whole] : changes.map((change) => new EntryValues(frame, change));
+    const parts = changes.map((change) => new EntryValues(frame, change));
+    return frame.foreign !== undefined && parts.length > 0 ? parts : [whole, ...parts];
   }
 
   get index(): bigint {
@@ -90,7 +91,7 @@ export class EntryValues {
   /** Or the name of a lock. */
   get key(): string {
     if (this.#change !== undefined) return this.#change.key;
-    const command = this.#kv();
+    const command = this.#first();
     if (command !== null && 'lock' in command) return command.lock ?? '';
     return command !== null && 'key' in command ? command.key : '';
   }
@@ -102,14 +103,14 @@ export class EntryValues {
 
   get value(): string {
     if (this.#change !== undefined) return this.#change.value;
-    const command = this.#kv();
+    const command = this.#first();
     return command !== null && 'value' in command ? (command.value ?? '') : '';
   }
 
   /** The value that the entry writes if its condition holds; null if it writes none. Not available in conditions. */
   get written(): string | null {
     if (this.#change !== undefined) return this.#change.op === 'put' ? this.#change.value : null;
-    const command = this.#kv();
+    const command = this.#first();
     return command !== null && 'value' in command ? command.value : null;
   }
 
@@ -143,6 +144,12 @@ export class EntryValues {
   get payload(): AnyPayload {
     this.#payload ??= payloadOf(this.#frame);
     return this.#payload;
+  }
+
+  /** Of a transaction, its first change. */
+  #first(): KvCommand | null {
+    const command = this.#kv();
+    return command?.op === 'txn' ? (command.changes[0] ?? null) : command;
   }
 
   #kv(): KvCommand | null {
