@@ -52,7 +52,12 @@ async function sendChanges(request: IncomingMessage, response: ServerResponse): 
   const closed = new AbortController();
   response.once('close', () => closed.abort());
   response.writeHead(200, { 'content-type': 'text/event-stream' }).write('retry: 500\n\n');
-  for await (const { index, key, value } of client.watch({ prefix: '', from, signal: closed.signal }))
+  for await (const { index, key, value } of client.watch({
+    prefix: '',
+    from,
+    together: true,
+    signal: closed.signal,
+  }))
     response.write(`id: ${index}\ndata: ${JSON.stringify({ key, value })}\n\n`);
 }
 

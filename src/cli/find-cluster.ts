@@ -60,6 +60,16 @@ export async function requireCluster(
   });
 }
 
+/** The variables with which another process finds the cluster that these flags name. */
+export async function clusterVariables(flags: ServerFlags): Promise<NodeJS.ProcessEnv> {
+  if ((flags.dir ?? flags.server ?? flags.tls) === undefined) return {};
+  const { servers, credentials } = await findCluster(flags);
+  return {
+    RAFT_SERVER: servers.join(','),
+    RAFT_TLS: credentials?.files.map((file) => resolve(file)).join(','),
+  };
+}
+
 /** Calls `use` with a client of the cluster, and closes the client afterwards. */
 export async function withClient<T>(
   flags: ServerFlags & { readonly timeout?: number | undefined },

@@ -3,6 +3,7 @@ import type { RaftClient } from '../client/client-types.ts';
 import { answerIn, otherMachine } from '../client/kv-answer.ts';
 import { field } from '../http/json.ts';
 import { strictTextOf, utf8 } from '../lib/bytes.ts';
+import { nounFor } from '../lib/counted.ts';
 import { RaftError } from '../lib/errors.ts';
 import { encodingOf } from '../lib/saved-text.ts';
 import { SAVE_AS_UTF8 } from '../raft/machine/typed-command.ts';
@@ -29,8 +30,11 @@ export async function transact(
 ): Promise<{ readonly index: number }> {
   const result = await client.transaction(transaction);
   if (result.applied) return result;
-  const failed = result.failed.map(conditionWords).join(', nor that ');
-  throw new RaftError('answered-no', `Nothing was changed: it is not true that ${failed}.`);
+  const failed = result.failed.map(conditionWords).join('; ');
+  throw new RaftError(
+    'answered-no',
+    `Nothing was changed. Failed ${nounFor(result.failed.length, 'condition')}: ${failed}.`,
+  );
 }
 
 /** Queries the key-value store without a log entry. */

@@ -1,9 +1,10 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base-command.ts';
-import { withClient } from '../cli/find-cluster.ts';
+import { failureOf } from '../cli/failure.ts';
+import { clusterVariables, withClient } from '../cli/find-cluster.ts';
 import { leaseTime, longTime, serverFlags, timeoutFlags, wholeNumber } from '../cli/flags.ts';
-import { runLocked } from '../cli/lock/run-locked.ts';
+import { type Ending, runLocked } from '../cli/lock/run-locked.ts';
 import { prose } from '../cli/prose.ts';
 import { signalExitCode } from '../cli/signals.ts';
 import { lineFor } from '../cli/terminal.ts';
@@ -14,6 +15,7 @@ import { LEASE_TTL_MS, LOCK_SLOTS_MAX } from '../lib/limits.ts';
 import { heldWords, type LockState } from '../raft/model/lock.ts';
 
 const FORM = 'raft lock NAME -- COMMAND';
+const NO_DASHES = `Put -- before the command (${FORM}).`;
 
 export class LockCommand extends BaseCommand {
   static override summary = 'Run a command while holding a lock.';
@@ -76,8 +78,12 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
       args: { name },
       argv,
       flags,
-    } = await this.parse(LockCommand, this.argv.slice(0, end));
-    if (argv.length > 1) throw usage(`Put -- before the command (${FORM}).`);
+    } = await this.parse(LockCommand, this.argv.slice(0, end)).catch((error: unknown) => {
+      throw command.length === 0 && /Nonexistent flag/.test(String(error))
+        ? usage(`${failureOf(error).message} ${NO_DASHES}`)
+        : error;
+    });
+    if (argv.length > 1) throw usage(NO_DASHES);
     if (flags.list && command.length > 0) throw usage('--list runs no command.');
     if (flags.list) return await withClient(flags, (client) => this.#list(client, name));
     if (!name || !command[0])
@@ -90,29 +96,38 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
       owner: flags.owner,
       waitMs: flags.try ? 0 : flags.wait,
     };
-    const exitCode = await withClient(flags, async (client) => {
+    const variables = await clusterVariables(flags);
+    const ending = await withClient(flags, async (client) => {
       const lock = await this.#acquire(client, name, options);
+      if (typeof lock === 'string') return lock;
       // A lock that was lost is left to expire: the cluster does not answer, or has ended it.
-      const exitCode = await runLocked(lock, command, (text) => this.note(text));
+      const ending = await runLocked(lock, { words: command, variables, note: (text) => this.note(text) });
       if (!(await lock.release()))
         this.note('The cluster has not confirmed the release of the lock. It will expire.');
-      return exitCode;
+      return ending;
     });
-    if (exitCode !== 0) this.exit(exitCode);
+    this.#endWith(ending);
   }
 
-  /** After a signal, it leaves the queue before it exits. */
-  async #acquire(client: RaftClient, name: string, options: LockOptions): Promise<Lock> {
+  #endWith(ending: Ending): void {
+    // A shell gives up its script after Ctrl-C only if its command has died of it.
+    if (ending === 'SIGINT') process.removeAllListeners(ending).kill(process.pid, ending);
+    if (ending !== 0) this.exit(typeof ending === 'string' ? signalExitCode(ending) : ending);
+  }
+
+  /** After a signal, it leaves the queue and returns that. */
+  async #acquire(client: RaftClient, name: string, options: LockOptions): Promise<Lock | NodeJS.Signals> {
     const waiting = new AbortController();
-    this.takeSignals((signal) => waiting.abort(signalExitCode(signal)));
+    this.takeSignals((signal) => waiting.abort(signal));
     const onWait = (lock: LockState): void => {
-      if (process.stderr.isTTY)
+      // A script may be waiting for the lock that it holds itself.
+      if (process.stderr.isTTY || process.env.RAFT_LOCK_NAME === name)
         this.note(lineFor(`Waiting for the lock, which is ${heldWords(lock)}.`, process.stderr));
     };
     try {
       return await client.lock(name, { ...options, onWait, signal: waiting.signal });
     } catch (error) {
-      if (waiting.signal.aborted) this.exit(waiting.signal.reason);
+      if (waiting.signal.aborted) return waiting.signal.reason;
       throw error;
     }
   }

@@ -48,6 +48,12 @@ describe('raft lock', () => {
       stderr: '',
     });
     expect((await lock('plain --try', 'no-such-program').ended).code).toBe(127);
+    expect((await lock('plain --try', '/dev/null/x').ended).code).toBe(127);
+    expect((await lock('plain --try', 'sh', '-c', 'kill -INT $$').ended).signal).toBe('SIGINT');
+    const fenced = '"$0" "$1" kv txn --timeout 60 --if-lock $RAFT_LOCK_NAME=$RAFT_LOCK_TOKEN';
+    expect((await lock('plain --try', 'sh', '-c', fenced, process.execPath, THIS_PROGRAM).ended).code).toBe(
+      0,
+    );
     expect((await cluster.run('lock', '--list', 'plain')).stdout).toBe('No such lock is held.\n');
   });
 
@@ -84,6 +90,14 @@ describe('raft lock', () => {
     const job = await stubbornJob('killed');
     job.child.kill('SIGKILL');
     await eventually('they are gone', async () => areGone(job.pids));
+  });
+
+  it('ends what a shell without the environment leaves behind after a signal', async () => {
+    const running = lock('left', 'env', '-i', 'sh', '-c', 'sleep 100 & echo $!; wait');
+    const pid = Number(await running.line(/^\d+$/));
+    running.child.kill('SIGHUP');
+    await eventually('it is gone', async () => areGone([pid]));
+    expect((await running.ended).code).toBe(129);
   });
 
   it('loses its command, its lock and its token when it is stopped', async () => {

@@ -6,7 +6,8 @@ import { Job } from './job.ts';
 /** A line from `raft lock` to its guard. */
 interface Order {
   readonly mark: string;
-  readonly pid: number | undefined;
+  /** Processes of the job that may lack the mark. */
+  readonly pids: readonly number[];
   /** The job must be gone by this time of `systemMs`, unless another order comes. */
   readonly killAtMs: number;
   /** How long it may take to end by itself. */
@@ -14,6 +15,10 @@ interface Order {
 }
 
 const LOOK_MS = 50;
+
+/** How often `raft lock` sends an order, in milliseconds. As long as they come, it ends the job itself. */
+export const ORDER_MS = 100;
+const SILENT_MS = 3 * ORDER_MS;
 
 /** A monotonic time that is the same in all processes. */
 function systemMs(): number {
@@ -47,16 +52,19 @@ export class Guard {
 /** The guard itself. It ends the job when the last order runs out, or its input ends. */
 export async function standGuard(input: NodeJS.ReadableStream): Promise<void> {
   let last: Order | undefined;
+  let heardMs = 0;
   const lines = createInterface({ input });
   const look = (): void => {
-    if (last !== undefined && systemMs() >= last.killAtMs) lines.close();
+    if (last === undefined) return;
+    const aheadMs = systemMs() - heardMs < SILENT_MS ? 0 : last.graceMs;
+    if (systemMs() >= last.killAtMs - aheadMs) lines.close();
   };
   // If this process was delayed, newer orders are waiting. Node reads them between timers and immediates.
   const timer = setInterval(() => setImmediate(look), LOOK_MS);
-  for await (const line of lines) last = JSON.parse(line);
+  for await (const line of lines) [last, heardMs] = [JSON.parse(line), systemMs()];
   clearInterval(timer);
   if (last === undefined) return;
   const job = new Job(last.mark);
-  if (last.pid !== undefined) job.add(last.pid);
+  for (const pid of last.pids) job.add(pid);
   await job.end(Math.min(last.graceMs, last.killAtMs - systemMs()));
 }

@@ -45,9 +45,16 @@ export class Job {
   /** The processes that run now. Without `/proc`, only the command itself is known. */
   find(): readonly number[] {
     const pids = this.#pids;
+    this.known();
     const running = processes();
     for (const { pid } of running) if (readProc(pid, 'environ').includes(this.#mark)) pids.add(pid);
     for (const known of pids) for (const { pid, parent } of running) if (parent === known) pids.add(pid);
+    return this.known();
+  }
+
+  /** Those found so far that still run. The id of one that has ended may go to another process. */
+  known(): readonly number[] {
+    const pids = this.#pids;
     for (const pid of pids) if (!send(pid, 0) || statOf(pid)[STAT.state] === 'Z') pids.delete(pid);
     return [...pids];
   }

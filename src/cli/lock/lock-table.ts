@@ -11,12 +11,12 @@ const COLUMNS: readonly Column[] = [
 /** A row for each holder. */
 export function lockTable(locks: readonly LockState[]): string {
   const rows = locks.flatMap(({ name, slots, holders, waiting }) =>
-    holders.map(({ slot, owner, sinceMs, token, lease }) => [
+    holders.map(({ slot, owner, sinceMs, token, lease }, at) => [
       harmlessLine(name),
-      `${slot}/${slots}`,
+      `${slot} of ${slots}`,
       harmlessLine(owner),
       localTime(sinceMs),
-      ...[token, lease, waiting].map(String),
+      ...[token, lease, at === 0 ? waiting : ''].map(String),
     ]),
   );
   return renderTable(COLUMNS, rows);

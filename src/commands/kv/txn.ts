@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { SEE_HELP } from '../../cli/failure.ts';
@@ -42,6 +43,8 @@ condition or a change can be repeated. For keys that contain "=", give the trans
       args: { file },
       flags,
     } = await this.parse(KvTxn);
+    if (file?.includes('=') && !existsSync(file))
+      throw usage(`"${file}" needs a flag of its own, such as --put.`);
     const given =
       file === undefined
         ? undefined
