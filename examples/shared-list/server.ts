@@ -52,13 +52,9 @@ async function sendChanges(request: IncomingMessage, response: ServerResponse): 
   const closed = new AbortController();
   response.once('close', () => closed.abort());
   response.writeHead(200, { 'content-type': 'text/event-stream' }).write('retry: 500\n\n');
-  for await (const { index, key, value } of client.watch({
-    prefix: '',
-    from,
-    together: true,
-    signal: closed.signal,
-  }))
-    response.write(`id: ${index}\ndata: ${JSON.stringify({ key, value })}\n\n`);
+  for await (const changes of client.watchBatches({ prefix: '', from, signal: closed.signal }))
+    for (const { index, key, value } of changes)
+      response.write(`id: ${index}\ndata: ${JSON.stringify({ key, value })}\n\n`);
 }
 
 async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {

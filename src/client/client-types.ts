@@ -109,9 +109,12 @@ export interface RaftClient extends Coordination {
    * or has no leader, the watch continues on another one. It ends with its signal or with `close`.
    *
    * Errors: `usage`; `compacted` if no server has the changes from `from` on any more; `unsupported` if the state
-   * machine cannot be watched; until a server accepts the watch, also `unreachable` and `no-leader`.
+   * machine cannot be watched, or at an entry that changes two of its keys;
+   * until a server accepts the watch, also `unreachable` and `no-leader`.
    */
   watch(options: WatchOptions): AsyncIterable<WatchEvent>;
+  /** The same, but with all changes of an entry in one list. Use it if transactions or leases change several of the keys. */
+  watchBatches(options: WatchOptions): AsyncIterable<readonly WatchEvent[]>;
   /** Closes all connections, and ends all watches. Leases and locks that were not released expire. */
   close(): void;
 }

@@ -61,7 +61,7 @@ import {
   throwIfHopeless,
   turnoutOf,
 } from './survey.ts';
-import { type WatchOptions, watchCluster } from './watch.ts';
+import { byEntry, type WatchOptions, watchCluster } from './watch.ts';
 
 /** Timeout of a status request, in milliseconds. */
 const STATUS_TIMEOUT_MS = 500;
@@ -215,8 +215,11 @@ class HttpClient extends Coordinator implements RaftClient {
   }
 
   watch(options: WatchOptions): AsyncIterable<WatchEvent> {
-    const client = { agents: this.#agents, servers: this.#servers, timeoutMs: this.#timeoutMs };
-    return watchCluster({ ...client, closed: this.closed }, options);
+    return this.#watch(options, false);
+  }
+
+  watchBatches(options: WatchOptions): AsyncIterable<readonly WatchEvent[]> {
+    return byEntry(this.#watch(options, true));
   }
 
   override close(): void {
@@ -229,6 +232,11 @@ class HttpClient extends Coordinator implements RaftClient {
     const servers = [...new Set([...this.#servers, ...this.#members])];
     const reports = await Promise.all(servers.map((server) => this.#ask(server, this.#timeoutMs)));
     return notUpgraded(namesBelow(LEASE_LEVEL, reports));
+  }
+
+  #watch(options: WatchOptions, together: boolean): AsyncIterable<WatchEvent> {
+    const client = { agents: this.#agents, servers: this.#servers, timeoutMs: this.#timeoutMs };
+    return watchCluster({ ...client, together, closed: this.closed }, options);
   }
 
   /** Sends a request that changes the members or the leader. Retries it only if it certainly had no effect. */

@@ -24,11 +24,6 @@ export type WatchOptions = WatchTarget & {
    * before the call.
    */
   readonly from?: number;
-  /**
-   * Accept several changes with the same index, as from a transaction. All but the last have `more`, and none is reported
-   * before all have arrived. Without it, the watch ends with `unsupported` at an entry that changes two of its keys.
-   */
-  readonly together?: boolean;
   /** Ends the watch without an error. */
   readonly signal?: AbortSignal;
   /**
@@ -52,6 +47,8 @@ export interface WatchClient {
   readonly timeoutMs: number;
   /** Aborted when the client is closed. */
   readonly closed: AbortSignal;
+  /** Whether its reader accepts several changes with one index. */
+  readonly together: boolean;
 }
 
 /** Pauses after each round in which no server served the watch, in milliseconds. The last one repeats. */
@@ -79,6 +76,17 @@ export async function* watchCluster(
   options: WatchOptions,
 ): AsyncGenerator<WatchEvent, void> {
   yield* new ClusterWatch(client, options).events();
+}
+
+/** The changes of each entry as one list. */
+export async function* byEntry(
+  changes: AsyncIterable<WatchEvent>,
+): AsyncGenerator<readonly WatchEvent[], void> {
+  const ofEntry: WatchEvent[] = [];
+  for await (const change of changes) {
+    ofEntry.push(change);
+    if (change.more !== true) yield ofEntry.splice(0);
+  }
 }
 
 class ClusterWatch {
@@ -152,7 +160,7 @@ class ClusterWatch {
   #open(server: string): Promise<StreamResponse> {
     const query = new URLSearchParams(this.#target);
     if (this.#next !== undefined) query.set('from', String(this.#next));
-    if (this.#options.together === true) query.set('together', 'true');
+    if (this.#client.together) query.set('together', 'true');
     const leftMs = this.#phase === 'starting' ? this.#timeoutMs - this.#sinceProgressMs() : WATCH_SILENCE_MS;
     return openStream(this.#client.agents, {
       server,

@@ -4,6 +4,7 @@ import type { WatchEvent } from '../../api/schema.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/find-cluster.ts';
 import { serverFlags, timeoutFlags, wholeNumber } from '../../cli/flags.ts';
+import { jsonLine } from '../../cli/json.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
 import { usage } from '../../cli/values.ts';
@@ -55,25 +56,24 @@ code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the 
     const target = key === undefined ? { prefix } : { key };
     await withClient(flags, async (client) => {
       const onNotice = (notice: WatchNotice): void => this.#note(notice, target);
-      const watch = client.watch({
+      const watch = client.watchBatches({
         ...target,
         onNotice,
-        together: true,
+
         ...(from === undefined ? {} : { from }),
       });
       let shown = 0;
-      for await (const event of watch) {
-        await this.#show(event);
-        shown++;
-        if (count !== undefined && shown >= count && event.more !== true) break;
+      for await (const changes of watch) {
+        await this.write(changes.map((change) => this.#lineOf(change)).join(''));
+        shown += changes.length;
+        if (count !== undefined && shown >= count) break;
       }
     });
   }
 
-  async #show(event: WatchEvent): Promise<void> {
-    const { type, index, key, value, more } = event;
-    if (this.jsonEnabled()) await this.writeJson({ index, type, key, value, more });
-    else await this.write(`${index} ${type} ${lineFor(key)}${value === null ? '' : ` ${lineFor(value)}`}\n`);
+  #lineOf({ type, index, key, value, more }: WatchEvent): string {
+    if (this.jsonEnabled()) return jsonLine({ index, type, key, value, more });
+    return `${index} ${type} ${lineFor(key)}${value === null ? '' : ` ${lineFor(value)}`}\n`;
   }
 
   #note(notice: WatchNotice, { key, prefix }: WatchTarget): void {

@@ -186,7 +186,7 @@ function singleChanges(page: ChangePage): ChangePage {
     'unsupported',
     `Entry ${next} changes several keys, and this watch expects one per index.`,
     {
-      suggestions: [`Watch from index ${next} with the option together=true.`],
+      suggestions: [`Watch from index ${next} with together=true, or with watchBatches of the client.`],
     },
   );
 }
