@@ -212,12 +212,13 @@ export class PeerTransport implements Transport {
     this.#handlers.request(hello.id, message, answer, this.#links.isReachable(hello.id));
   }
 
-  #admit(hello: Hello, view: Pick<View, 'isFromLeader' | 'level'>): Admission {
+  #admit(hello: Hello, { isFromLeader, level }: Pick<View, 'isFromLeader' | 'level'>): Admission {
     const found = this.#addresses.found(hello.run);
     const member = this.#peers.get(hello.id)?.member;
     const remembered = this.#options.memory.recall(hello.id);
     const admission = admit(hello, {
-      ...view,
+      isFromLeader,
+      level,
       own: this.#ownHello(),
       member,
       remembered,
