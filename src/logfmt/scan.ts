@@ -48,7 +48,7 @@ interface TornTail {
   readonly offset: number;
   /**
    * The cut contains a complete frame with a wrong checksum and no lost sector. Bit rot in an acknowledged entry looks
-   * the same, so the node must not vote until a leader has sent it this entry.
+   * the same, so the node must vote as if it still had this entry.
    */
   readonly maybeAcknowledged: boolean;
   /** The first index that is cut, if known. */

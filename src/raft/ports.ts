@@ -148,7 +148,7 @@ export interface Hello extends Self {
   /** Base URL where the sender can be asked for its identity; null for a node in this process. */
   readonly url: string | null;
   readonly term: Term;
-  /** Includes entries that the node knows it has lost: it does not vote until it has them again. */
+  /** Includes entries that the node knows it has lost: it votes as if it had them. */
   readonly lastIndex: LogIndex;
   readonly commitIndex: LogIndex;
   /** The last ones, in the order of the log. */

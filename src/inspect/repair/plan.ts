@@ -61,7 +61,7 @@ export interface RepairPlan {
   readonly actions: readonly RepairAction[];
   readonly pieces: readonly Piece[];
   /**
-   * The highest index of an entry that may be lost, if any. The node must neither vote nor campaign until a leader has
+   * The highest index of an entry that may be lost, if any. The node must not campaign until a leader has
    * sent it all entries up to this index.
    */
   readonly abstainThrough: bigint | undefined;

@@ -15,7 +15,7 @@ export interface PlanReport {
   readonly suggestions: readonly string[];
   readonly actions: readonly ActionReport[];
   /**
-   * The node will neither vote nor campaign until a leader has sent it all entries up to this index; null if nothing is
+   * The node will not campaign until a leader has sent it all entries up to this index; null if nothing is
    * lost.
    */
   readonly abstainThrough: string | null;

@@ -101,7 +101,7 @@ function describe(event: ServiceEvent, nameOf: (id: string) => string): string |
         : `members are changing from ${event.oldVoters.map(nameOf).join(', ')} to ${voters}${learners}`;
     }
     case 'caughtUp':
-      return 'votes again';
+      return 'has its lost entries again';
     case 'outdated':
       return 'stopped voting: its data is outdated';
     case 'removed':

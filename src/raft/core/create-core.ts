@@ -53,6 +53,7 @@ export function createCore(options: CoreOptions, restored: CoreRestored): CoreSt
     removalReportedMs: null,
     ...restored.hardState,
     log,
+    startTerm: restored.hardState.currentTerm,
     lastSequence: 0,
     pendingPersists: [],
     durableIndex: restored.lastIndex,

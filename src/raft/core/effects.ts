@@ -11,7 +11,7 @@ export interface HardState {
   readonly votedFor: NodeId | null;
   /**
    * The node cut entries that it may have acknowledged. Until a leader has replicated the log past this index again, it
-   * neither votes nor campaigns. 0 if nothing was cut.
+   * does not campaign, and votes as if it still had them. 0 if nothing was cut.
    */
   readonly abstainThrough: LogIndex;
 }

@@ -11,6 +11,7 @@ import {
   type Ballot,
   type CoreState,
   hearsFromLeader,
+  isComplete,
   isMember,
   isVotingMember,
   mayCampaign,
@@ -24,7 +25,7 @@ import {
  */
 export function campaign(draft: Draft): void {
   const { state } = draft;
-  if (mustAbstain(state) || !mayCampaign(state)) {
+  if (!isComplete(state) || !mayCampaign(state)) {
     // Keep waiting for a leader. The last one is no longer known to lead.
     resetElectionTimer(state);
     state.leaderId = null;
@@ -163,7 +164,7 @@ export function receiveTimeoutNow(draft: Draft, from: NodeId, requestId: number,
   const isStale = request.term < state.currentTerm || state.role === 'leader';
   if (!isStale) {
     if (request.term > state.currentTerm) becomeFollower(draft, request.term, request.leaderId, 'newer-term');
-    if (isVotingMember(state) && !mustAbstain(state)) {
+    if (isVotingMember(state) && isComplete(state)) {
       becomeCandidate(draft, 'transfer');
       askForVotes(draft);
       countVotes(draft);
@@ -245,9 +246,19 @@ function mayVoteFor(state: CoreState, request: RequestVote): boolean {
 
 /** The log with the later last term is more up to date; if the terms are equal, the longer one (§5.4.1). */
 function isUpToDate(state: CoreState, request: RequestVote | PreVote): boolean {
+  if (!coversCutEntries(state, request)) return false;
   const ownTerm = lastTerm(state.log);
   if (request.lastLogTerm !== ownTerm) return request.lastLogTerm > ownTerm;
   return request.lastLogIndex >= state.log.lastIndex;
+}
+
+/**
+ * A node that has cut entries votes as if it still had them, and as if they were of the latest possible term. So it grants no
+ * vote that it would have refused with them.
+ */
+function coversCutEntries({ abstainThrough, startTerm }: CoreState, request: RequestVote | PreVote): boolean {
+  if (abstainThrough === 0 || request.lastLogTerm > startTerm) return true;
+  return request.lastLogTerm === startTerm && request.lastLogIndex >= abstainThrough;
 }
 
 /** A leader in contact with a quorum counts as having heard from a leader. */

@@ -230,6 +230,9 @@ export interface CoreState {
   abstainThrough: LogIndex;
   readonly log: CoreLog;
 
+  /** The term with which this node started. Entries that it has cut are of no later one. */
+  readonly startTerm: Term;
+
   // Durability.
   lastSequence: number;
   readonly pendingPersists: PendingPersist[];
@@ -376,9 +379,14 @@ export function hearsFromLeader(state: CoreState): boolean {
   );
 }
 
-/** Whether the node must neither vote nor campaign, because it may have lost a vote or an acknowledged entry. */
+/** Whether the node must neither vote nor campaign, because it may have lost anything. */
 export function mustAbstain(state: CoreState): boolean {
-  return state.abstainThrough > 0 || state.isOutdated || !isProven(state);
+  return state.isOutdated || !isProven(state);
+}
+
+/** Whether the node has all entries that it has acknowledged. Otherwise it must not lead. */
+export function isComplete(state: CoreState): boolean {
+  return state.abstainThrough === 0 && !mustAbstain(state);
 }
 
 function isProven({ provenBy, configuration, options }: CoreState): boolean {

@@ -41,12 +41,9 @@ export function describeServer(server: {
     isOutdated: core.isOutdated,
     level: applier.level,
     levelMax: core.options.levelMax,
-    members: membersOf(core.configuration).map((member) => ({
-      ...describeMember(core, member),
-      incarnation: knownIncarnation(member, server),
-      dialect: 'extended',
-      mayBeOriginal: false,
-    })),
+    members: membersOf(core.configuration).map((member) =>
+      describeMember(core, member, knownIncarnation(member, server)),
+    ),
     configuration: describeConfiguration(core),
   };
 }
@@ -58,13 +55,16 @@ export function leaderHint(core: CoreState): LeaderHint | undefined {
   return { id: core.leaderId, ...(url === null ? {} : { url }) };
 }
 
-function describeMember(core: CoreState, { id, url }: Member): Omit<ServiceMember, 'incarnation'> {
+function describeMember(core: CoreState, { id, url }: Member, incarnation: string | null): ServiceMember {
   return {
     id,
     url,
     part: partOf(core.configuration, id),
     isHeard: core.role === 'leader' ? isHeard(core, id) : null,
     matchIndex: matchIndexOf(core, id),
+    incarnation,
+    dialect: 'extended',
+    mayBeOriginal: false,
   };
 }
 
@@ -98,8 +98,8 @@ function phaseOf(core: CoreState): ConfigurationPhase {
 }
 
 /**
- * The progress that the node reports to its peers. Lost entries count as present, because the node does not vote until
- * it has them again.
+ * The progress that the node reports to its peers. Lost entries count as present, because the node votes as if
+ * it had them.
  */
 export function progressOf(core: CoreState, stateHashes: NodeProgress['stateHashes']): NodeProgress {
   const { durableTerm, durableIndex, abstainThrough, reportedCommitIndex } = core;
@@ -120,7 +120,7 @@ export function describeEvent(event: CoreEvent): string {
     case 'leader':
       return `node ${event.leaderId} is the leader of term ${event.term}`;
     case 'caughtUp':
-      return `recovered the lost entries up to index ${event.index}: this node votes again`;
+      return `recovered the lost entries up to index ${event.index}: this node can lead again`;
     case 'outdated':
       return `node ${event.by} has seen newer data from this node: this node does not vote`;
     case 'configuration':

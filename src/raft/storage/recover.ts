@@ -121,8 +121,7 @@ function refuseLoss(scanned: ScannedLog, committed: LogIndex, directory: string)
 /**
  * The state that the node starts with. If the log has a later term than the state file, the file was replaced by an
  * older copy, because hard state is durable before entries of its term. The node then continues in the later term. If a
- * complete frame was cut, the node may have acknowledged it, so it abstains from voting until a leader has replicated
- * the log past that entry.
+ * complete frame was cut, the node may have acknowledged it, so it notes its index: see `HardState`.
  */
 function repairState(found: StateRecord, scanned: ScannedLog, warnings: string[]): StateRecord {
   let state = { ...found, startCount: found.startCount + 1 };
@@ -139,7 +138,7 @@ function repairState(found: StateRecord, scanned: ScannedLog, warnings: string[]
     const lastCut = lastIndexCut(scanned);
     warnings.push(
       `Entry ${lastCut} had an invalid checksum and was removed, but may have been acknowledged. The node does not ` +
-        'vote until it has received this entry again.',
+        'lead, and votes only for nodes that are as far, until it has received this entry again.',
     );
     if (lastCut > state.abstainThrough) state = { ...state, abstainThrough: lastCut };
   }
