@@ -203,3 +203,20 @@ describe('a leader of etcd', () => {
     expect(verdict(...answers)).toEqual({ writes: 'accepted', leader: 'm1', codes: [] });
   });
 });
+
+describe('two leaders', () => {
+  const others = [runs('m1', 'm1', ['m2']), runs('m2', 'm1', ['m1'])];
+  const m3 = runs('m3', 'm3', []);
+
+  it.each([8, 13])('with a majority each are a split, whichever is ahead: index %i', (commitIndex) => {
+    const status = m3.status && { ...m3.status, term: 3, commitIndex };
+    const answers = [{ ...m3, status, members: MEMBERS.slice(2) }, ...others];
+    expect(verdict(...answers)).toEqual({ writes: 'accepted', leader: 'm1', codes: ['other-cluster'] });
+    expect(tolerated(...answers)[1]).toContain('writes to m3 do not reach m1 and m2.');
+  });
+
+  it('are not a split if one was deposed', () => {
+    const status = m3.status && { ...m3.status, term: 1 };
+    expect(verdict({ ...m3, status }, ...others).codes).toEqual(['partition']);
+  });
+});

@@ -29,6 +29,21 @@ export const otherClusters: Rule = ({ strangers, clusterId }) => {
   ];
 };
 
+/** Two parts of one cluster commit writes. Which of them matter, only the operator knows. */
+export const splitBrain: Rule = ({ splitOff, members }) => {
+  if (splitOff.length === 0) return [];
+  const running = members.filter(isRunning);
+  const nodes = running.filter(({ answer }) => splitOff.includes(answer));
+  const others = names(running.filter((member) => !nodes.includes(member)));
+  const part = nodes.length === splitOff.length ? names(nodes) : splitOff.map(({ url }) => url).join(', ');
+  const message = `The cluster has split: writes to ${part} do not reach ${others}. Each part has its own leader and member list, as after --force-new-cluster.`;
+  const next = [
+    'Send all clients to one part. Stop the other part, and keep its data directories: they may have writes that exist nowhere else.',
+    'raft log diff DIR DIR   # with a data directory of each part: shows where they differ',
+  ];
+  return [{ code: 'other-cluster', nodes, message, next: next.map((text) => ({ text })) }];
+};
+
 /** Too few voters take part in writes. */
 export const lostQuorum: Rule = (observation) => {
   const { members, alarms } = observation;

@@ -12,6 +12,7 @@ import {
   noLeader,
   otherClusters,
   removedMembers,
+  splitBrain,
 } from './availability-rules.ts';
 import { differentData, fullDatabase, nearlyFullDatabase, unusedSpace } from './database-rules.ts';
 import { isRunning, type Member, type Observation } from './observation.ts';
@@ -59,6 +60,7 @@ const unseenMembers: Rule = ({ unseen, members }) => {
 /** The rules, causes before their effects. */
 const RULES: readonly Rule[] = [
   otherClusters,
+  splitBrain,
   lostQuorum,
   missingMembers,
   cutOff,

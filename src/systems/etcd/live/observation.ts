@@ -2,6 +2,7 @@ import { withoutScheme } from '../../../lib/node-url.ts';
 import type { ClockReading } from '../../../operate/health/clock-reading.ts';
 import { compareNodes } from '../../../operate/health/compare-nodes.ts';
 import type { ObservedNode, ProbeFailure } from '../../../operate/health/observation.ts';
+import { quorumSize } from '../../../raft/model/configuration.ts';
 import type { Validity } from '../../../tls/validity.ts';
 import type { Alarm, ListedMember, MemberStatus } from './answers.ts';
 import { alarmsIn } from './answers.ts';
@@ -102,6 +103,8 @@ export interface Observation {
   readonly unseen: number;
   /** Answers of members that were removed, and do not know it yet. */
   readonly removed: readonly MemberAnswer[];
+  /** Answers of members with the same cluster id that have another leader, and a majority by their own member list. */
+  readonly splitOff: readonly MemberAnswer[];
   /** Answers at the given addresses that belong to other clusters. */
   readonly strangers: readonly MemberAnswer[];
 }
@@ -113,7 +116,8 @@ export function observe(answers: readonly MemberAnswer[], atMs: number): Observa
   const clusterId = answers.find(({ status }) => status !== undefined)?.status?.clusterId ?? null;
   const isStranger = ({ status }: MemberAnswer) => status !== undefined && status.clusterId !== clusterId;
   const own = answers.filter((answer) => !isStranger(answer));
-  const lists = own.filter(({ members }) => members !== undefined);
+  const splitOff = majoritiesIn(own).slice(1).flat();
+  const lists = own.filter((answer) => answer.members !== undefined && !splitOff.includes(answer));
   const newest = lists.toSorted((a, b) => (b.status?.commitIndex ?? 0) - (a.status?.commitIndex ?? 0))[0];
   const listed = newest?.members ?? [];
   const identified = own.flatMap((answer) => {
@@ -129,7 +133,8 @@ export function observe(answers: readonly MemberAnswer[], atMs: number): Observa
   const remotes = new Set(peers.flatMap(({ labels }) => labels.Remote ?? []));
   // With a list, they were removed: metrics keep them until the process ends.
   const unseen = listed.length > 0 ? 0 : [...remotes].filter((id) => !ids.has(id)).length;
-  const leaderId = leaderIn(running.map(({ id, answer }) => factsOf(id, answer)));
+  const shown = running.filter(({ answer }) => !splitOff.includes(answer));
+  const leaderId = leaderIn(shown.map(({ id, answer }) => factsOf(id, answer)));
   const members = [...ids].map((id): Member => {
     const entry = listed.find((each) => each.id === id);
     const answer = running.find((each) => each.id === id)?.answer;
@@ -181,9 +186,30 @@ export function observe(answers: readonly MemberAnswer[], atMs: number): Observa
     hasLeader: !isLost && facts.some(({ hasLeader }) => hasLeader),
     alarms: distinct(running.flatMap(({ answer }) => answer.alarms ?? alarmsIn(answer.status?.errors ?? []))),
     unseen: Math.max(0, unseen - unknown.length),
-    removed: identified.filter(isRemoved).map(({ answer }) => answer),
+    removed: identified.filter(isRemoved).flatMap(({ answer }) => (splitOff.includes(answer) ? [] : answer)),
+    splitOff,
     strangers: answers.filter(isStranger),
   };
+}
+
+/**
+ * The answers that name the same leader, if they are a majority of its member list; the most first. Raft allows only one such
+ * group, but `--force-new-cluster` rewrites the list and keeps the cluster id.
+ */
+function majoritiesIn(answers: readonly MemberAnswer[]): readonly (readonly MemberAnswer[])[] {
+  // A member may answer at two addresses, and in an election name another leader at each.
+  const leaders = new Map(answers.map(({ status }) => [status?.id, status?.leaderId]));
+  return [...new Set(leaders.values())]
+    .flatMap((leaderId) => {
+      if (!leaderId) return [];
+      const group = answers.filter(({ status }) => leaders.get(status?.id) === leaderId);
+      const listed = group.find(({ members }) => members !== undefined)?.members ?? [];
+      const voters = listed.filter(({ isLearner }) => !isLearner);
+      const votes = voters.filter(({ id }) => leaders.get(id) === leaderId).length;
+      return votes >= quorumSize(voters.length) ? [{ group, votes }] : [];
+    })
+    .sort((a, b) => b.votes - a.votes)
+    .map(({ group }) => group);
 }
 
 /** Whether others get messages from a member; null if nobody can tell. */
