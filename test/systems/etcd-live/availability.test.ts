@@ -220,3 +220,12 @@ describe('two leaders', () => {
     expect(verdict({ ...m3, status }, ...others).codes).toEqual(['partition']);
   });
 });
+
+it('a given address that fails is reported, unless it may be that of a missing member', () => {
+  const [m1, m2, m3] = [runs('m1', 'm1', NAMES), runs('m2', 'm1', NAMES), runs('m3', 'm1', NAMES)];
+  expect(tolerated(m1, m2, m3, fails('old', 'refused'))).toEqual([
+    1,
+    'http://old:2379 is not in the member list, and gives no response: it is tested.',
+  ]);
+  expect(verdict(m1, m2, fails('m3', 'refused'), fails('alias', 'refused')).codes).toEqual(['node-down']);
+});

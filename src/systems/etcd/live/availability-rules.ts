@@ -239,6 +239,15 @@ export const removedMembers: Rule = ({ removed }) =>
     next: [{ text: 'Stop it, and move its data directory away.' }],
   }));
 
+/** Addresses that clients may still use. While a member is missing, they may be other addresses of that one. */
+export const unlistedAddresses: Rule = ({ unlisted, members }) =>
+  (members.every(isRunning) ? unlisted : []).map(({ url, failure }) => ({
+    code: 'out-of-reach',
+    nodes: [],
+    message: `${url} is not in the member list, and gives no response: ${failure?.reason}.`,
+    next: [{ text: 'If its member was removed, take it out of the endpoints of all clients.' }],
+  }));
+
 /** Members that were added, but have never run. They count as voters that are down. */
 export const neverStarted: Rule = (observation, { etcdctl }) =>
   observation.members

@@ -13,6 +13,7 @@ import {
   otherClusters,
   removedMembers,
   splitBrain,
+  unlistedAddresses,
 } from './availability-rules.ts';
 import { differentData, fullDatabase, nearlyFullDatabase, unusedSpace } from './database-rules.ts';
 import { isRunning, type Member, type Observation } from './observation.ts';
@@ -81,6 +82,7 @@ const RULES: readonly Rule[] = [
   unusedSpace,
   unseenMembers,
   removedMembers,
+  unlistedAddresses,
 ];
 
 /** The problems of a cluster, the root cause first. */

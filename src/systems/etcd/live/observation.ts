@@ -105,6 +105,8 @@ export interface Observation {
   readonly removed: readonly MemberAnswer[];
   /** Answers of members with the same cluster id that have another leader, and a majority by their own member list. */
   readonly splitOff: readonly MemberAnswer[];
+  /** Given addresses that do not answer, and that the member list does not have. */
+  readonly unlisted: readonly MemberAnswer[];
   /** Answers at the given addresses that belong to other clusters. */
   readonly strangers: readonly MemberAnswer[];
 }
@@ -188,6 +190,13 @@ export function observe(answers: readonly MemberAnswer[], atMs: number): Observa
     unseen: Math.max(0, unseen - unknown.length),
     removed: identified.filter(isRemoved).flatMap(({ answer }) => (splitOff.includes(answer) ? [] : answer)),
     splitOff,
+    unlisted:
+      listed.length === 0
+        ? []
+        : own.filter(
+            ({ url, failure }) =>
+              failure !== undefined && !listed.some(({ clientUrls }) => clientUrls.includes(url)),
+          ),
     strangers: answers.filter(isStranger),
   };
 }
