@@ -229,3 +229,29 @@ it('a given address that fails is reported, unless it may be that of a missing m
   ]);
   expect(verdict(m1, m2, fails('m3', 'refused'), fails('alias', 'refused')).codes).toEqual(['node-down']);
 });
+
+function advice(...answers: readonly MemberAnswer[]): string {
+  const { problems } = buildOverview(observe(answers, 0), { leaderForMs: null, events: [] }, () => 'etcdctl');
+  return problems.flatMap(({ suggestions }) => suggestions).join('\n');
+}
+
+describe('members without a leader', () => {
+  const cut = NAMES.map((name) => runs(name, null, NAMES, { hears: [], keepAlives: 0 }));
+
+  it('are cut off if nothing arrives, although they say that they are connected', () => {
+    expect(tolerated(...cut)).toEqual([
+      0,
+      'Writes are not possible: m1, m2 and m3 run, but get nothing from each other.',
+    ]);
+  });
+
+  it('are not explained by the loss of a minority', () => {
+    expect(verdict(...cut.slice(1), fails('m1', 'refused')).codes).toEqual(['node-down', 'partition']);
+  });
+
+  it('may wait for their disks if they still name one', () => {
+    const answers = NAMES.map((name) => runs(name, name === 'm1' ? null : 'm1', NAMES, { hears: [] }));
+    expect(tolerated(...answers)).toEqual([0, expect.stringContaining('do not show why')]);
+    expect(advice(...answers)).toContain('on the machine of m2 and m3: does the disk hang?');
+  });
+});

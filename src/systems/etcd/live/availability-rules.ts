@@ -9,6 +9,7 @@ import { availabilityOf, isDown, isOutOfReach, writesOf } from './availability.t
 import { serverCertificateAdvice } from './certificate-trouble.ts';
 import { isRunning, type Member, type Observation } from './observation.ts';
 import { anyOf, type Rule } from './rule.ts';
+import { getsNothing } from './traffic.ts';
 
 const WHICH_ONE: Suggestion = {
   text: 'raft status DIR DIR   # with copies of all data directories, if none comes back: which one to continue from',
@@ -197,17 +198,30 @@ export const followersApart: Rule = (observation, { explained }) => {
 };
 
 /** All members that are needed answer, but none leads. */
-export const noLeader: Rule = (observation, { explained }) => {
+export const noLeader: Rule = (observation) => {
   const { members, leader, hasLeader } = observation;
-  const running = members.filter(isRunning);
-  if (running.length === 0 || explained.size > 0 || hasLeader || leader !== null) return [];
-  const isApart = running.length > 1 && running.every(({ isConnected }) => isConnected === false);
-  if (!isApart) {
-    const message = 'No leader: an election is in progress.';
-    return [{ code: 'no-leader', nodes: [], message, next: [{ text: 'Look again in a few seconds.' }] }];
+  const running = members.filter(isRunning).filter(({ isLearner }) => !isLearner);
+  if (hasLeader || leader !== null || running.length < availabilityOf(observation).quorum) return [];
+  const peers = tryPeers(running[0], running[1]);
+  // If packets are dropped, etcd still counts the connections as active.
+  const isApart = running.every(
+    ({ isConnected, answer }) => isConnected === false || getsNothing(answer.readings),
+  );
+  if (running.length > 1 && isApart) {
+    const message = `Writes are not possible: ${names(running)} run, but get nothing from each other.`;
+    return [{ code: 'partition', nodes: running, message, next: peers }];
   }
-  const message = `Writes are not possible: ${names(running)} run, but have no connections to each other.`;
-  return [{ code: 'partition', nodes: running, message, next: tryPeer(running[0], running[1]) }];
+  // A member that waits for its disk does not notice that its leader has stepped down.
+  const stuck = running.filter(({ facts }) => facts.hasLeader);
+  const message = 'No leader, although enough members run. Their answers do not show why.';
+  const next = [
+    { text: 'Look again in a few seconds: an election may be in progress. If there is still no leader:' },
+    {
+      text: `iostat -x 1   # on the machine of ${names(stuck.length > 0 ? stuck : running)}: does the disk hang?`,
+    },
+    ...peers,
+  ];
+  return [{ code: 'no-leader', nodes: [], message, next }];
 };
 
 /** A connection may fail in one direction only. */

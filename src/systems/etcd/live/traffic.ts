@@ -42,6 +42,11 @@ export function lacksPeers(readings: readonly Reading[], peers: readonly (readon
   return growth.bytes < KEEP_ALIVE_BYTES * (CONNECTIONS * peers.length * times - 1);
 }
 
+/** Whether not even the messages that keep connections open reach a member. False if that is not known. */
+export function getsNothing(readings: readonly Reading[]): boolean {
+  return receivedFrom(readings, '0', KEEP_ALIVE_MS + LATE_MS)?.bytes === 0;
+}
+
 /** A member that does not answer loses its readings, and a restart changes the time of its start. */
 function hasRunSince(readings: readonly Reading[], sinceMs: number): boolean {
   const first = readings.findLast(({ atMs }) => atMs <= sinceMs + 500);
