@@ -255,3 +255,12 @@ describe('members without a leader', () => {
     expect(advice(...answers)).toContain('on the machine of m2 and m3: does the disk hang?');
   });
 });
+
+it('a follower that is cut off from all is one problem', () => {
+  const answers = [
+    runs('m1', 'm1', NAMES, { hears: ['m2'], keepAlives: 4 }),
+    runs('m2', 'm1', NAMES, { hears: ['m1'], keepAlives: 4 }),
+    runs('m3', null, NAMES, { hears: [], keepAlives: 0 }),
+  ];
+  expect(tolerated(...answers)).toEqual([0, 'm3 runs, but m1, the leader, gets no answers from it.']);
+});

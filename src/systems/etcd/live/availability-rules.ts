@@ -190,6 +190,8 @@ export const followersApart: Rule = (observation, { explained }) => {
   const { apart } = availabilityOf(observation);
   const [first, second] = apart;
   if (first === undefined || apart.some((member) => explained.has(member))) return [];
+  // The follower that it misses is already reported as cut off.
+  if (second === undefined && [...explained].some(isRunning)) return [];
   const message =
     second === undefined
       ? `${first.name} gets nothing from another follower. If the leader fails, there may be no new one.`
