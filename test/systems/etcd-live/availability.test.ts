@@ -264,3 +264,9 @@ it('a follower that is cut off from all is one problem', () => {
   ];
   expect(tolerated(...answers)).toEqual([0, 'm3 runs, but m1, the leader, gets no answers from it.']);
 });
+
+it('a link with TLS is tried with the certificate of a peer', () => {
+  const members = MEMBERS.map((member) => ({ ...member, peerUrls: [`https://${member.name}:2380`] }));
+  const answers = NAMES.map((name) => ({ ...runs(name, null, []), members }));
+  expect(advice(...answers)).toContain('--http1.1 --cacert CA --cert CERT --key KEY https://m2:2380/version');
+});

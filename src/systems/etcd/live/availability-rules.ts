@@ -235,10 +235,13 @@ function tryPeers(one: Member | undefined, other: Member | undefined): readonly 
 function tryPeer(from: Member | undefined, to: Member | undefined): readonly Suggestion[] {
   const [url] = to?.peerUrls ?? [];
   if (from === undefined || to === undefined || url === undefined) return [];
-  const insecure = url.startsWith('https:') ? '-k ' : '';
+  // Without a certificate, or with HTTP/2, a healthy peer closes the connection, which looks like a broken network.
+  const [tls, files] = url.startsWith('https:')
+    ? ['--http1.1 --cacert CA --cert CERT --key KEY ', ', with the files in its --peer-* flags']
+    : ['', ''];
   return [
     {
-      text: `curl -m 2 ${insecure}${url}/version   # on the machine of ${from.name}: does ${to.name} answer?`,
+      text: `curl -m 2 ${tls}${url}/version   # on the machine of ${from.name}${files}: does ${to.name} answer?`,
     },
     {
       text: `If it does, the log of ${from.name} says why they do not connect, such as a certificate that has expired.`,
