@@ -270,3 +270,8 @@ it('a link with TLS is tried with the certificate of a peer', () => {
   const answers = NAMES.map((name) => ({ ...runs(name, null, []), members }));
   expect(advice(...answers)).toContain('--http1.1 --cacert CA --cert CERT --key KEY https://m2:2380/version');
 });
+
+it('a silent address says nothing about the cluster, and may wait for a majority', () => {
+  expect(verdict(fails('m1', 'silent')).writes).toBe('unknown');
+  expect(advice(fails('m1', 'silent'))).toContain('only once it reaches a majority');
+});

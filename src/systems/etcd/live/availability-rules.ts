@@ -19,6 +19,10 @@ const OTHERS: Suggestion = {
   text: 'If it has other members, give their addresses too: --endpoints URL,URL',
 };
 
+const WAITING: Suggestion = {
+  text: 'After a start, etcd answers only once it reaches a majority. Its log shows what prevents that, such as an expired peer certificate.',
+};
+
 /** Addresses that belong to another cluster. Everything else is said about one cluster. */
 export const otherClusters: Rule = ({ strangers, clusterId }) => {
   if (strangers.length === 0) return [];
@@ -59,7 +63,9 @@ export const lostQuorum: Rule = (observation) => {
   // Then there is no list of the members.
   if (running.length === 0 && members.every(({ peerUrls }) => peerUrls.length === 0)) {
     const message = `No member answers: ${describeMissing(missing)}.`;
-    return [{ code: 'no-quorum', nodes: missing, message, next: [OTHERS, ...bringBack(missing), WHICH_ONE] }];
+    const waiting = missing.some(({ probeFailure }) => probeFailure?.type === 'silent') ? [WAITING] : [];
+    const next = [OTHERS, ...waiting, ...bringBack(missing), WHICH_ONE];
+    return [{ code: 'no-quorum', nodes: missing, message, next }];
   }
   const isKnown = writesOf({ ...observation, alarms: [] }) === 'refused';
   const why = `${describeMissing(missing)}, and ${quorum} of ${voters} voters are needed`;

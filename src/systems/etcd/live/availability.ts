@@ -42,6 +42,8 @@ export function writesOf(observation: Observation): ClusterOverview['writes'] {
   const { voters, quorum, serving, idle } = availabilityOf(observation);
   if (serving.length >= quorum) return 'accepted';
   const { members } = observation;
+  // The addresses that were given may be those of a minority.
+  if (members.every(({ id }) => id === null)) return 'unknown';
   // Then no member can say whether the others have lost them, but clients have none to write to.
   const isGone = ({ probeFailure, clientUrls }: Member) =>
     probeFailure?.type === 'refused' && clientUrls.length > 0;
