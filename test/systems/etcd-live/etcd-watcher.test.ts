@@ -23,13 +23,13 @@ const HARMLESS = [
   'POST /v3/maintenance/status',
 ];
 
-describe('an address of etcd', () => {
-  const serverWith = async (server: Server) => {
-    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    onTestFinished(() => void server.close());
-    return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  };
+async function serverWith(server: Server): Promise<string> {
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => void server.close());
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
 
+describe('an address of etcd', () => {
   it('may have only metrics', async () => {
     const url = await serverWith(
       createServer((request, response) => {
@@ -94,4 +94,21 @@ it('a command replaces variables that are set, because etcdctl refuses a flag be
   expect(etcdctlCommand({ flags: {}, variables: ['endpoints'] }, [member], 'defrag')).toBe(
     'ETCDCTL_ENDPOINTS=http://a:1 etcdctl defrag',
   );
+});
+
+it.each([
+  [[], ' --user=root alarm disarm'],
+  [['user'], ' alarm disarm'],
+])('a command logs in if the members ask for it, with the variables %j', async (variables, end) => {
+  const url = await serverWith(
+    createServer(({ url: path = '' }, response) => {
+      if (path === '/metrics') response.end('etcd_server_has_leader 1\netcd_server_id{server_id="a"} 1\n');
+      else if (path.startsWith('/health')) response.writeHead(503).end('{"reason":"ALARM NOSPACE"}');
+      else response.writeHead(400).end('{"message":"etcdserver: user name is empty"}');
+    }),
+  );
+  const watcher = new EtcdWatcher({ urls: [url], etcdctl: { flags: {}, variables } });
+  onTestFinished(() => watcher.close());
+  const { problems } = await watcher.look(3_000);
+  expect(problems[0]?.suggestions).toContain(`etcdctl --endpoints=${url}${end}`);
 });

@@ -7,7 +7,7 @@ import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { askMember, needsLogin, ONLY_ROOT, REFUSED_CERTIFICATE } from './ask-member.ts';
 import { isDown } from './availability.ts';
 import { clientCertificateTrouble, serverCertificateAdvice } from './certificate-trouble.ts';
-import { type EtcdctlOptions, etcdctlCommand } from './etcdctl.ts';
+import { asRoot, type EtcdctlOptions, etcdctlCommand } from './etcdctl.ts';
 import { eventsIn } from './events.ts';
 import { Login } from './login.ts';
 import { MemberClient, type MemberTls } from './member-client.ts';
@@ -76,8 +76,10 @@ export class EtcdWatcher {
       leaderForMs: this.#leaderSinceMs === undefined ? null : performance.now() - this.#leaderSinceMs,
       events,
     };
+    const { etcdctl } = this.#target;
+    const needsRoot = this.#answering().some(({ refusal }) => refusal === ONLY_ROOT);
     const overview = buildOverview(observation, past, (members, command) =>
-      etcdctlCommand(this.#target.etcdctl, members, command),
+      etcdctlCommand(needsRoot ? asRoot(etcdctl) : etcdctl, members, command),
     );
     const { system } = overview;
     const logins = this.#login?.count ?? 0;

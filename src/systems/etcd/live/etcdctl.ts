@@ -27,6 +27,13 @@ export function etcdctlCommand(
   ].join(' ');
 }
 
+/** For a cluster that has refused this client. `etcdctl` asks for the password. ETCDCTL_USER was not tried, so it stays. */
+export function asRoot(options: EtcdctlOptions): EtcdctlOptions {
+  return options.variables.includes('user')
+    ? options
+    : { ...options, flags: { ...options.flags, user: 'root' } };
+}
+
 function variableOf(name: string): string {
   return `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`;
 }
