@@ -109,6 +109,7 @@ it.each([
   );
   const watcher = new EtcdWatcher({ urls: [url], etcdctl: { flags: {}, variables } });
   onTestFinished(() => watcher.close());
-  const { problems } = await watcher.look(3_000);
+  const { problems, system } = await watcher.look(3_000);
+  expect(system?.title).toBe('etcd, from its metrics: it tells its status only to root (--user root)');
   expect(problems[0]?.suggestions).toContain(`etcdctl --endpoints=${url}${end}`);
 });

@@ -53,6 +53,8 @@ export function buildOverview(
 function titleOf({ clusterId, members }: Observation): string {
   const versions = new Set(members.flatMap(({ facts }) => facts?.version ?? []));
   const version = versions.size === 1 ? ` ${[...versions][0]}` : '';
+  const refusal = members.find(isRunning)?.answer.refusal;
+  if (clusterId === null && refusal !== undefined) return `etcd${version}, from its metrics: ${refusal}`;
   return `etcd${version}${clusterId === null ? '' : `, cluster ${clusterId}`}`;
 }
 
