@@ -275,3 +275,23 @@ it('a silent address says nothing about the cluster, and may wait for a majority
   expect(verdict(fails('m1', 'silent')).writes).toBe('unknown');
   expect(advice(fails('m1', 'silent'))).toContain('only once it reaches a majority');
 });
+
+it.each([
+  [120, [0], ['The leader changed 6 times in the 2 minutes since m1 started.']],
+  [86_400, [0], []],
+  [120, [0, 60_000], []],
+])(
+  'earlier changes of the leader count only if frequent and maybe recent: %i s, readings %j',
+  (seconds, times, messages) => {
+    const metrics = metricsIn(
+      `etcd_server_has_leader 1\netcd_server_leader_changes_seen_total 7\nprocess_start_time_seconds ${-seconds}`,
+    );
+    const readings = times.flatMap((atMs) => (metrics === undefined ? [] : { atMs, metrics }));
+    const answers = NAMES.map((name) => runs(name, 'm1', NAMES)).map((answer) => ({
+      ...answer,
+      readings,
+      status: answer.status && { ...answer.status, term: 8 },
+    }));
+    expect(tolerated(...answers)).toEqual([1, ...messages]);
+  },
+);

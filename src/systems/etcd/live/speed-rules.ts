@@ -1,5 +1,6 @@
+import { counted } from '../../../lib/counted.ts';
 import { type Finding, names } from '../../../operate/health/finding.ts';
-import { growthOf, type Reading, type Times, timesOf } from './metrics.ts';
+import { gaugeOf, growthOf, type Reading, type Times, timesOf } from './metrics.ts';
 import { isRunning, type Member, type Observation, type RunningMember } from './observation.ts';
 import { anyOf, type Rule } from './rule.ts';
 
@@ -113,10 +114,16 @@ export const readyLearners: Rule = (observation, { explained, etcdctl }) => {
 /** This many leaders in a minute are reported. */
 const ELECTIONS_A_MINUTE = 5;
 
+/** Readings come every five seconds, so those of a minute span a little less. */
+const WATCHED_MS = 55_000;
+
 export const frequentElections: Rule = (observation, { explained }) => {
   const changes = leaderChanges(observation);
-  if (changes < ELECTIONS_A_MINUTE) return [];
-  const message = `The leader changed ${changes} times in the last minute.`;
+  const message =
+    changes < ELECTIONS_A_MINUTE
+      ? changesSinceStart(observation)
+      : `The leader changed ${changes} times in the last minute.`;
+  if (message === undefined) return [];
   const causes = [...explained];
   const text =
     causes.length > 0
@@ -124,6 +131,28 @@ export const frequentElections: Rule = (observation, { explained }) => {
       : 'Start all members with a longer --election-timeout and --heartbeat-interval if their network or machines are slow.';
   return [{ code: 'frequent-elections', nodes: [], message, next: [{ text }] }];
 };
+
+/**
+ * Until a minute was watched, there is only the count since the start of a member. It is reported from one change a minute on.
+ * A member also counts when it finds the same leader again, so the member with the lowest count decides.
+ */
+function changesSinceStart({ members, atMs }: Observation): string | undefined {
+  const counts = members.filter(isRunning).map(({ name, facts, answer: { readings } }) => {
+    const value = (metric: string) => gaugeOf(readings.at(-1)?.metrics, metric) ?? 0;
+    const leaders = value('etcd_server_leader_changes_seen_total');
+    return {
+      name,
+      changes: Math.min(leaders, facts.term ?? leaders) - 1,
+      minutes: Math.max(1, Math.ceil((atMs / 1000 - value('process_start_time_seconds')) / 60)),
+      isWatched: (readings.at(-1)?.atMs ?? 0) - (readings[0]?.atMs ?? 0) >= WATCHED_MS,
+    };
+  });
+  const [least] = counts.toSorted((a, b) => a.changes - b.changes);
+  if (least === undefined || counts.some(({ isWatched }) => isWatched)) return undefined;
+  const { name, changes, minutes } = least;
+  if (changes < Math.max(ELECTIONS_A_MINUTE, minutes)) return undefined;
+  return `The leader changed ${changes} times in the ${counted(minutes, 'minute')} since ${name} started.`;
+}
 
 /**
  * How many new leaders there were since the first reading, which is of the last minute: each has its own term. Elections that
