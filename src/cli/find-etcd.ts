@@ -50,6 +50,11 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<FoundCluster> {
   // Variables for etcd may be wrong, and do not matter to nodes of this program.
   const tls = found instanceof RaftError ? await tlsOfNodes(flags) : found;
   const { etcdAt } = await import('../systems/etcd/live/recognise.ts');
+  // --cacert is also what users of Consul and Vault give. All other failures, the watcher explains better.
+  if (flags.cacert !== undefined && !(found instanceof RaftError)) {
+    const answer = await etcdAt(endpoints, tls).catch(asRaftError);
+    if (answer instanceof RaftError && answer.code === 'unsupported') throw answer;
+  }
   const urls = isEtcd ? endpoints : await etcdAt(endpoints, tls);
   if (urls === undefined) return findCluster(flags);
   if (found instanceof RaftError) throw found;

@@ -45,8 +45,10 @@ export class NodeProbe {
     if (error?.code === 'not-permitted')
       return { type: 'forbidden', reason: error.message.replace(/\.$/, ''), error };
     if (error !== undefined) return { type: 'starting', reason: 'it is reading its log' };
-    const program = await nameProgram(this.#agents, url, endMs);
-    return { type: 'stranger', reason: `${program} answers at ${withoutScheme(url)}` };
+    const program = await nameProgram((path) =>
+      this.#get(url, path, { ...options, timeoutMs: Math.max(1, endMs - performance.now()) }),
+    );
+    return { type: 'stranger', reason: `${program ?? 'another program'} answers at ${withoutScheme(url)}` };
   }
 
   /**
@@ -123,28 +125,23 @@ function isStats(value: unknown): value is ServiceStats {
   );
 }
 
-const RESPONSE_BYTES_MAX = 64 * 1024;
+/** Sends a GET request for a path to one address. */
+export type Get = (path: string) => Promise<Exchange>;
 
 /** Programs that often use the same ports. Each is identified by the response to one path. */
-const PROGRAMS: readonly (readonly [name: string, path: string, isTheirs: (json: unknown) => boolean])[] = [
-  ['etcd', '/version', (json) => field(json, 'etcdserver') !== undefined],
-  ['Vault', '/v1/sys/seal-status', (json) => field(json, 'sealed') !== undefined],
-  ['Consul or Nomad', '/v1/status/leader', (json) => typeof json === 'string'],
-];
+const PROGRAMS = [
+  ['etcd', '/version', (json: unknown) => field(json, 'etcdserver') !== undefined],
+  ['Vault', '/v1/sys/seal-status', (json: unknown) => field(json, 'sealed') !== undefined],
+  // Only Consul has this path. It needs neither a token nor a leader.
+  ['Consul', '/v1/catalog/datacenters', Array.isArray],
+  ['Consul or Nomad', '/v1/status/leader', (json: unknown) => typeof json === 'string'],
+] as const;
 
-/** The name of the program at an address that is not a node. It asks until `endMs`, by the monotonic clock. */
-async function nameProgram(agents: Agents, url: string, endMs: number): Promise<string> {
+/** The name of the program at an address that is not a node, if it is a known one. */
+export async function nameProgram(get: Get): Promise<(typeof PROGRAMS)[number][0] | undefined> {
   for (const [name, path, isTheirs] of PROGRAMS) {
-    const timeoutMs = endMs - performance.now();
-    if (timeoutMs <= 0) break;
-    const exchange = await httpCall(agents, url, {
-      method: 'GET',
-      path,
-      headers: {},
-      timeoutMs,
-      responseBytesMax: RESPONSE_BYTES_MAX,
-    });
+    const exchange = await get(path);
     if (exchange.type === 'answered' && isTheirs(jsonIn(exchange.body))) return name;
   }
-  return 'another program';
+  return undefined;
 }

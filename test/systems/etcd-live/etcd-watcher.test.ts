@@ -113,3 +113,43 @@ it.each([
   expect(system?.title).toBe('etcd, from its metrics: it tells its status only to root (--user root)');
   expect(problems[0]?.suggestions).toContain(`etcdctl --endpoints=${url}${end}`);
 });
+
+describe('an address of another program', () => {
+  const serving = (bodies: Readonly<Record<string, unknown>>) =>
+    serverWith(
+      createServer(({ url = '' }, response) => {
+        response.writeHead(url in bodies ? 200 : 404).end(JSON.stringify(bodies[url]));
+      }),
+    );
+  const consul = (leader: string) => ({ '/v1/catalog/datacenters': ['dc1'], '/v1/status/leader': leader });
+  const vault = (seal: object) => ({
+    '/v1/sys/seal-status': {
+      type: 'shamir',
+      initialized: true,
+      sealed: false,
+      storage_type: 'raft',
+      ...seal,
+    },
+    '/v1/sys/leader': { leader_address: 'http://v1:8200' },
+  });
+
+  it.each([
+    [/^Consul at \S+ names c1:8300 /, 'consul operator raft list-peers -stale', consul('c1:8300')],
+    [/^Consul at \S+ knows no leader/, 'consul members', consul('')],
+    [/^Vault at \S+ names http:..v1:8200 /, 'vault operator raft list-peers', vault({})],
+    [/is sealed/, 'vault operator unseal', vault({ sealed: true })],
+    [/is sealed/, 'vault status', vault({ sealed: true, type: 'awskms' })],
+    [/is not initialized/, 'vault status', vault({ sealed: true, initialized: false })],
+    [/does not report Raft/, 'vault status', vault({ storage_type: 'file' })],
+  ])('gives %s and %s', async (message, command, bodies) => {
+    await expect(etcdAt([await serving(bodies)], {})).rejects.toMatchObject({
+      code: 'unsupported',
+      message: expect.stringMatching(message),
+      suggestions: [expect.stringContaining(command)],
+    });
+  });
+
+  it('does not hide a node at another address', async () => {
+    expect(await etcdAt([await serving(vault({})), await serving({ '/version': {} })], {})).toBeUndefined();
+  });
+});
