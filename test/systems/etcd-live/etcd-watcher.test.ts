@@ -1,9 +1,10 @@
 import { createServer } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo, Server } from 'node:net';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type EtcdTarget, EtcdWatcher } from '../../../src/systems/etcd/live/etcd-watcher.ts';
 import { etcdctlCommand } from '../../../src/systems/etcd/live/etcdctl.ts';
+import { MemberClient } from '../../../src/systems/etcd/live/member-client.ts';
 import { etcdAt } from '../../../src/systems/etcd/live/recognise.ts';
 import { memberServer } from './member-server.ts';
 
@@ -38,6 +39,15 @@ describe('an address of etcd', () => {
       }),
     );
     expect(await etcdAt([url], {})).toEqual([url]);
+  });
+
+  it('is assumed by its port if nothing answers', async () => {
+    const send = vi
+      .spyOn(MemberClient.prototype, 'send')
+      .mockResolvedValue({ type: 'failed', sent: false, cause: 'connection', reason: 'refused' });
+    onTestFinished(() => send.mockRestore());
+    expect(await etcdAt(['http://m1:2379'], {})).toEqual(['http://m1:2379']);
+    expect(await etcdAt(['http://m1:2400'], {})).toBeUndefined();
   });
 
   it('may have only gRPC', async () => {

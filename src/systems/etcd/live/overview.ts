@@ -51,6 +51,7 @@ export function buildOverview(
 }
 
 function titleOf({ clusterId, members }: Observation): string {
+  if (members.every(({ id }) => id === null)) return 'Assuming etcd: no answer confirms it.';
   const versions = new Set(members.flatMap(({ facts }) => facts?.version ?? []));
   const version = versions.size === 1 ? ` ${[...versions][0]}` : '';
   const refusal = members.find(isRunning)?.answer.refusal;

@@ -9,6 +9,9 @@ import { REQUESTS } from './requests.ts';
 
 const TIMEOUT_MS = 1_000;
 
+/** Registered for etcd. If nothing answers, it is the only hint at the program. */
+const ETCD_PORT = '2379';
+
 /**
  * The addresses if etcd answers at one of them, else undefined. Ends with the first answer, because a cluster has one program.
  * Throws `not-permitted` if the program there asks for a certificate, and there is none, and `unreachable` if all that answers
@@ -20,6 +23,7 @@ export async function etcdAt(
 ): Promise<readonly string[] | undefined> {
   // The name of a program is no secret, and the authority of its certificate may not be known yet.
   const client = new MemberClient({ ...tls, rejectUnauthorized: false });
+  let hasAnswer = false;
   let grpcUrl: string | undefined;
   const trusting = new MemberClient(tls);
   const others = new Map<string, OtherProgram>();
@@ -30,6 +34,7 @@ export async function etcdAt(
     const secure = isClosed ? await askVersion(client, withTls(url)) : answer;
     // With TLS 1.3, a program refuses a client without a certificate after the connection was made.
     if (secure === 'closed' && tls.cert === undefined) return 'certificate' as const;
+    hasAnswer ||= secure !== undefined;
     if (secure === 'grpc') grpcUrl = url;
     if (secure === 'other') {
       const at = isClosed ? withTls(url) : url;
@@ -54,6 +59,7 @@ export async function etcdAt(
         suggestions: ['Give the addresses in that flag of etcd, or those in its --listen-metrics-urls.'],
       },
     );
+  if (!hasAnswer && found === undefined && urls.every((url) => new URL(url).port === ETCD_PORT)) return urls;
   if (found !== 'certificate') return found;
   throw new RaftError(
     'not-permitted',
