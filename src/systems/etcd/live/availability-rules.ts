@@ -122,7 +122,7 @@ export const missingMembers: Rule = (observation, { explained }) => {
 };
 
 function outOfReach(member: Member, isLeader: boolean): Finding {
-  const who = isLeader ? `${member.name}, the leader,` : member.name;
+  const who = isLeader ? `the leader ${member.name}` : member.name;
   const message = `This machine gets no response from ${who} (${member.probeFailure?.reason}), but the other members do.`;
   const text =
     serverCertificateAdvice(member.probeFailure?.reason ?? '', member.name) ??

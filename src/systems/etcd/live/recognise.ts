@@ -63,7 +63,7 @@ export async function etcdAt(
   if (found !== 'certificate') return found;
   throw new RaftError(
     'not-permitted',
-    `${urls.map(withTls).join(', ')} asks for the certificate of a client.`,
+    `${urls.map(withTls).join(', ')} ${urls.length === 1 ? 'asks' : 'ask'} for the certificate of a client.`,
     {
       suggestions: ['Of etcd: --cacert FILE --cert FILE --key FILE. Of a node of this program: --tls FILE'],
     },
