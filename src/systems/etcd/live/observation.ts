@@ -119,9 +119,7 @@ export function observe(answers: readonly MemberAnswer[], atMs: number): Observa
   const isStranger = ({ status }: MemberAnswer) => status !== undefined && status.clusterId !== clusterId;
   const own = answers.filter((answer) => !isStranger(answer));
   const splitOff = majoritiesIn(own).slice(1).flat();
-  const lists = own.filter((answer) => answer.members !== undefined && !splitOff.includes(answer));
-  const newest = lists.toSorted((a, b) => (b.status?.commitIndex ?? 0) - (a.status?.commitIndex ?? 0))[0];
-  const listed = newest?.members ?? [];
+  const listed = newestList(own.filter((answer) => !splitOff.includes(answer)));
   const identified = own.flatMap((answer) => {
     const id = idOf(answer);
     return id === null ? [] : [{ id, answer }];
@@ -190,15 +188,21 @@ export function observe(answers: readonly MemberAnswer[], atMs: number): Observa
     unseen: Math.max(0, unseen - unknown.length),
     removed: identified.filter(isRemoved).flatMap(({ answer }) => (splitOff.includes(answer) ? [] : answer)),
     splitOff,
-    unlisted:
-      listed.length === 0
-        ? []
-        : own.filter(
-            ({ url, failure }) =>
-              failure !== undefined && !listed.some(({ clientUrls }) => clientUrls.includes(url)),
-          ),
+    unlisted: own.filter((answer) => isUnlisted(answer, listed)),
     strangers: answers.filter(isStranger),
   };
+}
+
+function newestList(answers: readonly MemberAnswer[]): readonly ListedMember[] {
+  const lists = answers.filter(({ members }) => members !== undefined);
+  const [newest] = lists.toSorted((a, b) => (b.status?.commitIndex ?? 0) - (a.status?.commitIndex ?? 0));
+  return newest?.members ?? [];
+}
+
+function isUnlisted({ url, failure }: MemberAnswer, listed: readonly ListedMember[]): boolean {
+  return (
+    failure !== undefined && listed.length > 0 && !listed.some(({ clientUrls }) => clientUrls.includes(url))
+  );
 }
 
 /**
