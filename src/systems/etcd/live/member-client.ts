@@ -11,7 +11,12 @@ import type { MemberRequest } from './requests.ts';
 /** Certificates in PEM. Without `ca`, the authorities of the system count. */
 export type MemberTls = Pick<AgentOptions, 'ca' | 'cert' | 'key' | 'rejectUnauthorized'>;
 
+/** Only a new handshake shows that a certificate was renewed, or has expired. */
+const HANDSHAKE_INTERVAL_MS = 60_000;
+
 interface Connection {
+  /** When its sockets were last replaced, by the monotonic clock. */
+  renewedMs: number;
   readonly agent: PlainAgent;
   /** Of the certificate that the member has shown. */
   validity?: Validity;
@@ -34,7 +39,12 @@ export class MemberClient {
     request: MemberRequest,
     { timeoutMs, token }: { readonly timeoutMs: number; readonly token?: string | undefined },
   ): Promise<Exchange> {
-    const { agent } = this.#connectionTo(url);
+    const connection = this.#connectionTo(url);
+    const { agent, validity, renewedMs } = connection;
+    if (validity !== undefined && performance.now() - renewedMs >= HANDSHAKE_INTERVAL_MS) {
+      connection.renewedMs = performance.now();
+      for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
+    }
     const { method, path, body, bytesMax } = request;
     const call = {
       method,
@@ -71,8 +81,9 @@ export class MemberClient {
       return checkServerIdentity(host, certificate);
     };
     const connection: Connection = {
+      renewedMs: performance.now(),
       agent: url.startsWith('https:')
-        ? new Agent({ ...options, ...this.#tls, checkServerIdentity: check })
+        ? new Agent({ ...options, ...this.#tls, checkServerIdentity: check, maxCachedSessions: 0 })
         : new PlainAgent(options),
     };
     this.#connections.set(url, connection);

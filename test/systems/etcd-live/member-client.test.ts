@@ -1,0 +1,38 @@
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { credentialsIn } from '../../../src/cli/find-cluster.ts';
+import { MemberClient } from '../../../src/systems/etcd/live/member-client.ts';
+import { REQUESTS } from '../../../src/systems/etcd/live/requests.ts';
+import { Authority } from '../../../src/tls/authority.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+it('a renewed certificate is seen after a minute', async () => {
+  const authority = await Authority.create(join(temporaryDirectory(), 'tls'));
+  const issue = async (name: string, days: number) => {
+    const file = await authority.issueFile(name, { name, role: 'peer', hosts: ['127.0.0.1'], days });
+    const { ca, cert, key } = (await credentialsIn([file]))?.identity.pem ?? {};
+    return { ca, cert, key };
+  };
+  const [old, renewed] = [await issue('old', 2), await issue('new', 90)];
+  const server = createServer(old, (_, response) => void response.end('{}'));
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const client = new MemberClient({ ca: old.ca });
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => {
+    vi.useRealTimers();
+    client.close();
+    server.close();
+  });
+  const daysLeft = async () => {
+    await client.send(url, REQUESTS.version, { timeoutMs: 10_000 });
+    return Math.round(((client.validityOf(url)?.endsMs ?? 0) - Date.now()) / 86_400_000);
+  };
+  expect(await daysLeft()).toBe(2);
+  server.setSecureContext(renewed);
+  expect(await daysLeft()).toBe(2);
+  vi.advanceTimersByTime(60_000);
+  expect(await daysLeft()).toBe(90);
+});
