@@ -9,7 +9,7 @@ import {
 import { commandLines, completeLines, isLine, seriesResultIn } from '../api/command-lines.ts';
 import { indexResultIn, membershipJson, transferResultIn } from '../api/membership.ts';
 import { errorIn } from '../http/error-body.ts';
-import { type Exchange, exchange } from '../http/exchange.ts';
+import { type Exchange, type ExchangeRequest, exchange } from '../http/exchange.ts';
 import { openPool } from '../http/open-pool.ts';
 import { HEADERS, PATHS } from '../http/paths.ts';
 import { present } from '../lib/assert.ts';
@@ -40,6 +40,8 @@ export interface HttpForwardOptions {
   /** Sent with each request. A node of another cluster refuses it. */
   readonly clusterId: string;
   readonly credentials: Credentials | undefined;
+  /** Replaces the connections, in simulations. */
+  readonly exchange?: (url: string, request: ExchangeRequest) => Promise<Exchange>;
 }
 
 /** A request to the leader. */
@@ -187,7 +189,8 @@ export class HttpForward implements Forward {
     const url = this.#options.urlOf(leader);
     if (url === undefined)
       return { type: 'failed', sent: false, cause: 'connection', reason: 'its address is unknown' };
-    return exchange(this.#poolFor(url), {
+    const send = this.#options.exchange ?? ((to, sent) => exchange(this.#poolFor(to), sent));
+    return send(url, {
       method: 'POST',
       path,
       headers: {

@@ -1,3 +1,5 @@
+import { present } from './assert.ts';
+
 /**
  * A small seeded generator (sfc32) whose state is plain data. All random choices of the core and the simulator come
  * from it, so a seed reproduces a run.
@@ -40,4 +42,9 @@ export function nextInteger(prng: Prng, min: number, max: number): number {
 /** True with this probability (0 to 1). */
 export function nextChance(prng: Prng, probability: number): boolean {
   return nextUint32(prng) / 0x1_0000_0000 < probability;
+}
+
+/** One of at least one. */
+export function nextOf<T>(prng: Prng, choices: readonly T[]): T {
+  return present(choices[nextInteger(prng, 0, choices.length - 1)], 'a choice');
 }

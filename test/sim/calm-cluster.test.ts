@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { statusOf } from '../../src/testing/sim/cluster.ts';
+import { statusOf } from '../../src/testing/sim/node.ts';
 import { calmCluster, nextLeader, outcomeOf, serverOf } from '../support/sim-scenario.ts';
 
 it('a cluster that nobody uses keeps its leader and its term', async () => {

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { RaftError } from '../../src/lib/errors.ts';
 import { createPrng, nextInteger } from '../../src/lib/prng.ts';
-import { type SimCluster, type SimNode, statusOf } from '../../src/testing/sim/cluster.ts';
+import type { SimCluster } from '../../src/testing/sim/cluster.ts';
+import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';
 import { seeds } from '../support/scale.ts';
 import {
   expectAllThere,

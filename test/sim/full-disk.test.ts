@@ -2,7 +2,8 @@ import { expect, it } from 'vitest';
 import { asRaftError } from '../../src/lib/errors.ts';
 import { createPrng, nextInteger, type Prng } from '../../src/lib/prng.ts';
 import { KvMachine } from '../../src/raft/machine/kv.ts';
-import { SimCluster, type SimNode } from '../../src/testing/sim/cluster.ts';
+import { SimCluster } from '../../src/testing/sim/cluster.ts';
+import type { SimNode } from '../../src/testing/sim/node.ts';
 import { seeds } from '../support/scale.ts';
 import { nextLeader, outcomeOf, runUntil, serverOf, valueAt } from '../support/sim-scenario.ts';
 

@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { RaftError } from '../../src/lib/errors.ts';
 import { createPrng, nextChance, nextInteger, type Prng } from '../../src/lib/prng.ts';
 import type { PeerAddress } from '../../src/raft/model/configuration.ts';
-import { type SimCluster, type SimNode, statusOf } from '../../src/testing/sim/cluster.ts';
+import type { SimCluster } from '../../src/testing/sim/cluster.ts';
+import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';
 import { seeds } from '../support/scale.ts';
 import {
   expectAllThere,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { present } from '../../src/lib/assert.ts';
-import { statusOf } from '../../src/testing/sim/cluster.ts';
+import { statusOf } from '../../src/testing/sim/node.ts';
 import { calmCluster, runUntil } from '../support/sim-scenario.ts';
 
 const WAIT_MS = 10_000;

@@ -1,6 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
 import { present } from '../../src/lib/assert.ts';
-import type { SimCluster, SimNode } from '../../src/testing/sim/cluster.ts';
+import type { SimCluster } from '../../src/testing/sim/cluster.ts';
+import type { SimNode } from '../../src/testing/sim/node.ts';
 import { calmCluster, nextLeader, outcomeOf, serverOf } from '../support/sim-scenario.ts';
 
 let cluster: SimCluster;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createPrng, nextUint32 } from '../../src/lib/prng.ts';
-import { statusOf } from '../../src/testing/sim/cluster.ts';
+import { statusOf } from '../../src/testing/sim/node.ts';
 import { calmCluster, nextLeader, serverOf } from '../support/sim-scenario.ts';
 
 const WRITES_PER_SECOND = 300;

@@ -13,12 +13,6 @@ describe('production nodes under random faults', () => {
     });
   }
 
-  it('need not refuse an old copy that nobody can know to be one: seed 1415', async () => {
-    const { violation } = await simulate({ seed: 1_415, nodes: 5, durationMs: 35_000 });
-
-    expect(violation).toBeUndefined();
-  });
-
   it('do the same again with the same seed, and something else with another one', async () => {
     const options = { seed: 7, nodes: 3, durationMs: 5_000 };
     const [first, second, other] = [

@@ -5,7 +5,8 @@ import { KvMachine } from '../../src/raft/machine/kv.ts';
 import type { Disk } from '../../src/raft/storage/disk.ts';
 import { SNAPSHOT_DIRECTORY } from '../../src/raft/storage/layout.ts';
 import { SnapshotFiles } from '../../src/raft/storage/snapshots.ts';
-import { SimCluster, type SimNode, statusOf } from '../../src/testing/sim/cluster.ts';
+import { SimCluster } from '../../src/testing/sim/cluster.ts';
+import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';
 import { seeds } from '../support/scale.ts';
 import { nextLeader, outcomeOf, runUntil, serverOf, valueAt } from '../support/sim-scenario.ts';
 

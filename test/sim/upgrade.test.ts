@@ -2,7 +2,8 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { utf8 } from '../../src/lib/bytes.ts';
 import { logIndex, nodeId } from '../../src/raft/model/brands.ts';
 import { AppliedCheck } from '../../src/testing/sim/applied-check.ts';
-import { type Applied, SimCluster, type SimNode, statusOf } from '../../src/testing/sim/cluster.ts';
+import { SimCluster } from '../../src/testing/sim/cluster.ts';
+import { type Applied, type SimNode, statusOf } from '../../src/testing/sim/node.ts';
 import { createMachineOf, NEXT_RELEASE, OLD_RELEASE } from '../../src/testing/sim/releases.ts';
 import { nextLeader, outcomeOf, runUntil, serverOf, valueAt } from '../support/sim-scenario.ts';
 
@@ -24,7 +25,7 @@ describe('a cluster that is upgraded node by node', () => {
       diskMsMax: 1,
       limits: { segmentBytesMax: 4_096, segmentFillBytes: 1_024 },
       snapshotLogBytesMin: 750,
-      createMachine: createMachineOf,
+      createMachine: (program) => createMachineOf(program),
     });
     for (const node of cluster.nodes) {
       node.program = programOf(node);
@@ -141,7 +142,7 @@ it('a new cluster has everything as soon as its nodes run', async () => {
     network: { delayMsMin: 0, delayMsMax: 2, lossProbability: 0 },
     diskMsMax: 1,
     limits: {},
-    createMachine: createMachineOf,
+    createMachine: (program) => createMachineOf(program),
   });
   for (const node of cluster.nodes) {
     node.program = NEXT_RELEASE;

@@ -4,7 +4,8 @@ import { asRaftError, type RaftErrorCode } from '../../src/lib/errors.ts';
 import { nextInteger, type Prng } from '../../src/lib/prng.ts';
 import { KvMachine } from '../../src/raft/machine/kv.ts';
 import type { Server } from '../../src/raft/server.ts';
-import { SimCluster, type SimClusterOptions, type SimNode, statusOf } from '../../src/testing/sim/cluster.ts';
+import { SimCluster, type SimClusterOptions } from '../../src/testing/sim/cluster.ts';
+import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';
 
 /** How often a scenario checks whether the cluster has settled, in simulated milliseconds. */
 const CHECK_INTERVAL_MS = 20;

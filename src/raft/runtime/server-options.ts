@@ -1,5 +1,6 @@
 import { MACHINE_STATE_BYTES_MAX } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
+import type { CoreLimits } from '../core/state.ts';
 import type { NodeId } from '../model/brands.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import type { Clock, OpenedStore } from '../ports.ts';
@@ -24,6 +25,8 @@ export interface ServerOptions {
   readonly snapshotLogBytesMin?: number;
   /** See `StateMachine.stateBytes`; `MACHINE_STATE_BYTES_MAX` unless given. */
   readonly stateBytesMax?: number;
+  /** Lower limits than those of production, for simulations. */
+  readonly coreLimits?: Partial<CoreLimits>;
   /**
    * Opens the storage when the server starts. `members` are the initial members; undefined if the data directory has
    * them or the node joins a cluster.

@@ -1,5 +1,6 @@
-import type { Applied } from './cluster.ts';
-import { levelOfCommand } from './releases.ts';
+import { equalBytes } from '../../lib/bytes.ts';
+import type { Applied } from './node.ts';
+import { levelOfCommand, NEXT_RELEASE } from './releases.ts';
 
 /** A property that does not hold, and why. */
 export interface BrokenProperty {
@@ -9,29 +10,27 @@ export interface BrokenProperty {
 
 /**
  * Checks what the nodes apply. State Machine Safety (figure 3): at an index, all apply the same command, by the rules of the
- * same level, with the same response. The level never falls from one index to the next, and a command has no effect below the
+ * same level, with the same response and state. The level never falls from one index to the next, and a command has no effect below the
  * level that it needs.
  */
 export class AppliedCheck {
-  readonly #expected = new Map<number, string>();
+  readonly #expected = new Map<number, Applied>();
   /** The first and the last index that was applied at each level. */
   readonly #ranges = new Map<number, { readonly first: number; readonly last: number }>();
 
   add(applied: Applied): BrokenProperty | undefined {
-    const { node, index, command, level, response } = applied;
-    const text = `${textOf(command)} at level ${level} with the response ${textOf(response)}`;
-    const expected = this.#expected.get(index) ?? text;
-    this.#expected.set(index, expected);
-    if (expected !== text) {
-      const detail = `at index ${index}, node${node} applies ${text}, others ${expected}`;
-      return { property: 'State Machine Safety', detail };
+    const first = this.#expected.get(applied.index);
+    if (first !== undefined) {
+      const detail = differenceOf(applied, first);
+      return detail === undefined ? undefined : { property: 'State Machine Safety', detail };
     }
+    this.#expected.set(applied.index, applied);
     const detail = this.#levelProblem(applied);
     return detail === undefined ? undefined : { property: 'upgrades', detail };
   }
 
   #levelProblem({ index, command, level, response }: Applied): string | undefined {
-    if (levelOfCommand(command) > level && textOf(response).startsWith('{"ok":true'))
+    if (level < NEXT_RELEASE && levelOfCommand(command) > level && textOf(response).startsWith('{"ok":true'))
       return `${textOf(command)} has an effect at index ${index}, where the level is ${level}`;
     const { first = index, last = index } = this.#ranges.get(level) ?? {};
     this.#ranges.set(level, { first: Math.min(first, index), last: Math.max(last, index) });
@@ -42,6 +41,20 @@ export class AppliedCheck {
     }
     return undefined;
   }
+}
+
+function differenceOf(one: Applied, first: Applied): string | undefined {
+  const who = ({ node, restoredAt }: Applied) =>
+    `node${node}${restoredAt === undefined ? '' : ` (restored from snapshot ${restoredAt})`}`;
+  const both = (words: (applied: Applied) => string) =>
+    `${who(one)} ${words(one)}, but ${who(first)} ${words(first)}`;
+  if (one.level !== first.level || !equalBytes(one.command, first.command))
+    return `at index ${one.index}, ${both(({ command, level }) => `applies ${textOf(command)} at level ${level}`)}`;
+  if (!equalBytes(one.response, first.response))
+    return `to ${textOf(one.command)} at index ${one.index}, ${both(({ response }) => `responds ${textOf(response)}`)}`;
+  if (one.stateHash === undefined || first.stateHash === undefined || one.stateHash === first.stateHash)
+    return undefined;
+  return `after ${textOf(one.command)} at index ${one.index}, ${who(one)} has another state than ${who(first)}`;
 }
 
 function textOf(bytes: Uint8Array): string {

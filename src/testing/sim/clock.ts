@@ -37,6 +37,10 @@ export class SimClock implements Clock {
     };
   }
 
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.after(ms, resolve));
+  }
+
   soon(callback: () => void): void {
     this.after(0, callback);
   }
@@ -47,7 +51,7 @@ export class SimClock implements Clock {
    */
   async run(untilMs: number, isDone: () => boolean = () => false): Promise<void> {
     // Let pending promises run first: with a disk that takes no time, they have not scheduled their events yet.
-    await settled();
+    await new Promise((resolve) => setImmediate(resolve));
     while (!isDone()) {
       const next = this.#events[0];
       if (next === undefined || next.atMs > untilMs) break;
@@ -98,7 +102,7 @@ function isBefore(a: Event, b: Event): boolean {
   return a.atMs !== b.atMs ? a.atMs < b.atMs : a.sequence < b.sequence;
 }
 
-/** Resolves when all pending promise callbacks have run, which they do before the next turn of the event loop. */
+/** Resolves when all pending promise callbacks have run. A tick that one of them queues comes after them all. */
 function settled(): Promise<void> {
-  return new Promise((resolve) => setImmediate(resolve));
+  return new Promise((resolve) => process.nextTick(resolve));
 }

@@ -2,10 +2,12 @@ import { present } from '../../lib/assert.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { MACHINE_STATE_BYTES_MAX, SNAPSHOT_LOG_BYTES_MIN } from '../../lib/limits.ts';
 import { createPrng, nextChance, nextInteger, nextUint32, type Prng } from '../../lib/prng.ts';
-import { type LogIndex, type NodeId, nodeId } from '../../raft/model/brands.ts';
+import type { CoreLimits } from '../../raft/core/state.ts';
+import { SessionMachine } from '../../raft/machine/sessions.ts';
+import { nodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
-import type { Clock, Forward, OpenedStore, Self } from '../../raft/ports.ts';
+import type { Clock, OpenedStore, Self } from '../../raft/ports.ts';
 import { Server } from '../../raft/server.ts';
 import type { BuiltInMachine } from '../../raft/state-machine.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
@@ -16,8 +18,11 @@ import { PeerTransport } from '../../raft/transport/peer-transport.ts';
 import { StreamWire, serveStream } from '../../raft/transport/stream-wire.ts';
 import { SimClock } from './clock.ts';
 import { FakeDisk } from './disk.ts';
+import { simulatedForward } from './forward.ts';
 import { type SimNetworkOptions, Uplinks } from './network.ts';
+import { type Applied, type SimNode, statusOf } from './node.ts';
 import { SimStreams } from './streams.ts';
+import { type Tap, tapStore, tapTransport } from './taps.ts';
 
 const CLUSTER_ID = 'simulated';
 
@@ -39,46 +44,12 @@ export interface SimClusterOptions {
   readonly stateBytesMax?: number;
   /** What the nodes would print. */
   readonly log?: (node: SimNode, text: string) => void;
-  createMachine(program: number): BuiltInMachine;
-}
-
-/** A command that one node applied. */
-export interface Applied {
-  readonly node: NodeId;
-  readonly index: LogIndex;
-  readonly command: Uint8Array;
-  /** The level of the rules by which it was applied. */
-  readonly level: number;
-  readonly response: Uint8Array;
-}
-
-export interface SimNode {
-  readonly id: NodeId;
-  /** The release that it runs from its next start on. */
-  program: number;
-  /** The highest level that a release knows which has run there. */
-  levelMax: number;
-  disk: FakeDisk;
-  address: string;
-  /** Whether its user says that it is at this address now, whatever the configuration says. */
-  hasMoved: boolean;
-  /** How often it was given an empty disk. Each time, it has a new data directory. */
-  births: number;
-  /** Whether it is an initial member. Otherwise it waits until it is added. */
-  isInitial: boolean;
-  /** Increases with each start. Events of earlier lives are dropped. */
-  life: number;
-  /** If true, new disk operations never complete. */
-  isDiskHung: boolean;
-  /** Overrides the option of the cluster. */
-  diskMsMax: number | undefined;
-  /** Callbacks that wait until a paused process continues; undefined while it runs. */
-  pausedWork: (() => void)[] | undefined;
-  /** How far its wall clock is off, in milliseconds. */
-  wallOffsetMs: number;
-  server: Server | undefined;
-  /** Why the node failed to start or stopped by itself. */
-  failure: RaftError | undefined;
+  readonly coreLimits?: Partial<CoreLimits>;
+  /** For each process. */
+  tapsOf?(node: SimNode): readonly Tap[];
+  /** Instead of collecting them in `applied`. */
+  onApplied?(applied: Applied): void;
+  createMachine(program: number, node: SimNode): BuiltInMachine;
 }
 
 /**
@@ -116,6 +87,8 @@ export class SimCluster {
         address: `http://sim-${i + 1}`,
         hasMoved: false,
         births: 0,
+        dataLosses: 0,
+        timing: DEFAULT_TIMING,
         isInitial: i < (options.initialSize ?? options.size),
         life: 0,
         isDiskHung: false,
@@ -138,10 +111,12 @@ export class SimCluster {
     node.levelMax = Math.max(node.levelMax, node.program);
     const { life } = node;
     const files = node.program < node.levelMax ? node.disk.files() : undefined;
-    const server = this.#createServer(node, node.disk.mount());
+    const own = this.#options.tapsOf?.(node) ?? [];
+    const taps = () => (node.life === life ? own : []);
+    const server = this.#createServer(node, node.disk.mount(), taps);
     node.server = server;
     if (node.isInitial) server.setConfiguration(this.#initialMembers);
-    this.#connect(server, node, life);
+    this.#connect(server, node, taps);
     server.start().catch((error: unknown) => {
       if (node.life !== life) return;
       const failure = asRaftError(error);
@@ -184,6 +159,12 @@ export class SimCluster {
   replaceDisk(node: SimNode, files: ReadonlyMap<string, Uint8Array> = new Map()): void {
     this.powerLoss(node);
     if (files.size === 0) node.births++;
+    node.dataLosses++;
+    this.damageDisk(node, files);
+  }
+
+  /** Changes the files of a node that is down. Unlike a replaced disk, this is something that it must notice. */
+  damageDisk(node: SimNode, files: ReadonlyMap<string, Uint8Array>): void {
     node.disk = this.#createDisk(() => node, files);
   }
 
@@ -198,8 +179,8 @@ export class SimCluster {
 
   /** The leader of the newest term, according to the nodes themselves. */
   leader(): SimNode | undefined {
-    const leading = this.nodes.filter((node) => roleOf(node) === 'leader');
-    return leading.sort((a, b) => termOf(b) - termOf(a))[0];
+    const leading = this.nodes.filter((node) => statusOf(node)?.role === 'leader');
+    return leading.sort((a, b) => (b.server?.currentTerm() ?? 0) - (a.server?.currentTerm() ?? 0))[0];
   }
 
   #die(node: SimNode): void {
@@ -210,23 +191,23 @@ export class SimCluster {
     node.pausedWork = undefined;
   }
 
-  #createServer(node: SimNode, disk: Disk): Server {
-    const { life } = node;
+  #createServer(node: SimNode, disk: Disk, taps: () => readonly Tap[]): Server {
     return new Server({
       id: node.id,
       name: `node${node.id}`,
       machine: this.#observed(node),
       levelMax: node.program,
-      clock: this.#clockOf(node, life),
+      clock: this.clockOf(node),
       logger: {
         info: (text) => this.#options.log?.(node, text),
         warn: (text) => this.#options.log?.(node, text),
       },
-      timing: DEFAULT_TIMING,
+      timing: node.timing,
+      coreLimits: this.#options.coreLimits ?? {},
       seed: nextUint32(this.#prng),
       snapshotLogBytesMin: this.#options.snapshotLogBytesMin ?? SNAPSHOT_LOG_BYTES_MIN,
       stateBytesMax: this.#options.stateBytesMax ?? MACHINE_STATE_BYTES_MAX,
-      openStore: async (members) => this.#openStore(node, disk, members ?? []),
+      openStore: async (members) => tapStore(await this.#openStore(node, disk, members ?? []), taps),
     });
   }
 
@@ -242,11 +223,11 @@ export class SimCluster {
     return { ...opened, self: identity, members };
   }
 
-  #connect(server: Server, node: SimNode, life: number): void {
-    const { address } = node;
+  #connect(server: Server, node: SimNode, taps: () => readonly Tap[]): void {
+    const { address, life } = node;
+    const clock = this.clockOf(node);
     server.connect({
       open: async (opened) => {
-        const clock = this.#clockOf(node, life);
         const wire = new StreamWire({ dial: this.#streams.dial(address), clock });
         const transport = new PeerTransport({
           ...opened,
@@ -263,8 +244,15 @@ export class SimCluster {
           serveStream(accept, (parcel, reply) => transport.receive(parcel, reply)),
         );
         return {
-          transport,
-          forward: NO_FORWARD,
+          transport: tapTransport(transport, taps),
+          forward: simulatedForward({
+            clusterId: CLUSTER_ID,
+            from: address,
+            clock,
+            carry: (...packet) => this.#carry(...packet),
+            urlOf: (id) => transport.urlOf(id) ?? undefined,
+            serverAt: (url) => this.#at(url)?.server,
+          }),
           setMembers: (members) => transport.setMembers(members),
           identify: async ({ url }) => {
             const found = present(this.#at(url), `a node at ${url}`);
@@ -277,7 +265,8 @@ export class SimCluster {
   }
 
   /** A clock whose callbacks run only during this life of the node. */
-  #clockOf(node: SimNode, life: number): Clock {
+  clockOf(node: SimNode): Clock {
+    const { life } = node;
     const guarded = (callback: () => void) => {
       const run = () => {
         if (node.life !== life) return;
@@ -304,9 +293,13 @@ export class SimCluster {
     if (sender !== undefined && receiver !== undefined && this.isCut(sender, receiver)) return;
     const [senderLife, receiverLife] = [sender?.life, receiver?.life];
     const delayMs = waitMs + nextInteger(this.#prng, delayMsMin, delayMsMax);
+    let isQueued = false;
     const deliver = () => {
       // A restart of either node breaks the connection.
       if (this.#at(from)?.life !== senderLife || this.#at(to)?.life !== receiverLife) return;
+      // A cut also takes what is on its way.
+      if (sender !== undefined && receiver !== undefined && !isQueued && this.isCut(sender, receiver)) return;
+      isQueued = true;
       if (receiver?.pausedWork === undefined) arrive();
       else receiver.pausedWork.push(deliver);
     };
@@ -330,11 +323,30 @@ export class SimCluster {
   }
 
   #observed(node: SimNode): BuiltInMachine {
-    const machine = this.#options.createMachine(node.program);
+    const machine = this.#options.createMachine(node.program, node);
     const apply = machine.apply.bind(machine);
+    const restore = machine.restore?.bind(machine);
+    const hashed = new SessionMachine(machine);
+    const { onApplied = (applied) => this.applied.push(applied) } = this.#options;
+    let restoredAt: number | undefined;
+    if (restore !== undefined)
+      machine.restore = (snapshot, index) => {
+        restoredAt = index;
+        restore(snapshot, index);
+      };
     machine.apply = (index, command, level = 0, timeMs = 0) => {
       const response = apply(index, command, level, timeMs);
-      this.applied.push({ node: node.id, index, command, level, response });
+      // The server reports any other response.
+      if (response instanceof Uint8Array)
+        onApplied({
+          node: node.id,
+          index,
+          command,
+          level,
+          response: new Uint8Array(response),
+          stateHash: hashed.hash(),
+          restoredAt,
+        });
       return response;
     };
     return machine;
@@ -355,30 +367,4 @@ function changedFile(
 
 function selfOf({ id, births }: SimNode): Self {
   return { id, clusterId: CLUSTER_ID, incarnation: `incarnation-${id}.${births}` };
-}
-
-/** Simulated clients send their requests directly to the leader. */
-async function askTheLeader(leader: NodeId): Promise<never> {
-  throw new RaftError('no-leader', `Node ${leader} is the leader. Send the request there.`);
-}
-
-const NO_FORWARD: Forward = {
-  commands: askTheLeader,
-  query: askTheLeader,
-  readIndex: askTheLeader,
-  changeConfiguration: askTheLeader,
-  transferLeadership: askTheLeader,
-};
-
-function roleOf(node: SimNode): string | undefined {
-  return statusOf(node)?.role;
-}
-
-function termOf(node: SimNode): number {
-  return statusOf(node)?.term ?? 0;
-}
-
-/** A node's status; undefined while it is not running. */
-export function statusOf(node: SimNode): ReturnType<Server['status']> | undefined {
-  return node.server?.isRunning === true ? node.server.status() : undefined;
 }

@@ -1,10 +1,12 @@
 import { Coordinator } from '../../client/coordination/coordinator.ts';
 import type { StoreOptions } from '../../client/coordination/store.ts';
-import { RaftError } from '../../lib/errors.ts';
+import type { RaftError } from '../../lib/errors.ts';
 import { notUpgraded } from '../../lib/not-upgraded.ts';
 import type { Server } from '../../raft/server.ts';
 import type { CommandResult } from '../../raft/service.ts';
-import type { SimCluster, SimNode } from './cluster.ts';
+import type { SimCluster } from './cluster.ts';
+import { askNode } from './connection.ts';
+import type { SimNode } from './node.ts';
 
 /** In simulated milliseconds. */
 const TIMEOUT_MS = 1_000;
@@ -33,13 +35,6 @@ export class SimCoordinator extends Coordinator {
   }
 
   #ask<T>(request: (server: Server) => Promise<T>, timeoutMs: number): Promise<T> {
-    const server = this.#choose()?.server;
-    if (server === undefined) return Promise.reject(new RaftError('unreachable', 'No node runs.'));
-    return new Promise((resolve, reject) => {
-      const cancel = this.#cluster.clock.after(timeoutMs, () =>
-        reject(new RaftError('outcome-unknown', 'No response.')),
-      );
-      void request(server).then(resolve, reject).finally(cancel);
-    });
+    return askNode(this.#cluster, this.#choose(), timeoutMs, request);
   }
 }

@@ -2,6 +2,7 @@ import { startsWith, utf8 } from '../../lib/bytes.ts';
 import { nextChance, nextInteger, type Prng } from '../../lib/prng.ts';
 import { KvMachine } from '../../raft/machine/kv.ts';
 import { neededLevelOf } from '../../raft/machine/kv-command.ts';
+import { type HistoryLimits, KvHistory } from '../../raft/machine/kv-history.ts';
 import type { LogIndex } from '../../raft/model/brands.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { BuiltInMachine } from '../../raft/state-machine.ts';
@@ -43,11 +44,13 @@ function translated(command: Uint8Array): Uint8Array {
   return put;
 }
 
-export function createMachineOf(program: number): BuiltInMachine {
-  return program < NEXT_RELEASE ? new KvMachine() : new NextKvMachine();
+export function createMachineOf(program: number, history?: Partial<HistoryLimits>): BuiltInMachine {
+  return program < NEXT_RELEASE
+    ? new KvMachine(new KvHistory(history))
+    : new NextKvMachine(new KvHistory(history));
 }
 
-/** Draws what each node of a new cluster runs. In most clusters, all run the old release; in some the next one, or a mix. */
+/** Draws what each node of a new cluster runs. Often all run the old release; else the next one, or a mix. */
 export function firstReleases(prng: Prng): () => number {
   const likely = nextChance(prng, 0.5) ? 0 : nextInteger(prng, 1, 4) / 4;
   return () => (nextChance(prng, likely) ? NEXT_RELEASE : OLD_RELEASE);

@@ -1,22 +1,35 @@
 import { createHash } from 'node:crypto';
 import { present } from '../../lib/assert.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
-import { createPrng, nextInteger } from '../../lib/prng.ts';
+import { createPrng, nextOf, nextUint32, type Prng } from '../../lib/prng.ts';
+import { sum } from '../../lib/sum.ts';
 import { History } from '../check/history.ts';
-import { checkLinearizability, type Linearizability } from '../check/linearizability.ts';
+import { checkLinearizability } from '../check/linearizability.ts';
 import { LockWorkload } from '../check/lock-workload.ts';
-import { AppliedCheck } from './applied-check.ts';
-import { SimCluster, type SimNode, statusOf } from './cluster.ts';
+import { SimCluster } from './cluster.ts';
+import { nodeChooser } from './connection.ts';
 import { SimCoordinator } from './coordinator.ts';
-import { type Fault, FaultInjector, mergePlans, planFaults, planUpgrades } from './faults.ts';
-import { finishUpgrade, rejoin } from './operator.ts';
+import { ALL_KINDS, type FaultKind } from './fault-kinds.ts';
+import { type Fault, planFaults } from './fault-plan.ts';
+import { FaultInjector } from './faults.ts';
+import { describeNodes, isWhole, needsRecovery, type Situation, worstMajority } from './liveness.ts';
+import { MOMENTS, Moments } from './moments.ts';
+import type { SimNode } from './node.ts';
+import { Operator } from './operator.ts';
 import { createMachineOf, firstReleases, NEXT_RELEASE } from './releases.ts';
-import { chooseNode, SimClient } from './workload.ts';
+import { SafetyChecks } from './safety.ts';
+import { commandOf, machineOf, type UserMachine } from './user-machine.ts';
+import { type Variety, varietyOf } from './variety.ts';
+import { SimWatcher } from './watcher.ts';
+import { SimClient } from './workload.ts';
 
 export interface SimulationOptions {
   readonly seed: number;
+  /** The seed decides how many of them are members at first. */
   readonly nodes: number;
-  /** How long faults happen, in simulated milliseconds. Then everything is repaired, and the cluster has to recover. */
+  /** Instead of the key-value store. */
+  readonly machine?: UserMachine | undefined;
+  /** How long faults happen, in simulated milliseconds. Then a majority is repaired, and then the rest. */
   readonly durationMs: number;
   /** Only these faults of the plan, by their numbers; all by default. */
   readonly faults?: readonly number[];
@@ -27,6 +40,8 @@ export interface SimulationOptions {
 /** A simulated cluster at one moment. */
 export interface SimView {
   readonly cluster: SimCluster;
+  /** Without the spare ones. */
+  readonly nodes: readonly SimNode[];
   /** In milliseconds since 1970. */
   readonly atMs: number;
   /** What was done to it until now. */
@@ -48,6 +63,8 @@ export interface SimulationReport {
   readonly linearizable: boolean | null;
   /** Requests of clients that were answered. */
   readonly answered: number;
+  /** The faults left no node that may lead, so only safety was checked: see `needsRecovery`. */
+  readonly needsRecovery: boolean;
   readonly plan: readonly Fault[];
   /** What happened, a line each, with simulated times. */
   readonly transcript: readonly string[];
@@ -55,18 +72,16 @@ export interface SimulationReport {
   readonly hash: string;
 }
 
-const CLIENTS = 4;
+/** What the nodes outside the worst majority suffer. */
+const LASTING: readonly FaultKind[] = ['kill', 'pause', 'isolate', 'one-way', 'one-way', 'hung-disk'];
 
 /** 2026-01-01 */
 const WALL_START_MS = 1_767_225_600_000;
 
-/** Often enough to see each leader, in simulated milliseconds. */
+/** How often the nodes are looked at and the operator acts: often enough to see each leader, in simulated milliseconds. */
 export const WATCH_MS = 100;
 
-/** How often the properties are checked and the operator looks, in simulated milliseconds. */
-const CHECK_MS = 50;
-
-/** After the last fault, the cluster must be whole again within this time, in simulated milliseconds. */
+/** Whatever the cluster owes after the faults, it has this long for it, in simulated milliseconds. */
 const RECOVERY_MS_MAX = 60_000;
 
 /** Runs a cluster of production servers through the faults of a seed, and checks its guarantees. */
@@ -74,278 +89,270 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   return new Simulation(options).run();
 }
 
-class Simulation {
+class Simulation implements Situation {
+  readonly cluster: SimCluster;
+  readonly operator: Operator;
   readonly #options: SimulationOptions;
-  readonly #cluster: SimCluster;
+  readonly #variety: Variety;
   readonly #faults: FaultInjector;
-  readonly #plan: readonly Fault[];
+  readonly #moments = new Moments();
+  readonly #checks: SafetyChecks;
   readonly #history = new History();
   readonly #clients: readonly SimClient[];
   readonly #locks: LockWorkload;
   readonly #transcript: string[] = [];
   readonly #begun: { readonly atMs: number; readonly words: string }[] = [];
-  readonly #leaders = new Map<number, SimNode>();
-  readonly #appliedCheck = new AppliedCheck();
   readonly #hash = createHash('sha256');
-  #checked = 0;
-  #level = 0;
+  #phase: 'faults' | 'majority' | 'recovery' | 'stuck' = 'faults';
   #violation: Violation | undefined;
 
   constructor(options: SimulationOptions) {
+    const { seed, machine } = options;
+    const variety = varietyOf(seed, options.nodes);
     this.#options = options;
-    const prng = createPrng(`simulation ${options.seed}`);
-    this.#cluster = new SimCluster({
-      seed: options.seed,
-      size: options.nodes,
-      network: { delayMsMin: 0, delayMsMax: nextInteger(prng, 1, 10), lossProbability: 0 },
-      diskMsMax: nextInteger(prng, 0, 8),
-      limits: { segmentBytesMax: 16_384, segmentFillBytes: 2_048 },
-      snapshotLogBytesMin: nextInteger(prng, 2_000, 50_000),
-      createMachine: createMachineOf,
+    this.#variety = variety;
+    this.#checks = new SafetyChecks(this.#unsafe, machine === undefined);
+    const cluster: SimCluster = new SimCluster({
+      ...variety.cluster,
+      createMachine: (program, node) =>
+        machine === undefined
+          ? createMachineOf(program, variety.history)
+          : machineOf(machine, cluster.clockOf(node), `${seed} ${node.id} ${node.life}`),
+      tapsOf: (node) => [this.#checks.of(node), this.#moments.tapOf(node), this.#faults.tapOf(node)],
       log: (node, text) => this.#note(`node${node.id}: ${text}`),
+      onApplied: (applied) => {
+        if (applied.index > this.#checks.lastApplied) this.#hash.update(applied.command);
+        this.#checks.applied(applied, cluster.clock);
+      },
     });
-    this.#faults = new FaultInjector(this.#cluster);
-    const { seed, faults } = options;
-    const upgradePrng = createPrng(`upgrades ${seed}`);
-    const releaseOf = firstReleases(upgradePrng);
-    for (const node of this.#cluster.nodes) {
-      node.program = releaseOf();
-      // Clocks may jump back, but not before 1970.
-      node.wallOffsetMs = WALL_START_MS;
-    }
-    this.#plan = mergePlans(
-      planFaults(createPrng(`faults ${seed}`), options),
-      planUpgrades(upgradePrng, options),
+    this.cluster = cluster;
+    this.operator = new Operator(cluster, (text) => this.#note(text));
+    this.#faults = new FaultInjector(cluster, this.operator);
+    const { load } = variety;
+    const parts = {
+      cluster,
+      load,
+      history: this.#history,
+      checks: this.#checks,
+      command: machine && ((prng: Prng) => commandOf(machine, prng)),
+    };
+    this.#clients = Array.from(
+      { length: load.clients },
+      (_, i) => new SimClient(i, { ...parts, prng: this.#prng(`client ${i}`) }),
     );
-    const chosen = this.#plan.filter(({ number }) => faults?.includes(number) !== false);
-    const unknown = faults?.find((number) => number > this.#plan.length);
-    if (unknown !== undefined)
-      throw new RaftError('usage', `Seed ${seed} has ${this.#plan.length} faults, and no fault ${unknown}.`);
-    for (const fault of chosen) this.#cluster.clock.after(fault.atMs, () => this.#begin(fault));
-    this.#clients = Array.from({ length: CLIENTS }, (_, i) => {
-      const parts = { cluster: this.#cluster, history: this.#history };
-      return new SimClient(i, { ...parts, prng: createPrng(`client ${seed} ${i}`) });
-    });
+    const prng = this.#prng('locks');
     this.#locks = new LockWorkload({
-      clients: 3,
-      firstClient: CLIENTS,
+      clients: machine === undefined ? load.lockClients : 0,
+      firstClient: load.clients,
       prefix: '',
-      ttlMs: nextInteger(prng, 1_000, 3_000),
-      clock: this.#cluster.clock,
+      ttlMs: load.lockTtlMs,
+      clock: cluster.clock,
       prng,
       history: this.#history,
-      connect: () => new SimCoordinator(this.#cluster, () => chooseNode(this.#cluster, prng)),
+      connect: () => new SimCoordinator(cluster, nodeChooser(cluster, prng)),
     });
   }
 
+  readonly durableOf: Situation['durableOf'] = (node) => this.#checks.of(node).durable;
+
   async run(): Promise<SimulationReport> {
-    const { clock, nodes } = this.#cluster;
-    for (const node of nodes) this.#cluster.start(node);
+    const { seed, durationMs } = this.#options;
+    const plan = this.#start();
     const stop = new AbortController();
-    const running = [...this.#clients.map((client) => client.run()), this.#locks.run(stop.signal)].map(
-      (work) => work.catch((error: unknown) => this.#unexpected(error)),
+    const { model } = this.#checks;
+    const watchers =
+      model === undefined
+        ? []
+        : [new SimWatcher({ cluster: this.cluster, model, prng: this.#prng('watch'), fail: this.#unsafe })];
+    const haveEnded = this.#isDone(
+      Promise.all([...this.#clients, ...watchers, this.#locks].map((client) => client.run(stop.signal))),
     );
-    await this.#runUntil(this.#options.durationMs, () => false);
-    this.#faults.heal();
-    this.#note('no more faults');
-    const deadlineMs = clock.nowMs() + RECOVERY_MS_MAX;
-    await this.#runUntil(deadlineMs, () => this.#isWhole());
-    if (this.#violation === undefined && !this.#isWhole())
-      this.#fail('liveness', 'recovery', this.#whatIsMissing());
-    if (this.#violation === undefined && nodes.some(({ program }) => program === NEXT_RELEASE))
-      await this.#finish(finishUpgrade(this.#cluster), 'the upgrade is finished');
-    for (const client of this.#clients) client.stop();
+    await this.#runUntil(durationMs, () => false);
+    await this.#serveWithMajority();
+    await this.#recover();
     stop.abort();
-    await this.#finish(Promise.all(running), 'the clients end');
-    await this.#finish(
-      Promise.all(this.#clients.slice(0, 1).map((client) => client.readAll())),
-      'a client reads all keys',
-    );
-    this.#compareStates();
-    const verdict = checkLinearizability(this.#history.operations);
-    if (verdict.type === 'violated') this.#explain(verdict);
+    if (this.#phase === 'stuck')
+      await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, haveEnded);
+    await this.#demand('progress', 'the clients end', haveEnded);
+    if (model !== undefined) {
+      await this.#demand(
+        'progress',
+        'a client reads all keys',
+        this.#isDone(present(this.#clients[0], 'a client').readAll()),
+      );
+      await this.#demand(
+        'progress',
+        'all leases expire',
+        () => this.cluster.leader()?.server?.stats().leases === 0,
+      );
+    }
+    // Without the writes that are still under way, a history cannot be judged.
+    const linearizable = haveEnded() ? this.#checkHistory() : null;
     for (const line of this.#transcript) this.#hash.update(`${line}\n`);
     return {
-      seed: this.#options.seed,
+      seed,
       violation: this.#violation,
-      linearizable: verdict.type === 'undecided' ? null : verdict.type === 'linearizable',
-      answered: this.#clients.reduce((sum, { answered }) => sum + answered, 0),
-      plan: this.#plan,
+      linearizable,
+      answered: sum(this.#clients.map(({ answered }) => answered)),
+      needsRecovery: this.#phase === 'stuck',
+      plan,
       transcript: this.#transcript,
       hash: this.#hash.digest('hex').slice(0, 16),
     };
   }
 
+  /** Starts the members, and plans the faults. */
+  #start(): readonly Fault[] {
+    const { seed, durationMs, faults, machine } = this.#options;
+    const hasUpgrades = this.#variety.hasUpgrades && machine === undefined;
+    const plan = planFaults(seed, durationMs, hasUpgrades);
+    const unknown = faults?.find((number) => number > plan.length);
+    if (unknown !== undefined)
+      throw new RaftError('usage', `Seed ${seed} has ${plan.length} faults, and no fault ${unknown}.`);
+    for (const fault of plan)
+      if (faults?.includes(fault.number) !== false)
+        this.cluster.clock.after(fault.atMs, () => this.#aim(fault));
+    const releaseOf = hasUpgrades ? firstReleases(this.#prng('releases')) : () => NEXT_RELEASE;
+    for (const [i, node] of this.cluster.nodes.entries()) {
+      node.program = releaseOf();
+      node.timing = present(this.#variety.timings[i], 'the timing of a node');
+      // Clocks may jump back, but not before 1970.
+      node.wallOffsetMs = WALL_START_MS;
+      if (node.isInitial) this.cluster.start(node);
+    }
+    return plan;
+  }
+
+  #aim(fault: Fault): void {
+    const { number, kind, moment, node: choice } = fault;
+    const strike = (node: SimNode | undefined): void => {
+      if (
+        this.#phase !== 'faults' ||
+        node === undefined ||
+        ALL_KINDS[kind].isPossible?.(this.#faults, node) === false
+      )
+        return;
+      this.#begin(`fault ${number}`, node, fault, moment === undefined ? '' : `, ${MOMENTS[moment]}`);
+    };
+    const { inUse } = this.operator;
+    if (moment === undefined) return strike(inUse[choice % inUse.length]);
+    // A write is several operations of the disk, and the fault may come between any two.
+    const delayMs = choice % 2 === 0 ? 0 : (choice >>> 1) % (1 + 3 * this.#variety.cluster.diskMsMax);
+    this.#moments.when(moment, (node) => this.cluster.clock.after(delayMs, () => strike(node)));
+  }
+
+  #begin(name: string, node: SimNode, fault: Pick<Fault, 'kind' | 'forMs' | 'dice'>, when = ''): void {
+    const words = `node${node.id} ${ALL_KINDS[fault.kind].words}${when}`;
+    this.#note(`${name}: ${words}`);
+    this.#begun.push({ atMs: this.#wallMs(), words });
+    ALL_KINDS[fault.kind].begin(this.#faults, node, fault);
+  }
+
+  /** A cluster that is healed completely can hide that it needs more than a majority. */
+  async #serveWithMajority(): Promise<void> {
+    if (this.#violation !== undefined) return;
+    const prng = this.#prng('majority');
+    const majority = worstMajority(this, prng);
+    const sinceMs = this.cluster.clock.nowMs();
+    this.#phase = 'majority';
+    this.#faults.heal();
+    for (const node of this.operator.inUse)
+      if (!majority.includes(node))
+        this.#begin('outside the majority', node, {
+          kind: nextOf(prng, LASTING),
+          forMs: 2 * RECOVERY_MS_MAX,
+          dice: nextUint32(prng),
+        });
+    const hasServed = () => this.#clients.some(({ writtenMs }) => writtenMs >= sinceMs);
+    await this.#demand('progress', 'a majority takes a write', hasServed, majority);
+  }
+
+  async #recover(): Promise<void> {
+    if (this.#violation !== undefined) return;
+    const { lastApplied } = this.#checks;
+    this.#phase = 'recovery';
+    this.#note('no more faults');
+    this.#faults.heal();
+    await this.#demand('recovery', 'the cluster is whole again', () => isWhole(this, lastApplied));
+    if (this.operator.inUse.some(({ program }) => program === NEXT_RELEASE))
+      await this.#demand('progress', 'the upgrade is finished', () => this.operator.finishUpgrade());
+  }
+
+  /** Runs the cluster until it has done what these nodes owe. */
+  async #demand(
+    property: string,
+    what: string,
+    isDone: () => boolean,
+    nodes?: readonly SimNode[],
+  ): Promise<void> {
+    if (this.#phase === 'stuck') return;
+    await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, isDone);
+    if (this.#violation !== undefined || isDone()) return;
+    const owing = nodes ?? this.operator.inUse;
+    if (needsRecovery(this, owing)) this.#phase = 'stuck';
+    else
+      this.#fail(
+        'liveness',
+        property,
+        `${what}: not within ${RECOVERY_MS_MAX / 1_000} s. ${describeNodes(owing)}`,
+      );
+  }
+
   /** Runs the cluster and checks it, until a time or a condition. */
   async #runUntil(untilMs: number, isDone: () => boolean): Promise<void> {
-    const { clock } = this.#cluster;
-    while (clock.nowMs() < untilMs && this.#violation === undefined && !isDone()) {
-      await clock.run(Math.min(untilMs, clock.nowMs() + CHECK_MS));
-      this.#check();
-      this.#operate();
-      if (clock.nowMs() % WATCH_MS === 0)
-        this.#options.watch?.({ cluster: this.#cluster, atMs: this.#wallMs(), faults: this.#begun });
+    const { cluster, operator } = this;
+    while (cluster.clock.nowMs() < untilMs && this.#violation === undefined && !isDone()) {
+      await cluster.clock.run(Math.min(untilMs, cluster.clock.nowMs() + WATCH_MS));
+      this.#checks.look(cluster.nodes, operator.isIdle ? operator.inUse : []);
+      if (this.#locks.violation !== undefined) this.#unsafe('locks', this.#locks.violation);
+      operator.restartStopped();
+      if (this.#phase !== 'majority') operator.changeMembers(this.#unexpected);
+      this.#options.watch?.({ cluster, nodes: operator.inUse, atMs: this.#wallMs(), faults: this.#begun });
     }
   }
 
-  #wallMs(): number {
-    return WALL_START_MS + this.#cluster.clock.nowMs();
-  }
-
-  async #finish(work: Promise<unknown>, what: string): Promise<void> {
+  #isDone(work: Promise<unknown>): () => boolean {
     let isDone = false;
-    work.then(
-      () => {
-        isDone = true;
-      },
-      (error: unknown) => this.#unexpected(error),
-    );
-    const deadlineMs = this.#cluster.clock.nowMs() + RECOVERY_MS_MAX;
-    await this.#runUntil(deadlineMs, () => isDone);
-    if (!isDone && this.#violation === undefined)
-      this.#fail('liveness', 'progress', `${what}: not within ${RECOVERY_MS_MAX / 1_000} s`);
+    work.then(() => {
+      isDone = true;
+    }, this.#unexpected);
+    return () => isDone;
   }
 
-  #begin(fault: Fault): void {
-    const words = this.#faults.begin(fault);
-    if (words === undefined) return;
-    this.#note(`fault ${fault.number}: ${words}`);
-    this.#begun.push({ atMs: this.#wallMs(), words });
-  }
-
-  /** Paper, figure 3: Election Safety and State Machine Safety. */
-  #check(): void {
-    if (this.#locks.violation !== undefined) this.#fail('safety', 'locks', this.#locks.violation);
-    for (const node of this.#cluster.nodes) {
-      const status = statusOf(node);
-      if (node.failure?.code === 'unexpected')
-        this.#fail('safety', 'assertions', `node${node.id}: ${node.failure.message}`);
-      const level = status?.level ?? 0;
-      if (level > this.#level) this.#raised(node, level);
-      if (status?.role !== 'leader') continue;
-      const other = this.#leaders.get(status.term) ?? node;
-      this.#leaders.set(status.term, node);
-      if (other !== node)
-        this.#fail(
-          'safety',
-          'Election Safety',
-          `node${other.id} and node${node.id} both lead term ${status.term}`,
-        );
-    }
-    const { applied } = this.#cluster;
-    for (; this.#checked < applied.length; this.#checked++) {
-      const command = present(applied[this.#checked], 'an applied command');
-      this.#hash.update(`${command.node} ${command.index} ${command.level} `).update(command.command);
-      const broken = this.#appliedCheck.add(command);
-      if (broken !== undefined) this.#fail('safety', broken.property, broken.detail);
-    }
-  }
-
-  /** A leader raises the level only when it knows that every member can follow. */
-  #raised(by: SimNode, level: number): void {
-    this.#level = level;
-    this.#note(`node${by.id} has reached level ${level}`);
-    const { impaired } = this.#faults;
-    const tooOld = this.#cluster.nodes.find((node) => node.levelMax < level && !impaired.has(node));
-    if (tooOld !== undefined)
-      this.#fail('safety', 'upgrades', `level ${level} was reached before node${tooOld.id} was upgraded`);
-  }
-
-  /** The nodes compare their states, too. */
-  #compareStates(): void {
-    for (const { id, server } of this.#cluster.nodes) {
-      const [difference] = server?.isRunning === true ? server.stats().differences : [];
-      if (difference === undefined) continue;
-      const { id: other, through } = difference;
-      this.#fail(
-        'safety',
-        'State Machine Safety',
-        `node${id} and node${other} have different states at ${through}`,
+  #checkHistory(): boolean | null {
+    const verdict = checkLinearizability(this.#history.operations);
+    if (verdict.type === 'violated')
+      this.#unsafe(
+        'linearizability',
+        `no order of the requests explains what clients saw of ${verdict.key}, at the latest with ${JSON.stringify(verdict.operations.at(-1))}`,
       );
-    }
+    return verdict.type === 'undecided' ? null : verdict.type === 'linearizable';
   }
 
-  /** An operator brings back nodes that lost data, and those that stopped. */
-  #operate(): void {
-    for (const node of this.#cluster.nodes) {
-      if (this.#faults.impaired.has(node)) {
-        if (!this.#isBeingRepaired.has(node)) void this.#repair(node);
-      } else if (node.failure !== undefined && this.#isWaiting(node)) {
-        this.#note(`node${node.id} stopped: ${node.failure.message}`);
-        if (node.failure.code === 'damaged' || node.failure.code === 'removed')
-          this.#faults.impaired.add(node);
-        else {
-          this.#cluster.kill(node);
-          // An old program stops so if its data or the leader needs the next release.
-          if (node.failure.code === 'unsupported' || node.failure.code === 'configuration')
-            node.program = NEXT_RELEASE;
-          this.#cluster.start(node);
-        }
-      }
-    }
-  }
+  readonly #unexpected = (error: unknown): void =>
+    this.#unsafe('assertions', (error instanceof Error ? error : asRaftError(error)).stack ?? String(error));
 
-  readonly #isBeingRepaired = new Set<SimNode>();
-  readonly #stoppedMs = new Map<SimNode, number>();
+  readonly #unsafe = (property: string, detail: string): void => this.#fail('safety', property, detail);
 
-  /** Whether a node that stopped has waited for its operator for a while. */
-  #isWaiting(node: SimNode): boolean {
-    const nowMs = this.#cluster.clock.nowMs();
-    const sinceMs = this.#stoppedMs.get(node) ?? nowMs;
-    this.#stoppedMs.set(node, sinceMs);
-    if (nowMs - sinceMs < 500) return false;
-    this.#stoppedMs.delete(node);
-    return true;
-  }
-
-  async #repair(node: SimNode): Promise<void> {
-    this.#isBeingRepaired.add(node);
-    await new Promise<void>((resolve) => this.#cluster.clock.after(4_000, resolve));
-    this.#note(`node${node.id} rejoins`);
-    await rejoin(this.#cluster, node).catch((error: unknown) => this.#unexpected(error));
-    this.#note(`node${node.id} is back`);
-    this.#isBeingRepaired.delete(node);
-    this.#faults.impaired.delete(node);
-  }
-
-  #isWhole(): boolean {
-    const leader = this.#cluster.leader();
-    const last = leader === undefined ? undefined : statusOf(leader)?.lastIndex;
-    if (last === undefined || this.#faults.impaired.size > 0) return false;
-    return this.#cluster.nodes.every((node) => {
-      const status = statusOf(node);
-      return status?.isOutdated === false && last - status.lastApplied < 100;
-    });
-  }
-
-  #whatIsMissing(): string {
-    const nodes = this.#cluster.nodes.map((node) => {
-      const status = statusOf(node);
-      const what =
-        node.failure?.message ??
-        (status === undefined ? 'not running' : `${status.role}, applied ${status.lastApplied}`);
-      return `node${node.id}: ${what}`;
-    });
-    return `the cluster is not whole again ${RECOVERY_MS_MAX / 1_000} s after the last fault. ${nodes.join('; ')}`;
-  }
-
-  #explain({ key, operations }: Extract<Linearizability, { type: 'violated' }>): void {
-    const last = JSON.stringify(operations.at(-1));
-    const detail = `no order of the requests explains what clients saw of ${key}, at the latest with ${last}`;
-    this.#fail('safety', 'linearizability', detail);
-  }
-
-  #unexpected(error: unknown): void {
-    this.#fail('safety', 'assertions', asRaftError(error).stack ?? String(error));
-  }
-
-  #fail(kind: Violation['kind'], property: string, detail: string): void {
-    this.#violation ??= { kind, property, detail };
+  /** The first violation ends the transcript: all that follows is its consequence. */
+  #fail(kind: Violation['kind'], property: string, padded: string): void {
+    if (this.#violation !== undefined) return;
+    const detail = padded.replace(/_{9,}/g, '…');
     this.#note(`VIOLATION of ${property}: ${detail}`);
     this.#begun.push({ atMs: this.#wallMs(), words: `VIOLATION of ${property}: ${detail}` });
+    this.#violation = { kind, property, detail };
   }
 
   #note(text: string): void {
-    this.#transcript.push(`${(this.#cluster.clock.nowMs() / 1_000).toFixed(3).padStart(8)} s  ${text}`);
+    if (this.#violation === undefined)
+      this.#transcript.push(`${(this.cluster.clock.nowMs() / 1_000).toFixed(3).padStart(8)} s  ${text}`);
+  }
+
+  #wallMs(): number {
+    return WALL_START_MS + this.cluster.clock.wallMs();
+  }
+
+  #prng(purpose: string): Prng {
+    return createPrng(`${purpose} ${this.#options.seed}`);
   }
 }

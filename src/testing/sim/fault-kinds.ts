@@ -1,0 +1,297 @@
+import { LOG_DIRECTORY } from '../../raft/storage/layout.ts';
+import type { FaultInjector } from './faults.ts';
+import { type SimNode, statusOf } from './node.ts';
+import { type Members, rememberedIndex } from './operator.ts';
+import { NEXT_RELEASE, OLD_RELEASE } from './releases.ts';
+
+interface FaultParameters {
+  readonly forMs: number;
+  /** For further choices. */
+  readonly dice: number;
+}
+
+export interface FaultDefinition {
+  /** A description of the fault, which follows the name of the node. */
+  readonly words: string;
+  /** Always unless given. */
+  readonly isPossible?: (maker: FaultInjector, node: SimNode) => boolean;
+  readonly begin: (maker: FaultInjector, node: SimNode, place: FaultParameters) => void;
+}
+
+/** A majority must keep all data, so only one node at a time may lose some. */
+const isUnharmed = ({ operator }: FaultInjector, node: SimNode) =>
+  operator.isIdle && operator.members.voters.length >= 3 && operator.inUse.includes(node) && isRunning(node);
+
+/** Everything that can go wrong. */
+export const KINDS = {
+  'power-loss': {
+    words: 'loses power',
+    begin: (maker, node, { forMs }) => {
+      maker.cluster.powerLoss(node);
+      maker.restartAfter(forMs, node);
+    },
+  },
+  kill: {
+    words: 'is killed',
+    begin: (maker, node, { forMs }) => {
+      maker.cluster.kill(node);
+      maker.restartAfter(forMs, node);
+    },
+  },
+  blackout: {
+    words: 'and all others lose power',
+    begin: (maker, _, { forMs, dice }) => {
+      for (const node of maker.operator.inUse) {
+        maker.cluster.powerLoss(node);
+        maker.restartAfter(maker.isInGroup(node, dice) ? forMs : 0, node);
+      }
+    },
+  },
+  stop: {
+    words: 'is stopped cleanly',
+    isPossible: (_, node) => isRunning(node),
+    begin: (maker, node, { forMs }) => {
+      void node.server?.stop();
+      maker.doomed.add(node);
+      maker.after(forMs, () => maker.restart(node, 'kill'));
+    },
+  },
+  repeat: {
+    words: 'gets its messages a second time, later',
+    begin: ({ repeatMs, after }, node, { forMs, dice }) => {
+      repeatMs.set(node, 1 + ((dice >>> 1) % (dice % 2 === 0 ? 100 : 2_000)));
+      after(forMs, () => repeatMs.delete(node));
+    },
+  },
+  'other-members': {
+    words: 'and others shall be the members',
+    isPossible: ({ operator }) => operator.isIdle,
+    begin: (maker, node, { dice }) => {
+      const { members, goals } = maker.operator;
+      const voters = maker.cluster.nodes.filter((each) => each === node || maker.isInGroup(each, dice));
+      const learners = maker.cluster.nodes.filter(
+        (each) => !voters.includes(each) && maker.isInGroup(each, (dice >> 8) & (dice >> 16)),
+      );
+      if (idsOf({ voters, learners }) !== idsOf(members)) goals.push({ voters, learners });
+    },
+  },
+  'crash-in-write': {
+    words: 'will crash during a write',
+    isPossible: (_, node) => isRunning(node),
+    begin: (maker, node, { forMs, dice }) => {
+      node.disk.interrupt({
+        nth: 1 + ((dice >>> 1) % 12),
+        by: dice % 2 === 0 ? 'powerLoss' : 'processDeath',
+      });
+      maker.doomed.add(node);
+      maker.after(forMs, () => maker.restart(node, 'kill'));
+    },
+  },
+  pause: {
+    words: 'is paused',
+    begin: ({ cluster, after }, node, { forMs }) => {
+      const { life } = node;
+      cluster.pause(node);
+      after(forMs, () => {
+        if (node.life === life) cluster.resume(node);
+      });
+    },
+  },
+  isolate: {
+    words: 'is cut off',
+    begin: (maker, node, { forMs }) => maker.cutFor(forMs, (from, to) => from === node || to === node),
+  },
+  'one-way': {
+    words: 'can only send, or only receive',
+    begin: (maker, node, { forMs, dice }) =>
+      maker.cutFor(forMs, (from, to) => (dice % 2 === 0 ? from : to) === node),
+  },
+  halves: {
+    words: 'is cut off together with others',
+    begin: (maker, _, { forMs, dice }) =>
+      maker.cutFor(forMs, (from, to) => maker.isInGroup(from, dice) !== maker.isInGroup(to, dice)),
+  },
+  bridge: {
+    words: 'is the only one that reaches both halves',
+    begin: (maker, node, { forMs, dice }) =>
+      maker.cutFor(
+        forMs,
+        (from, to) =>
+          from !== node && to !== node && maker.isInGroup(from, dice) !== maker.isInGroup(to, dice),
+      ),
+  },
+  'bad-network': {
+    words: 'and all others have a slow network that loses packets',
+    begin: ({ cluster, after, calmNetwork }, _, { forMs, dice }) => {
+      cluster.network = { delayMsMin: 0, delayMsMax: 2 + (dice % 150), lossProbability: (dice % 30) / 100 };
+      after(forMs, () => {
+        cluster.network = calmNetwork;
+      });
+    },
+  },
+  'slow-disk': {
+    words: 'has a slow disk',
+    begin: ({ after }, node, { forMs, dice }) => {
+      node.diskMsMax = 20 + (dice % 400);
+      after(forMs, () => {
+        node.diskMsMax = undefined;
+      });
+    },
+  },
+  'hung-disk': {
+    words: 'has a disk that no longer answers',
+    begin: (maker, node, { forMs }) => {
+      node.isDiskHung = true;
+      maker.after(forMs, () => maker.restart(node));
+    },
+  },
+  'disk-error': {
+    words: 'will have a disk error',
+    begin: (maker, node, { forMs, dice }) => {
+      node.disk.fail({ kind: dice % 2 === 0 ? 'pwrite' : 'fdatasync', nth: 1 + (dice % 5), error: 'EIO' });
+      maker.doomed.add(node);
+      maker.after(forMs, () => maker.restart(node));
+    },
+  },
+  'full-disk': {
+    words: 'has a full disk',
+    begin: (maker, node, { forMs, dice }) => {
+      node.disk.limitSpace(node.disk.usedBytes() + (dice % 4_096));
+      maker.after(forMs, () => {
+        node.disk.limitSpace(Number.POSITIVE_INFINITY);
+        if (node.failure !== undefined) maker.restart(node);
+      });
+    },
+  },
+  'clock-jump': {
+    words: 'has a wall clock that jumps',
+    begin: (_, node, { dice }) => {
+      node.wallOffsetMs += (dice % 7_200_000) - 3_600_000;
+    },
+  },
+  transfer: {
+    words: 'shall lead',
+    isPossible: ({ cluster }) => cluster.leader() !== undefined,
+    begin: ({ cluster }, node) => {
+      const leader = cluster.leader();
+      // It may refuse: the other node may be down.
+      leader?.server?.transferLeadership(leader === node ? null : node.id).catch(() => {});
+    },
+  },
+  leave: {
+    words: 'leaves the cluster, and returns',
+    isPossible: isUnharmed,
+    begin: (maker, node) => maker.operator.replace(node),
+  },
+  'old-copy': {
+    words: 'will come back with the disk that it has now',
+    isPossible: isUnharmed,
+    begin: (maker, node, { dice }) => {
+      const copy = node.disk.files();
+      const { lastIndex = 0 } = statusOf(node) ?? {};
+      const { births } = node;
+      maker.after(dice % 3_000, () => {
+        // Nobody can refuse a copy as long as the others do not know of anything that it lacks (docs/GUARANTEES.md).
+        const isKnown = maker.operator.inUse.every(
+          (each) => each === node || rememberedIndex(each, node) > lastIndex,
+        );
+        if (isKnown && isUnharmed(maker, node) && node.births === births)
+          maker.impair(node, () => maker.cluster.replaceDisk(node, copy));
+      });
+    },
+  },
+  wipe: {
+    words: 'comes back with an empty disk',
+    isPossible: (maker, node) =>
+      isUnharmed(maker, node) &&
+      maker.operator.inUse.every((each) => each === node || rememberedIndex(each, node) > 0),
+    begin: (maker, node) => maker.impair(node, () => maker.cluster.replaceDisk(node)),
+  },
+  'bit-flip': {
+    words: 'comes back with a wrong bit on its disk',
+    isPossible: isUnharmed,
+    begin: (maker, node, { dice }) =>
+      maker.impair(node, () => maker.cluster.damageDisk(node, flipped(node.disk.files(), dice))),
+  },
+  'last-entry': {
+    words: 'comes back with a wrong bit in its last entry',
+    isPossible: isUnharmed,
+    begin: (maker, node) =>
+      maker.impair(node, () => maker.cluster.damageDisk(node, withWrongEnd(node.disk.files()))),
+  },
+} as const satisfies Readonly<Record<string, FaultDefinition>>;
+
+/** What happens while a cluster is upgraded. */
+export const UPGRADE_KINDS = {
+  'other-release': {
+    words: 'restarts with the other release',
+    begin: (maker, node, { forMs }) =>
+      maker.replaceProgram(node, node.program === OLD_RELEASE ? NEXT_RELEASE : OLD_RELEASE, forMs),
+  },
+  'rolling-upgrade': {
+    words: 'is the first to be upgraded; the others follow, and shall finish the upgrade',
+    begin: (maker, node, { forMs, dice }) => {
+      const nodes = maker.operator.inUse;
+      const first = nodes.indexOf(node);
+      for (const [i, each] of [...nodes.slice(first), ...nodes.slice(0, first)].entries())
+        maker.after(i * forMs, () => {
+          if (each.program !== NEXT_RELEASE) maker.replaceProgram(each, NEXT_RELEASE, dice % 500);
+        });
+      maker.after(nodes.length * forMs + 1_000, () => finishUpgrade(maker));
+    },
+  },
+  'late-downgrade': {
+    words: 'returns to the old release, while all others shall finish the upgrade',
+    begin: (maker, node, { forMs }) => {
+      maker.replaceProgram(node, OLD_RELEASE, forMs);
+      finishUpgrade(maker);
+    },
+  },
+  'finish-upgrade': {
+    words: 'and all others shall finish the upgrade',
+    isPossible: ({ cluster }) => cluster.leader() !== undefined,
+    begin: finishUpgrade,
+  },
+} as const satisfies Readonly<Record<string, FaultDefinition>>;
+
+export type FaultKind = keyof typeof KINDS | keyof typeof UPGRADE_KINDS;
+
+export const ALL_KINDS: Readonly<Record<FaultKind, FaultDefinition>> = { ...KINDS, ...UPGRADE_KINDS };
+
+/** It may refuse: a node may be down, or run the old release. */
+function finishUpgrade({ cluster }: FaultInjector): void {
+  cluster
+    .leader()
+    ?.server?.finishUpgrade()
+    .catch(() => {});
+}
+
+function isRunning(node: SimNode): boolean {
+  return statusOf(node) !== undefined;
+}
+
+/** The same files with one bit changed. */
+function flipped(files: ReadonlyMap<string, Uint8Array>, dice: number): ReadonlyMap<string, Uint8Array> {
+  const full = [...files].filter(([, bytes]) => bytes.length > 0);
+  const [path = '', bytes = new Uint8Array(1)] = full[dice % full.length] ?? [];
+  const changed = Uint8Array.from(bytes);
+  const at = Math.floor(dice / 64) % changed.length;
+  changed[at] = (changed[at] ?? 0) ^ (1 << (dice % 8));
+  return new Map([...files, [path, changed]]);
+}
+
+/** The same with one bit changed at the end of the log, where it looks like a torn write. */
+function withWrongEnd(files: ReadonlyMap<string, Uint8Array>): ReadonlyMap<string, Uint8Array> {
+  const path =
+    [...files.keys()].sort().findLast((name) => name.startsWith(LOG_DIRECTORY) && name.endsWith('.log')) ??
+    '';
+  const bytes = files.get(path);
+  const end = bytes?.findLastIndex((byte) => byte !== 0);
+  return bytes === undefined
+    ? files
+    : new Map([...files, [path, bytes.map((byte, at) => (at === end ? byte ^ 0x80 : byte))]]);
+}
+
+function idsOf({ voters, learners }: Members): string {
+  return [voters, learners].map((nodes) => nodes.map(({ id }) => id)).join(' ');
+}

@@ -1,0 +1,83 @@
+import { nextUint32, type Prng } from '../../lib/prng.ts';
+import { configurationOf } from '../../raft/model/configuration.ts';
+import type { SimCluster } from './cluster.ts';
+import { areMajorities, type DurableState, isBehind } from './durable-state.ts';
+import { type SimNode, statusOf } from './node.ts';
+import type { Operator } from './operator.ts';
+
+/** What a cluster owes its clients depends on what its nodes have on their disks. */
+export interface Situation {
+  readonly cluster: SimCluster;
+  readonly operator: Operator;
+  durableOf(node: SimNode): DurableState | undefined;
+}
+
+/** Just enough nodes that the cluster must serve, by whichever configuration any of them goes. */
+export function worstMajority({ operator, durableOf }: Situation, prng: Prng): readonly SimNode[] {
+  const { inUse, members, goals, impaired } = operator;
+  const configurations = [
+    ...[members, ...goals.slice(0, 1)].map(({ voters }) =>
+      configurationOf({ voters: voters.map(({ id }) => ({ id, url: null, incarnation: null })) }),
+    ),
+    ...inUse.flatMap((node) => durableOf(node)?.configuration.configuration ?? []),
+  ].filter(({ voters }) => voters.length > 0);
+  // See docs/GUARANTEES.md on a member that has missed a rejoin.
+  const counts = (node: SimNode) => (durableOf(node)?.configuration.index ?? 0) >= operator.replacedIndex;
+  const suffice = (nodes: readonly SimNode[]) =>
+    configurations.every((each) =>
+      areMajorities(each, (id) => nodes.some((node) => node.id === id && counts(node))),
+    );
+  let majority = inUse.filter((node) => node !== impaired);
+  const shuffled = majority
+    .map((node) => ({ node, place: nextUint32(prng) }))
+    .sort((a, b) => a.place - b.place);
+  for (const { node } of shuffled) {
+    const fewer = majority.filter((each) => each !== node);
+    if (suffice(fewer)) majority = fewer;
+  }
+  return majority;
+}
+
+/**
+ * Whether these nodes cannot elect a leader, because one has cut an entry that may have been committed, and no other one can show
+ * that it has it. That takes `raft recover`: see docs/decisions/0004-torn-tail.md.
+ */
+export function needsRecovery({ operator, durableOf }: Situation, nodes: readonly SimNode[]): boolean {
+  const states = new Map(
+    nodes.filter((node) => node !== operator.impaired).map((node) => [node.id, durableOf(node)]),
+  );
+  const hasCut = (state: DurableState | undefined) => (state?.hardState.abstainThrough ?? 0) > 0;
+  const wouldVote = (voter: DurableState | undefined, { last }: DurableState): boolean =>
+    voter !== undefined &&
+    !isBehind(last, voter.last) &&
+    !(hasCut(voter) && isBehind(last, { index: voter.hardState.abstainThrough, term: voter.startTerm }));
+  const canWin = ([own, state]: [string, DurableState | undefined]): boolean => {
+    if (state === undefined || hasCut(state)) return false;
+    const { configuration } = state.configuration;
+    const isVoter = [...configuration.voters, ...(configuration.oldVoters ?? [])].some(
+      ({ id }) => id === own,
+    );
+    return isVoter && areMajorities(configuration, (id) => wouldVote(states.get(id), state));
+  };
+  return [...states.values()].some(hasCut) && ![...states].some(canWin);
+}
+
+/** Whether there is a leader, the members are the wanted ones, and each has applied this index. */
+export function isWhole({ cluster, operator }: Situation, index: number): boolean {
+  const hasAll = (node: SimNode) => {
+    const status = statusOf(node);
+    return status?.isOutdated === false && status.lastApplied >= index;
+  };
+  return operator.isIdle && cluster.leader() !== undefined && operator.inUse.every(hasAll);
+}
+
+export function describeNodes(nodes: readonly SimNode[]): string {
+  const describe = (node: SimNode) => {
+    const status = statusOf(node);
+    return (
+      node.failure?.message ??
+      (status === undefined ? 'not running' : `${status.role}, applied ${status.lastApplied}`)
+    );
+  };
+  return nodes.map((node) => `node${node.id}: ${describe(node)}`).join('; ');
+}
