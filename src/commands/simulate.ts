@@ -6,6 +6,7 @@ import { type LiveBar, withLiveBar } from '../cli/progress-bar.ts';
 import { prose } from '../cli/prose.ts';
 import { recordingFile } from '../cli/recording.ts';
 import { signalExitCode } from '../cli/signals.ts';
+import { loadMachine } from '../cli/trials/load-machine.ts';
 import { recordSeed } from '../cli/trials/record-seed.ts';
 import { runSeeds, type SeedReport, type SeedsRequest } from '../cli/trials/run-seeds.ts';
 import { failureLines, SeedProgress, simulationSummary } from '../cli/trials/simulation-report.ts';
@@ -22,9 +23,10 @@ export class Simulate extends BaseCommand {
   static override summary = 'Search for bugs: run clusters through random faults in simulated time.';
 
   static override description =
-    prose`Runs the production code with simulated disks, networks and clocks. Each seed determines the faults of one
-cluster, such as power loss, lost packets, flipped bits and membership changes, while clients read and write. After
-that, the cluster must recover, and the history of the clients must be linearizable. The same seed always gives the
+    prose`Runs the production code with simulated disks, networks and clocks. Each seed determines the size, timing and
+load of one cluster, and its faults, such as power loss, lost packets, flipped bits and membership changes. After the
+faults, a bare majority must serve, then all must recover, and the history of the clients must be linearizable.
+The same seed always gives the
 same run. The exit code is 4 if a safety property is violated, and 5 if the cluster does not recover. The output then
 shows the shortest list of faults that was found, and the command that reproduces it.`;
 
@@ -32,6 +34,7 @@ shows the shortest list of faults that was found, and the command that reproduce
     '<%= config.bin %> <%= command.id %>',
     '<%= config.bin %> <%= command.id %> --seeds 1..300 --jobs 2',
     '<%= config.bin %> <%= command.id %> --seeds 17 --faults 3,8 --nodes 3',
+    '<%= config.bin %> <%= command.id %> --machine bank-machine.js',
     '<%= config.bin %> <%= command.id %> --seeds 17 --record seed17.ndjson',
   ];
 
@@ -42,7 +45,7 @@ shows the shortest list of faults that was found, and the command that reproduce
       default: '1..20',
     }),
     nodes: wholeNumber({
-      description: `Nodes of each cluster. Default: ${NODES}.`,
+      description: `The most nodes that a cluster has. The seed decides how many are members at first. Default: ${NODES}.`,
       helpValue: 'N',
       min: 1,
       max: 7,
@@ -62,6 +65,11 @@ shows the shortest list of faults that was found, and the command that reproduce
       description: 'Apply only these faults of the seed, or none of them ("none").',
       helpValue: 'N[,N]',
     }),
+    machine: Flags.string({
+      description:
+        'Check that your own state machine is deterministic: a module that exports createMachine() and command(random).',
+      helpValue: 'FILE',
+    }),
     record: recordingFile({
       description: 'Write what happens in the run of one seed to a new file, for raft top --replay.',
     }),
@@ -78,6 +86,8 @@ shows the shortest list of faults that was found, and the command that reproduce
     const options = {
       nodes: flags.nodes ?? NODES,
       durationMs: flags.duration ?? DURATION_MS,
+      machineFile: flags.machine,
+      machine: await loadMachine(flags.machine),
       ...(flags.faults === undefined ? {} : { faults: parseFaults(flags.faults) }),
     };
     if (record !== undefined) {
@@ -87,21 +97,18 @@ shows the shortest list of faults that was found, and the command that reproduce
     }
     const jobs = Math.min(flags.jobs ?? availableParallelism(), to - from + 1);
     const failed: SeedReport[] = [];
-    let answered = 0;
-    let undecided = 0;
+    const totals = { seeds: to - from + 1, answered: 0, undecided: 0, stuck: 0 };
     await this.#run({ from, to, jobs, ...options }, async (report, bar) => {
-      answered += report.answered;
-      if (report.linearizable === null) undecided++;
+      totals.answered += report.answered;
+      if (report.linearizable === null && report.violation === null) totals.undecided++;
+      if (report.needsRecovery) totals.stuck++;
       if (this.jsonEnabled()) await this.writeJson(report);
       if (report.violation === null) return;
       failed.push(report);
       bar.hideForOutput();
       this.print(failureLines(report, options));
     });
-    if (!this.jsonEnabled())
-      this.print(
-        simulationSummary({ seeds: to - from + 1, failed: failed.length, undecided, answered, ...options }),
-      );
+    if (!this.jsonEnabled()) this.print(simulationSummary({ ...totals, failed: failed.length, ...options }));
     if (failed.length === 0) return;
     const isUnsafe = failed.some(({ violation }) => violation?.kind === 'safety');
     this.exit(VIOLATION_EXIT_CODE[isUnsafe ? 'safety' : 'liveness']);

@@ -5,7 +5,7 @@ import { type AddressAnswer, observe } from '../../operate/health/observation.ts
 import type { ClusterOverview } from '../../operate/health/overview.ts';
 import { withFaults } from '../../operate/recording/with-faults.ts';
 import { RecordingWriter } from '../../operate/recording/write-recording.ts';
-import { type SimNode, statusOf } from '../../testing/sim/cluster.ts';
+import { type SimNode, statusOf } from '../../testing/sim/node.ts';
 import { type SimulationOptions, type SimView, simulate, WATCH_MS } from '../../testing/sim/simulation.ts';
 
 /** Runs a seed, and records what happens. Errors: those of `RecordingWriter`. */
@@ -18,7 +18,7 @@ export async function recordSeed(file: string, options: SimulationOptions): Prom
   }
 }
 
-function overviewOf({ cluster: { nodes, isCut }, atMs, faults }: SimView): ClusterOverview {
+function overviewOf({ cluster: { isCut }, nodes, atMs, faults }: SimView): ClusterOverview {
   const userCuts = nodes.flatMap((from) =>
     nodes
       .filter((to) => from !== to && isCut(from, to))

@@ -1,5 +1,6 @@
 import { present } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { shellWord } from '../../lib/shell-word.ts';
 import { shrink } from '../../testing/sim/shrink.ts';
 import {
   type SimulationOptions,
@@ -8,7 +9,13 @@ import {
   type Violation,
 } from '../../testing/sim/simulation.ts';
 
-export interface SeedsRequest extends Omit<SimulationOptions, 'seed'> {
+/** What is the same for all seeds. */
+export interface Scenario extends Omit<SimulationOptions, 'seed'> {
+  /** Where `machine` is from. */
+  readonly machineFile?: string | undefined;
+}
+
+export interface SeedsRequest extends Scenario {
   readonly from: number;
   readonly to: number;
   readonly jobs: number;
@@ -24,8 +31,8 @@ export interface SeedReport extends Omit<SimulationReport, 'plan' | 'violation'>
 /** The last lines of a transcript that a report has. */
 const TRANSCRIPT_LINES_MAX = 60;
 
-/** A process gets this many seeds at a time: to start one takes as long as a few seeds. */
-const SEEDS_AT_A_TIME = 10;
+/** A process gets this many seeds at a time: it needs several until its code is optimized. */
+const SEEDS_AT_A_TIME = 100;
 
 /** Runs seeds, several at a time in processes of their own, and yields each report as soon as it is there. */
 export async function* runSeeds(request: SeedsRequest): AsyncGenerator<SeedReport, void> {
@@ -63,19 +70,38 @@ export async function* runSeeds(request: SeedsRequest): AsyncGenerator<SeedRepor
   await all;
 }
 
-async function runSeed(seed: number, { nodes, durationMs, faults }: SeedsRequest): Promise<SeedReport> {
-  const options = { seed, nodes, durationMs, ...(faults === undefined ? {} : { faults }) };
+/** The arguments of raft that run these seeds. */
+function argumentsFor(
+  seeds: string | number,
+  { nodes, durationMs, faults, machineFile }: Scenario,
+): string[] {
+  return [
+    ...['simulate', '--seeds', `${seeds}`, '--nodes', `${nodes}`, '--duration', `${durationMs / 1_000}`],
+    ...(machineFile === undefined ? [] : ['--machine', machineFile]),
+    ...(faults === undefined ? [] : ['--faults', faults.join(',') || 'none']),
+  ];
+}
+
+export function commandFor(seeds: string | number, scenario: Scenario): string {
+  return `raft ${argumentsFor(seeds, scenario)
+    .map((word) => shellWord(word))
+    .join(' ')}`;
+}
+
+async function runSeed(seed: number, scenario: Scenario): Promise<SeedReport> {
+  const options = { ...scenario, seed };
   const report = await simulate(options);
   return reportOf(report.violation === undefined ? report : await shrink(options, report));
 }
 
 function reportOf(report: SimulationReport): SeedReport {
-  const { seed, violation, linearizable, answered, plan, hash, transcript } = report;
+  const { seed, violation, linearizable, answered, needsRecovery, plan, hash, transcript } = report;
   return {
     seed,
     violation: violation ?? null,
     linearizable,
     answered,
+    needsRecovery,
     hash,
     faults: plan.map(({ number }) => number),
     transcript: violation === undefined ? [] : transcript.slice(-TRANSCRIPT_LINES_MAX),
@@ -83,20 +109,13 @@ function reportOf(report: SimulationReport): SeedReport {
 }
 
 /** Runs this command for some seeds in another process. */
-async function* inProcess({
-  from,
-  to,
-  nodes,
-  durationMs,
-  faults,
-}: SeedsRequest): AsyncGenerator<SeedReport, void> {
+async function* inProcess(request: SeedsRequest): AsyncGenerator<SeedReport, void> {
+  const { from, to } = request;
   const { execa } = await import('execa');
   const program = [...process.execArgv, present(process.argv[1], 'the file that Node was started with')];
-  const args = ['simulate', '--seeds', `${from}..${to}`, '--jobs', '1', '--json', '--nodes', String(nodes)];
-  const chosen = faults === undefined ? [] : ['--faults', faults.join(',') || 'none'];
   const child = execa(
     process.execPath,
-    [...program, ...args, '--duration', String(durationMs / 1_000), ...chosen],
+    [...program, ...argumentsFor(`${from}..${to}`, request), '--jobs', '1', '--json'],
     {
       stdin: 'ignore',
       stderr: 'inherit',
@@ -114,6 +133,6 @@ async function* inProcess({
   if (next > to) return;
   const { exitCode, signal } = await child;
   throw new RaftError('unexpected', `The process for seed ${next} ended early (${signal ?? exitCode}).`, {
-    suggestions: [`raft simulate --seeds ${next} --nodes ${nodes} --duration ${durationMs / 1_000}`],
+    suggestions: [commandFor(next, request)],
   });
 }

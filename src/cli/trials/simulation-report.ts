@@ -1,23 +1,17 @@
 import { counted } from '../../lib/counted.ts';
 import type { BarProgress, DescribeRate } from '../progress-bar.ts';
-import type { SeedReport, SeedsRequest } from './run-seeds.ts';
-
-interface Scale {
-  readonly nodes: number;
-  readonly durationMs: number;
-}
+import { commandFor, type Scenario, type SeedReport, type SeedsRequest } from './run-seeds.ts';
 
 /** The violation of a seed, and the command that reproduces it. */
 export function failureLines(
   { seed, violation, faults, transcript }: SeedReport,
-  { nodes, durationMs }: Scale,
+  scenario: Scenario,
 ): string {
-  const flags = `--seeds ${seed} --nodes ${nodes} --duration ${durationMs / 1_000} --faults ${faults.join(',') || 'none'}`;
   return [
     ...transcript,
     '',
     `Seed ${seed} violates ${violation?.property}: ${violation?.detail}`,
-    `  raft simulate ${flags}   # repeats it, with ${counted(faults.length, 'fault')}`,
+    `  ${commandFor(seed, { ...scenario, faults })}   # repeats it, with ${counted(faults.length, 'fault')}`,
     '  With --record FILE, raft top --replay FILE shows it.',
     '',
   ].join('\n');
@@ -27,17 +21,22 @@ export function simulationSummary({
   seeds,
   failed,
   undecided,
+  stuck,
   answered,
   nodes,
   durationMs,
-}: Scale & Readonly<Record<'seeds' | 'failed' | 'undecided' | 'answered', number>>): string {
+}: Scenario & Readonly<Record<'seeds' | 'failed' | 'undecided' | 'stuck' | 'answered', number>>): string {
   const scale = `${counted(seeds, 'seed')}, ${counted(nodes, 'node')}, ${durationMs / 1_000} s of faults each`;
   const verdict = failed === 0 ? 'no violations' : `${counted(failed, 'seed')} failed`;
   const doubt =
     undecided === 0
       ? ''
       : ` Linearizability is undecided for ${counted(undecided, 'seed')}: there are too many possible orders.`;
-  return `${scale}: ${answered.toLocaleString('en')} requests answered, ${verdict}.${doubt}`;
+  const safetyOnly =
+    stuck === 0
+      ? ''
+      : ` For ${counted(stuck, 'seed')}, only safety was checked: the faults destroyed so much that raft recover is needed.`;
+  return `${scale}: ${answered.toLocaleString('en')} requests answered, ${verdict}.${doubt}${safetyOnly}`;
 }
 
 /** Which seeds of a simulation are done. */
@@ -61,12 +60,10 @@ export class SeedProgress {
 
   /** The seeds that an interrupted run has completed, and the command for the rest. */
   rest(): string {
-    const { from, to, nodes, durationMs, faults } = this.#request;
+    const { from, to } = this.#request;
     let next = from;
     while (this.#done.has(next)) next++;
-    const chosen = faults === undefined ? '' : ` --faults ${faults.join(',') || 'none'}`;
-    const flags = `--nodes ${nodes} --duration ${durationMs / 1_000}${chosen}`;
-    return `${this.#count} done. To go on: raft simulate --seeds ${next}..${to} ${flags}`;
+    return `${this.#count} done. To go on: ${commandFor(`${next}..${to}`, this.#request)}`;
   }
 
   get #total(): number {
