@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { beforeEach, describe, expect, it } from 'vitest';
+import { parseKeep } from '../../src/cli/backup/arguments.ts';
 import { concatBytes, textOf, utf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
@@ -177,6 +178,11 @@ describe('the upkeep', () => {
 
     expect(await verdict()).toMatchObject({ ok: true, ranges: ['5-9'], files: 4 });
     expect(await isSnapshotDue(dir, options)).toBe(true);
+  });
+
+  it('needs a unit for the time to keep', () => {
+    expect(() => parseKeep('7')).toThrow('with a unit');
+    expect(parseKeep('7h')).toBe(7 * HOUR_MS);
   });
 
   it('merges small files, and deletes them only an hour later', async () => {

@@ -2,7 +2,8 @@ import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import { schemeWith } from '../../lib/node-url.ts';
 import { type ServerFlags, tlsVariable } from '../cluster-flags.ts';
-import { parseDirectory, parseNodeUrls } from '../values.ts';
+import { durationMs, parseLongTime } from '../duration.ts';
+import { parseDirectory, parseNodeUrls, usage } from '../values.ts';
 
 export const backupArgument = {
   backup: Args.string({
@@ -12,6 +13,15 @@ export const backupArgument = {
     parse: async (text) => parseDirectory(text),
   }),
 };
+
+const KEEP_MS_MIN = 1_000;
+
+/** In milliseconds. Other flags read a bare number as seconds, which here would delete nearly everything. */
+export function parseKeep(text: string): number {
+  if (durationMs(text.trim()) === undefined)
+    throw usage(`Expected a time with a unit, such as 7d or 12h, not "${text}".`);
+  return parseLongTime(text, KEEP_MS_MIN);
+}
 
 /** A cluster by its directory or by addresses, which have a colon. */
 export function clusterNamed(text: string, tls: ServerFlags['tls']): ServerFlags {

@@ -1,9 +1,9 @@
 import * as Flags from '@oclif/core/flags';
-import { backupArgument } from '../../cli/backup/arguments.ts';
+import { backupArgument, parseKeep } from '../../cli/backup/arguments.ts';
 import { eventText } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/find-cluster.ts';
-import { leaseTime, serverFlags } from '../../cli/flags.ts';
+import { serverFlags } from '../../cli/flags.ts';
 import { prose } from '../../cli/prose.ts';
 import { signalExitCode } from '../../cli/signals.ts';
 import { localTime } from '../../inspect/time-text.ts';
@@ -25,9 +25,11 @@ Restore it with raft snapshot restore. Ctrl-C ends the command.`;
   static override args = backupArgument;
 
   static override flags = {
-    keep: leaseTime({
-      description: 'Delete what is not needed to go back this far. Default: keep everything.',
-    }),
+    keep: Flags.custom<number>({
+      description: 'Delete what is not needed to go back this far, such as 7d. Default: keep everything.',
+      helpValue: 'TIME',
+      parse: async (text) => parseKeep(text),
+    })(),
     once: Flags.boolean({ description: 'Exit when the backup has caught up.' }),
     ...serverFlags,
   };
