@@ -139,6 +139,16 @@ describe('a backup', () => {
     expect(await restored(new Date(8_000))).toBe('8');
   });
 
+  it('does not take a later state for a time in a damaged file', async () => {
+    await saveThrough(3);
+    flipByte(await saveThrough(6));
+    await saveSnapshot();
+    expect(await restored(new Date(4_500))).toBe('damaged');
+    await saveThrough(8);
+    const times = [2_500, 4_500, 6_500].map((ms) => new Date(ms));
+    expect(await Promise.all(times.map(restored))).toEqual(['2', 'damaged', '6']);
+  });
+
   it('does without a damaged snapshot, and keeps the one before it', async () => {
     await saveThrough(3);
     flipByte(await saveSnapshot());

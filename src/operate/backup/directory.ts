@@ -82,6 +82,11 @@ export async function requireBackup(dir: string): Promise<Backup> {
   );
 }
 
+export function without(backup: Backup, file: object): Backup {
+  const isOther = (other: object) => other !== file;
+  return { ...backup, snapshots: backup.snapshots.filter(isOther), entries: backup.entries.filter(isOther) };
+}
+
 /** The highest index that any file has. */
 export function lastIndexOf({ snapshots, entries }: Backup): number {
   return entries.reduce((highest, { last }) => Math.max(highest, last), snapshots.at(-1)?.index ?? 0);

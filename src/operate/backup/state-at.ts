@@ -2,7 +2,15 @@ import { localTime } from '../../inspect/time-text.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { shellWord } from '../../lib/shell-word.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
-import { type Backup, type EntriesFile, lastIndexOf, type Span, spanFrom, spansOf } from './directory.ts';
+import {
+  type Backup,
+  type EntriesFile,
+  lastIndexOf,
+  type Span,
+  spanFrom,
+  spansOf,
+  without,
+} from './directory.ts';
 import { damageOf, readEntries, readHeader, readSnapshot, readSnapshotInfo, timeOfEntry } from './files.ts';
 import { BackupReplay } from './replay.ts';
 
@@ -26,10 +34,8 @@ export async function stateAt(backup: Backup, index: number): Promise<Snapshot> 
       }
       return replay.snapshot();
     } catch (error) {
-      const { message } = damageOf(error);
-      damage ??= new RaftError('damaged', message, {
-        suggestions: [`raft backup verify ${shellWord(backup.dir)}   # shows what can be restored`],
-      });
+      const found = damageOf(error);
+      damage ??= withAdvice(backup, found);
       snapshots = snapshots.filter((file) => file !== reading);
       entries = entries.filter((file) => file !== reading);
     }
@@ -38,20 +44,13 @@ export async function stateAt(backup: Backup, index: number): Promise<Snapshot> 
 
 /**
  * The last index before an entry that is later than a time, as `raft log state` finds it; or the last one of all. Errors:
- * `compacted` if entries are missing there, `usage` if the clock went back over this time.
+ * `compacted` if entries are missing there, `damaged` if they may be in a damaged file, `usage` if the clock went back over
+ * this time.
  */
 export async function indexAt(backup: Backup, timeMs: number): Promise<number> {
-  const found: number[] = [];
-  for (const span of spansOf(backup)) {
-    let wasLater: boolean | undefined;
-    for await (const [index, isLater] of comparedTimes(span, timeMs)) {
-      if (isLater && wasLater === false) found.push(index - 1);
-      wasLater = isLater;
-    }
-    if (wasLater !== true && span.last === lastIndexOf(backup)) found.push(span.last);
-  }
+  const { found, damage } = await search(backup, timeMs);
   const [index, ...others] = found;
-  if (index === undefined) throw notCovered(backup, `at ${localTime(timeMs)}`);
+  if (index === undefined) throw damage ?? notCovered(backup, `at ${localTime(timeMs)}`);
   if (others.length === 0) return index;
   throw new RaftError(
     'usage',
@@ -62,20 +61,52 @@ export async function indexAt(backup: Backup, timeMs: number): Promise<number> {
   );
 }
 
-type Compared = readonly [index: number, isLater: boolean];
-
-/** At least each entry at which the log passes a time. Damage is skipped: if it matters, the replay meets it. */
-async function* comparedTimes({ snapshot, files }: Span, timeMs: number): AsyncGenerator<Compared, void> {
-  const info = await readSnapshotInfo(snapshot).catch(damageOf);
-  let last: Compared = [snapshot.index, info instanceof RaftError || (info.timeMs ?? 0) > timeMs];
-  yield last;
-  for (const file of files) {
-    const compared = await comparedIn(file, timeMs, last[1]).catch(damageOf);
-    if (compared instanceof RaftError) continue;
-    for (last of compared.filter(([index]) => index > last[0])) yield last;
+/** Begins again without each damaged file, so that its entries count as missing. */
+async function search(
+  backup: Backup,
+  timeMs: number,
+): Promise<{ found: readonly number[]; damage: RaftError | undefined }> {
+  let damage: RaftError | undefined;
+  for (let usable = backup; ; ) {
+    const result = await passesIn(spansOf(usable), timeMs, lastIndexOf(backup));
+    if (!('error' in result)) return { found: result, damage };
+    damage ??= withAdvice(backup, result.error);
+    usable = without(usable, result.file);
   }
 }
 
+/** The indexes after which the log passes a time, or the first damaged file. */
+async function passesIn(
+  spans: readonly Span[],
+  timeMs: number,
+  lastIndex: number,
+): Promise<number[] | { file: object; error: RaftError }> {
+  const found: number[] = [];
+  for (const { snapshot, files, last } of spans) {
+    const info = await readSnapshotInfo(snapshot).catch(damageOf);
+    if (info instanceof RaftError) return { file: snapshot, error: info };
+    let [reached, wasLater] = [snapshot.index, (info.timeMs ?? 0) > timeMs];
+    for (const file of files) {
+      const compared = await comparedIn(file, timeMs, wasLater).catch(damageOf);
+      if (compared instanceof RaftError) return { file, error: compared };
+      const fresh = compared.filter(([index]) => index > reached);
+      found.push(...passesAmong(fresh, wasLater));
+      [reached, wasLater] = fresh.at(-1) ?? [reached, wasLater];
+    }
+    if (!wasLater && last === lastIndex) found.push(last);
+  }
+  return found;
+}
+
+type Compared = readonly [index: number, isLater: boolean];
+
+function passesAmong(compared: readonly Compared[], wasLater: boolean): readonly number[] {
+  return compared
+    .filter(([, isLater], at) => isLater && !(compared[at - 1]?.[1] ?? wasLater))
+    .map(([index]) => index - 1);
+}
+
+/** At least each entry at which the log passes a time. */
 async function comparedIn(
   file: EntriesFile,
   timeMs: number,
@@ -87,6 +118,12 @@ async function comparedIn(
   return (await readEntries(file)).entries.flatMap((entry): Compared[] => {
     const entryMs = timeOfEntry(entry);
     return entryMs === undefined ? [] : [[entry.index, entryMs > timeMs]];
+  });
+}
+
+function withAdvice({ dir }: Backup, { message }: RaftError): RaftError {
+  return new RaftError('damaged', message, {
+    suggestions: [`raft backup verify ${shellWord(dir)}   # shows what can be restored`],
   });
 }
 
