@@ -195,6 +195,21 @@ describe('the upkeep', () => {
     expect(parseKeep('7h')).toBe(7 * HOUR_MS);
   });
 
+  it.each([
+    ['damaged', flipByte],
+    ['lost', rmSync],
+  ])('takes a snapshot if the last state needs a %s file', async (_, harm) => {
+    const isDue = () => isSnapshotDue(dir, { keepMs: undefined, nowMs: Date.now() });
+    harm(snapshotPath(dir, 1));
+    expect(await isDue()).toBe(true);
+    await saveSnapshot();
+    const middle = await saveThrough(3);
+    await saveThrough(5);
+    expect(await isDue()).toBe(false);
+    harm(middle);
+    expect(await isDue()).toBe(true);
+  });
+
   it('merges small files, and deletes them only an hour later', async () => {
     while (position.index < 260) await saveThrough(position.index + 1);
     writeFileSync(`${snapshotPath(dir, 0)}.0123abcd.new`, '');

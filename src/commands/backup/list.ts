@@ -2,6 +2,7 @@ import { backupArgument } from '../../cli/backup/arguments.ts';
 import { contentsText } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { prose } from '../../cli/prose.ts';
+import { exitCodeOf } from '../../lib/errors.ts';
 import { contentsOf } from '../../operate/backup/contents.ts';
 import { requireBackup } from '../../operate/backup/directory.ts';
 
@@ -10,7 +11,7 @@ export class BackupList extends BaseCommand {
 
   static override description =
     prose`The times are those of entries, so the last one stands still while nobody writes. To find damaged files, use raft
-backup verify.`;
+backup verify. The exit code is 65 if no snapshot is intact.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %> ./backup'];
 
@@ -20,5 +21,6 @@ backup verify.`;
     const { args } = await this.parse(BackupList);
     const contents = await contentsOf(await requireBackup(args.backup));
     this.printResult(contents, () => contentsText(contents));
+    if (contents.ranges.length === 0) this.exit(exitCodeOf('damaged'));
   }
 }

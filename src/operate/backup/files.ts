@@ -1,4 +1,5 @@
-import { createReadStream } from 'node:fs';
+import { createReadStream, existsSync } from 'node:fs';
+import { rename } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { constants, gunzip, gzip } from 'node:zlib';
@@ -94,7 +95,11 @@ export async function writeSnapshot(dir: string, pieces: AsyncIterable<Uint8Arra
     async nameOf(temporary) {
       info = await inspectSnapshot(temporary);
       if (info === undefined) throw new RaftError('unreachable', 'The snapshot arrived damaged.');
-      return snapshotPath(dir, info.index);
+      const path = snapshotPath(dir, info.index);
+      // A damaged file with this name would be kept in place of the new one.
+      if (existsSync(path) && (await inspectSnapshot(path))?.index !== info.index)
+        await rename(path, `${path}.damaged`);
+      return path;
     },
   });
   return present(info, 'what was checked');

@@ -30,6 +30,9 @@ const QUIET_MS = 3_000;
 /** How often files are merged and deleted, and members are looked up, in milliseconds. */
 const UPKEEP_MS = 60_000;
 
+/** How often the files that the last state needs are read back, in milliseconds. */
+const READ_BACK_MS = 3_600_000;
+
 export type BackupEvent =
   /** `following` and `stopped`: it has everything up to this index. */
   | { readonly type: 'snapshot' | 'following' | 'stopped'; readonly index: number }
@@ -101,6 +104,7 @@ class Follower {
   readonly #options: FollowOptions;
   #end: End | undefined;
   #state: 'starting' | 'following' | 'waiting' = 'starting';
+  #readBackMs = Number.NEGATIVE_INFINITY;
   #servedMs = performance.now();
 
   constructor(source: BackupSource, end: End | undefined, options: FollowOptions) {
@@ -202,7 +206,9 @@ class Follower {
     const { dir, keepMs } = this.#options;
     await tidy(dir, { keepMs, nowMs: Date.now() });
     await this.#source.findMembers();
-    if (await isSnapshotDue(dir, { keepMs, nowMs: Date.now() })) await this.#snapshot();
+    const readsFiles = performance.now() - this.#readBackMs >= READ_BACK_MS;
+    if (await isSnapshotDue(dir, { keepMs, nowMs: Date.now() }, { readsFiles })) await this.#snapshot();
+    if (readsFiles) this.#readBackMs = performance.now();
   }
 }
 

@@ -2,7 +2,15 @@ import { rm, stat } from 'node:fs/promises';
 import { concatBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { sum } from '../../lib/sum.ts';
-import { type Backup, type EntriesFile, readBackup, spanFrom, spansOf } from './directory.ts';
+import {
+  type Backup,
+  type EntriesFile,
+  lastIndexOf,
+  readBackup,
+  type Span,
+  spanFrom,
+  spansOf,
+} from './directory.ts';
 import { damageOf, type Entries, readEntries, readSnapshotInfo, writeEntries } from './files.ts';
 
 const HOUR_MS = 3_600_000;
@@ -26,14 +34,19 @@ export interface UpkeepOptions {
   readonly nowMs: number;
 }
 
+/** Also if the last state cannot be restored. Without `readsFiles`, it notices lost files, but not damaged ones. */
 export async function isSnapshotDue(
   dir: string,
   { keepMs = Number.POSITIVE_INFINITY, nowMs }: UpkeepOptions,
+  { readsFiles = true } = {},
 ): Promise<boolean> {
   const backup = await readBackup(dir);
   const newest = backup.snapshots.at(-1);
-  const files = newest === undefined ? [] : spanFrom(newest, backup).files;
-  if (newest === undefined || files.length === 0) return false;
+  if (newest === undefined) return true;
+  const span = spanFrom(newest, backup);
+  if (span.last < lastIndexOf(backup) || (readsFiles && !(await isIntact(span)))) return true;
+  const { files } = span;
+  if (files.length === 0) return false;
   const { size, mtimeMs } = await statOf(newest.path);
   if (nowMs - mtimeMs >= Math.min(SNAPSHOT_AGE_MS, keepMs / 2)) return true;
   return (await bytesOf(files)) >= Math.max(SNAPSHOT_LOG_BYTES_MIN, size);
@@ -105,6 +118,11 @@ async function merge(dir: string, files: readonly EntriesFile[]): Promise<void> 
     );
     parts = [];
   }
+}
+
+async function isIntact({ snapshot, files }: Span): Promise<boolean> {
+  for (const file of files) if (!(await isWhole(readEntries(file)))) return false;
+  return await isWhole(readSnapshotInfo(snapshot));
 }
 
 async function isWhole(reading: Promise<unknown>): Promise<boolean> {
