@@ -51,6 +51,7 @@ export async function requireState(
     if (moment === undefined) return snapshot;
     throw usage(`${path} has one state only. --at and --index need a directory from raft backup.`);
   }
+  if (moment instanceof Date) refuseFuture(moment.getTime());
   const { lastIndexOf, requireBackup } = await import('../operate/backup/directory.ts');
   const { indexAt, stateAt } = await import('../operate/backup/state-at.ts');
   const backup = await requireBackup(path);
@@ -60,6 +61,14 @@ export async function requireState(
   if (moment instanceof Date && wanted === last)
     note(`The backup ends with ${momentWords(snapshot)}. It cannot show whether anything was written later.`);
   return snapshot;
+}
+
+function refuseFuture(timeMs: number): void {
+  // A time with seconds stands for the end of that second.
+  if (timeMs < Date.now() + 1_000) return;
+  throw usage(`${localTime(timeMs)} is in the future.`, [
+    'Name the day, as in --at "yesterday 23:59", or leave out --at for the last state.',
+  ]);
 }
 
 /** `index 12 of 2026-12-21 14:05:00` */

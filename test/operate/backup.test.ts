@@ -2,6 +2,7 @@ import { readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'no
 import { Readable } from 'node:stream';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { parseKeep } from '../../src/cli/backup/arguments.ts';
+import { requireState } from '../../src/cli/snapshot-argument.ts';
 import { concatBytes, textOf, utf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
@@ -147,6 +148,12 @@ describe('a backup', () => {
     await saveThrough(8);
     const times = [2_500, 4_500, 6_500].map((ms) => new Date(ms));
     expect(await Promise.all(times.map(restored))).toEqual(['2', 'damaged', '6']);
+  });
+
+  it('refuses a time in the future', async () => {
+    const state = (ms: number) => requireState(dir, { at: new Date(ms), index: undefined }, () => {});
+    await expect(state(Date.now() + HOUR_MS)).rejects.toThrow('in the future');
+    expect((await state(Date.now())).info.index).toBe(1);
   });
 
   it('does without a damaged snapshot, and keeps the one before it', async () => {
