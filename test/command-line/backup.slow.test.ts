@@ -1,3 +1,5 @@
+import { readdirSync, renameSync, truncateSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { eventually, TestCluster } from './cluster-runner.ts';
 import { jsonLines, raft } from './runner.ts';
@@ -53,6 +55,28 @@ it('a backup survives its own death and that of nodes, and restores keys and a c
     2 ** 32 + good.index,
   );
   expect((await restored.run('backup', dir, '--once')).code).toBe(78);
+});
+
+it('a backup continues only with nodes that it has seen, and replaces a damaged snapshot', async () => {
+  await using cluster = await TestCluster.up(1);
+  const dir = `${cluster.dir}-backup`;
+  await cluster.do('kv put a 1', `backup ${dir} --once`);
+  const file = (end: string) => join(dir, readdirSync(dir).find((name) => name.endsWith(end)) ?? end);
+  const [seen, other] = [file('.incarnation'), join(dir, 'other.incarnation')];
+  renameSync(seen, other);
+  expect(await cluster.run('backup', dir, '--once')).toMatchObject({
+    code: 78,
+    stderr: expect.stringContaining('none of these nodes'),
+  });
+  renameSync(other, seen);
+  await cluster.do('kv put a 2', `backup ${dir} --once`);
+
+  truncateSync(file('.snapshot'), 20);
+  expect((await raft(['backup', 'list', dir])).code).toBe(65);
+  // Now the last entry proves the cluster.
+  renameSync(seen, other);
+  await cluster.do('kv put a 3', `backup ${dir} --once`);
+  expect((await raft(['snapshot', 'inspect', dir])).code).toBe(0);
 });
 
 it('a backup whose next entry is gone takes a snapshot, and shows the gap', async () => {

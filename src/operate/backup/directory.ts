@@ -23,6 +23,8 @@ export interface Backup {
   readonly dir: string;
   readonly snapshots: readonly SnapshotFile[];
   readonly entries: readonly EntriesFile[];
+  /** Of the nodes that were seen in the cluster. */
+  readonly incarnations: readonly string[];
   /** Paths of files that are being written, or were left by a process that was killed. */
   readonly unfinished: readonly string[];
 }
@@ -36,7 +38,8 @@ export interface Span {
 
 const SNAPSHOT_NAME = /^(\d{20})\.snapshot$/;
 const ENTRIES_NAME = /^(\d{20})-(\d{20})(\.merged)?\.entries\.gz$/;
-const UNFINISHED_NAME = /\.(snapshot|entries\.gz)\.[0-9a-f]{8}\.new$/;
+const INCARNATION_NAME = /^(.+)\.incarnation$/;
+const UNFINISHED_NAME = /\.(snapshot|entries\.gz|incarnation)\.[0-9a-f]{8}\.new$/;
 
 const digits = (index: number) => String(index).padStart(20, '0');
 
@@ -46,6 +49,10 @@ export function snapshotPath(dir: string, index: number): string {
 
 export function entriesPath(dir: string, { first, last, isMerged }: Omit<EntriesFile, 'path'>): string {
   return join(dir, `${digits(first)}-${digits(last)}${isMerged ? '.merged' : ''}.entries.gz`);
+}
+
+export function incarnationPath(dir: string, incarnation: string): string {
+  return join(dir, `${incarnation}.incarnation`);
 }
 
 /** Ignores other files. Errors: those of `unreadable`. */
@@ -65,6 +72,7 @@ export async function readBackup(dir: string): Promise<Backup> {
       last: Number(last),
       isMerged: merged !== undefined,
     })),
+    incarnations: named(INCARNATION_NAME).map(([, name = '']) => name),
     unfinished: named(UNFINISHED_NAME).map(({ input }) => join(dir, input)),
   };
 }

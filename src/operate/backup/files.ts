@@ -105,6 +105,11 @@ export async function writeSnapshot(dir: string, pieces: AsyncIterable<Uint8Arra
   return present(info, 'what was checked');
 }
 
+/** An empty file that records a fact in its name, so that no file ever has to change. */
+export function writeMarker(path: string): Promise<void> {
+  return write(path, []);
+}
+
 export async function readSnapshot(file: SnapshotFile): Promise<Snapshot> {
   const snapshot = await loadSnapshot(file.path).catch(failing(file));
   if (snapshot?.info.index !== file.index) throw damaged(file, 'is damaged');

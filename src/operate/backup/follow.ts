@@ -15,9 +15,11 @@ import {
   type Position,
   readEntries,
   readSnapshotInfo,
+  timeOfEntry,
   writeEntries,
   writeSnapshot,
 } from './files.ts';
+import { otherCluster, recognizeNodes } from './identity.ts';
 import { BackupSource } from './source.ts';
 import { isSnapshotDue, tidy } from './upkeep.ts';
 
@@ -52,8 +54,8 @@ export interface FollowOptions {
 
 /** Where a backup continues. */
 interface End extends Position {
-  /** The entry there, until it was compared with that of the cluster. */
-  readonly unchecked?: Entry | undefined;
+  /** The entry there, unless the backup has only a snapshot of it. */
+  readonly entry?: Entry | undefined;
 }
 
 /**
@@ -90,7 +92,7 @@ async function endIn(dir: string): Promise<End | undefined> {
   try {
     if (file === undefined) return await readSnapshotInfo(span.snapshot);
     const content = await readEntries(file);
-    return { ...endOf(content), unchecked: content.entries.at(-1) };
+    return { ...endOf(content), entry: content.entries.at(-1) };
   } catch (error) {
     const path = shellWord((file ?? span.snapshot).path);
     throw new RaftError('damaged', damageOf(error).message, {
@@ -105,6 +107,8 @@ class Follower {
   #end: End | undefined;
   #state: 'starting' | 'following' | 'waiting' = 'starting';
   #readBackMs = Number.NEGATIVE_INFINITY;
+  /** False after each outage: another cluster may come back in its place. */
+  #isRecognized = false;
   #servedMs = performance.now();
 
   constructor(source: BackupSource, end: End | undefined, options: FollowOptions) {
@@ -137,10 +141,9 @@ class Follower {
 
   async #advance(): Promise<'more' | 'current'> {
     const { dir, report } = this.#options;
+    if (!this.#isRecognized) await this.#recognize();
     this.#end ??= await this.#snapshot();
-    const { unchecked, ...after } = this.#end;
-    if (unchecked !== undefined) await this.#compare(unchecked);
-    this.#end = after;
+    const after = this.#end;
     const page = await this.#source.read(after.index + 1).catch(unlessCompacted);
     if (page === undefined) {
       await this.#skipGap(after.index);
@@ -148,7 +151,7 @@ class Follower {
     }
     if (page.entries.length > 0) {
       await writeEntries(dir, { ...page, after });
-      this.#end = endOf({ ...page, after });
+      this.#end = { ...endOf({ ...page, after }), entry: page.entries.at(-1) };
     }
     this.#servedMs = performance.now();
     if (page.frames.length >= LOG_PAGE_BYTES_MAX) return 'more';
@@ -161,30 +164,40 @@ class Follower {
   /** Continues with a later snapshot: one that is there, or a new one. */
   async #skipGap(after: number): Promise<void> {
     const { dir, report } = this.#options;
+    await recognizeNodes(dir, await this.#source.findMembers());
     const saved = (await readBackup(dir)).snapshots.findLast(({ index }) => index > after);
     this.#end = await (saved === undefined ? this.#snapshot() : readSnapshotInfo(saved));
     if (saved === undefined) report({ type: 'gap', from: after + 1, to: this.#end.index });
   }
 
-  /** A cluster that was deleted and set up again with the same members has the same id. */
-  async #compare({ index, term, command }: Entry): Promise<void> {
+  async #recognize(): Promise<void> {
+    const view = await this.#source.findMembers();
+    const entry = this.#end?.entry;
+    const result = entry && (await this.#compare(entry).catch(outageOf));
+    // A new cluster with a shorter log looks like an outage, so the nodes are checked first.
+    await recognizeNodes(this.#options.dir, view, { isProven: result === true });
+    if (result instanceof RaftError) throw result;
+    this.#isRecognized = true;
+  }
+
+  /** Whether an entry proves that this is the same cluster. One without a time can be equal in two clusters. */
+  async #compare(entry: Entry): Promise<boolean> {
+    const { index, term, command } = entry;
     const page = await this.#source.read(index).catch(unlessCompacted);
-    if (page === undefined) return;
+    if (page === undefined) return false;
     const [there] = page.entries;
     if (there === undefined) throw new RaftError('unreachable', `No node has entry ${index} of the backup.`);
     if (there.term !== term || !equalBytes(there.command, command))
       throw otherCluster(this.#options.dir, `entry ${index} differs`);
+    return timeOfEntry(entry) !== undefined;
   }
 
-  async #endure(error: unknown): Promise<undefined> {
+  #endure(error: unknown): undefined {
     if (!isOutage(error)) throw error;
+    this.#isRecognized = false;
     if (performance.now() - this.#servedMs < QUIET_MS) return;
     if (this.#options.isOnce === true) throw error;
-    if (this.#state !== 'waiting') {
-      this.#options.report({ type: 'waiting', reason: error.message });
-      // Another cluster may come back in its place.
-      this.#end = await endIn(this.#options.dir);
-    }
+    if (this.#state !== 'waiting') this.#options.report({ type: 'waiting', reason: error.message });
     this.#state = 'waiting';
   }
 
@@ -205,11 +218,17 @@ class Follower {
   async #upkeep(): Promise<void> {
     const { dir, keepMs } = this.#options;
     await tidy(dir, { keepMs, nowMs: Date.now() });
-    await this.#source.findMembers();
+    if (!this.#isRecognized) return;
+    await this.#recognize();
     const readsFiles = performance.now() - this.#readBackMs >= READ_BACK_MS;
     if (await isSnapshotDue(dir, { keepMs, nowMs: Date.now() }, { readsFiles })) await this.#snapshot();
     if (readsFiles) this.#readBackMs = performance.now();
   }
+}
+
+function outageOf(error: unknown): RaftError {
+  if (isOutage(error)) return error;
+  throw error;
 }
 
 function unlessCompacted(error: unknown): undefined {
@@ -218,10 +237,4 @@ function unlessCompacted(error: unknown): undefined {
 
 function pause(ms: number, signal: AbortSignal): Promise<void> {
   return delay(Math.max(0, ms), undefined, { signal }).catch(() => {});
-}
-
-function otherCluster(dir: string, why: string): RaftError {
-  return new RaftError('configuration', `${dir} is the backup of another cluster: ${why}.`, {
-    suggestions: ['Choose a new directory. A cluster that was restored or recovered needs one, too.'],
-  });
 }

@@ -51,10 +51,11 @@ export class BackupSource {
   }
 
   /** Members come and go while a backup runs. */
-  async findMembers(): Promise<void> {
+  async findMembers(): Promise<ClusterView> {
     const servers = [...new Set([...this.#found.servers, ...this.#servers])];
     const view = await viewCluster({ ...this.#found, servers }, 0);
     if (view.leader !== undefined) this.#servers = serversIn(view);
+    return view;
   }
 
   close(): void {

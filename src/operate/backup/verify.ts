@@ -36,7 +36,7 @@ class Verification {
   }
 
   async run(progress: Progress): Promise<BackupVerdict> {
-    const { dir, snapshots, entries, unfinished } = this.#backup;
+    const { snapshots, entries } = this.#backup;
     const totalBytes = await bytesOf(entries);
     let doneBytes = 0;
     for (const file of entries) {
@@ -48,8 +48,7 @@ class Verification {
     this.#problems.push(...missingFiles(this.#backup));
     const isUsable = (file: object) => !this.#unusable.has(file);
     const contents = await contentsOf({
-      dir,
-      unfinished,
+      ...this.#backup,
       snapshots: snapshots.filter(isUsable),
       entries: entries.filter(isUsable),
     });
