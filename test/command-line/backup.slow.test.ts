@@ -96,6 +96,7 @@ it('a backup whose next entry is gone takes a snapshot, and shows the gap', asyn
   ]);
   expect((await cluster.run('backup', dir, '--once')).stdout).not.toContain('missing');
   expect((await raft(['backup', 'list', dir])).stdout).toMatch(/restorable.*\nMISSING.*\nrestorable/);
+  expect((await raft(['backup', 'verify', dir])).code).toBe(0);
   expect((await raft(['snapshot', 'inspect', dir, '--index', '6'])).code).toBe(3);
 });
 

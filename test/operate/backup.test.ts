@@ -6,8 +6,8 @@ import { requireState } from '../../src/cli/snapshot-argument.ts';
 import { concatBytes, textOf, utf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
-import { entriesPath, readBackup, snapshotPath } from '../../src/operate/backup/directory.ts';
-import { writeEntries, writeSnapshot } from '../../src/operate/backup/files.ts';
+import { entriesPath, gapPath, readBackup, snapshotPath } from '../../src/operate/backup/directory.ts';
+import { writeEntries, writeMarker, writeSnapshot } from '../../src/operate/backup/files.ts';
 import { restoringTransaction } from '../../src/operate/backup/restore-keys.ts';
 import { indexAt, stateAt } from '../../src/operate/backup/state-at.ts';
 import { isSnapshotDue, tidy } from '../../src/operate/backup/upkeep.ts';
@@ -90,6 +90,7 @@ describe('a backup', () => {
     await saveThrough(3);
     await saveThrough(5);
     for (const _ of [6, 7, 8]) write();
+    await writeMarker(gapPath(dir, 6, 8));
     await saveSnapshot();
     await saveThrough(10);
 
@@ -155,6 +156,20 @@ describe('a backup', () => {
     await expect(state(Date.now() + HOUR_MS)).rejects.toThrow('in the future');
     expect((await state(Date.now())).info.index).toBe(1);
   });
+
+  it.each([0, 1, 2])(
+    'notices the loss of the oldest snapshot, or of a file before a snapshot: %d',
+    async (lost) => {
+      const paths = [snapshotPath(dir, 1)];
+      for (const last of [3, 5]) {
+        paths.push(await saveThrough(last));
+        await saveSnapshot();
+      }
+      expect((await verdict()).problems).toEqual([]);
+      rmSync(paths[lost] ?? '');
+      expect((await verdict()).problems).toEqual([expect.stringContaining('missing')]);
+    },
+  );
 
   it('does without a damaged snapshot, and keeps the one before it', async () => {
     await saveThrough(3);
@@ -224,7 +239,7 @@ describe('the upkeep', () => {
     expect(await verdict()).toMatchObject({ ok: true, files: 261 });
     await tidy(dir, { keepMs: undefined, nowMs: Date.now() + 2 * HOUR_MS });
 
-    expect(readdirSync(dir)).toHaveLength(5);
+    expect(readdirSync(dir)).toHaveLength(6);
     expect(await restored(new Date(100_000))).toBe('100');
     expect(await verdict()).toMatchObject({ ok: true, ranges: ['1-260'] });
   });

@@ -31,7 +31,7 @@ export function eventText(event: BackupEvent): string {
     case 'stopped':
       return `The backup ends with index ${event.index}.`;
     case 'gap':
-      return `Entries ${event.from} to ${event.to} are missing: the nodes that answer no longer have the first of them.`;
+      return `Indexes ${event.from} to ${event.to} are missing: the nodes that answer no longer have the next entry.`;
     case 'waiting':
       return `Waiting for the cluster: ${harmlessLine(event.reason)}`;
     default:

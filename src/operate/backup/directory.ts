@@ -23,6 +23,10 @@ export interface Backup {
   readonly dir: string;
   readonly snapshots: readonly SnapshotFile[];
   readonly entries: readonly EntriesFile[];
+  /** The last of these is the index of the oldest snapshot that has to be there. */
+  readonly starts: readonly { readonly path: string; readonly index: number }[];
+  /** Entries that the backup never got. It continued with a snapshot of `last`. */
+  readonly gaps: readonly Omit<EntriesFile, 'isMerged'>[];
   /** Of the nodes that were seen in the cluster. */
   readonly incarnations: readonly string[];
   /** Paths of files that are being written, or were left by a process that was killed. */
@@ -38,8 +42,10 @@ export interface Span {
 
 const SNAPSHOT_NAME = /^(\d{20})\.snapshot$/;
 const ENTRIES_NAME = /^(\d{20})-(\d{20})(\.merged)?\.entries\.gz$/;
+const START_NAME = /^(\d{20})\.start$/;
+const GAP_NAME = /^(\d{20})-(\d{20})\.gap$/;
 const INCARNATION_NAME = /^(.+)\.incarnation$/;
-const UNFINISHED_NAME = /\.(snapshot|entries\.gz|incarnation)\.[0-9a-f]{8}\.new$/;
+const UNFINISHED_NAME = /\.(snapshot|entries\.gz|start|gap|incarnation)\.[0-9a-f]{8}\.new$/;
 
 const digits = (index: number) => String(index).padStart(20, '0');
 
@@ -49,6 +55,14 @@ export function snapshotPath(dir: string, index: number): string {
 
 export function entriesPath(dir: string, { first, last, isMerged }: Omit<EntriesFile, 'path'>): string {
   return join(dir, `${digits(first)}-${digits(last)}${isMerged ? '.merged' : ''}.entries.gz`);
+}
+
+export function startPath(dir: string, index: number): string {
+  return join(dir, `${digits(index)}.start`);
+}
+
+export function gapPath(dir: string, first: number, last: number): string {
+  return join(dir, `${digits(first)}-${digits(last)}.gap`);
 }
 
 export function incarnationPath(dir: string, incarnation: string): string {
@@ -71,6 +85,12 @@ export async function readBackup(dir: string): Promise<Backup> {
       first: Number(first),
       last: Number(last),
       isMerged: merged !== undefined,
+    })),
+    starts: named(START_NAME).map(([name, index]) => ({ path: join(dir, name), index: Number(index) })),
+    gaps: named(GAP_NAME).map(([name, first, last]) => ({
+      path: join(dir, name),
+      first: Number(first),
+      last: Number(last),
     })),
     incarnations: named(INCARNATION_NAME).map(([, name = '']) => name),
     unfinished: named(UNFINISHED_NAME).map(({ input }) => join(dir, input)),

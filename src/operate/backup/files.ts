@@ -13,7 +13,14 @@ import { otherVersion } from '../../lib/other-version.ts';
 import { decodeEntries } from '../../logfmt/frame.ts';
 import { decodePayload, type Entry, timeOf } from '../../raft/model/entry.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
-import { type EntriesFile, entriesPath, type SnapshotFile, snapshotPath } from './directory.ts';
+import {
+  type EntriesFile,
+  entriesPath,
+  readBackup,
+  type SnapshotFile,
+  snapshotPath,
+  startPath,
+} from './directory.ts';
 
 const FORMAT = 'raft-backup';
 const VERSION = 1;
@@ -102,7 +109,10 @@ export async function writeSnapshot(dir: string, pieces: AsyncIterable<Uint8Arra
       return path;
     },
   });
-  return present(info, 'what was checked');
+  const saved = present(info, 'what was checked');
+  const { starts, snapshots } = await readBackup(dir);
+  if (starts.length === 0) await writeMarker(startPath(dir, (snapshots[0] ?? saved).index));
+  return saved;
 }
 
 /** An empty file that records a fact in its name, so that no file ever has to change. */

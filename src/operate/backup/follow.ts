@@ -8,7 +8,7 @@ import { CLIENT_TIMEOUT_MS, LOG_PAGE_BYTES_MAX } from '../../lib/limits.ts';
 import { shellWord } from '../../lib/shell-word.ts';
 import type { Entry } from '../../raft/model/entry.ts';
 import { type FoundCluster, requireLeader, viewCluster } from '../cluster-view.ts';
-import { readBackup, spansOf } from './directory.ts';
+import { gapPath, lastIndexOf, readBackup, spansOf } from './directory.ts';
 import {
   damageOf,
   endOf,
@@ -17,6 +17,7 @@ import {
   readSnapshotInfo,
   timeOfEntry,
   writeEntries,
+  writeMarker,
   writeSnapshot,
 } from './files.ts';
 import { otherCluster, recognizeNodes } from './identity.ts';
@@ -38,7 +39,7 @@ const READ_BACK_MS = 3_600_000;
 export type BackupEvent =
   /** `following` and `stopped`: it has everything up to this index. */
   | { readonly type: 'snapshot' | 'following' | 'stopped'; readonly index: number }
-  /** No node has these entries any more. */
+  /** The states after these indexes cannot be restored. */
   | { readonly type: 'gap'; readonly from: number; readonly to: number }
   | { readonly type: 'waiting'; readonly reason: string };
 
@@ -83,10 +84,12 @@ export async function followCluster(found: FoundCluster, options: FollowOptions)
   }
 }
 
-/** The end of the last entries. A snapshot behind them was taken while they were still being fetched. */
+/** The end of the last entries. Unless a gap is recorded, a later snapshot was taken while they were being fetched. */
 async function endIn(dir: string): Promise<End | undefined> {
-  const [last, before] = spansOf(await readBackup(dir)).toReversed();
-  const span = last?.files.length === 0 ? (before ?? last) : last;
+  const backup = await readBackup(dir);
+  const [last, before] = spansOf(backup).toReversed();
+  const isAhead = last?.files.length === 0 && !backup.gaps.some((gap) => gap.last === last.last);
+  const span = isAhead ? (before ?? last) : last;
   if (span === undefined) return undefined;
   const file = span.files.at(-1);
   try {
@@ -125,6 +128,9 @@ class Follower {
       [this.#follow(through, stop), this.#maintain(stop)].map((work) => work.finally(() => ended.abort())),
     );
     if (this.#options.isOnce === true) await this.#upkeep();
+    // A new snapshot can be ahead of the entries.
+    const last = lastIndexOf(await readBackup(this.#options.dir));
+    if (last > (this.#end?.index ?? last)) await this.#follow(last, this.#options.stop);
     if (this.#end !== undefined) this.#options.report({ type: 'stopped', index: this.#end.index });
   }
 
@@ -165,9 +171,15 @@ class Follower {
   async #skipGap(after: number): Promise<void> {
     const { dir, report } = this.#options;
     await recognizeNodes(dir, await this.#source.findMembers());
-    const saved = (await readBackup(dir)).snapshots.findLast(({ index }) => index > after);
-    this.#end = await (saved === undefined ? this.#snapshot() : readSnapshotInfo(saved));
-    if (saved === undefined) report({ type: 'gap', from: after + 1, to: this.#end.index });
+    const { snapshots, entries } = await readBackup(dir);
+    // Files can follow one that was lost. That loss is not a gap.
+    const from = entries.reduce((highest, { last }) => Math.max(highest, last), after) + 1;
+    const file = snapshots.findLast(({ index }) => index >= from);
+    const saved = file && (await readSnapshotInfo(file).catch(damageOf));
+    const end = saved === undefined || saved instanceof RaftError ? await this.#snapshot() : saved;
+    if (from <= end.index) await writeMarker(gapPath(dir, from, end.index));
+    if (from < end.index) report({ type: 'gap', from, to: end.index - 1 });
+    this.#end = end;
   }
 
   async #recognize(): Promise<void> {

@@ -10,8 +10,9 @@ import {
   type Span,
   spanFrom,
   spansOf,
+  startPath,
 } from './directory.ts';
-import { damageOf, type Entries, readEntries, readSnapshotInfo, writeEntries } from './files.ts';
+import { damageOf, type Entries, readEntries, readSnapshotInfo, writeEntries, writeMarker } from './files.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -69,14 +70,20 @@ export async function tidy(dir: string, { keepMs, nowMs }: UpkeepOptions): Promi
 }
 
 /** Keeps the last snapshot before a time, and all that follows it. */
-async function deleteBefore({ snapshots, entries }: Backup, timeMs: number): Promise<void> {
+async function deleteBefore(
+  { dir, snapshots, entries, starts, gaps }: Backup,
+  timeMs: number,
+): Promise<void> {
   for (const base of snapshots.toReversed()) {
+    if (!(await isOlder(base.path, timeMs))) continue;
     const old = [
-      ...snapshots.filter(({ index }) => index < base.index),
-      ...entries.filter(({ last }) => last <= base.index),
+      ...[...snapshots, ...starts].filter(({ index }) => index < base.index),
+      ...[...entries, ...gaps].filter(({ last }) => last <= base.index),
     ];
     if (old.length === 0) return;
-    if (!(await isOlder(base.path, timeMs)) || !(await isWhole(readSnapshotInfo(base)))) continue;
+    if (!(await isWhole(readSnapshotInfo(base)))) continue;
+    // First, so that the deleted files never count as lost.
+    await writeMarker(startPath(dir, base.index));
     for (const { path } of old) await rm(path, { force: true });
     return;
   }

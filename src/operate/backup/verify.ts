@@ -1,6 +1,6 @@
 import { asRaftError } from '../../lib/errors.ts';
 import { type BackupContents, contentsOf } from './contents.ts';
-import { type Backup, type EntriesFile, lastIndexOf, type SnapshotFile } from './directory.ts';
+import { type Backup, type EntriesFile, lastIndexOf, type SnapshotFile, snapshotPath } from './directory.ts';
 import { damaged, damageOf, readEntries, readSnapshot } from './files.ts';
 import { BackupReplay } from './replay.ts';
 import { bytesOf } from './upkeep.ts';
@@ -102,14 +102,20 @@ class Verification {
   }
 }
 
-/** After a gap, a backup always continues with a snapshot. Entries without one before them show that a file was lost. */
-function missingFiles({ snapshots, entries }: Backup): readonly string[] {
-  const problems: string[] = [];
-  let reached = snapshots[0]?.index ?? 0;
-  for (const { first, last } of entries) {
-    if (first > reached + 1 && !snapshots.some(({ index }) => index === first - 1))
-      problems.push(`A file is missing between index ${reached} and ${first}.`);
+/** From the start on, each entry is in a file or in a recorded gap. The start and the end of each gap have a snapshot. */
+function missingFiles({ dir, snapshots, entries, starts, gaps }: Backup): readonly string[] {
+  const start = (starts.at(-1) ?? snapshots[0])?.index ?? 0;
+  const problems = [start, ...gaps.map(({ last }) => last)]
+    .filter((needed) => needed >= start && !snapshots.some(({ index }) => index === needed))
+    .map((index) => `${snapshotPath(dir, index)} is missing.`);
+  let reached = start;
+  for (const { first, last } of [...entries, ...gaps].sort((a, b) => a.first - b.first)) {
+    if (first > reached + 1) problems.push(`A file is missing between index ${reached} and ${first}.`);
     reached = Math.max(reached, last);
   }
+  if (reached < (snapshots.at(-1)?.index ?? 0))
+    problems.push(
+      `The entries between index ${reached} and the last snapshot are missing: a file was lost, or the backup has not fetched them yet.`,
+    );
   return problems;
 }
