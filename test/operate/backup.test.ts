@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { parseKeep } from '../../src/cli/backup/arguments.ts';
@@ -170,6 +170,11 @@ describe('a backup', () => {
       expect((await verdict()).problems).toEqual([expect.stringContaining('missing')]);
     },
   );
+
+  it('can be read only by its owner', async () => {
+    for (const path of [await saveThrough(3), await saveSnapshot()])
+      expect(statSync(path).mode & 0o777).toBe(0o600);
+  });
 
   it('does without a damaged snapshot, and keeps the one before it', async () => {
     await saveThrough(3);

@@ -32,6 +32,8 @@ export function eventText(event: BackupEvent): string {
       return `The backup ends with index ${event.index}.`;
     case 'gap':
       return `Indexes ${event.from} to ${event.to} are missing: the nodes that answer no longer have the next entry.`;
+    case 'snapshot-failed':
+      return `Could not save a snapshot, and will try again: ${harmlessLine(event.reason)}`;
     case 'waiting':
       return `Waiting for the cluster: ${harmlessLine(event.reason)}`;
     default:

@@ -172,7 +172,7 @@ async function write(
   options?: WholeFileOptions,
 ): Promise<void> {
   try {
-    await writeWhole(path, pieces, options);
+    await writeWhole(path, pieces, { ...options, mode: 0o600 });
   } catch (error) {
     if (error instanceof RaftError) throw error;
     // Another process follows the cluster, too. The same name has the same entries.

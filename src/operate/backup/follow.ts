@@ -41,7 +41,7 @@ export type BackupEvent =
   | { readonly type: 'snapshot' | 'following' | 'stopped'; readonly index: number }
   /** The states after these indexes cannot be restored. */
   | { readonly type: 'gap'; readonly from: number; readonly to: number }
-  | { readonly type: 'waiting'; readonly reason: string };
+  | { readonly type: 'waiting' | 'snapshot-failed'; readonly reason: string };
 
 export interface FollowOptions {
   readonly dir: string;
@@ -222,9 +222,7 @@ class Follower {
   async #maintain(stop: AbortSignal): Promise<void> {
     const pauseMs = Math.min(UPKEEP_MS, (this.#options.keepMs ?? Number.POSITIVE_INFINITY) / 2);
     for (await pause(pauseMs, stop); !stop.aborted; await pause(pauseMs, stop))
-      await this.#upkeep().catch((error: unknown) => {
-        if (!isOutage(error)) throw error;
-      });
+      await this.#upkeep().catch(outageOf);
   }
 
   async #upkeep(): Promise<void> {
@@ -233,7 +231,13 @@ class Follower {
     if (!this.#isRecognized) return;
     await this.#recognize();
     const readsFiles = performance.now() - this.#readBackMs >= READ_BACK_MS;
-    if (await isSnapshotDue(dir, { keepMs, nowMs: Date.now() }, { readsFiles })) await this.#snapshot();
+    if (await isSnapshotDue(dir, { keepMs, nowMs: Date.now() }, { readsFiles }))
+      await this.#snapshot().catch((error: unknown) => {
+        // In the other cases, the error ends the command.
+        if (isOutage(error) && this.#options.isOnce !== true)
+          this.#options.report({ type: 'snapshot-failed', reason: error.message });
+        throw error;
+      });
     if (readsFiles) this.#readBackMs = performance.now();
   }
 }
