@@ -1,3 +1,5 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { isOutage, RETRY_MS } from '../../client/coordination/store.ts';
 import { type FetchedLog, fetchLog } from '../../client/fetch-log.ts';
 import { fetchSnapshot } from '../../client/fetch-snapshot.ts';
 import { Agents, ExpectedCluster } from '../../http/agents.ts';
@@ -6,8 +8,11 @@ import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { type ClusterView, type FoundCluster, viewCluster } from '../cluster-view.ts';
 
-/** A node that sends nothing for this long is left for the next one, in milliseconds. If all are that slow, it doubles. */
+/** A node that sends nothing for this long is left for the next one, in milliseconds. If no other one serves, it doubles. */
 const SILENCE_MS = { min: 500, max: 16_000 } as const;
+
+/** How long to wait for a node that may still have entries that the others have deleted, in milliseconds. */
+const AWAY_MS = 10_000;
 
 /** The nodes from which a backup reads. It stays with one as long as that has what is committed. */
 export class BackupSource {
@@ -17,6 +22,7 @@ export class BackupSource {
   #silenceMs: number = SILENCE_MS.min;
   /** The highest index that a node has called committed. */
   #commitIndex = 0;
+  #compactedSinceMs: number | undefined;
 
   constructor(found: FoundCluster, view: ClusterView) {
     this.#found = found;
@@ -26,6 +32,21 @@ export class BackupSource {
 
   /** The entries from an index on; none if there are no more. Errors: `compacted` if no node that answers has them. */
   async read(from: number): Promise<FetchedLog> {
+    for (;;) {
+      const result = await this.#askEach(from);
+      if (!Array.isArray(result)) {
+        this.#compactedSinceMs = undefined;
+        return result;
+      }
+      const failure = mostTelling(result);
+      if (failure.code !== 'compacted' || !result.some(isOutage)) throw failure;
+      this.#compactedSinceMs ??= performance.now();
+      if (performance.now() - this.#compactedSinceMs >= AWAY_MS) throw failure;
+      await delay(RETRY_MS);
+    }
+  }
+
+  async #askEach(from: number): Promise<FetchedLog | RaftError[]> {
     const failures: RaftError[] = [];
     for (const server of [...this.#servers]) {
       const beganMs = performance.now();
@@ -41,9 +62,9 @@ export class BackupSource {
       if (performance.now() - beganMs < SILENCE_MS.min) this.#silenceMs = SILENCE_MS.min;
       return page;
     }
-    if (failures.every(({ code }) => code === 'unreachable'))
+    if (failures.some(({ code }) => code === 'unreachable'))
       this.#silenceMs = Math.min(2 * this.#silenceMs, SILENCE_MS.max);
-    throw mostTelling(failures);
+    return failures;
   }
 
   snapshot(): AsyncIterable<Uint8Array> {
