@@ -237,6 +237,14 @@ describe('the upkeep', () => {
     expect(await isDue()).toBe(true);
   });
 
+  it('merges the small files before a large one', async () => {
+    for (const last of [2, 3, 10_000, 10_001, 10_002]) await saveThrough(last);
+    await tidy(dir, { keepMs: undefined, nowMs: Date.now() });
+    expect((await readBackup(dir)).entries.filter(({ isMerged }) => isMerged)).toMatchObject([
+      { first: 2, last: 3 },
+    ]);
+  });
+
   it('merges small files, and deletes them only an hour later', async () => {
     while (position.index < 260) await saveThrough(position.index + 1);
     writeFileSync(`${snapshotPath(dir, 0)}.0123abcd.new`, '');

@@ -102,11 +102,17 @@ async function deleteMerged({ entries }: Backup, timeMs: number): Promise<void> 
 }
 
 async function mergeSmall(dir: string, files: readonly EntriesFile[]): Promise<void> {
-  let run: EntriesFile[] = [];
+  const run: EntriesFile[] = [];
+  const flush = async (): Promise<void> => {
+    const small = run.splice(0);
+    if (small.length > 1) await merge(dir, small).catch(damageOf);
+  };
   for (const file of files) {
-    if (file.first !== (run.at(-1)?.last ?? 0) + 1) run = [];
-    if (!file.isMerged && (await statOf(file.path)).size < SMALL_FILE_BYTES) run.push(file);
-    if (run.length === MERGED_FILES) await merge(dir, run.splice(0)).catch(damageOf);
+    const isSmall = !file.isMerged && (await statOf(file.path)).size < SMALL_FILE_BYTES;
+    // This run cannot grow any more.
+    if (!isSmall || file.first !== (run.at(-1)?.last ?? 0) + 1) await flush();
+    if (isSmall) run.push(file);
+    if (run.length === MERGED_FILES) await flush();
   }
 }
 
