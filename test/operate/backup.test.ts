@@ -6,7 +6,13 @@ import { requireState } from '../../src/cli/snapshot-argument.ts';
 import { concatBytes, textOf, utf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
-import { entriesPath, gapPath, readBackup, snapshotPath } from '../../src/operate/backup/directory.ts';
+import {
+  entriesPath,
+  gapPath,
+  readBackup,
+  requireBackupOrEmpty,
+  snapshotPath,
+} from '../../src/operate/backup/directory.ts';
 import { writeEntries, writeMarker, writeSnapshot } from '../../src/operate/backup/files.ts';
 import { restoringTransaction } from '../../src/operate/backup/restore-keys.ts';
 import { indexAt, stateAt } from '../../src/operate/backup/state-at.ts';
@@ -174,6 +180,13 @@ describe('a backup', () => {
   it('can be read only by its owner', async () => {
     for (const path of [await saveThrough(3), await saveSnapshot()])
       expect(statSync(path).mode & 0o777).toBe(0o600);
+  });
+
+  it('does not begin among the snapshots of a node', async () => {
+    const other = temporaryDirectory();
+    for (const path of [dir, other]) await requireBackupOrEmpty(path);
+    writeFileSync(snapshotPath(other, 1), readFileSync(snapshotPath(dir, 1)));
+    await expect(requireBackupOrEmpty(other)).rejects.toThrow('not a backup');
   });
 
   it('does without a damaged snapshot, and keeps the one before it', async () => {

@@ -69,11 +69,15 @@ export function incarnationPath(dir: string, incarnation: string): string {
   return join(dir, `${incarnation}.incarnation`);
 }
 
-/** Ignores other files. Errors: those of `unreadable`. */
-export async function readBackup(dir: string): Promise<Backup> {
-  const names = await readdir(dir).catch((cause: unknown) => {
+function namesIn(dir: string): Promise<string[]> {
+  return readdir(dir).catch((cause: unknown) => {
     throw unreadable(dir, cause);
   });
+}
+
+/** Ignores other files. Errors: those of `unreadable`. */
+export async function readBackup(dir: string): Promise<Backup> {
+  const names = await namesIn(dir);
   names.sort();
   const named = (pattern: RegExp) =>
     names.map((name) => pattern.exec(name)).filter((match) => match !== null);
@@ -108,6 +112,19 @@ export async function requireBackup(dir: string): Promise<Backup> {
       suggestions: ['raft backup --help'],
     },
   );
+}
+
+/** Snapshots alone do not make a backup: those of a node have the same names, and `--keep` would delete them. */
+export async function requireBackupOrEmpty(dir: string): Promise<void> {
+  const names = await namesIn(dir);
+  if (names.some((name) => [INCARNATION_NAME, START_NAME, ENTRIES_NAME].some((own) => own.test(name))))
+    return;
+  // A new volume can have lost+found and hidden files.
+  if (names.every((name) => name === 'lost+found' || name.startsWith('.') || UNFINISHED_NAME.test(name)))
+    return;
+  throw new RaftError('configuration', `${dir} is not empty, and it is not a backup.`, {
+    suggestions: ['Choose a new or empty directory.'],
+  });
 }
 
 export function without(backup: Backup, file: object): Backup {

@@ -8,7 +8,7 @@ import { CLIENT_TIMEOUT_MS, LOG_PAGE_BYTES_MAX } from '../../lib/limits.ts';
 import { shellWord } from '../../lib/shell-word.ts';
 import type { Entry } from '../../raft/model/entry.ts';
 import { type FoundCluster, requireLeader, viewCluster } from '../cluster-view.ts';
-import { gapPath, lastIndexOf, readBackup, spansOf } from './directory.ts';
+import { gapPath, lastIndexOf, readBackup, requireBackupOrEmpty, spansOf } from './directory.ts';
 import {
   damageOf,
   endOf,
@@ -71,6 +71,7 @@ export async function followCluster(found: FoundCluster, options: FollowOptions)
   await makeDirectories(dir).catch((cause: unknown) => {
     throw unwritable(dir, cause);
   });
+  await requireBackupOrEmpty(dir);
   const end = await endIn(dir);
   if (end !== undefined && end.clusterId !== clusterId)
     throw otherCluster(dir, `its id is ${end.clusterId}, not ${clusterId}`);
