@@ -8,7 +8,7 @@ import { ignoredFlags } from '../../cli/node/ignored-flags.ts';
 import { outputLine } from '../../cli/node/output-line.ts';
 import { prose } from '../../cli/prose.ts';
 import { signalExitCode } from '../../cli/signals.ts';
-import { momentFlags, requireState } from '../../cli/snapshot-argument.ts';
+import { momentFlags, momentWords, requireState } from '../../cli/snapshot-argument.ts';
 import { STREAM } from '../../cli/values.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
@@ -104,7 +104,7 @@ nodes keep running.`;
     if (ignored !== undefined) this.note(ignored);
     if (snapshot !== undefined) {
       await restoreAll(prepared, snapshot);
-      this.#source = `the state of ${flags.restore === STREAM ? 'the snapshot' : flags.restore}`;
+      this.#source = `the state of ${flags.restore === STREAM ? 'the snapshot' : flags.restore} after ${momentWords(snapshot)}`;
     }
     const cluster = await markEstablished(prepared);
     await forgetLinkFaults(cluster);

@@ -7,14 +7,13 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { SEE_HELP } from '../../cli/failure.ts';
 import { withClient } from '../../cli/find-cluster.ts';
 import { directory, serverFlags, timeoutFlags } from '../../cli/flags.ts';
-import { transact } from '../../cli/kv.ts';
 import { certificateCommands, startCommand } from '../../cli/node/start.ts';
 import { prose } from '../../cli/prose.ts';
 import { momentFlags, momentWords, requireState, snapshotArgument } from '../../cli/snapshot-argument.ts';
 import { parsePeers, usage } from '../../cli/values.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { counted } from '../../lib/counted.ts';
-import { compareKeys, restoringTransaction } from '../../operate/backup/restore-keys.ts';
+import { compareKeys, restoringTransaction, writeKeysBack } from '../../operate/backup/restore-keys.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 
@@ -83,7 +82,7 @@ transaction, which fails with exit code 3 if one of its keys changes meanwhile. 
   }
 
   async #writeBack(client: RaftClient, snapshot: Snapshot, prefix: string, isDryRun: boolean): Promise<void> {
-    const { changes, leased } = await compareKeys(client, snapshot, prefix);
+    const { changes, leased, hasKeys } = await compareKeys(client, snapshot, prefix);
     this.continueWithoutOutput();
     for (const change of changes) this.print(differenceLine(change));
     if (leased.length > 0) this.print(`Left alone: ${counted(leased.length, 'key')} with a lease.`);
@@ -91,11 +90,13 @@ transaction, which fails with exit code 3 if one of its keys changes meanwhile. 
     const written =
       isDryRun || changes.length === 0
         ? undefined
-        : await this.whileSent(() => transact(client, transaction));
+        : await this.whileSent(() => writeKeysBack(client, transaction));
     const what = `${counted(changes.length, 'key')} to the state after ${momentWords(snapshot)}`;
     this.printResult(
       { index: snapshot.info.index, changes, leased, writtenAt: written?.index ?? null },
       () => {
+        if (!hasKeys)
+          return `There are no keys with this prefix, either now or after ${momentWords(snapshot)}.`;
         if (changes.length === 0)
           return `No key with this prefix has to change for the state after ${momentWords(snapshot)}.`;
         return written === undefined

@@ -22,6 +22,8 @@ export interface KeyComparison {
   readonly changes: readonly KeyDifference[];
   /** Keys that differ, but have a lease here or there. They say who is alive, which a backup cannot know. */
   readonly leased: readonly string[];
+  /** Whether any key has the prefix, here or there. */
+  readonly hasKeys: boolean;
 }
 
 export async function compareKeys(
@@ -37,6 +39,7 @@ export async function compareKeys(
   const differences = new Map<string, KeyDifference>();
   for (const { key, value } of items)
     if (key.startsWith(prefix)) differences.set(key, { key, now: null, index: null, restored: value });
+  const savedCount = differences.size;
   for await (const { key, value, index, lease } of listItems(client, { prefix })) {
     const restored = differences.get(key)?.restored ?? null;
     if (lease !== undefined) leased.add(key);
@@ -45,6 +48,7 @@ export async function compareKeys(
   }
   const sorted = [...differences.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   return {
+    hasKeys: savedCount > 0 || sorted.length > 0,
     changes: sorted.filter(({ key }) => !leased.has(key)),
     leased: sorted.map(({ key }) => key).filter((key) => leased.has(key)),
   };
@@ -77,5 +81,21 @@ export function restoringTransaction(differences: readonly KeyDifference[]): Tra
     {
       suggestions: ['Choose a longer --prefix, or restore a new cluster.'],
     },
+  );
+}
+
+/** Sends a `restoringTransaction`. Throws `answered-no` if one of its keys has changed. */
+export async function writeKeysBack(
+  client: RaftClient,
+  transaction: Transaction,
+): Promise<{ readonly index: number }> {
+  const result = await client.transaction(transaction);
+  if (result.applied) return result;
+  const [first, ...others] = result.failed.flatMap((condition) => ('key' in condition ? condition.key : []));
+  const more = others.length === 0 ? '' : ` and ${counted(others.length, 'other')}`;
+  throw new RaftError(
+    'answered-no',
+    `The key ${JSON.stringify(first)}${more} changed meanwhile. The restore changed nothing.`,
+    { suggestions: ['Try again.'] },
   );
 }
