@@ -1,0 +1,45 @@
+import { once } from 'node:events';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { HEADERS } from '../../src/http/paths.ts';
+import { BackupSource } from '../../src/operate/backup/source.ts';
+import { viewOf } from '../../src/operate/cluster-view.ts';
+
+async function sourceOf(...listeners: RequestListener[]): Promise<BackupSource> {
+  const servers: string[] = [];
+  for (const listener of listeners) {
+    const server = createServer(listener).listen(0, '127.0.0.1');
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+    servers.push(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  }
+  const view = viewOf(
+    servers.map((url) => ({ url, status: undefined })),
+    servers.map((url, at) => ({ id: String(at + 1), name: null, url })),
+  );
+  const source = new BackupSource({ servers, cluster: undefined, credentials: undefined }, view);
+  onTestFinished(() => source.close());
+  return source;
+}
+
+const compacted: RequestListener = (_, response) =>
+  response.writeHead(410).end(JSON.stringify({ error: { code: 'compacted', message: 'Gone.' } }));
+
+it.each([
+  ['waits for a node that is briefly away', 2, 'served'],
+  ['accepts a gap if that node stays away', Number.POSITIVE_INFINITY, 'compacted'],
+])('a backup %s', async (_, failures, outcome) => {
+  let asked = 0;
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => 4_000 * asked);
+  onTestFinished(() => clock.mockRestore());
+  const source = await sourceOf(compacted, (_, response) =>
+    asked++ < failures ? response.destroy() : response.writeHead(200, { [HEADERS.commitIndex]: 4 }).end(),
+  );
+  expect(
+    await source.read(5).then(
+      () => 'served',
+      (error) => error.code,
+    ),
+  ).toBe(outcome);
+});
