@@ -8,7 +8,9 @@ export function reservationIn(body: Uint8Array): ReservationRequest {
   const json = jsonIn(body);
   const [text, ttlMs, owner] = ['id', 'ttlMs', 'owner'].map((name) => field(json, name));
   const id = typeof text === 'string' ? parseNodeId(text) : undefined;
-  if (id !== undefined && typeof ttlMs === 'number' && typeof owner === 'string') return { id, ttlMs, owner };
+  const isShared = field(json, 'isShared') === true;
+  if (id !== undefined && typeof ttlMs === 'number' && typeof owner === 'string')
+    return { id, ttlMs, owner, isShared };
   throw new RaftError('bad-request', 'Expected {"id":"2","ttlMs":600000,"owner":"a name of this request"}.');
 }
 

@@ -19,6 +19,10 @@ const RETRY_MS = 250;
 export interface StopOptions {
   /** Reserves the stop for this long, in milliseconds. */
   readonly reserveMs?: number | undefined;
+  /** Whether to go ahead if this owner has already reserved the same node. Default: no. */
+  readonly sharesWith?: (owner: string) => boolean;
+  /** Begins the name of the owner. */
+  readonly ownerPrefix?: string;
   /** How long to ask again while the answer is no. */
   readonly waitMs?: number | undefined;
 }
@@ -39,14 +43,15 @@ interface StopRequest extends Omit<StopPermit, 'index'> {
 export async function mayStop(
   found: FoundCluster,
   node: string,
-  { reserveMs, waitMs = 0 }: StopOptions = {},
+  options: StopOptions = {},
 ): Promise<StopPermit> {
+  const { waitMs = 0, ownerPrefix = '' } = options;
   const beganMs = performance.now();
   // With this name, a request that is sent again gets the reservation of the first one.
-  const owner = `${hostname()}:${process.pid}:${randomBytes(2).toString('hex')}`;
+  const owner = `${ownerPrefix}${hostname()}:${process.pid}:${randomBytes(2).toString('hex')}`;
   for (;;) {
     try {
-      return await withRequest(found, node, (request) => ask(request, owner, reserveMs));
+      return await withRequest(found, node, (request) => ask(request, owner, options));
     } catch (error) {
       const isNo = asRaftError(error).code === 'quorum-at-risk';
       const patienceMs = isNo ? waitMs : Math.max(waitMs, 2 * CLIENT_TIMEOUT_MS);
@@ -56,12 +61,18 @@ export async function mayStop(
   }
 }
 
-/** Ends the reservation of a node. `index` is null if it had none. */
+/** Ends the reservations of a node. `index` is null if it had none. */
 export function releaseStop(found: FoundCluster, node: string): Promise<StopPermit> {
   return withRequest(found, node, async ({ client, id, name }) => {
-    const own = (await reservations(client)).get(id);
-    if (own !== undefined) await client.command(JSON.stringify({ op: 'release', lease: own.lease }));
-    return { id, name, index: own?.token ?? null };
+    const first = (await reservations(client)).get(id);
+    let own = first;
+    while (own !== undefined) {
+      const { index } = await client.command(JSON.stringify({ op: 'release', lease: own.lease }));
+      const next = (await reservations(client)).get(id);
+      // A shared one has moved up. A later one belongs to a script that has waited for this release.
+      own = next !== undefined && next.lease < index ? next : undefined;
+    }
+    return { id, name, index: first?.lease ?? null };
   });
 }
 
@@ -85,7 +96,7 @@ async function withRequest<T>(
 async function ask(
   { found, client, id, name }: StopRequest,
   owner: string,
-  ttlMs: number | undefined,
+  { reserveMs: ttlMs, sharesWith }: StopOptions,
 ): Promise<StopPermit> {
   const observation = await observeCluster(found);
   const hasLocks = (observation.leader?.stats.locks?.count ?? 0) > 0;
@@ -93,9 +104,11 @@ async function ask(
   const why = whyNotStop(observation, id, { reserved: [...reserved.keys()] });
   if (why !== undefined) throw mustNotStop(name, why);
   if (ttlMs === undefined) return { id, name, index: null };
-  const { index, ...absences } = await client.reserveStop({ id: nodeId(id), ttlMs, owner });
+  const holder = reserved.get(id);
+  const isShared = holder !== undefined && sharesWith?.(holder.owner) === true;
+  const { index, ...absences } = await client.reserveStop({ id: nodeId(id), ttlMs, owner, isShared });
   if (index !== null) return { id, name, index };
-  if (absences.reserved.includes(id))
+  if (!isShared && absences.reserved.includes(id))
     throw new RaftError('quorum-at-risk', `The stop of ${name} is already reserved.`, {
       suggestions: [
         `raft lock --list ${RESERVATION_PREFIX}   # shows by whom`,

@@ -127,6 +127,8 @@ export interface ReservationRequest {
   readonly ttlMs: number;
   /** Who asks. A request that is repeated with the same name gets the same reservation. */
   readonly owner: string;
+  /** Also if the node is already reserved. It then stays reserved until both reservations have ended. */
+  readonly isShared?: boolean;
 }
 
 export interface ReservationResult {

@@ -61,3 +61,20 @@ it('a reservation lasts until its node has been away and is back', async () => {
   await run(3_000);
   expect(reservations()).toBe(0);
 });
+
+const share = ({ id }: SimNode) =>
+  outcomeOf(cluster, serverOf(leader).reserveStop({ id, ttlMs: 20_000, owner: 'restart', isShared: true }));
+
+it('a shared reservation outlasts the first one', async () => {
+  await granted([follower(0)]);
+  await run(15_000);
+  expect(await share(follower(0))).toMatchObject({ index: expect.any(Number) });
+  await run(10_000);
+  expect(await granted([follower(1), follower(2)])).toBe(1);
+});
+
+it('a reservation is not shared if the stop is no longer safe', async () => {
+  await granted([follower(0), follower(1)]);
+  cluster.kill(follower(2));
+  expect(await share(follower(0))).toMatchObject({ index: null });
+});

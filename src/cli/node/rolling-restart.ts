@@ -6,7 +6,7 @@ import { foundIn, requireLeader, viewCluster } from '../../operate/cluster-view.
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 import { until } from '../../operate/local/until.ts';
-import { mayStop } from '../../operate/may-stop.ts';
+import { mayStop, type StopOptions, type StopPermit } from '../../operate/may-stop.ts';
 import { startStopped } from './actions.ts';
 
 /** A majority of two is two, so that none may stop. */
@@ -14,6 +14,8 @@ const VOTERS_MIN = 3;
 
 /** If this command dies, its reservation ends after this time, in milliseconds. */
 const RESERVE_MS = 120_000;
+
+const OWNER_PREFIX = 'restart:';
 
 /**
  * Restarts members with this program, and yields each when it has caught up. Those that do not answer come first, and the
@@ -24,8 +26,7 @@ export async function* restartInTurn(
   nodes: readonly ClusterNode[],
   waitMs: number,
 ): AsyncGenerator<ClusterNode, void> {
-  const found = foundIn(cluster);
-  const view = await viewCluster(found, CLIENT_TIMEOUT_MS);
+  const view = await viewCluster(foundIn(cluster), CLIENT_TIMEOUT_MS);
   const { id: leaderId, members } = requireLeader(view);
   const voters = members.filter(({ part }) => part !== 'learner');
   if (voters.length < VOTERS_MIN && nodes.some(({ id }) => voters.some((voter) => voter.id === id)))
@@ -40,16 +41,27 @@ export async function* restartInTurn(
     Number(view.answers.some(({ status }) => status?.id === id)) + Number(id === leaderId);
   const turns = members.toSorted((a, b) => rank(a.id) - rank(b.id));
   for (const node of turns.flatMap((member) => nodes.filter(({ id }) => id === member.id))) {
-    await mayStop(found, node.id, { waitMs, reserveMs: RESERVE_MS }).catch((error: unknown) => {
-      // During an upgrade, or with another state machine.
-      if (asRaftError(error).code === 'unsupported') return mayStop(found, node.id, { waitMs });
-      throw error;
-    });
+    await reserve(cluster, node, { waitMs });
     await stopNodes([node]);
     await startStopped(cluster.dir, [node.name]);
     await caughtUp(cluster, node, waitMs);
     yield node;
   }
+}
+
+function reserve(cluster: Cluster, { id }: ClusterNode, options: StopOptions): Promise<StopPermit> {
+  const found = foundIn(cluster);
+  return mayStop(found, id, {
+    ...options,
+    reserveMs: RESERVE_MS,
+    ownerPrefix: OWNER_PREFIX,
+    // Of two restarts, one would stop the process that the other is starting.
+    sharesWith: (owner) => !owner.startsWith(OWNER_PREFIX),
+  }).catch((error: unknown) => {
+    // During an upgrade, or with another state machine.
+    if (asRaftError(error).code === 'unsupported') return mayStop(found, id, options);
+    throw error;
+  });
 }
 
 async function caughtUp(cluster: Cluster, { name, url }: ClusterNode, waitMs: number): Promise<void> {

@@ -31,6 +31,10 @@ A reservation ends when the node has started again and caught up, or its time is
 
   static override flags = {
     reserve: leaseTime({ description: 'Reserve the stop for this long.' }),
+    share: Flags.boolean({
+      description: 'With --reserve: go ahead even if this node is already reserved.',
+      dependsOn: ['reserve'],
+    }),
     wait: longTime({ description: 'Wait this long for a yes.' }),
     release: Flags.boolean({
       description: 'End the reservation of the node.',
@@ -48,7 +52,11 @@ A reservation ends when the node has started again and caught up, or its time is
         lineFor(`${ended.name} ${ended.index === null ? 'was not' : 'is no longer'} reserved.`),
       );
     }
-    const permit = await mayStop(found, args.node, { reserveMs: flags.reserve, waitMs: flags.wait });
+    const permit = await mayStop(found, args.node, {
+      reserveMs: flags.reserve,
+      waitMs: flags.wait,
+      sharesWith: () => flags.share,
+    });
     const reserved =
       flags.reserve === undefined
         ? ''

@@ -89,11 +89,12 @@ export class Reservations {
     await applier.applied(core.log.lastIndex, waitLimitsOf(options));
     if (core.role !== 'leader' || core.currentTerm !== term) throw rejection('not-leader');
     const all = this.#all();
-    const own = all.find(({ id }) => id === request.id);
-    if (own?.owner === request.owner) return { index: own.token, reserved: [], unready: [] };
+    const own = all.find(({ id, owner }) => id === request.id && owner === request.owner);
+    if (own !== undefined) return { index: own.lease, reserved: [], unready: [] };
     const reserved = all.map(({ id }) => id);
     const remains = (id: NodeId) => id !== request.id && !reserved.includes(id) && isReady(id);
-    if (own !== undefined || !isQuorum(core.configuration, remains))
+    const isTaken = reserved.includes(request.id) && request.isShared !== true;
+    if (isTaken || !isQuorum(core.configuration, remains))
       return {
         index: null,
         reserved,
@@ -108,7 +109,8 @@ export class Reservations {
 
   #commandFor({ id, ttlMs, owner }: ReservationRequest): Uint8Array {
     const lock = reservationName({ id, startCount: this.#startCountOf(id) });
-    const command = utf8(JSON.stringify({ op: 'lock', lock, owner, ttlMs }));
+    // A shared reservation waits in the queue of the lock, so there is no gap if the first one ends during the stop.
+    const command = utf8(JSON.stringify({ op: 'lock', lock, owner, ttlMs, wait: true }));
     const parsed = parseKvCommand(command);
     if (parsed.ok) return command;
     throw new RaftError('bad-request', `Invalid reservation: ${parsed.problem.message}.`);

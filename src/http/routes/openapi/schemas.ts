@@ -228,7 +228,12 @@ export const transfer = object({ target: about('Null for the best candidate.', n
 
 export const transferred = object<TransferResult>({ leaderId: id });
 
-export const reservation = object<ReservationRequest>({ id, ttlMs: integer, owner: string });
+export const reservation = object<ReservationRequest>({
+  id,
+  ttlMs: integer,
+  owner: string,
+  isShared: optional(flag),
+});
 
 export const reservationResult = object<ReservationResult>({
   index: about('Null if it is refused.', nullable(integer)),
