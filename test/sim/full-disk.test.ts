@@ -87,3 +87,23 @@ it('a state at its limit takes no more values until some are deleted', async () 
   for (const key of ['c', 'd']) outcomes.push(await outcomeOf(cluster, write(leader, key, 3_000)));
   expect(outcomes).toEqual(['written', 'written', 'state-full', 'written', 'state-full']);
 });
+
+it('a stop can be reserved while the state is full', async () => {
+  const diskBytes = Number.POSITIVE_INFINITY;
+  const { cluster, leader } = await startedCluster({ seed: 1, diskBytes, stateBytesMax: 1 });
+  await cluster.clock.run(cluster.clock.nowMs() + 1_500);
+  const server = serverOf(leader);
+  await outcomeOf(cluster, write(leader, 'a', 1));
+  expect(await outcomeOf(cluster, write(leader, 'b', 1))).toBe('state-full');
+  const reserved = server.reserveStop({ id: leader.id, ttlMs: 20_000, owner: 'ann' });
+  expect(await outcomeOf(cluster, reserved)).toMatchObject({ index: expect.any(Number) });
+});
+
+it('a stop can be reserved while the disks are too full for writes of clients', async () => {
+  const { cluster, leader } = await startedCluster({ seed: 1, diskBytes: DISK_BYTES });
+  await fillDisks(cluster, leader, createPrng('full disk 1'));
+  for (const bytes of [1_000, 1])
+    for (let n = 0; (await outcomeOf(cluster, write(leader, `${bytes}-${n}`, bytes))) === 'written'; ) n++;
+  const reserved = serverOf(leader).reserveStop({ id: leader.id, ttlMs: 20_000, owner: 'ann' });
+  expect(await outcomeOf(cluster, reserved)).toMatchObject({ index: expect.any(Number) });
+});

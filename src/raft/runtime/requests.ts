@@ -104,9 +104,9 @@ export class Requests {
     if (refusal !== undefined) throw refusal;
   }
 
-  /** Appends a command of the leader itself. Unlike a client's, it never goes to another leader. */
+  /** Appends a command of the leader itself. Unlike a client's, it is never forwarded, and may use reserved space. */
   async commandHere(command: Uint8Array): Promise<CommandResult> {
-    return await this.#propose({ command, place: undefined }, waitLimitsOf({}));
+    return await this.#propose({ command, place: undefined, isOwn: true }, waitLimitsOf({}));
   }
 
   /** A linearizable query. The leader calls `confirmed` before it asks the machine, with the term in which it was asked. */
@@ -221,14 +221,14 @@ export class Requests {
 
   /** Throws if the command is refused before it is proposed. See `Proposal.isChained`. */
   #propose(
-    { command, place, caller }: ClientCommand,
+    { command, place, caller, isOwn }: ClientCommand & { readonly isOwn?: true },
     limits: WaitLimits,
     isChained = false,
   ): Promise<CommandResult> {
     const { pending, driver, clock, core, machine, stateBytesMax } = this.#parts;
     const isStateFull = (machine.stateBytes ?? 0) > stateBytesMax;
     // Only then does it matter what the command does.
-    const needsSpace = (isStateFull || isSpaceScarce(core)) && machine.canGrow(command);
+    const needsSpace = !isOwn && (isStateFull || isSpaceScarce(core)) && machine.canGrow(command);
     if (isStateFull && needsSpace) throw stateFull(stateBytesMax);
     const timeMs = clock.wallMs();
     const payload = encodePayload(
