@@ -112,7 +112,9 @@ export function silentVoters(view: ClusterView, { voters }: Membership): readonl
 /** The leader reports silent nodes by their ids. */
 function withNames(error: RaftError, view: ClusterView, members: Membership): RaftError {
   const silent = silentVoters(view, members);
-  if (error.code !== 'quorum-at-risk' || silent.length === 0) return error;
+  // Otherwise the reason is a reservation, or the leader knows more.
+  const isExplained = 2 * silent.length >= members.voters.length;
+  if (error.code !== 'quorum-at-risk' || !isExplained) return error;
   const count = counted(members.voters.length, 'new voter');
   return new RaftError(
     error.code,

@@ -78,3 +78,21 @@ it('a reservation is not shared if the stop is no longer safe', async () => {
   cluster.kill(follower(2));
   expect(await share(follower(0))).toMatchObject({ index: null });
 });
+
+function remove(node: SimNode, isForced = false) {
+  const server = serverOf(leader);
+  const voters = server
+    .status()
+    .members.filter(({ id }) => id !== node.id)
+    .map(({ id, url }) => ({ id, url: url ?? undefined }));
+  return server.changeConfiguration({ voters, learners: [], expectIndex: null, isForced });
+}
+
+it('a change of members counts reserved nodes as down, unless it is forced', async () => {
+  await granted([follower(0), follower(1)]);
+  expect(await outcomeOf(cluster, remove(follower(2)))).toBe('quorum-at-risk');
+  expect(await outcomeOf(cluster, remove(follower(0)))).toHaveProperty('index');
+  expect(await outcomeOf(cluster, remove(follower(2)))).toHaveProperty('index');
+  expect(await outcomeOf(cluster, remove(follower(3)))).toBe('quorum-at-risk');
+  expect(await outcomeOf(cluster, remove(follower(3), true))).toHaveProperty('index');
+});

@@ -34,10 +34,11 @@ export function previewChange(state: CoreState, request: ChangeRequest): ChangeR
 }
 
 function newChange(state: CoreState, request: ChangeRequest): MembershipChange {
-  const { changeId, isForced } = request;
+  const { changeId, isForced, reserved = [] } = request;
   return {
     changeId,
     isForced,
+    reserved,
     target: configurationOf(request),
     before: state.configuration,
     catchUps: new Map(),
@@ -159,25 +160,31 @@ function withLearners(configuration: Configuration, newcomers: readonly Member[]
  */
 function checkQuorum(
   state: CoreState,
-  { target, isForced }: MembershipChange,
+  change: MembershipChange,
   excused: readonly Member[],
 ): ChangeStep | undefined {
-  const risk = isForced ? undefined : quorumRisk(state, target.voters, excused);
+  const risk = change.isForced ? undefined : quorumRisk(state, change, excused);
   if (risk === undefined) return undefined;
   // A new leader may not have heard from all nodes yet.
   return state.nowMs < state.quorumGraceUntilMs ? { type: 'wait' } : { type: 'fail', refusal: risk };
 }
 
-/** Returns the future voters that do not respond, if the others are not a majority. */
+/** Returns the future voters that do not respond or are reserved to stop, if the others are not a majority. */
 function quorumRisk(
   state: CoreState,
-  voters: readonly Member[],
+  change: MembershipChange,
   excused: readonly Member[],
 ): ChangeRefusal | undefined {
+  const { voters } = change.target;
   const silent = voters.map(({ id }) => id).filter((id) => !isHeard(state, id) && !contains(excused, id));
   const quorum = quorumSize(voters.length);
-  if (voters.length - silent.length >= quorum) return undefined;
-  return { reason: 'quorum-at-risk', silent, quorum };
+  if (voters.length - silent.length < quorum) return { reason: 'quorum-at-risk', silent, quorum };
+  const reserved = voters
+    .map(({ id }) => id)
+    .filter((id) => change.reserved.includes(id) && !silent.includes(id));
+  return voters.length - silent.length - reserved.length < quorum
+    ? { reason: 'stop-reserved', reserved }
+    : undefined;
 }
 
 function refuse(draft: Draft, { changeId }: MembershipChange, refusal: ChangeRefusal): void {

@@ -47,6 +47,7 @@ export type ChangeRefusal =
   /** The current configuration, at `index`, is not the one that the client expected. */
   | { readonly reason: 'expectation-failed'; readonly index: LogIndex }
   /** The new voters would have no majority: the leader does not hear from `silent`. */
+  | { readonly reason: 'stop-reserved'; readonly reserved: readonly NodeId[] }
   | { readonly reason: 'quorum-at-risk'; readonly silent: readonly NodeId[]; readonly quorum: number }
   /** The new voters in `behind` did not catch up in time. */
   | { readonly reason: 'catch-up-failed'; readonly behind: readonly NodeId[] };

@@ -81,6 +81,8 @@ export interface ChangeRequest {
   readonly expectIndex: LogIndex | null;
   /** Make the change even if the leader does not hear from a majority of the new voters. */
   readonly isForced: boolean;
+  /** Nodes that may stop at any moment. They do not count for the majority of the new voters. */
+  readonly reserved?: readonly string[];
 }
 
 /** A request for entries from the log store, for a peer that is far behind. */

@@ -170,6 +170,7 @@ export interface MembershipChange {
   /** The configuration before the change, which is restored if the change fails. */
   readonly before: Configuration;
   readonly isForced: boolean;
+  readonly reserved: readonly string[];
   /** The progress of each new voter; empty until they are learners. */
   readonly catchUps: Map<NodeId, CatchUp>;
   /** Set if the change has failed. The learners that were added for it are then removed again. */

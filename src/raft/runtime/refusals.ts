@@ -63,6 +63,8 @@ export function changeRejection(refusal: ChangeRefusal): RaftError {
           ],
         },
       );
+    case 'stop-reserved':
+      return stopReserved(refusal.reserved);
     case 'catch-up-failed':
       return new RaftError(
         'unreachable',
@@ -104,4 +106,18 @@ export function transferRejection(reason: TransferRefusal): RaftError {
         suggestions: ['raft status   # shows the leader, and how far each node is behind'],
       });
   }
+}
+
+function stopReserved(ids: readonly string[]): RaftError {
+  const reasons = ids.map((id) => `node ${id} is reserved to stop`).join(', ');
+  return new RaftError(
+    'quorum-at-risk',
+    `The new voters could lose their majority: ${reasons}. Nothing was changed.`,
+    {
+      suggestions: [
+        ...ids.map((id) => `raft node may-stop ${id} --release   # if that is no longer needed`),
+        'To change the members anyway, add --force. The cluster may then stop serving.',
+      ],
+    },
+  );
 }

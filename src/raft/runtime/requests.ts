@@ -44,6 +44,7 @@ export interface ServingParts {
   readonly clock: Clock;
   readonly clusterLevel: Pick<ClusterLevel, 'current' | 'suffices' | 'require'>;
   readonly stateBytesMax: number;
+  readonly reservedIds: () => readonly string[];
 }
 
 /** While leadership changes, a request waits for the next leader for at most this many election timeouts. */
@@ -265,16 +266,14 @@ export class Requests {
     const { core, pending, driver } = this.#parts;
     const { expectIndex, isForced } = request;
     const members = await identifyMembers(request, this.#parts);
+    const change = { ...members, expectIndex, isForced, reserved: this.#parts.reservedIds() };
     if (request.isDryRun === true) {
-      const refusal = previewChange(core, { changeId: 0, ...members, expectIndex, isForced });
+      const refusal = previewChange(core, { changeId: 0, ...change });
       if (refusal !== null) throw changeRejection(refusal);
       return { index: latestConfiguration(core).index };
     }
     return await pending.change(limits, (changeId) =>
-      driver.enqueue({
-        type: 'changeConfiguration',
-        request: { changeId, ...members, expectIndex, isForced },
-      }),
+      driver.enqueue({ type: 'changeConfiguration', request: { changeId, ...change } }),
     );
   }
 

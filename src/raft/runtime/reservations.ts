@@ -35,6 +35,8 @@ export class Reservations {
   #queue: Promise<unknown> = Promise.resolve();
   /** The commit index at the last look for nodes that are back. Under load, none ever has the very last entry. */
   #committedBefore = Number.POSITIVE_INFINITY;
+  /** The node whose reservation is proposed, but not yet applied. */
+  #proposed: NodeId | undefined;
 
   constructor(parts: ReservationsParts) {
     this.#parts = parts;
@@ -59,6 +61,13 @@ export class Reservations {
     const result = this.#queue.then(() => this.#decide(request, isReady, options));
     this.#queue = result.catch(() => {});
     return await result;
+  }
+
+  /** The nodes that are reserved, or about to be. */
+  ids(): readonly string[] {
+    return this.#all()
+      .map(({ id }) => id)
+      .concat(this.#proposed ?? []);
   }
 
   /** Called now and then: ends the reservations of nodes that have started again and caught up, or are no members any more. */
@@ -94,17 +103,20 @@ export class Reservations {
     const reserved = all.map(({ id }) => id);
     const remains = (id: NodeId) => id !== request.id && !reserved.includes(id) && isReady(id);
     const isTaken = reserved.includes(request.id) && request.isShared !== true;
-    if (isTaken || !isQuorum(core.configuration, remains))
-      return {
-        index: null,
-        reserved,
-        unready: [...voterIds(core.configuration)].filter((id) => !isReady(id)),
-      };
-    return {
-      index: (await requests.commandHere(this.#commandFor(request))).index,
-      reserved: [],
-      unready: [],
-    };
+    // A change in progress counts only the reservations that it began with.
+    const isSafe = () =>
+      isQuorum(core.configuration, remains) &&
+      (core.change === null || isQuorum(core.change.target, remains));
+    if (!isTaken && isSafe()) {
+      this.#proposed = request.id;
+      const { index } = await requests.commandHere(this.#commandFor(request)).finally(() => {
+        this.#proposed = undefined;
+      });
+      // A change may have been on its way to the core.
+      if (isSafe()) return { index, reserved: [], unready: [] };
+      await requests.commandHere(utf8(JSON.stringify({ op: 'release', lease: index })));
+    }
+    return { index: null, reserved, unready: [...voterIds(core.configuration)].filter((id) => !isReady(id)) };
   }
 
   #commandFor({ id, ttlMs, owner }: ReservationRequest): Uint8Array {

@@ -98,6 +98,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       peerMemory,
       clusterLevel,
       stateBytesMax: stateBytesMaxIn(options),
+      reservedIds: () => this.reservations.ids(),
     });
     this.watches = new Watches({
       ...common,

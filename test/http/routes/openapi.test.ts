@@ -130,10 +130,10 @@ it('a node answers each request as it says', async () => {
   const [first, second] = [node, other].map(({ id, url }) => ({ id, url }));
   const members = JSON.stringify({ voters: [first], learners: [second] });
   expect(await answers.ask(node.url, 'POST /raft/configuration', { body: members })).toBe(200);
-  const stop = JSON.stringify({ id: '2', ttlMs: 1_000, owner: 'ann' });
-  expect(await answers.ask(node.url, 'POST /raft/reserve', { body: stop })).toBe(200);
   const peers = JSON.stringify({ peers: [first, second] });
   expect(await answers.ask(node.url, 'POST /raft/setconfiguration', { body: peers })).toBe(200);
+  const stop = JSON.stringify({ id: '2', ttlMs: 1_000, owner: 'ann' });
+  expect(await answers.ask(node.url, 'POST /raft/reserve', { body: stop })).toBe(200);
   // On a busy machine, the other node may not take over in time.
   await eventually('another node leads', async () => {
     const status = await answers.ask(node.url, 'POST /raft/transfer', { body: '{"target":"2"}' });
