@@ -25,6 +25,8 @@ export interface StopOptions {
   readonly ownerPrefix?: string;
   /** How long to ask again while the answer is no. */
   readonly waitMs?: number | undefined;
+  /** Ends the waiting. A request in progress is finished, so that the caller learns of its reservation. */
+  readonly signal?: AbortSignal;
 }
 
 export interface StopPermit {
@@ -45,7 +47,7 @@ export async function mayStop(
   node: string,
   options: StopOptions = {},
 ): Promise<StopPermit> {
-  const { waitMs = 0, ownerPrefix = '' } = options;
+  const { waitMs = 0, ownerPrefix = '', signal } = options;
   const beganMs = performance.now();
   // With this name, a request that is sent again gets the reservation of the first one.
   const owner = `${ownerPrefix}${hostname()}:${process.pid}:${randomBytes(2).toString('hex')}`;
@@ -56,7 +58,7 @@ export async function mayStop(
       const isNo = asRaftError(error).code === 'quorum-at-risk';
       const patienceMs = isNo ? waitMs : Math.max(waitMs, 2 * CLIENT_TIMEOUT_MS);
       if ((!isNo && !isOutage(error)) || performance.now() - beganMs >= patienceMs) throw error;
-      await delay(RETRY_MS);
+      await delay(RETRY_MS, undefined, { signal });
     }
   }
 }
@@ -74,6 +76,14 @@ export function releaseStop(found: FoundCluster, node: string): Promise<StopPerm
     }
     return { id, name, index: first?.lease ?? null };
   });
+}
+
+/** Ends only the reservation of this permit. */
+export async function returnPermit(found: FoundCluster, { id, index }: StopPermit): Promise<void> {
+  if (index === null) return;
+  await withRequest(found, id, ({ client }) =>
+    client.command(JSON.stringify({ op: 'release', lease: index })),
+  );
 }
 
 async function withRequest<T>(
@@ -102,7 +112,11 @@ async function ask(
   const hasLocks = (observation.leader?.stats.locks?.count ?? 0) > 0;
   const reserved = hasLocks ? await reservations(client) : new Map<string, LockHolder>();
   const why = whyNotStop(observation, id, { reserved: [...reserved.keys()] });
-  if (why !== undefined) throw mustNotStop(name, why);
+  const others = (ids: Iterable<string>) =>
+    [...new Set(ids)]
+      .filter((each) => each !== id)
+      .map((each) => observation.nodes.find((node) => node.id === each)?.name ?? each);
+  if (why !== undefined) throw mustNotStop(name, why, others(reserved.keys()));
   if (ttlMs === undefined) return { id, name, index: null };
   const holder = reserved.get(id);
   const isShared = holder !== undefined && sharesWith?.(holder.owner) === true;
@@ -110,12 +124,13 @@ async function ask(
   if (index !== null) return { id, name, index };
   if (!isShared && absences.reserved.includes(id))
     throw new RaftError('quorum-at-risk', `The stop of ${name} is already reserved.`, {
-      suggestions: [
-        `raft lock --list ${RESERVATION_PREFIX}   # shows by whom`,
-        `raft node may-stop ${shellWord(name)} --release   # if that is no longer needed`,
-      ],
+      suggestions: releaseHints([name]),
     });
-  throw mustNotStop(name, whyNotStop(observation, id, absences) ?? 'The members are changing.');
+  throw mustNotStop(
+    name,
+    whyNotStop(observation, id, absences) ?? 'The members are changing.',
+    others(absences.reserved),
+  );
 }
 
 /** By the ids of their nodes. */
@@ -126,8 +141,16 @@ async function reservations(client: RaftClient): Promise<ReadonlyMap<string, Loc
   );
 }
 
-function mustNotStop(name: string, why: string): RaftError {
+function mustNotStop(name: string, why: string, reserved: readonly string[]): RaftError {
   return new RaftError('quorum-at-risk', `Do not stop ${name}. ${why}`, {
-    suggestions: ['raft status   # shows the state of each node'],
+    suggestions: ['raft status   # shows the state of each node', ...releaseHints(reserved)],
   });
+}
+
+function releaseHints(names: readonly string[]): readonly string[] {
+  if (names.length === 0) return [];
+  return [
+    `raft lock --list ${RESERVATION_PREFIX}   # shows who has reserved a stop`,
+    ...names.map((name) => `raft node may-stop ${shellWord(name)} --release   # if that is no longer needed`),
+  ];
 }

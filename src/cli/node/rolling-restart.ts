@@ -6,7 +6,7 @@ import { foundIn, requireLeader, viewCluster } from '../../operate/cluster-view.
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 import { until } from '../../operate/local/until.ts';
-import { mayStop, type StopOptions, type StopPermit } from '../../operate/may-stop.ts';
+import { mayStop, returnPermit, type StopOptions, type StopPermit } from '../../operate/may-stop.ts';
 import { startStopped } from './actions.ts';
 
 /** A majority of two is two, so that none may stop. */
@@ -20,11 +20,13 @@ const OWNER_PREFIX = 'restart:';
 /**
  * Restarts members with this program, and yields each when it has caught up. Those that do not answer come first, and the
  * leader last. Errors: `quorum-at-risk` if one may not stop within `waitMs`, `unreachable` if one does not catch up.
+ * After `signal`, it stops no further node, but starts the one that it has stopped.
  */
 export async function* restartInTurn(
   cluster: Cluster,
   nodes: readonly ClusterNode[],
   waitMs: number,
+  signal: AbortSignal,
 ): AsyncGenerator<ClusterNode, void> {
   const view = await viewCluster(foundIn(cluster), CLIENT_TIMEOUT_MS);
   const { id: leaderId, members } = requireLeader(view);
@@ -41,9 +43,18 @@ export async function* restartInTurn(
     Number(view.answers.some(({ status }) => status?.id === id)) + Number(id === leaderId);
   const turns = members.toSorted((a, b) => rank(a.id) - rank(b.id));
   for (const node of turns.flatMap((member) => nodes.filter(({ id }) => id === member.id))) {
-    await reserve(cluster, node, { waitMs });
-    await stopNodes([node]);
-    await startStopped(cluster.dir, [node.name]);
+    signal.throwIfAborted();
+    const permit = await reserve(cluster, node, { waitMs, signal });
+    try {
+      signal.throwIfAborted();
+      await stopNodes([node]);
+      await startStopped(cluster.dir, [node.name]);
+      signal.throwIfAborted();
+    } catch (error) {
+      // If this fails too, the reservation expires.
+      await returnPermit(foundIn(cluster), permit).catch(() => {});
+      throw error;
+    }
     await caughtUp(cluster, node, waitMs);
     yield node;
   }

@@ -5,9 +5,13 @@ import { dirFlags, seconds } from '../../cli/flags.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
 import { restartInTurn } from '../../cli/node/rolling-restart.ts';
 import { prose } from '../../cli/prose.ts';
+import { signalExitCode } from '../../cli/signals.ts';
 import { selectNodes } from '../../operate/local/cluster-file.ts';
 
 const WAIT_MS = 30_000;
+
+/** After a signal, the time to start a stopped node and end its reservation, in milliseconds. */
+const GRACE_MS = 10_000;
 
 export class ClusterRestart extends BaseCommand {
   static override summary = 'Restart a local cluster node by node, while writes go on.';
@@ -30,17 +34,39 @@ last. The nodes start with this program, so this also upgrades them.`;
     ...dirFlags,
   };
 
+  #signalCode = 0;
+
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterRestart);
     const cluster = await requireCluster(flags.dir);
     const nodes = selectNodes(cluster, namesFrom(argv));
     this.continueWithoutOutput();
-    const restart = async () => {
-      for await (const { name } of restartInTurn(cluster, nodes, flags.timeout ?? WAIT_MS))
+    const signal = this.#interruption();
+    try {
+      for await (const { name } of restartInTurn(cluster, nodes, flags.timeout ?? WAIT_MS, signal))
         this.print(`${name} was restarted and has caught up.`);
-    };
-    await this.whileSent(restart, () => 'Interrupted. A node may be stopped: raft cluster start');
+    } catch (error) {
+      if (!(error instanceof Error && error.name === 'AbortError')) throw error;
+    }
+    if (signal.aborted) this.exit(this.#signalCode);
     const document = await clusterDocument(cluster, nodes);
     this.printResult(document, () => clusterTable(document));
+  }
+
+  #interruption(): AbortSignal {
+    const interrupted = new AbortController();
+    this.takeSignals((signal) => {
+      // timeout(1) sends its signal twice.
+      if (interrupted.signal.aborted) return;
+      this.#signalCode = signalExitCode(signal);
+      interrupted.abort();
+      this.note(`Interrupted. Finishing the current step, for at most ${GRACE_MS / 1_000} s.`);
+      setTimeout(() => {
+        this.note('A node may be stopped: raft cluster start');
+        this.note('It may still be reserved: raft node may-stop NODE --release');
+        process.exit(this.#signalCode);
+      }, GRACE_MS).unref();
+    });
+    return interrupted.signal;
   }
 }
