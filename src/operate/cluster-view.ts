@@ -93,7 +93,7 @@ export function viewOf(answers: readonly StatusAnswer[], inDirectory: readonly K
   for (const { id, name, url } of [...members, ...answered, ...inDirectory])
     known.set(id, { id, name: name ?? known.get(id)?.name ?? null, url: known.get(id)?.url || url });
   const answeredCount = new Set(answered.map(({ id }) => id)).size;
-  const turnout = `${answeredCount} of ${counted(Math.max(known.size, answeredCount), 'node')} answered`;
+  const turnout = `${answeredCount} of ${counted(known.size || answers.length, 'node')} answered`;
   const silentLeader = leader === undefined ? namedLeader(statuses) : undefined;
   return { answers, leader, silentLeader, source, turnout, known: [...known.values()].sort(compareNodes) };
 }
@@ -128,6 +128,8 @@ export function requireLeader(view: ClusterView): NodeStatus {
 /** Why there is no answer of a leader, as a sentence without its full stop. */
 export function noLeaderWords(view: ClusterView): string {
   const { silentLeader } = view;
+  // The nodes that were not asked may have one.
+  if (view.known.length === 0) return 'No leader found';
   return silentLeader === undefined
     ? 'No leader'
     : `${nameIn(view, silentLeader)}, the leader, does not answer`;

@@ -25,6 +25,8 @@ export interface StopOptions {
   readonly ownerPrefix?: string;
   /** How long to ask again while the answer is no. */
   readonly waitMs?: number | undefined;
+  /** Called while waiting, whenever the reason changes. */
+  readonly onWait?: (reason: string) => void;
   /** Ends the waiting. A request in progress is finished, so that the caller learns of its reservation. */
   readonly signal?: AbortSignal;
 }
@@ -47,17 +49,21 @@ export async function mayStop(
   node: string,
   options: StopOptions = {},
 ): Promise<StopPermit> {
-  const { waitMs = 0, ownerPrefix = '', signal } = options;
+  const { waitMs = 0, ownerPrefix = '', signal, onWait } = options;
   const beganMs = performance.now();
   // With this name, a request that is sent again gets the reservation of the first one.
   const owner = `${ownerPrefix}${hostname()}:${process.pid}:${randomBytes(2).toString('hex')}`;
+  let reason: string | undefined;
   for (;;) {
     try {
       return await withRequest(found, node, (request) => ask(request, owner, options));
     } catch (error) {
-      const isNo = asRaftError(error).code === 'quorum-at-risk';
+      const { code, message } = asRaftError(error);
+      const isNo = code === 'quorum-at-risk';
       const patienceMs = isNo ? waitMs : Math.max(waitMs, 2 * CLIENT_TIMEOUT_MS);
       if ((!isNo && !isOutage(error)) || performance.now() - beganMs >= patienceMs) throw error;
+      if (message !== reason) onWait?.(message);
+      reason = message;
       await delay(RETRY_MS, undefined, { signal });
     }
   }

@@ -16,6 +16,11 @@ export class NodeMayStop extends BaseCommand {
 --reserve, later questions count this node as gone, so that two people cannot both get a yes for the last node to spare.
 A reservation ends when the node has started again and caught up, or its time is over.`;
 
+  static override usage = [
+    'node may-stop NODE [--reserve TIME [--share]] [--wait TIME]',
+    'node may-stop NODE --release',
+  ];
+
   static override examples = [
     '<%= config.bin %> <%= command.id %> node2',
     '<%= config.bin %> <%= command.id %> node2 --reserve 10m --wait 5m',
@@ -56,6 +61,7 @@ A reservation ends when the node has started again and caught up, or its time is
       reserveMs: flags.reserve,
       waitMs: flags.wait,
       sharesWith: () => flags.share,
+      onWait: (reason) => this.note(lineFor(`Waiting: ${reason}`)),
     });
     const reserved =
       flags.reserve === undefined
