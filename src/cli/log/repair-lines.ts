@@ -18,7 +18,7 @@ export function planLines(report: PlanReport, isOfNode: boolean): string {
 function abstentionLines(through: string, isOfNode: boolean): readonly string[] {
   if (isOfNode)
     return [
-      `  then the node does not vote or start elections until a leader has sent it all entries up to ${through}`,
+      `  then the node starts no elections, and votes as if nothing was cut, until a leader has sent it all entries up to ${through}`,
     ];
   return [
     '  do not copy the repaired file into a data directory: its node could vote without the lost entries.',

@@ -32,8 +32,9 @@ export class LogRepair extends BaseCommand {
   static override description =
     prose`Without --apply, the command changes nothing: it shows the plan and every entry that would be lost. With
 --from, it copies damaged or missing entries from the log of another node. If it cannot get them there, it truncates
-the log at the damage, and the node does not vote or start elections until a leader has sent it everything that it may
-have lost. Entries that are known to be committed are never removed. The original of each changed file is kept beside
+the log at the damage. Until a leader has sent the node all entries that it may have lost, it starts no elections, and
+votes as if it still had them.
+Entries that are known to be committed are never removed. The original of each changed file is kept beside
 it. The exit code is 73 if a node is using the log, and 65 if no safe repair exists.`;
 
   static override examples = [
