@@ -26,7 +26,7 @@ export function tlsVariable(): readonly string[] | undefined {
 
 /** Commands that ask the nodes. They take every flag that finds a cluster. */
 const ASKING =
-  'backup(?! list| verify)|node may-stop|bench|command|config|kv|leader|lock(?!.* -- )|snapshot save|status|top|upgrade';
+  'backup(?! list| verify)|node may-stop|bench|command|config|kv|leader|lock(?!.* -- )|snapshot save|status(?! DIR)|top|upgrade';
 
 /** Commands on a cluster directory. They take only `--dir`. One that gets a path or a placeholder needs none. */
 const LOCAL = "chaos|cluster|recover|(?:log \\w+|node rejoin) (?!-|[A-Z]{2,}\\b|'?[^' ]*/)";

@@ -106,3 +106,9 @@ describe('a suggested command', () => {
     expect(repeatClusterFlags('raft status', {})).toBe('raft status');
   });
 });
+
+it('adds nothing to the status of data directories', () => {
+  expect(repeatClusterFlags('raft status DIR DIR', { server: ['http://a:2379'] })).toBe(
+    'raft status DIR DIR',
+  );
+});

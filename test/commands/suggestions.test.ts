@@ -62,7 +62,8 @@ function problemsOf(line: string): readonly string[] {
   );
   // The log of a node names the place itself.
   if (line.includes(' --server X')) return [...elsewhere, ...problemsAt(line, ' --server X')];
-  if (line.match(MENTION) === null) return elsewhere;
+  // Data directories take the place of the cluster.
+  if (line.startsWith('raft status DIR') || line.match(MENTION) === null) return elsewhere;
   return [...elsewhere, ...problemsAt(repeatClusterFlags(line, { dir: '/the/place' }), PLACE)];
 }
 
