@@ -1,6 +1,7 @@
 import { logIndex, type NodeId } from '../model/brands.ts';
 import type { Member } from '../model/configuration.ts';
-import type { CatchUp, CoreState } from './state.ts';
+import type { CatchUp } from './change-state.ts';
+import type { CoreState } from './state.ts';
 
 /** A learner that makes no progress for this many election timeouts has failed. */
 const STALLED_TIMEOUTS = 20;

@@ -2,6 +2,7 @@ import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { type Configuration, configurationOf, type Member, quorumSize } from '../model/configuration.ts';
 import { encodePayload } from '../model/entry.ts';
 import { followCatchUp } from './catch-up.ts';
+import type { MembershipChange } from './change-state.ts';
 import { areSameIds, areSameMembers, contains, voterIds } from './configuration.ts';
 import { isConfigurationCommitted, latestConfiguration } from './configuration-log.ts';
 import { appendEntries, type Draft } from './draft.ts';
@@ -10,7 +11,7 @@ import type { ChangeRequest } from './inputs.ts';
 import { alignPeers, isHeard } from './peers.ts';
 import { replicateToAll } from './replication.ts';
 import { becomeFollower } from './roles.ts';
-import { type CoreState, hasCommittedInTerm, isVotingMember, type MembershipChange } from './state.ts';
+import { type CoreState, hasCommittedInTerm, isVotingMember } from './state.ts';
 import { handOver } from './transfer.ts';
 
 /** Handles a request to change the members. Only one change runs at a time; `advanceChange` takes its steps. */

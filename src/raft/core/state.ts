@@ -2,8 +2,9 @@ import { nextInteger, type Prng } from '../../lib/prng.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../model/brands.ts';
 import { type Configuration, type Member, membersOf } from '../model/configuration.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
+import type { MembershipChange } from './change-state.ts';
 import { contains, isQuorum, type LoggedConfiguration } from './configuration.ts';
-import type { ChangeRefusal, Role } from './effects.ts';
+import type { Role } from './effects.ts';
 import type { Delivered, Flow } from './flow.ts';
 import type { Proposal } from './inputs.ts';
 import type { CoreLog } from './log.ts';
@@ -157,38 +158,6 @@ export interface Transfer {
   readonly deadlineMs: number;
   /** When TimeoutNow was last sent; null while the target lacks entries. */
   sentMs: number | null;
-}
-
-/**
- * A membership change in progress (§6). Its steps are log entries, so that another leader can continue from any of
- * them: add the learners, let them catch up, commit C_old,new, commit C_new.
- */
-export interface MembershipChange {
-  readonly changeId: number;
-  /** C_new. */
-  readonly target: Configuration;
-  /** The configuration before the change, which is restored if the change fails. */
-  readonly before: Configuration;
-  readonly isForced: boolean;
-  readonly reserved: readonly string[];
-  /** The progress of each new voter; empty until they are learners. */
-  readonly catchUps: Map<NodeId, CatchUp>;
-  /** Set if the change has failed. The learners that were added for it are then removed again. */
-  refusal: ChangeRefusal | null;
-}
-
-/**
- * The progress of a new voter. It receives the log in rounds: a round ends when it has everything that the log
- * contained at the start of the round (dissertation 4.2.1).
- */
-export interface CatchUp {
-  round: number;
-  roundBeganMs: number;
-  /** The round ends when the learner has the entries up to this index. */
-  throughIndex: LogIndex;
-  /** When matchIndex last increased. */
-  progressMs: number;
-  matchIndex: LogIndex;
 }
 
 /** A write that is not durable yet. */
