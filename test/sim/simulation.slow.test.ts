@@ -13,6 +13,12 @@ describe('production nodes under random faults', () => {
     });
   }
 
+  it.each([[317, 'a member has missed a rejoin']])('pass seed %i, which once failed: %s', async (seed) => {
+    const { violation } = await simulate({ seed, nodes: 5, durationMs: 20_000 });
+
+    expect(violation).toBeUndefined();
+  });
+
   it('do the same again with the same seed, and something else with another one', async () => {
     const options = { seed: 7, nodes: 3, durationMs: 5_000 };
     const [first, second, other] = [
