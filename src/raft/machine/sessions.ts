@@ -188,7 +188,15 @@ export class SessionMachine {
 
 function* inOrder(sessions: Uint8Array, machine: Iterable<Uint8Array>): Generator<Uint8Array> {
   yield sessions;
-  yield* machine;
+  for (const chunk of machine) {
+    // Text would be saved as other bytes, and the log that it replaces would be deleted.
+    if (typeof chunk === 'string')
+      throw new RaftError(
+        'machine-error',
+        'snapshot returned text instead of bytes. Return Buffer.from(text).',
+      );
+    yield chunk;
+  }
 }
 
 /** The error for a command that its session refused. */
