@@ -7,7 +7,7 @@ import { surveyLog } from './repair/survey.ts';
 
 /**
  * Whether a node would vote if it was started: its log is whole, it knows its last vote, and has all that it may have
- * acknowledged, also by what `all` survivors remember of it.
+ * acknowledged, also by what `all` survivors remember of it. Entries that it has cut may be on another voter instead.
  */
 export function canVote(survivor: Survivor, all: readonly Survivor[]): boolean {
   return survivor.damage === undefined && hasAllThatItHad(survivor, all);
@@ -29,7 +29,8 @@ export async function canBeCompleted(
 
 function hasAllThatItHad(survivor: Survivor, all: readonly Survivor[]): boolean {
   const { identity, state, lastIndex, peers } = survivor;
-  if (state === undefined || state.abstainThrough > lastIndex) return false;
+  if (state === undefined || (hasCut(survivor) && !all.some((other) => coversCut(other, state, all))))
+    return false;
   // A node that was told that it is outdated has an entry for itself.
   if (peers.has(identity.id)) return false;
   const records = all.flatMap((other) => other.peers.get(identity.id) ?? []);
@@ -40,6 +41,22 @@ function hasAllThatItHad(survivor: Survivor, all: readonly Survivor[]): boolean 
       incarnation !== identity.incarnation ||
       (startCount <= state.startCount && term <= state.currentTerm && commitIndex <= lastIndex),
   );
+}
+
+function hasCut({ state, lastIndex }: Survivor): boolean {
+  return (state?.abstainThrough ?? 0) > lastIndex;
+}
+
+/** Whether this one can be a candidate for whom a node votes that has cut entries: see `coversCutEntries` in the core. */
+function coversCut(
+  candidate: Survivor,
+  { currentTerm, abstainThrough }: NonNullable<Survivor['state']>,
+  all: readonly Survivor[],
+): boolean {
+  const { identity, configuration, lastTerm, lastIndex } = candidate;
+  const isVoter = (configuration?.voters ?? identity.peers).some(({ id }) => id === identity.id);
+  const isAsFar = lastTerm > currentTerm || (lastTerm === BigInt(currentTerm) && lastIndex >= abstainThrough);
+  return isVoter && isAsFar && !hasCut(candidate) && canVote(candidate, all);
 }
 
 /** The member with this id in the configuration of the newest log. */

@@ -189,12 +189,28 @@ it('does not count a node that the others remember with other data', async () =>
   expect(await plan()).toMatchObject({ isMajority: false, voting: [{ name: '1' }, { name: '3' }] });
 });
 
+it.each([
+  [2, true],
+  [3, false],
+])('a node that has cut entry %i votes for others that end with entry 2: %s', async (cut, isMajority) => {
+  const directory = temporaryDirectory();
+  await createLog(directory, '1', [4], 1, logIndex(cut));
+  for (const name of ['2', '3']) await createLog(directory, name, [4, 4], 1);
+
+  const plan = await planRecovery(
+    ['1', '2', '3'].map((name) => ({ name, directory: join(directory, name) })),
+  );
+
+  expect(plan.isMajority).toBe(isMajority);
+});
+
 /** Creates the data of one of five nodes: an entry for each term, of which the first `committed` are known to be committed. */
 async function createLog(
   parent: string,
   name: string,
   terms: readonly number[],
   committed: number,
+  abstainThrough = INDEX_ZERO,
 ): Promise<void> {
   const directory = join(parent, name);
   const place = {
@@ -208,7 +224,7 @@ async function createLog(
   const { store } = await openDataDirectory({ ...place, disk: await createDisk(directory) }, peers);
   const command = encodePayload({ kind: 'noop', timeMs: 0 });
   const entries = terms.map((each, i) => ({ index: logIndex(i + 1), term: term(each), command }));
-  const hardState = { currentTerm: term(4), votedFor: null, abstainThrough: INDEX_ZERO };
+  const hardState = { currentTerm: term(4), votedFor: null, abstainThrough };
   await store.persist({ hardState, entries });
   await store.saveCommitHint(logIndex(committed));
   await store.close();

@@ -184,7 +184,7 @@ async function linkBeside(path: string): Promise<string> {
 }
 
 /**
- * Makes the node abstain from votes until a leader has sent it all entries up to an index. See `abstainThrough` in
+ * Makes the node remember the cut until a leader has sent it all entries up to an index. See `abstainThrough` in
  * docs/FORMAT.md.
  */
 async function noteAbstention(directory: string, index: bigint): Promise<void> {
