@@ -44,17 +44,20 @@ export class AppliedCheck {
 }
 
 function differenceOf(one: Applied, first: Applied): string | undefined {
-  const who = ({ node, restoredAt }: Applied) =>
-    `node${node}${restoredAt === undefined ? '' : ` (restored from snapshot ${restoredAt})`}`;
+  const who = (applied: Applied) => {
+    const { node, restoredAt } = applied;
+    const life = applied === first && node === one.node ? ' before its restart' : '';
+    return `node${node}${life}${restoredAt === undefined ? '' : ` (restored from snapshot ${restoredAt})`}`;
+  };
   const both = (words: (applied: Applied) => string) =>
     `${who(one)} ${words(one)}, but ${who(first)} ${words(first)}`;
   if (one.level !== first.level || !equalBytes(one.command, first.command))
     return `at index ${one.index}, ${both(({ command, level }) => `applies ${textOf(command)} at level ${level}`)}`;
   if (!equalBytes(one.response, first.response))
-    return `to ${textOf(one.command)} at index ${one.index}, ${both(({ response }) => `responds ${textOf(response)}`)}`;
+    return `to the command ${textOf(one.command)} at index ${one.index}, ${both(({ response }) => `responds ${textOf(response)}`)}`;
   if (one.stateHash === undefined || first.stateHash === undefined || one.stateHash === first.stateHash)
     return undefined;
-  return `after ${textOf(one.command)} at index ${one.index}, ${who(one)} has another state than ${who(first)}`;
+  return `after the command ${textOf(one.command)} at index ${one.index}, ${who(one)} has another state than ${who(first)}`;
 }
 
 function textOf(bytes: Uint8Array): string {

@@ -28,6 +28,8 @@ export class NodeCheck implements Tap {
   /** How many requests of leaders it has received. */
   heard = 0;
   #dataLosses = 0;
+  /** Where its log ended before it cut entries that were durable. */
+  #cut: LogPosition | undefined;
   /** The last entry that it has acknowledged to the leader of a term. */
   #promise: { readonly toTerm: number; readonly entry: LogPosition } | undefined;
   /** The highest term in a response: until now, and until the last look. */
@@ -50,6 +52,7 @@ export class NodeCheck implements Tap {
     this.#dataLosses = this.#node.dataLosses;
     this.#promise = undefined;
     this.#heardTerm = { now: 0, before: 0 };
+    if (before === undefined) this.#cut = undefined;
     if (before === undefined) return;
     const { currentTerm, votedFor, abstainThrough } = before.hardState;
     if (!this.#hasVote(currentTerm, votedFor))
@@ -58,6 +61,7 @@ export class NodeCheck implements Tap {
     if (snapshot !== undefined && now.has(snapshot)) return;
     const kept = before.at(Math.min(before.lastIndex, truncateFrom - 1));
     const noted = now.hardState.abstainThrough;
+    if (!now.has(kept)) this.#cut = kept;
     if ((!now.has(kept) && noted < kept.index) || noted < (hardState?.abstainThrough ?? abstainThrough))
       this.#fail(
         'durability',
@@ -69,6 +73,7 @@ export class NodeCheck implements Tap {
     const durable = this.#durable;
     const { abstainThrough } = durable.hardState;
     durable.writing = batch;
+    if (batch.entries.length > 0 || batch.snapshot !== undefined) this.#cut = undefined;
     if (batch.hardState?.abstainThrough === 0 && durable.lastIndex < abstainThrough)
       this.#fail('durability', `forgets that it has cut entry ${abstainThrough} before it has it again`);
     this.#terms.shown(this.#node.id, durable, batch.entries);
@@ -132,6 +137,8 @@ export class NodeCheck implements Tap {
     const isOther = candidateId !== this.#node.id;
     if (isOther && isBehind(theirs, lastBefore) && isBehind(theirs, this.#durable.last))
       this.#fail('Leader Completeness', `${votes}, whose log is behind its own`);
+    if (this.#cut !== undefined && isBehind(theirs, this.#cut))
+      this.#fail('Leader Completeness', `${votes}, which lacks entry ${this.#cut.index} that it has cut`);
     this.#terms.voted(this.#node.id, term, candidateId);
   }
 

@@ -1,6 +1,6 @@
 import type { Clock } from '../../raft/ports.ts';
 import { AppliedCheck } from './applied-check.ts';
-import { areMajorities } from './durable-state.ts';
+import { areMajorities, configurationsIn } from './durable-state.ts';
 import { type Applied, type SimNode, statusOf } from './node.ts';
 import { NodeCheck } from './node-check.ts';
 import { RequestCheck } from './request-check.ts';
@@ -58,7 +58,9 @@ export class SafetyChecks {
         before.some((node) => node.id === id && node.check.heard > node.heard);
       const isExplained = before.some(({ id: leader, check: { durable }, index }) => {
         if (durable === undefined) return false;
-        const isChanging = durable.configuration.index !== index || durable.writing !== undefined;
+        const isChanging =
+          durable.configuration.index !== index ||
+          configurationsIn(durable.writing?.entries ?? []).length > 0;
         return (
           isChanging ||
           areMajorities(durable.configuration.configuration, (id) => id === leader || wasReached(id))

@@ -63,7 +63,7 @@ export interface SimulationReport {
   readonly linearizable: boolean | null;
   /** Requests of clients that were answered. */
   readonly answered: number;
-  /** The faults left no node that may lead, so only safety was checked: see `needsRecovery`. */
+  /** The bare majority or the whole cluster had no node that may lead: see `needsRecovery`. */
   readonly needsRecovery: boolean;
   readonly plan: readonly Fault[];
   /** What happened, a line each, with simulated times. */
@@ -105,6 +105,7 @@ class Simulation implements Situation {
   readonly #hash = createHash('sha256');
   #phase: 'faults' | 'majority' | 'recovery' | 'stuck' = 'faults';
   #violation: Violation | undefined;
+  #needsRecovery = false;
 
   constructor(options: SimulationOptions) {
     const { seed, machine } = options;
@@ -114,6 +115,8 @@ class Simulation implements Situation {
     this.#checks = new SafetyChecks(this.#unsafe, machine === undefined);
     const cluster: SimCluster = new SimCluster({
       ...variety.cluster,
+      // A machine is checked by comparing nodes, also after they were restored.
+      ...(machine && { initialSize: Math.min(options.nodes, 3), snapshotLogBytesMin: 300 }),
       createMachine: (program, node) =>
         machine === undefined
           ? createMachineOf(program, variety.history)
@@ -194,7 +197,7 @@ class Simulation implements Situation {
       violation: this.#violation,
       linearizable,
       answered: sum(this.#clients.map(({ answered }) => answered)),
-      needsRecovery: this.#phase === 'stuck',
+      needsRecovery: this.#needsRecovery,
       plan,
       transcript: this.#transcript,
       hash: this.#hash.digest('hex').slice(0, 16),
@@ -253,16 +256,15 @@ class Simulation implements Situation {
     if (this.#violation !== undefined) return;
     const prng = this.#prng('majority');
     const majority = worstMajority(this, prng);
-    const sinceMs = this.cluster.clock.nowMs();
+    // By then, a hand-over to a broken node has begun.
+    const sinceMs = this.cluster.clock.nowMs() + WATCH_MS;
     this.#phase = 'majority';
     this.#faults.heal();
-    for (const node of this.operator.inUse)
-      if (!majority.includes(node))
-        this.#begin('outside the majority', node, {
-          kind: nextOf(prng, LASTING),
-          forMs: 2 * RECOVERY_MS_MAX,
-          dice: nextUint32(prng),
-        });
+    for (const node of this.operator.inUse.filter((each) => !majority.includes(each))) {
+      const fault = { kind: nextOf(prng, LASTING), forMs: 2 * RECOVERY_MS_MAX, dice: nextUint32(prng) };
+      this.#begin('outside the majority', node, fault);
+      if (fault.dice % 3 === 0) this.#begin('outside the majority', node, { ...fault, kind: 'transfer' });
+    }
     const hasServed = () => this.#clients.some(({ writtenMs }) => writtenMs >= sinceMs);
     await this.#demand('progress', 'a majority takes a write', hasServed, majority);
   }
@@ -273,7 +275,9 @@ class Simulation implements Situation {
     this.#phase = 'recovery';
     this.#note('no more faults');
     this.#faults.heal();
-    await this.#demand('recovery', 'the cluster is whole again', () => isWhole(this, lastApplied));
+    if (this.#options.machine !== undefined)
+      this.#faults.restart(present(this.operator.inUse[0], 'a member'), 'kill');
+    await this.#demand('recovery', 'the cluster is whole again', () => isWhole(this, lastApplied + 1));
     if (this.operator.inUse.some(({ program }) => program === NEXT_RELEASE))
       await this.#demand('progress', 'the upgrade is finished', () => this.operator.finishUpgrade());
   }
@@ -289,8 +293,10 @@ class Simulation implements Situation {
     await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, isDone);
     if (this.#violation !== undefined || isDone()) return;
     const owing = nodes ?? this.operator.inUse;
-    if (needsRecovery(this, owing)) this.#phase = 'stuck';
-    else
+    if (needsRecovery(this, owing)) {
+      this.#phase = 'stuck';
+      this.#needsRecovery = true;
+    } else
       this.#fail(
         'liveness',
         property,

@@ -3,6 +3,7 @@ import type { KvCommand } from '../../raft/machine/kv-command.ts';
 import type { TxnCommand } from '../../raft/machine/txn-command.ts';
 import type { Condition } from '../../raft/model/transaction.ts';
 import type { Applied } from './node.ts';
+import { levelOfCommand } from './releases.ts';
 import type { Fail } from './term-check.ts';
 
 export interface ModelChange {
@@ -31,10 +32,11 @@ export class StoreModel {
   }
 
   /** Call it once for each index, in their order. */
-  apply({ index, command: bytes, response }: Applied, nowMs: number): void {
+  apply({ index, command: bytes, response, level }: Applied, nowMs: number): void {
     const answer = JSON.parse(textOf(response));
-    // The level is too low.
-    if (answer.error?.code === 'bad-command') return;
+    if (level < levelOfCommand(bytes)) return;
+    if (answer.error?.code === 'bad-command')
+      return this.#fail('store', `at index ${index}, ${textOf(bytes)} is refused`);
     const expected = this.#execute(
       index,
       JSON.parse(textOf(bytes).replace('"op":"set"', '"op":"put"')),
