@@ -144,5 +144,8 @@ shows the shortest list of faults that was found, and the command that reproduce
 function parseFaults(text: string): readonly number[] {
   return text === 'none'
     ? []
-    : text.split(',').map((part) => parseRange(part, { min: 1, max: SEEDS_MAX })[0]);
+    : text
+        .split(',')
+        .map((part) => parseRange(part, { min: 1, max: SEEDS_MAX }))
+        .flatMap(([from, to]) => Array.from({ length: to - from + 1 }, (_, i) => from + i));
 }

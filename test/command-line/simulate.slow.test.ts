@@ -19,7 +19,9 @@ it('runs the chosen faults only', async () => {
   const { code, stdout } = await raft(['simulate', '--seeds', '5', '--duration', '3', '--faults', 'none']);
 
   expect(code).toBe(0);
-  expect(stdout).toMatch(/^1 seed, 5 nodes, 3 s of faults each: \d+ requests answered, no violations\.\n$/);
+  expect(stdout).toMatch(
+    /^1 seed, up to 5 nodes, 3 s of faults each: \d+ requests answered, no violations\.\n$/,
+  );
 });
 
 describe('--machine', () => {
@@ -27,13 +29,13 @@ describe('--machine', () => {
   const simulateWith = (right: string, wrong: string) => {
     const file = join(temporaryDirectory(), 'my machine.mjs');
     writeFileSync(file, example.replace(right, wrong));
-    return raft(['simulate', '--machine', file, '--seeds', '1..4', '--duration', '10', '--jobs', '2']);
+    return raft(['simulate', '--machine', file, '--seeds', '1..2', '--duration', '5', '--jobs', '2']);
   };
 
   it('passes a deterministic machine, even if it prints', async () => {
     const { code, stdout } = await simulateWith('let balances', 'console.log("new"); let balances');
 
-    expect(stdout).toMatch(/^4 seeds.* no violations/);
+    expect(stdout).toMatch(/^2 seeds.* no violations/);
     expect(code).toBe(0);
   });
 

@@ -2,6 +2,9 @@ import { counted } from '../../lib/counted.ts';
 import type { BarProgress, DescribeRate } from '../progress-bar.ts';
 import { commandFor, type Scenario, type SeedReport, type SeedsRequest } from './run-seeds.ts';
 
+const USUAL_CAUSES =
+  '  Look for clocks, random numbers, variables outside the machine, and snapshots that lack something or change later.';
+
 /** The violation of a seed, and the command that reproduces it. */
 export function failureLines(
   { seed, violation, faults, transcript }: SeedReport,
@@ -11,6 +14,9 @@ export function failureLines(
     ...transcript,
     '',
     `Seed ${seed} violates ${violation?.property}: ${violation?.detail}`,
+    ...(scenario.machineFile !== undefined && violation?.property === 'State Machine Safety'
+      ? [USUAL_CAUSES]
+      : []),
     `  ${commandFor(seed, { ...scenario, faults })}   # repeats it, with ${counted(faults.length, 'fault')}`,
     '  With --record FILE, raft top --replay FILE shows it.',
     '',
@@ -26,17 +32,17 @@ export function simulationSummary({
   nodes,
   durationMs,
 }: Scenario & Readonly<Record<'seeds' | 'failed' | 'undecided' | 'stuck' | 'answered', number>>): string {
-  const scale = `${counted(seeds, 'seed')}, ${counted(nodes, 'node')}, ${durationMs / 1_000} s of faults each`;
+  const scale = `${counted(seeds, 'seed')}, up to ${counted(nodes, 'node')}, ${durationMs / 1_000} s of faults each`;
   const verdict = failed === 0 ? 'no violations' : `${counted(failed, 'seed')} failed`;
   const doubt =
     undecided === 0
       ? ''
       : ` Linearizability is undecided for ${counted(undecided, 'seed')}: there are too many possible orders.`;
-  const safetyOnly =
+  const excused =
     stuck === 0
       ? ''
-      : ` For ${counted(stuck, 'seed')}, only safety was checked: the faults destroyed so much that raft recover is needed.`;
-  return `${scale}: ${answered.toLocaleString('en')} requests answered, ${verdict}.${doubt}${safetyOnly}`;
+      : ` For ${counted(stuck, 'seed')}, progress was not checked in full: after a torn write, a majority could elect no leader without raft recover.`;
+  return `${scale}: ${answered.toLocaleString('en')} requests answered, ${verdict}.${doubt}${excused}`;
 }
 
 /** Which seeds of a simulation are done. */
