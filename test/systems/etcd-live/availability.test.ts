@@ -295,3 +295,24 @@ it.each([
     expect(tolerated(...answers)).toEqual([1, ...messages]);
   },
 );
+
+describe('a follower that misses another one', () => {
+  const withLeaderConnectedTo = (connected: readonly string[]) => [
+    runs('m1', 'm1', connected, { hears: ['m2', 'm3'] }),
+    runs('m2', 'm1', ['m1'], { hears: ['m1'], keepAlives: 4 }),
+    runs('m3', 'm1', NAMES, { hears: ['m1'] }),
+  ];
+
+  it('is not the cause if nobody can connect to that one', () => {
+    const answers = withLeaderConnectedTo(['m2']);
+    expect(tolerated(...answers)).toEqual([
+      0,
+      expect.stringContaining('cannot connect to m3 at http://m3:2380.'),
+    ]);
+    expect(advice(...answers)).toContain('http://m3:2380/version');
+  });
+
+  it('is named if the leader can', () => {
+    expect(tolerated(...withLeaderConnectedTo(NAMES))[1]).toContain('m2 gets nothing');
+  });
+});

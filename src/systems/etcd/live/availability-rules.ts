@@ -192,18 +192,37 @@ export const cutOff: Rule = (observation, { explained }) => {
 };
 
 /** Followers that do not hear each other. Writes do not need that, but the election after the next failure does. */
-export const followersApart: Rule = (observation, { explained }) => {
+export const followersApart: Rule = (observation, { explained, etcdctl }) => {
   const { apart } = availabilityOf(observation);
   const [first, second] = apart;
   if (first === undefined || apart.some((member) => explained.has(member))) return [];
   // The follower that it misses is already reported as cut off.
   if (second === undefined && [...explained].some(isRunning)) return [];
+  const closed = closedToPeers(observation);
+  if (closed !== undefined && !explained.has(closed) && !apart.includes(closed)) {
+    const message = `The other members cannot connect to ${closed.name} at ${closed.peerUrls.join(', ')}. If the leader fails, there may be no new one.`;
+    const update = etcdctl(anyOf(observation), `member update ${closed.id} --peer-urls=URL`);
+    const next = [...tryPeer(first, closed), { text: `${update}   # if ${closed.name} has another address` }];
+    return [{ code: 'partition', nodes: [closed], message, next }];
+  }
   const message =
     second === undefined
       ? `${first.name} gets nothing from another follower. If the leader fails, there may be no new one.`
       : `${names(apart)} get nothing from each other. If the leader fails, there may be no new one.`;
   return [{ code: 'partition', nodes: apart, message, next: tryPeers(first, second) }];
 };
+
+/** A member that two or more others fail to connect to, and none succeeds. It can take part over its own connections. */
+function closedToPeers({ members }: Observation): Member | undefined {
+  const running = members.filter(isRunning);
+  const links = running.flatMap(
+    ({ answer }) => answer.readings.at(-1)?.metrics.get('etcd_network_active_peers') ?? [],
+  );
+  return running.find(({ id, peerUrls }) => {
+    const incoming = links.filter(({ labels }) => labels.Remote === id);
+    return peerUrls.length > 0 && incoming.length > 1 && incoming.every(({ value }) => value === 0);
+  });
+}
 
 /** All members that are needed answer, but none leads. */
 export const noLeader: Rule = (observation) => {
