@@ -65,7 +65,7 @@ function initialProgress(state: CoreState): PeerProgress {
     contactMs: null,
     lastSentMs: Number.NEGATIVE_INFINITY,
     pausedUntilMs: 0,
-    isReadingLog: false,
+    readingSinceMs: null,
     snapshot: null,
     leaving: null,
   };

@@ -43,7 +43,7 @@ export function replicateTo(draft: Draft, peer: NodeId, progress: PeerProgress):
 export function replicateRead(draft: Draft, peer: NodeId, entries: readonly Entry[]): void {
   const progress = draft.state.peers.get(peer);
   if (progress === undefined) return;
-  progress.isReadingLog = false;
+  progress.readingSinceMs = null;
   const isNext = entries[0]?.index === progress.nextIndex;
   if (isNext && mayAppend(draft.state, progress) && isInLog(draft.state, entries)) {
     sendAppend(draft, peer, progress, entries);
@@ -220,7 +220,7 @@ function sendAppendEntries(
 }
 
 function mayAppend(state: CoreState, progress: PeerProgress): boolean {
-  if (progress.isReadingLog || state.nowMs < progress.pausedUntilMs) return false;
+  if (progress.readingSinceMs !== null || state.nowMs < progress.pausedUntilMs) return false;
   const inFlightMax = progress.mode === 'probe' ? 1 : state.options.appendsInFlightMax;
   return countFlights(progress, 'append') < inFlightMax && requestBytesMax(state, progress) > 0;
 }
@@ -244,7 +244,7 @@ function countFlights(progress: PeerProgress, purpose: 'append' | 'heartbeat'): 
 
 function requestLogRead(draft: Draft, peer: NodeId, progress: PeerProgress): void {
   const { appendEntriesMax } = draft.state.options.limits;
-  progress.isReadingLog = true;
+  progress.readingSinceMs = draft.state.nowMs;
   draft.logReads.push({
     to: peer,
     from: progress.nextIndex,

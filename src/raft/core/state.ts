@@ -96,8 +96,8 @@ export interface PeerProgress {
   lastSentMs: number;
   /** Nothing is sent before this time, because the last request was lost. */
   pausedUntilMs: number;
-  /** Entries for the peer were requested from the log store. */
-  isReadingLog: boolean;
+  /** When entries for the peer were requested from the log store; null once they are there. */
+  readingSinceMs: number | null;
   /**
    * The snapshot that the peer gets, because it needs entries that the log no longer has. Null again when the peer has
    * almost caught up.

@@ -61,11 +61,17 @@ function leaderTick(draft: Draft): void {
 /** How long a leader waits for a disk write, in election timeouts. */
 const STALLED_TIMEOUTS = 2;
 
+/** The same for a read. A slow one delays only one peer. But a leader with a full queue writes nothing that could stall. */
+const STALLED_READ_TIMEOUTS = 10;
+
 /**
  * A leader whose disk hangs could send heartbeats forever without completing any request, so it steps down. It cannot
  * be elected again before its own vote is on that disk.
  */
 function isDiskStalled(state: CoreState): boolean {
+  const readsBeforeMs = state.nowMs - STALLED_READ_TIMEOUTS * state.options.electionTimeoutMsMax;
+  for (const { readingSinceMs } of state.peers.values())
+    if (readingSinceMs !== null && readingSinceMs < readsBeforeMs) return true;
   const oldest = state.pendingPersists[0];
   if (oldest === undefined) return false;
   return state.nowMs - oldest.sinceMs > STALLED_TIMEOUTS * state.options.electionTimeoutMsMax;
