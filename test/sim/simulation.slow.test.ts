@@ -13,7 +13,11 @@ describe('production nodes under random faults', () => {
     });
   }
 
-  it.each([[317, 'a member has missed a rejoin']])('pass seed %i, which once failed: %s', async (seed) => {
+  it.each([
+    [317, 'a member has missed a rejoin'],
+    [651, 'a read at the end of a joint configuration'],
+    [10_002, 'a leader with a full queue hangs in a read of its log'],
+  ])('pass seed %i, which once failed: %s', async (seed) => {
     const { violation } = await simulate({ seed, nodes: 5, durationMs: 20_000 });
 
     expect(violation).toBeUndefined();

@@ -58,12 +58,14 @@ export class SafetyChecks {
         before.some((node) => node.id === id && node.check.heard > node.heard);
       const isExplained = before.some(({ id: leader, check: { durable }, index }) => {
         if (durable === undefined) return false;
+        const { configuration } = durable.configuration;
         const isChanging =
           durable.configuration.index !== index ||
           configurationsIn(durable.writing?.entries ?? []).length > 0;
+        // A leader leaves a joint configuration before it writes the next one.
         return (
           isChanging ||
-          areMajorities(durable.configuration.configuration, (id) => id === leader || wasReached(id))
+          areMajorities({ ...configuration, oldVoters: null }, (id) => id === leader || wasReached(id))
         );
       });
       if (!isExplained)
