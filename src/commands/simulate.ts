@@ -7,7 +7,6 @@ import { prose } from '../cli/prose.ts';
 import { recordingFile } from '../cli/recording.ts';
 import { signalExitCode } from '../cli/signals.ts';
 import { loadMachine } from '../cli/trials/load-machine.ts';
-import { recordSeed } from '../cli/trials/record-seed.ts';
 import { runSeeds, type SeedReport, type SeedsRequest } from '../cli/trials/run-seeds.ts';
 import { failureLines, SeedProgress, simulationSummary } from '../cli/trials/simulation-report.ts';
 import { VIOLATION_EXIT_CODE } from '../cli/trials/violation-exit-code.ts';
@@ -91,6 +90,7 @@ shows the shortest list of faults that was found, and the command that reproduce
       ...(flags.faults === undefined ? {} : { faults: parseFaults(flags.faults) }),
     };
     if (record !== undefined) {
+      const { recordSeed } = await import('../cli/trials/record-seed.ts');
       // The same seed runs again below, for the report.
       await recordSeed(record, { seed: from, ...options });
       this.note(`To watch it: raft top --replay ${shellWord(record)}`);

@@ -1,13 +1,7 @@
 import { present } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { shellWord } from '../../lib/shell-word.ts';
-import { shrink } from '../../testing/sim/shrink.ts';
-import {
-  type SimulationOptions,
-  type SimulationReport,
-  simulate,
-  type Violation,
-} from '../../testing/sim/simulation.ts';
+import type { SimulationOptions, SimulationReport, Violation } from '../../testing/sim/simulation.ts';
 
 /** What is the same for all seeds. */
 export interface Scenario extends Omit<SimulationOptions, 'seed'> {
@@ -89,6 +83,8 @@ export function commandFor(seeds: string | number, scenario: Scenario): string {
 }
 
 async function runSeed(seed: number, scenario: Scenario): Promise<SeedReport> {
+  const { simulate } = await import('../../testing/sim/simulation.ts');
+  const { shrink } = await import('../../testing/sim/shrink.ts');
   const options = { ...scenario, seed };
   const report = await simulate(options);
   return reportOf(report.violation === undefined ? report : await shrink(options, report));
