@@ -26,10 +26,13 @@ describe('raft log inspect on a terminal', () => {
   it('erases before a changed line: after a full one, terminals remove its last character', async () => {
     const terminal = inspect(damagedLog());
     await terminal.shows(/299 entries, 1 damage$/m);
-    terminal.type(':222\r');
-    await terminal.shows(at(222));
+    // Until Ink is loaded, whole frames are painted.
+    for (let move = 0; !terminal.raw.includes('\u001b[K'); move++) {
+      const index = 222 + (move % 2);
+      terminal.type(`:${index}\r`);
+      await terminal.shows(at(index));
+    }
     const [before, ...erased] = terminal.raw.split('\u001b[K');
-    expect(erased).not.toEqual([]);
     for (const text of [before, ...erased.slice(0, -1)]) expect(text?.endsWith('\u001b[1G')).toBe(true);
   });
 
