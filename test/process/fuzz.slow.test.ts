@@ -84,7 +84,10 @@ class Fuzzer {
 describe('three nodes, as real processes', () => {
   it('answer thousands of bad requests clearly, while valid writes go on and none is lost', async () => {
     onTestFailed(() => void process.stderr.write(`${REPLAY}\n`));
-    const cluster = await RealCluster.start(3);
+    // The expected answers depend on who leads, so a busy machine must not make the leader step down.
+    const cluster = await RealCluster.start(3, undefined, {
+      flags: ['--election-timeout-ms', '3000', '--heartbeat-ms', '50'],
+    });
     const pidsAtStart = pids(cluster);
     const writers = Writers.start(cluster, CLIENTS);
     await writers.more(1);
