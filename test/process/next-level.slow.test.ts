@@ -79,8 +79,12 @@ it('a snapshot of a higher level stops d840308, which would serve another state,
   const state = concatBytes([...present(new SessionMachine(new KvMachine()).snapshot(), 'a snapshot')]);
   const node = { id, name: 'node9', dataDir };
   await restoreNode({ snapshot: { info, state, bytes: 0 }, clusterId: 'b', members, node });
-  const later = encodeSnapshot({ ...info, clusterId: 'b', level: 1 }, [state]);
-  writeFileSync(join(dataDir, 'snapshots/00000000000000000007.snapshot'), concatBytes([...later]));
+  const [name = ''] = readdirSync(join(dataDir, 'snapshots'));
+  const later = encodeSnapshot(
+    { ...info, index: logIndex(Number.parseInt(name, 10)), clusterId: 'b', level: 1 },
+    [state],
+  );
+  writeFileSync(join(dataDir, 'snapshots', name), concatBytes([...later]));
   const before = readdirSync(dataDir, { recursive: true });
 
   const { code, stderr } = await runOnce(oldRelease('d840308').program, ['--id', id], dataDir);
