@@ -17,11 +17,21 @@ describe('production nodes under random faults', () => {
     [317, 'a member has missed a rejoin'],
     [651, 'a read at the end of a joint configuration'],
     [10_002, 'a leader with a full queue hangs in a read of its log'],
+    [21_292, 'the only client stays with a paused leader'],
   ])('pass seed %i, which once failed: %s', async (seed) => {
     const { violation } = await simulate({ seed, nodes: 5, durationMs: 20_000 });
 
     expect(violation).toBeUndefined();
   });
+
+  it.each([20_632, 21_317, 21_368, 21_554, 21_853])(
+    'stay safe, but elect no leader after a missed change of members: seed %i',
+    async (seed) => {
+      const report = await simulate({ seed, nodes: 5, durationMs: 20_000 });
+
+      expect(report).toMatchObject({ violation: undefined, needsRecovery: true });
+    },
+  );
 
   it('do the same again with the same seed, and something else with another one', async () => {
     const options = { seed: 7, nodes: 3, durationMs: 5_000 };

@@ -59,6 +59,8 @@ export interface SimClusterOptions {
 export class SimCluster {
   readonly clock = new SimClock();
   readonly nodes: readonly SimNode[];
+  /** Clients have given up on these nodes. */
+  avoided: readonly SimNode[] = [];
   /** All commands that any node applied, in chronological order. */
   readonly applied: Applied[] = [];
   /** Can be changed at any time. */

@@ -46,9 +46,10 @@ export function nodeChooser(cluster: SimCluster, prng: Prng): () => SimNode | un
   const leaderPart = nextOf(prng, [0.3, 0.9, 1]);
   const movePart = nextOf(prng, [0.1, 0.3, 0.6]);
   let node: SimNode | undefined;
+  const isUsable = (each: SimNode) => each.server?.isRunning === true && !cluster.avoided.includes(each);
   return () => {
-    if (node?.server?.isRunning === true && !nextChance(prng, movePart)) return node;
-    const running = cluster.nodes.filter(({ server }) => server?.isRunning === true);
+    if (node !== undefined && isUsable(node) && !nextChance(prng, movePart)) return node;
+    const running = cluster.nodes.filter(isUsable);
     const leading = nextChance(prng, leaderPart)
       ? running.filter(({ server }) => server?.status().role === 'leader')
       : [];

@@ -12,7 +12,14 @@ import { SimCoordinator } from './coordinator.ts';
 import { ALL_KINDS, type FaultKind } from './fault-kinds.ts';
 import { type Fault, planFaults } from './fault-plan.ts';
 import { FaultInjector } from './faults.ts';
-import { describeNodes, isWhole, needsRecovery, type Situation, worstMajority } from './liveness.ts';
+import {
+  describeNodes,
+  hasMissedChange,
+  isWhole,
+  needsRecovery,
+  type Situation,
+  worstMajority,
+} from './liveness.ts';
 import { MOMENTS, Moments } from './moments.ts';
 import type { SimNode } from './node.ts';
 import { Operator } from './operator.ts';
@@ -266,7 +273,11 @@ class Simulation implements Situation {
       if (fault.dice % 3 === 0) this.#begin('outside the majority', node, { ...fault, kind: 'transfer' });
     }
     const hasServed = () => this.#clients.some(({ writtenMs }) => writtenMs >= sinceMs);
+    await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, hasServed);
+    // By bad luck, the clients may have waited for broken nodes all this time.
+    this.cluster.avoided = this.cluster.nodes.filter((node) => !majority.includes(node));
     await this.#demand('progress', 'a majority takes a write', hasServed, majority);
+    this.cluster.avoided = [];
   }
 
   async #recover(): Promise<void> {
@@ -293,7 +304,7 @@ class Simulation implements Situation {
     await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, isDone);
     if (this.#violation !== undefined || isDone()) return;
     const owing = nodes ?? this.operator.inUse;
-    if (needsRecovery(this, owing)) {
+    if (needsRecovery(this, owing) || hasMissedChange(this, owing)) {
       this.#phase = 'stuck';
       this.#needsRecovery = true;
     } else
