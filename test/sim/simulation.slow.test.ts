@@ -24,7 +24,7 @@ describe('production nodes under random faults', () => {
     expect(violation).toBeUndefined();
   });
 
-  it.each([20_632, 21_317, 21_368, 21_554, 21_853])(
+  it.each([20_632, 21_317, 21_368, 21_554, 21_853, 21_953])(
     'stay safe, but elect no leader after a missed change of members: seed %i',
     async (seed) => {
       const report = await simulate({ seed, nodes: 5, durationMs: 20_000 });
