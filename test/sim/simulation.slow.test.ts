@@ -18,6 +18,7 @@ describe('production nodes under random faults', () => {
     [651, 'a read at the end of a joint configuration'],
     [10_002, 'a leader with a full queue hangs in a read of its log'],
     [21_292, 'the only client stays with a paused leader'],
+    [22_925, 'a candidate loses its data, rejoins, and votes in the same term'],
   ])('pass seed %i, which once failed: %s', async (seed) => {
     const { violation } = await simulate({ seed, nodes: 5, durationMs: 20_000 });
 

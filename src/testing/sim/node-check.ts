@@ -52,8 +52,11 @@ export class NodeCheck implements Tap {
     this.#dataLosses = this.#node.dataLosses;
     this.#promise = undefined;
     this.#heardTerm = { now: 0, before: 0 };
-    if (before === undefined) this.#cut = undefined;
-    if (before === undefined) return;
+    if (before === undefined) {
+      this.#cut = undefined;
+      this.#terms.lostData(this.#node.id);
+      return;
+    }
     const { currentTerm, votedFor, abstainThrough } = before.hardState;
     if (!this.#hasVote(currentTerm, votedFor))
       this.#fail('durability', `has forgotten term ${currentTerm} or its vote`);

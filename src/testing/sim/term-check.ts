@@ -39,6 +39,11 @@ export class TermCheck {
     votes.set(voter, candidate);
   }
 
+  /** A candidacy ends with the data of its node. Nobody else counts that vote, so its successor may vote in the same term. */
+  lostData(id: NodeId): void {
+    for (const { votes } of this.#terms.values()) if (votes.get(id) === id) votes.delete(id);
+  }
+
   acknowledged(follower: NodeId, term: number, index: number): void {
     const { acknowledged } = this.#record(term);
     acknowledged.set(follower, Math.max(index, acknowledged.get(follower) ?? 0));
