@@ -6,9 +6,9 @@ import { INDEX_ZERO, nodeId, TERM_ZERO } from '../../src/raft/model/brands.ts';
 import type { Self } from '../../src/raft/ports.ts';
 import type { RaftService, ServiceStatus } from '../../src/raft/service.ts';
 import { peerRoutes, type Receive } from '../../src/raft/transport/http-wire.ts';
-import type { Reply } from '../../src/raft/transport/peer-transport.ts';
 import { socketStream } from '../../src/raft/transport/socket-stream.ts';
 import { serveStream } from '../../src/raft/transport/stream-wire.ts';
+import type { Reply } from '../../src/raft/transport/wire.ts';
 import { helloOf } from './hellos.ts';
 
 export function identity(id: string, clusterId = 'cluster-a', incarnation = `incarnation-${id}`): Self {

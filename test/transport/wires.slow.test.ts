@@ -6,9 +6,9 @@ import { systemClock } from '../../src/raft/clock.ts';
 import type { AppendEntries, PreVote, Request, RequestVote, Response } from '../../src/raft/core/messages.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { HttpWire } from '../../src/raft/transport/http-wire.ts';
-import type { Reply, Wire } from '../../src/raft/transport/peer-transport.ts';
 import { socketDial } from '../../src/raft/transport/socket-stream.ts';
 import { StreamWire } from '../../src/raft/transport/stream-wire.ts';
+import type { Reply, Wire } from '../../src/raft/transport/wire.ts';
 import { helloOf } from './hellos.ts';
 import { closeAfterEach, identity, startNode, type TestNode, type TestNodeOptions } from './nodes.ts';
 

@@ -28,7 +28,7 @@ import {
   encodeResponse,
   type RequestType,
 } from './message-json.ts';
-import type { Parcel, Reply, Wire } from './peer-transport.ts';
+import type { Parcel, Reply, Wire } from './wire.ts';
 
 const LOST: Reply = { type: 'lost', hello: undefined };
 

@@ -1,7 +1,7 @@
 import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import type { Clock } from '../ports.ts';
-import type { Parcel, Reply, Wire } from './peer-transport.ts';
+import type { Parcel, Reply, Wire } from './wire.ts';
 
 const LOST: Reply = { type: 'lost', hello: undefined };
 

@@ -3,16 +3,17 @@ import { MEMBERS_MAX } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Envelope, Request, Response } from '../core/messages.ts';
 import { logIndex, type NodeId, term } from '../model/brands.ts';
-import type { Member, PeerAddress } from '../model/configuration.ts';
+import type { Member } from '../model/configuration.ts';
 import type { Clock, Hello, KnownMembers, NetworkNode, Transport, TransportHandlers } from '../ports.ts';
 import type { LinkStats } from '../stats.ts';
-import { type Admission, admit, type Problem, type View } from './admission.ts';
+import { type Admission, admit, type View } from './admission.ts';
 import { differenceOf, groupOf, isOutnumbered } from './foreign-cluster.ts';
 import { HELLO_TEXT_LENGTH_MAX } from './hello-header.ts';
 import { Links } from './links.ts';
 import { type Greet, MemberAddresses, movesOf, unconfirmedMove, wrongAddress } from './member-addresses.ts';
 import { senderOf } from './message-json.ts';
 import { OwnAddress } from './own-address.ts';
+import type { Parcel, Reply, Wire } from './wire.ts';
 
 /** How often nodes greet each other to exchange their progress. */
 const GREETING_INTERVAL_MS = 1_000;
@@ -23,32 +24,6 @@ const FIRST_GREETINGS_MS = 5_000;
 
 /** How long a node may need after its start to learn new addresses from a leader, in milliseconds. */
 const NEW_ADDRESSES_MS = 10_000;
-
-/** What one node sends to another: a request, or a greeting if `message` is null. */
-export interface Parcel {
-  readonly hello: Hello;
-  readonly message: Request | null;
-  /** A greeting that only a leader sends. */
-  readonly isFromLeader?: boolean;
-  /** The id in the certificate of the sender. */
-  readonly certifiedId?: string | undefined;
-}
-
-/** The reply to a parcel. `hello` is undefined if no Raft node responded. */
-export type Reply =
-  | { readonly type: 'answered'; readonly hello: Hello; readonly response: Response | null }
-  | { readonly type: 'refused'; readonly hello: Hello; readonly problem: Problem; readonly reason: string }
-  /** No valid response. The message may have arrived. */
-  | { readonly type: 'lost'; readonly hello: Hello | undefined };
-
-/** Delivers parcels, over HTTP or within a process. */
-export interface Wire {
-  /** Calls `answered` exactly once, asynchronously, within `PEER_TIMEOUT_MS`. */
-  send(to: PeerAddress, parcel: Parcel, answered: (reply: Reply) => void): void;
-  /** Closes the connections to all other addresses. */
-  retain(addresses: readonly PeerAddress[]): void;
-  stop(): Promise<void>;
-}
 
 export interface PeerTransportOptions extends NetworkNode {
   readonly format: number;

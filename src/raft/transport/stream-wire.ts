@@ -29,9 +29,9 @@ import {
   encodeResponse,
   type RequestType,
 } from './message-json.ts';
-import type { Parcel, Reply, Wire } from './peer-transport.ts';
 import type { Accept, Dial, Stream } from './stream.ts';
 import { encodeStreamFrame, type StreamFrame, StreamFrameReader } from './stream-frames.ts';
+import type { Parcel, Reply, Wire } from './wire.ts';
 
 /** The kinds of frames. A number in a frame is a position in this list. */
 const KINDS = [
