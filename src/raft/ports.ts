@@ -4,7 +4,7 @@ import type { HardState, Persist } from './core/effects.ts';
 import type { TermRun } from './core/log.ts';
 import type { Envelope, Request, Response } from './core/messages.ts';
 import type { LogIndex, NodeId, Term } from './model/brands.ts';
-import type { Member, PeerAddress } from './model/configuration.ts';
+import type { Member, PeerAddress, VoterGroups } from './model/configuration.ts';
 import type { Entry } from './model/entry.ts';
 import type { Snapshot, SnapshotInfo } from './model/snapshot.ts';
 import type {
@@ -159,12 +159,21 @@ export interface Hello extends Self {
   readonly name?: string;
   /** Whether the operator has said that the node is now at `url`, and not at its address in the configuration. */
   readonly hasMoved?: boolean;
+  /** The index of the node's latest configuration that has its incarnation. Initial members have none. */
+  readonly memberAt?: LogIndex | undefined;
+  /** Whether the node still waits for a majority to find its data complete. */
+  readonly isUnproven?: boolean | undefined;
+  /** Only for such a node, which may not know the sender: it finds the data of this process complete, and has these voters. */
+  readonly confirms?: { readonly run: string; readonly voters: VoterGroups };
   /** Only for nodes of another cluster. */
   readonly group?: Group;
 }
 
 /** What a node reports about its data. */
-export type NodeProgress = Pick<Hello, 'term' | 'lastIndex' | 'commitIndex' | 'stateHashes'>;
+export type NodeProgress = Pick<
+  Hello,
+  'term' | 'lastIndex' | 'commitIndex' | 'stateHashes' | 'memberAt' | 'isUnproven'
+>;
 
 /** What a node reports about its cluster to a node of another one. */
 export interface Group {
@@ -203,6 +212,7 @@ export interface NetworkNode {
   readonly members: KnownMembers;
   /** Whether these nodes are a majority of the voters; in a joint configuration, one of each. */
   isQuorum(includes: (id: NodeId) => boolean): boolean;
+  voters(): VoterGroups;
   readonly memory: PeerMemory;
   progress(): NodeProgress;
 }
@@ -242,8 +252,11 @@ export interface TransportHandlers {
   lost(to: NodeId, requestId: number): void;
   /** A member has introduced itself, as it does with each message. */
   progressed(hello: Hello): void;
-  /** A peer compared this node's data with what it remembers. `isOutdated` is true if this node has lost some of it. */
-  compared(peer: NodeId, isOutdated: boolean): void;
+  /**
+   * A peer compared this node's data with what it remembers. `isOutdated` is true if this node has lost some of it. `voters`
+   * are those of the peer's configuration, if it has named them.
+   */
+  compared(peer: NodeId, isOutdated: boolean, voters?: VoterGroups): void;
   /**
    * The server at a peer's address does not belong to this cluster (`foreign`; `outnumbered` if this node is the one to stop
    * if it is new), or another process uses this node's id (`twin`). `reason` is a clause without a full stop.

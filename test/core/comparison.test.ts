@@ -45,6 +45,27 @@ it('a node that was started votes once a majority has found its data complete', 
   expect(votes(core)).toBe(true);
 });
 
+it('it also votes for a candidate with other members, once a majority of each of their groups has found that', () => {
+  const core = restoredCore({ size: 5, entries: 1, isProven: false });
+  const voters = [
+    ['1', '2', '6'],
+    ['1', '7', '8'],
+  ].map((ids) => ids.map(nodeId));
+  step(core, { type: 'compared', by: nodeId('2'), isOutdated: false, voters });
+  expect(votes(core)).toBe(false);
+  step(core, { type: 'compared', by: nodeId('7'), isOutdated: false });
+  step(core, { type: 'compared', by: nodeId('2'), isOutdated: false });
+  expect(votes(core)).toBe(true);
+  for (let ticks = 0; ticks < 50; ticks++) step(core, { type: 'tick', elapsedMs: 100 });
+  expect(core.role).toBe('follower');
+});
+
+it('the members of another node than the candidate do not count', () => {
+  const core = restoredCore({ size: 5, entries: 1, isProven: false });
+  step(core, { type: 'compared', by: nodeId('3'), isOutdated: false, voters: [['1', '3'].map(nodeId)] });
+  expect(votes(core)).toBe(false);
+});
+
 it('a node that is alone needs nobody', () => {
   const core = restoredCore({ size: 1, entries: 1, isProven: false });
   for (let ticks = 0; ticks < 10; ticks++) step(core, { type: 'tick', elapsedMs: 100 });

@@ -14,6 +14,7 @@ function verdict(change: Parameters<typeof helloOf>[1], view: Partial<View> = {}
     remembered: helloOf('2'),
     atItsAddress: undefined,
     isFromLeader: false,
+    isResponse: false,
     ...view,
   });
   return admission.type === 'refused' ? admission.problem : admission.type;
@@ -52,6 +53,19 @@ it('a member with another data directory is not admitted, unless it leads and an
   expect(verdict(wiped, { isFromLeader: true })).toBe('unclear');
   expect(verdict(wiped, { isFromLeader: true, atItsAddress: 'it' })).toBe('admitted');
   expect(verdict(wiped, { isFromLeader: true, atItsAddress: 'another process' })).toBe('replaced');
+});
+
+it('a node that has rejoined in a change that was missed may ask, but its answers are not those of the old member', () => {
+  const rejoined = { incarnation: 'new', run: 'new', memberAt: logIndex(OWN.commitIndex + 1) };
+  expect(verdict(rejoined)).toBe('unclear');
+  expect(verdict(rejoined, { atItsAddress: 'it' })).toBe('admitted');
+  expect(verdict(rejoined, { atItsAddress: 'it', isResponse: true })).toBe('unclear');
+  expect(verdict(rejoined, { atItsAddress: 'another process' })).toBe('replaced');
+});
+
+it('a node that was a member before the present one is refused', () => {
+  const former = { incarnation: 'old', run: 'new', memberAt: OWN.commitIndex };
+  expect(verdict(former, { atItsAddress: 'it' })).toBe('replaced');
 });
 
 it('the configuration counts for more than what was remembered', () => {

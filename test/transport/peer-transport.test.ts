@@ -50,6 +50,7 @@ class World {
       memory,
       members: { inForce: members, all: members },
       isQuorum: (includes) => members.filter(({ id }) => includes(id)).length > 1,
+      voters: () => [members.map(({ id }) => id)],
       clock: this.clock,
       wire: this.#network.wire(address),
       listensAt: () => address,

@@ -58,7 +58,7 @@ export function createCore(options: CoreOptions, restored: CoreRestored): CoreSt
     pendingPersists: [],
     durableIndex: restored.lastIndex,
     durableTerm: restored.hardState.currentTerm,
-    provenBy: restored.isUnproven === true ? new Set() : null,
+    provenBy: restored.isUnproven === true ? new Map() : null,
     isOutdated: restored.isOutdated === true,
     role: 'follower',
     leaderId: null,

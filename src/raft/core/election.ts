@@ -106,7 +106,7 @@ export function receivePreVote(
   const { state } = draft;
   const voteGranted =
     request.nextTerm > state.currentTerm &&
-    !mustAbstain(state) &&
+    !mustAbstain(state, request.candidateId) &&
     state.hasBeenMember &&
     !hearsFromLeader(state) &&
     !leadsWithQuorum(state) &&
@@ -239,7 +239,8 @@ function askForVotes(draft: Draft): void {
 }
 
 function mayVoteFor(state: CoreState, request: RequestVote): boolean {
-  if (request.term !== state.currentTerm || mustAbstain(state) || !state.hasBeenMember) return false;
+  if (request.term !== state.currentTerm || mustAbstain(state, request.candidateId) || !state.hasBeenMember)
+    return false;
   if (state.votedFor !== null && state.votedFor !== request.candidateId) return false;
   return isUpToDate(state, request);
 }

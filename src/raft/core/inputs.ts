@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId } from '../model/brands.ts';
-import type { Member } from '../model/configuration.ts';
+import type { Member, VoterGroups } from '../model/configuration.ts';
 import type { Entry } from '../model/entry.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { Message } from './messages.ts';
@@ -31,7 +31,13 @@ export type Input =
       readonly isReachable?: boolean;
     }
   /** Another node compared this node's data with what it remembers. `isOutdated` is true if some of it is lost. */
-  | { readonly type: 'compared'; readonly by: NodeId; readonly isOutdated: boolean }
+  | {
+      readonly type: 'compared';
+      readonly by: NodeId;
+      readonly isOutdated: boolean;
+      /** Those of the other node's configuration, if it has named them. */
+      readonly voters?: VoterGroups | undefined;
+    }
   /** Clients propose commands, which are appended as one batch. */
   | { readonly type: 'propose'; readonly proposals: readonly Proposal[] }
   /** Clients request linearizable reads (§8; dissertation 6.4). */

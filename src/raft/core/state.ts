@@ -1,6 +1,12 @@
 import { nextInteger, type Prng } from '../../lib/prng.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../model/brands.ts';
-import { type Configuration, type Member, membersOf } from '../model/configuration.ts';
+import {
+  type Configuration,
+  type Member,
+  membersOf,
+  quorumSize,
+  type VoterGroups,
+} from '../model/configuration.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { MembershipChange } from './change-state.ts';
 import { contains, isQuorum, type LoggedConfiguration } from './configuration.ts';
@@ -211,9 +217,10 @@ export interface CoreState {
   durableTerm: Term;
 
   /**
-   * The nodes that have confirmed since the start that this node's data is complete. Null if no confirmation is needed.
+   * The nodes that have confirmed since the start that this node's data is complete, each with its voters if it has named
+   * them. Null if no confirmation is needed.
    */
-  readonly provenBy: Set<NodeId> | null;
+  readonly provenBy: Map<NodeId, VoterGroups | undefined> | null;
   /** Another node has seen votes or entries that this node no longer has. It must rejoin as a new member. */
   isOutdated: boolean;
 
@@ -349,18 +356,29 @@ export function hearsFromLeader(state: CoreState): boolean {
   );
 }
 
-/** Whether the node must neither vote nor campaign, because it may have lost anything. */
-export function mustAbstain(state: CoreState): boolean {
-  return state.isOutdated || !isProven(state);
+/** Whether the node must not vote for a candidate, or for itself, because it may have lost anything. */
+export function mustAbstain(state: CoreState, candidate: NodeId): boolean {
+  return state.isOutdated || !(isProven(state) || isProvenFor(state, candidate));
 }
 
 /** Whether the node has all entries that it has acknowledged. Otherwise it must not lead. */
 export function isComplete(state: CoreState): boolean {
-  return state.abstainThrough === 0 && !mustAbstain(state);
+  return state.abstainThrough === 0 && !mustAbstain(state, state.options.id);
 }
 
-function isProven({ provenBy, configuration, options }: CoreState): boolean {
+/** Whether a majority of this node's own configuration has found its data complete. */
+export function isProven({ provenBy, configuration, options }: CoreState): boolean {
   return provenBy === null || isQuorum(configuration, (id) => id === options.id || provenBy.has(id));
+}
+
+/**
+ * The same for the configuration of a candidate, in which the vote would count. If this node has missed a change of members,
+ * most of those that it knows may be gone.
+ */
+function isProvenFor({ provenBy, options }: CoreState, candidate: NodeId): boolean {
+  const hasMajority = (group: readonly NodeId[]) =>
+    group.filter((id) => id === options.id || provenBy?.has(id)).length >= quorumSize(group.length);
+  return provenBy?.get(candidate)?.every(hasMajority) === true;
 }
 
 /** The last index that is both committed and durable on this node. */

@@ -47,7 +47,7 @@ function dispatch(draft: Draft, input: Input): void {
     case 'receive':
       return receiveMessage(draft, input);
     case 'compared':
-      return receiveComparison(draft, input.by, input.isOutdated);
+      return receiveComparison(draft, input);
     case 'propose':
       return receiveProposals(draft, input.proposals);
     case 'readIndex':
@@ -140,10 +140,13 @@ function refuse(draft: Draft, to: NodeId, requestId: number, request: Request): 
 }
 
 /** Handles another node's comparison of this node's data with what it remembers. */
-function receiveComparison(draft: Draft, by: NodeId, isOutdated: boolean): void {
+function receiveComparison(
+  draft: Draft,
+  { by, isOutdated, voters }: Extract<Input, { type: 'compared' }>,
+): void {
   const { state } = draft;
   if (!isOutdated) {
-    state.provenBy?.add(by);
+    state.provenBy?.set(by, voters ?? state.provenBy.get(by));
     return;
   }
   // A node that is not a member does not vote anyway. The other one may remember an earlier node with this id.

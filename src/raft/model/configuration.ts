@@ -31,6 +31,13 @@ export interface Configuration {
   readonly learners: readonly Member[];
 }
 
+/** The ids of the voters: one group, or two in a joint configuration. A quorum has a majority of each. */
+export type VoterGroups = readonly (readonly NodeId[])[];
+
+export function voterGroupsOf({ voters, oldVoters }: Configuration): VoterGroups {
+  return (oldVoters === null ? [voters] : [voters, oldVoters]).map((group) => group.map(({ id }) => id));
+}
+
 /** Creates a configuration, with its members sorted by id. */
 export function configurationOf(members: {
   readonly voters: readonly Member[];

@@ -4,7 +4,7 @@ import { contains } from '../core/configuration.ts';
 import { isConfigurationCommitted, knownMembers, latestConfiguration } from '../core/configuration-log.ts';
 import type { CoreEvent } from '../core/effects.ts';
 import { isHeard } from '../core/peers.ts';
-import type { CoreState } from '../core/state.ts';
+import { applicableIndex, type CoreState, isProven } from '../core/state.ts';
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { type Configuration, type Member, membersOf } from '../model/configuration.ts';
 import type { KnownMembers, NodeProgress, PeerMemory, Self } from '../ports.ts';
@@ -102,9 +102,19 @@ function phaseOf(core: CoreState): ConfigurationPhase {
  * it had them.
  */
 export function progressOf(core: CoreState, stateHashes: NodeProgress['stateHashes']): NodeProgress {
-  const { durableTerm, durableIndex, abstainThrough, reportedCommitIndex } = core;
-  const lastIndex = logIndex(Math.max(durableIndex, abstainThrough));
-  return { term: durableTerm, lastIndex, commitIndex: reportedCommitIndex, stateHashes };
+  const { durableTerm, durableIndex, abstainThrough, snapshot, configurations, options } = core;
+  const naming = configurations.findLast(({ configuration }) =>
+    membersOf(configuration).some(({ incarnation }) => incarnation === options.incarnation),
+  );
+  return {
+    term: durableTerm,
+    // While a leader's snapshot replaces the log, durableIndex falls to the commit index, which can be old after a start.
+    lastIndex: logIndex(Math.max(durableIndex, abstainThrough, snapshot?.index ?? 0)),
+    commitIndex: applicableIndex(core),
+    stateHashes,
+    memberAt: naming?.index,
+    isUnproven: isProven(core) ? undefined : true,
+  };
 }
 
 /** The members that this node must know: those in force, and those of later entries. */

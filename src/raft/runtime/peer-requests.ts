@@ -5,6 +5,7 @@ import type { Outgoing } from '../core/effects.ts';
 import { isRequest, type Request, type Response } from '../core/messages.ts';
 import type { CoreState } from '../core/state.ts';
 import type { NodeId } from '../model/brands.ts';
+import type { VoterGroups } from '../model/configuration.ts';
 import type { Hello, Transport, TransportHandlers } from '../ports.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 import type { CoreDriver } from './core-driver.ts';
@@ -76,8 +77,8 @@ export class PeerRequests implements TransportHandlers {
     this.#parts.stateHashes.compare(hello);
   }
 
-  compared(by: NodeId, isOutdated: boolean): void {
-    this.#parts.driver.enqueue({ type: 'compared', by, isOutdated });
+  compared(by: NodeId, isOutdated: boolean, voters?: VoterGroups): void {
+    this.#parts.driver.enqueue({ type: 'compared', by, isOutdated, voters });
   }
 
   mismatch(peer: NodeId, reason: string, kind: 'foreign' | 'outnumbered' | 'twin'): void {

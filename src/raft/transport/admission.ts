@@ -4,7 +4,7 @@ import type { Hello, Remembered } from '../ports.ts';
 /** Whether a node accepts messages from another one. */
 export type Admission =
   | { readonly type: 'admitted' }
-  /** The result depends on which process responds at the node's address. */
+  /** The result depends on which process responds at the node's address, or on entries that this node lacks. */
   | { readonly type: 'unclear'; readonly reason: string }
   | { readonly type: 'refused'; readonly problem: Problem; readonly reason: string };
 
@@ -32,11 +32,13 @@ export interface View {
   readonly atItsAddress: 'it' | 'another process' | undefined;
   /** Whether only a leader sends this type of message. */
   readonly isFromLeader: boolean;
+  /** Whether the message answers one of this node. It would count as the vote or acknowledgement of `member`. */
+  readonly isResponse: boolean;
 }
 
 /** Decides whether a node accepts messages from another one. The reasons are clauses without a full stop. */
 export function admit(hello: Hello, view: View): Admission {
-  const { own, level, member, remembered, atItsAddress, isFromLeader } = view;
+  const { own, level, member, remembered, atItsAddress } = view;
   const node = `node ${hello.id}`;
   if (hello.clusterId !== own.clusterId)
     return refused('foreign', `${node} belongs to cluster ${hello.clusterId}, this node to ${own.clusterId}`);
@@ -48,18 +50,7 @@ export function admit(hello: Hello, view: View): Admission {
     return refused('foreign', `${node} runs the machine "${hello.machine}", this node "${own.machine}"`);
   if (hello.id === own.id) return refused('twin', `another process runs as ${node}`);
 
-  const incarnation = member?.incarnation ?? remembered?.incarnation ?? hello.incarnation;
-  if (member === undefined || incarnation !== hello.incarnation) {
-    // This node's configuration may be out of date, and only the leader can send the new one (§6).
-    const isPossible = member === undefined || isFromLeader;
-    if (isPossible && atItsAddress === 'it') return { type: 'admitted' };
-    const problem = member === undefined ? 'stranger' : 'replaced';
-    const reason =
-      member === undefined
-        ? `${node} is not a member`
-        : `${node} does not have the data of the member with this id`;
-    return isPossible && atItsAddress === undefined ? { type: 'unclear', reason } : refused(problem, reason);
-  }
+  if (member === undefined || hasOtherData(hello, view)) return admitUnknown(hello, view);
   if (remembered?.incarnation === hello.incarnation) {
     if (remembered.run === hello.run) return { type: 'admitted' };
     if (isOlder(hello, remembered)) return refused('outdated', `${node} was started with older data`);
@@ -75,6 +66,33 @@ export function admit(hello: Hello, view: View): Admission {
     case 'it':
       return { type: 'admitted' };
   }
+}
+
+/** This node's configuration may be out of date, and it gets the new one only if it takes requests from such nodes (§6). */
+function admitUnknown(hello: Hello, view: View): Admission {
+  const { member, atItsAddress, isFromLeader, isResponse } = view;
+  const problem = member === undefined ? 'stranger' : 'replaced';
+  const what = member === undefined ? 'is not a member' : 'does not have the data of the member with this id';
+  const reason = `node ${hello.id} ${what}`;
+  const isSuccessor = hasRejoined(hello, view);
+  const isPossible = member === undefined || isFromLeader || isSuccessor;
+  if (!isPossible || atItsAddress === 'another process') return refused(problem, reason);
+  return atItsAddress === undefined || (isSuccessor && isResponse)
+    ? { type: 'unclear', reason }
+    : { type: 'admitted' };
+}
+
+/** Whether the sender has another data directory than the member that this node knows under its id. */
+export function hasOtherData(
+  hello: Hello,
+  { member, remembered }: Pick<View, 'member' | 'remembered'>,
+): boolean {
+  return (member?.incarnation ?? remembered?.incarnation ?? hello.incarnation) !== hello.incarnation;
+}
+
+/** Whether the sender has taken the place of a member, in a change that this node has missed. */
+export function hasRejoined(hello: Hello, view: Pick<View, 'own' | 'member' | 'remembered'>): boolean {
+  return hasOtherData(hello, view) && (hello.memberAt ?? 0) > view.own.commitIndex;
 }
 
 /** Whether a process was started with data that lacks something the node had before. */

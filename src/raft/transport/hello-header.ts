@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { field } from '../../http/json.ts';
 import { HEADERS } from '../../http/paths.ts';
-import { INDEX_MAX } from '../../lib/limits.ts';
+import { INDEX_MAX, MEMBERS_MAX } from '../../lib/limits.ts';
 import { isPeerUrl } from '../../lib/peer-url.ts';
 import { parseNodeId } from '../model/brands.ts';
 import type { Hello } from '../ports.ts';
@@ -58,8 +58,9 @@ function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
     (machine === null || (typeof machine === 'string' && machine.length <= HELLO_TEXT_LENGTH_MAX)) &&
     (url === null || (typeof url === 'string' && isPeerUrl(url) && URL.canParse(url))) &&
     [format, startCount, value.term, levelMax].every((count) => isWhole(count, Number.MAX_SAFE_INTEGER)) &&
-    [value.lastIndex, value.commitIndex].every((index) => isWhole(index, INDEX_MAX)) &&
+    [value.lastIndex, value.commitIndex, value.memberAt ?? 0].every((index) => isWhole(index, INDEX_MAX)) &&
     isGroup(value.group) &&
+    (value.confirms === undefined || areVoterGroups(field(value.confirms, 'voters'))) &&
     Array.isArray(value.stateHashes) &&
     value.stateHashes.every((pair) => Array.isArray(pair) && pair.every(Number.isInteger))
   );
@@ -69,4 +70,12 @@ function isGroup(value: unknown): boolean {
   const [members, size] = [field(value, 'members'), field(value, 'size')];
   const isWhole = typeof members === 'string' && members.length <= MEMBERS_TEXT_LENGTH_MAX;
   return value === undefined || (isWhole && Number.isInteger(size) && Number(size) > 0);
+}
+
+function areVoterGroups(value: unknown): boolean {
+  const areIds = (group: unknown) =>
+    Array.isArray(group) &&
+    group.length <= MEMBERS_MAX &&
+    group.every((id) => typeof id === 'string' && parseNodeId(id) !== undefined);
+  return Array.isArray(value) && [1, 2].includes(value.length) && value.every(areIds);
 }

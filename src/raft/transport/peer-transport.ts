@@ -6,7 +6,7 @@ import { logIndex, type NodeId, term } from '../model/brands.ts';
 import type { Member } from '../model/configuration.ts';
 import type { Clock, Hello, KnownMembers, NetworkNode, Transport, TransportHandlers } from '../ports.ts';
 import type { LinkStats } from '../stats.ts';
-import { type Admission, admit, type View } from './admission.ts';
+import { type Admission, admit, hasOtherData, hasRejoined, type View } from './admission.ts';
 import { differenceOf, groupOf, isOutnumbered } from './foreign-cluster.ts';
 import { HELLO_TEXT_LENGTH_MAX } from './hello-header.ts';
 import { Links } from './links.ts';
@@ -49,6 +49,8 @@ export interface PeerTransportOptions extends NetworkNode {
 interface Peer {
   readonly member: Member;
   admitsThisNode: boolean;
+  /** Its process, if this node admits it and it waits for more nodes to do so. */
+  unprovenRun?: string | undefined;
   /** How many nodes of another cluster work with the one at its address; 0 if that is the peer. */
   foreignNodes: number;
 }
@@ -164,7 +166,7 @@ export class PeerTransport implements Transport {
     if (hello.run === own.run && message === null)
       return reply({ type: 'answered', hello: own, response: null });
     const isFromLeader = message === null ? parcel.isFromLeader === true : 'leaderId' in message;
-    const admission = this.#admit(hello, { isFromLeader, level: this.#options.level() });
+    const admission = this.#admit(hello, { isFromLeader, isResponse: false, level: this.#options.level() });
     switch (admission.type) {
       case 'unclear':
         this.#lookFor(hello, isFromLeader);
@@ -180,6 +182,7 @@ export class PeerTransport implements Transport {
       default:
         return assertNever(admission, 'admission');
     }
+    if (hello.confirms?.run === own.run) this.#handlers?.compared(hello.id, false, hello.confirms.voters);
     if (message === null) return reply({ type: 'answered', hello: own, response: null });
     if (senderOf(message) !== hello.id || this.#handlers === undefined)
       return reply({ type: 'lost', hello: own });
@@ -187,23 +190,25 @@ export class PeerTransport implements Transport {
     this.#handlers.request(hello.id, message, answer, this.#links.isReachable(hello.id));
   }
 
-  #admit(hello: Hello, { isFromLeader, level }: Pick<View, 'isFromLeader' | 'level'>): Admission {
-    const found = this.#addresses.found(hello.run);
-    const member = this.#peers.get(hello.id)?.member;
-    const remembered = this.#options.memory.recall(hello.id);
-    const admission = admit(hello, {
-      isFromLeader,
-      level,
+  #knownOf({ id }: Hello): Pick<View, 'own' | 'member' | 'remembered'> {
+    return {
       own: this.#ownHello(),
-      member,
-      remembered,
-      atItsAddress: found,
-    });
-    const isExpected =
-      (member?.incarnation ?? remembered?.incarnation ?? hello.incarnation) === hello.incarnation;
+      member: this.#peers.get(id)?.member,
+      remembered: this.#options.memory.recall(id),
+    };
+  }
+
+  #admit(
+    hello: Hello,
+    { isFromLeader, isResponse, level }: Pick<View, 'isFromLeader' | 'isResponse' | 'level'>,
+  ): Admission {
+    const atItsAddress = this.#addresses.found(hello.run);
+    const { own, member, remembered } = this.#knownOf(hello);
+    const view = { isFromLeader, isResponse, level, own, member, remembered, atItsAddress };
+    const admission = admit(hello, view);
     // A request alone proves nothing, because its sender may use any id.
-    const isProven = found === 'it' || remembered?.incarnation === hello.incarnation;
-    if (admission.type === 'admitted' && member !== undefined && isExpected && isProven) {
+    const isProven = atItsAddress === 'it' || remembered?.incarnation === hello.incarnation;
+    if (admission.type === 'admitted' && member !== undefined && !hasOtherData(hello, view) && isProven) {
       this.#remember(hello);
       this.#handlers?.progressed(hello);
     }
@@ -226,7 +231,9 @@ export class PeerTransport implements Transport {
 
   #lookFor(hello: Hello, isFromLeader: boolean): void {
     const { dataDir, clock } = this.#options;
-    this.#addresses.lookFor(hello, this.#peers.get(hello.id)?.member, {
+    const known = this.#knownOf(hello);
+    // A node that has rejoined need not be where the earlier one was.
+    this.#addresses.lookFor(hello, hasRejoined(hello, known) ? undefined : known.member, {
       isConfirmed: this.#hasMoved(hello, isFromLeader),
       unconfirmed: (move) => {
         if (clock.nowMs() - this.#startedMs > NEW_ADDRESSES_MS)
@@ -251,7 +258,7 @@ export class PeerTransport implements Transport {
     for (const peer of this.#peers.values())
       wire.send(
         this.#addresses.addressOf(peer.member),
-        { hello: peer.foreignNodes > 0 ? this.#foreignHello() : this.#ownHello(), message: null },
+        { hello: this.#greetingFor(peer), message: null },
         (reply) => this.#hear(peer, reply),
       );
     const isNew = clock.nowMs() - this.#startedMs < FIRST_GREETINGS_MS;
@@ -272,7 +279,8 @@ export class PeerTransport implements Transport {
     if (this.#options.memory.recall(id)?.run !== hello.run) this.#addresses.note(hello.run);
     // The responses of an outdated program count, so that the leader learns where its log ends, and can send it the entry
     // that stops it.
-    const admission = this.#admit(hello, { isFromLeader: false, level: 0 });
+    const admission = this.#admit(hello, { isFromLeader: false, isResponse: true, level: 0 });
+    peer.unprovenRun = admission.type === 'admitted' && hello.isUnproven === true ? hello.run : undefined;
     if (admission.type === 'refused' && admission.problem === 'foreign')
       this.#reportForeign(peer, hello, admission.reason);
     else if (admission.type === 'refused')
@@ -346,6 +354,12 @@ export class PeerTransport implements Transport {
     const hasMoved = url !== null && moved?.get(self.id) === url;
     this.#hello = { ...this.#hello, ...now, url, hasMoved };
     return this.#hello;
+  }
+
+  #greetingFor({ foreignNodes, unprovenRun: run }: Peer): Hello {
+    if (foreignNodes > 0) return this.#foreignHello();
+    const hello = this.#ownHello();
+    return run === undefined ? hello : { ...hello, confirms: { run, voters: this.#options.voters() } };
   }
 
   /** For nodes of other clusters. */
