@@ -19,20 +19,17 @@ describe('production nodes under random faults', () => {
     [10_002, 'a leader with a full queue hangs in a read of its log'],
     [21_292, 'the only client stays with a paused leader'],
     [22_925, 'a candidate loses its data, rejoins, and votes in the same term'],
+    ...[20_632, 21_317, 21_368, 21_554, 21_853, 21_953].map(
+      (seed) => [seed, 'a member has missed a change of members'] as const,
+    ),
+    [24_302, 'a node is taken for an older copy while it installs a snapshot'],
+    [24_443, 'most of the majority runs a release that is too old'],
+    [24_499, 'clients write faster than one entry per request can follow'],
   ])('pass seed %i, which once failed: %s', async (seed) => {
-    const { violation } = await simulate({ seed, nodes: 5, durationMs: 20_000 });
+    const report = await simulate({ seed, nodes: 5, durationMs: 20_000 });
 
-    expect(violation).toBeUndefined();
+    expect(report).toMatchObject({ violation: undefined, needsRecovery: false });
   });
-
-  it.each([20_632, 21_317, 21_368, 21_554, 21_853, 21_953])(
-    'stay safe, but elect no leader after a missed change of members: seed %i',
-    async (seed) => {
-      const report = await simulate({ seed, nodes: 5, durationMs: 20_000 });
-
-      expect(report).toMatchObject({ violation: undefined, needsRecovery: true });
-    },
-  );
 
   it('do the same again with the same seed, and something else with another one', async () => {
     const options = { seed: 7, nodes: 3, durationMs: 5_000 };

@@ -41,7 +41,7 @@ export function simulationSummary({
   const excused =
     stuck === 0
       ? ''
-      : ` For ${counted(stuck, 'seed')}, progress was not checked in full: a majority could elect no leader, because a node had cut an entry or missed a change of members.`;
+      : ` For ${counted(stuck, 'seed')}, progress was not checked in full: a majority could elect no leader, because a node had cut an entry.`;
   return `${scale}: ${answered.toLocaleString('en')} requests answered, ${verdict}.${doubt}${excused}`;
 }
 

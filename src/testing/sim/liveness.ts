@@ -21,12 +21,8 @@ export function worstMajority({ operator, durableOf }: Situation, prng: Prng): r
     ),
     ...inUse.flatMap((node) => durableOf(node)?.configuration.configuration ?? []),
   ].filter(({ voters }) => voters.length > 0);
-  // See docs/GUARANTEES.md on a member that has missed a change.
-  const counts = (node: SimNode) => (durableOf(node)?.configuration.index ?? 0) >= operator.replacedIndex;
   const suffice = (nodes: readonly SimNode[]) =>
-    configurations.every((each) =>
-      areMajorities(each, (id) => nodes.some((node) => node.id === id && counts(node))),
-    );
+    configurations.every((each) => areMajorities(each, (id) => nodes.some((node) => node.id === id)));
   let majority = inUse.filter((node) => node !== impaired);
   const shuffled = majority
     .map((node) => ({ node, place: nextUint32(prng) }))
@@ -60,25 +56,6 @@ export function needsRecovery({ operator, durableOf }: Situation, nodes: readonl
     return isVoter && areMajorities(configuration, (id) => wouldVote(states.get(id), state));
   };
   return [...states.values()].some(hasCut) && ![...states].some(canWin);
-}
-
-/**
- * Whether these nodes have no leader, and one of them goes by an old configuration, in which they are no majority or a member has
- * other data. The guard against lost data then keeps a node from voting: see docs/GUARANTEES.md.
- */
-export function hasMissedChange({ operator, durableOf }: Situation, nodes: readonly SimNode[]): boolean {
-  if (nodes.some((node) => statusOf(node)?.role === 'leader')) return false;
-  const whole = nodes.filter((node) => node !== operator.impaired);
-  const logged = whole.flatMap((node) => durableOf(node)?.configuration ?? []);
-  const latest = Math.max(...logged.map(({ index }) => index));
-  const { replacedIndex } = operator;
-  return logged.some(({ index, configuration }) => {
-    const hasMissedRejoin = replacedIndex > 0 && index <= replacedIndex;
-    return (
-      index < latest &&
-      (hasMissedRejoin || !areMajorities(configuration, (id) => whole.some((node) => node.id === id)))
-    );
-  });
 }
 
 /** Whether there is a leader, the members are the wanted ones, and each has applied this index. */

@@ -33,8 +33,6 @@ export class Operator {
   readonly goals: Members[] = [];
   /** The node that has lost data, until it is removed. At most one, because a majority must have all data. */
   impaired: SimNode | undefined;
-  /** A node whose configuration is older than this may take a member with a new disk for one that has lost its data. */
-  replacedIndex = 0;
   /** Nodes that were started for the next goal. */
   #joining: SimNode[] = [];
   readonly #stoppedMs = new Map<SimNode, number>();
@@ -120,10 +118,15 @@ export class Operator {
     return statusOf(leader)?.level === NEXT_RELEASE;
   }
 
-  #prepare(node: SimNode, { level = 0, configuration }: ServiceStatus): void {
+  /** A node whose release is too old for the cluster stops only if a leader reaches it. Otherwise it warns, and does not vote. */
+  upgradeRefused(nodes: readonly SimNode[]): void {
+    const level = Math.max(...nodes.map((node) => statusOf(node)?.level ?? 0));
+    for (const node of nodes) if (node.program < level) this.#upgrade(node);
+  }
+
+  #prepare(node: SimNode, { level = 0 }: ServiceStatus): void {
     if (!this.inUse.includes(node)) {
       this.#joining.push(node);
-      if (node.life > 0) this.replacedIndex = configuration.index;
       node.isInitial = false;
       this.#cluster.replaceDisk(node);
       this.#cluster.start(node);

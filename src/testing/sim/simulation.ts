@@ -12,14 +12,7 @@ import { SimCoordinator } from './coordinator.ts';
 import { ALL_KINDS, type FaultKind } from './fault-kinds.ts';
 import { type Fault, planFaults } from './fault-plan.ts';
 import { FaultInjector } from './faults.ts';
-import {
-  describeNodes,
-  hasMissedChange,
-  isWhole,
-  needsRecovery,
-  type Situation,
-  worstMajority,
-} from './liveness.ts';
+import { describeNodes, isWhole, needsRecovery, type Situation, worstMajority } from './liveness.ts';
 import { MOMENTS, Moments } from './moments.ts';
 import type { SimNode } from './node.ts';
 import { Operator } from './operator.ts';
@@ -274,6 +267,7 @@ class Simulation implements Situation {
     }
     const hasServed = () => this.#clients.some(({ writtenMs }) => writtenMs >= sinceMs);
     await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, hasServed);
+    if (!hasServed()) this.operator.upgradeRefused(majority);
     // By bad luck, the clients may have waited for broken nodes all this time.
     this.cluster.avoided = this.cluster.nodes.filter((node) => !majority.includes(node));
     await this.#demand('progress', 'a majority takes a write', hasServed, majority);
@@ -288,7 +282,14 @@ class Simulation implements Situation {
     this.#faults.heal();
     if (this.#options.machine !== undefined)
       this.#faults.restart(present(this.operator.inUse[0], 'a member'), 'kill');
-    await this.#demand('recovery', 'the cluster is whole again', () => isWhole(this, lastApplied + 1));
+    const isDone = () => isWhole(this, lastApplied + 1);
+    if (this.#variety.cluster.coreLimits?.appendEntriesMax !== undefined) {
+      await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX / 2, isDone);
+      // With so few entries in a request, clients can write faster than a node catches up.
+      if (this.#checks.lastApplied > lastApplied) this.cluster.avoided = this.cluster.nodes;
+    }
+    await this.#demand('recovery', 'the cluster is whole again', isDone);
+    this.cluster.avoided = [];
     if (this.operator.inUse.some(({ program }) => program === NEXT_RELEASE))
       await this.#demand('progress', 'the upgrade is finished', () => this.operator.finishUpgrade());
   }
@@ -304,7 +305,7 @@ class Simulation implements Situation {
     await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, isDone);
     if (this.#violation !== undefined || isDone()) return;
     const owing = nodes ?? this.operator.inUse;
-    if (needsRecovery(this, owing) || hasMissedChange(this, owing)) {
+    if (needsRecovery(this, owing)) {
       this.#phase = 'stuck';
       this.#needsRecovery = true;
     } else
