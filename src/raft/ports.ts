@@ -1,6 +1,7 @@
 import type { RaftError } from '../lib/errors.ts';
 import type { LoggedConfiguration } from './core/configuration.ts';
 import type { HardState, Persist } from './core/effects.ts';
+import type { Finding } from './core/inputs.ts';
 import type { TermRun } from './core/log.ts';
 import type { Envelope, Request, Response } from './core/messages.ts';
 import type { LogIndex, NodeId, Term } from './model/brands.ts';
@@ -163,10 +164,17 @@ export interface Hello extends Self {
   readonly memberAt?: LogIndex | undefined;
   /** Whether the node still waits for a majority to find its data complete. */
   readonly isUnproven?: boolean | undefined;
-  /** Only for such a node, which may not know the sender: it finds the data of this process complete, and has these voters. */
-  readonly confirms?: { readonly run: string; readonly voters: VoterGroups };
+  /** Only for a node that is unproven or has lost data. It may not know the sender, and so not ask. */
+  readonly comparison?: Comparison;
   /** Only for nodes of another cluster. */
   readonly group?: Group;
+}
+
+/** What a node finds of the data of another process, and the voters of its own configuration. */
+export interface Comparison {
+  readonly run: string;
+  readonly finding: Finding;
+  readonly voters: VoterGroups;
 }
 
 /** What a node reports about its data. */
@@ -252,11 +260,8 @@ export interface TransportHandlers {
   lost(to: NodeId, requestId: number): void;
   /** A member has introduced itself, as it does with each message. */
   progressed(hello: Hello): void;
-  /**
-   * A peer compared this node's data with what it remembers. `isOutdated` is true if this node has lost some of it. `voters`
-   * are those of the peer's configuration, if it has named them.
-   */
-  compared(peer: NodeId, isOutdated: boolean, voters?: VoterGroups): void;
+  /** A peer compared this node's data with what it remembers. `voters` are the peer's, if it has named them. */
+  compared(peer: NodeId, finding: Finding, voters?: VoterGroups): void;
   /**
    * The server at a peer's address does not belong to this cluster (`foreign`; `outnumbered` if this node is the one to stop
    * if it is new), or another process uses this node's id (`twin`). `reason` is a clause without a full stop.

@@ -39,9 +39,9 @@ function preVotes(core: CoreState, isReachable: boolean): boolean {
 it('a node that was started votes once a majority has found its data complete', () => {
   const core = restoredCore({ size: 5, entries: 1, isProven: false });
   expect(votes(core)).toBe(false);
-  step(core, { type: 'compared', by: nodeId('3'), isOutdated: false });
+  step(core, { type: 'compared', by: nodeId('3'), finding: 'complete' });
   expect(votes(core)).toBe(false);
-  step(core, { type: 'compared', by: nodeId('4'), isOutdated: false });
+  step(core, { type: 'compared', by: nodeId('4'), finding: 'complete' });
   expect(votes(core)).toBe(true);
 });
 
@@ -51,10 +51,10 @@ it('it also votes for a candidate with other members, once a majority of each of
     ['1', '2', '6'],
     ['1', '7', '8'],
   ].map((ids) => ids.map(nodeId));
-  step(core, { type: 'compared', by: nodeId('2'), isOutdated: false, voters });
+  step(core, { type: 'compared', by: nodeId('2'), finding: 'complete', voters });
   expect(votes(core)).toBe(false);
-  step(core, { type: 'compared', by: nodeId('7'), isOutdated: false });
-  step(core, { type: 'compared', by: nodeId('2'), isOutdated: false });
+  step(core, { type: 'compared', by: nodeId('7'), finding: 'complete' });
+  step(core, { type: 'compared', by: nodeId('2'), finding: 'complete' });
   expect(votes(core)).toBe(true);
   for (let ticks = 0; ticks < 50; ticks++) step(core, { type: 'tick', elapsedMs: 100 });
   expect(core.role).toBe('follower');
@@ -62,7 +62,7 @@ it('it also votes for a candidate with other members, once a majority of each of
 
 it('the members of another node than the candidate do not count', () => {
   const core = restoredCore({ size: 5, entries: 1, isProven: false });
-  step(core, { type: 'compared', by: nodeId('3'), isOutdated: false, voters: [['1', '3'].map(nodeId)] });
+  step(core, { type: 'compared', by: nodeId('3'), finding: 'complete', voters: [['1', '3'].map(nodeId)] });
   expect(votes(core)).toBe(false);
 });
 
@@ -74,30 +74,36 @@ it('a node that is alone needs nobody', () => {
 
 it('a node whose data is outdated does not vote, whatever others say, and stops leading', () => {
   const core = restoredCore({ size: 3, entries: 1 });
-  const { events } = step(core, { type: 'compared', by: nodeId('3'), isOutdated: true });
+  const { events } = step(core, { type: 'compared', by: nodeId('3'), finding: 'outdated' });
   expect(events).toEqual([{ type: 'outdated', by: '3' }]);
-  step(core, { type: 'compared', by: nodeId('2'), isOutdated: false });
+  step(core, { type: 'compared', by: nodeId('2'), finding: 'complete' });
   expect(votes(core)).toBe(false);
   expect(core.isOutdated).toBe(true);
 });
 
-it('a node is not outdated because of an earlier one that had its id', () => {
-  const core = restoredCore({ size: 3, entries: 0 });
-  const voters = ['1', '2', '3'].map((id) => ({ id: nodeId(id), url: null, incarnation: `earlier-${id}` }));
-  const command = encodePayload({ kind: 'configuration', configuration: configurationOf({ voters }) });
-  const message = {
-    type: 'appendEntries',
-    term: term(1),
-    leaderId: nodeId('3'),
-    entries: [{ index: logIndex(1), term: term(1), command }],
-    prevLogIndex: logIndex(0),
-    prevLogTerm: term(0),
-    leaderCommit: logIndex(0),
-  } as const;
-  step(core, { type: 'receive', from: nodeId('3'), requestId: 1, message });
-  step(core, { type: 'compared', by: nodeId('2'), isOutdated: true });
-  expect(core.isOutdated).toBe(false);
-});
+it.each([
+  ['before it is added', 'earlier', 'outdated'],
+  ['after it is added', 'incarnation', 'replaced'],
+] as const)(
+  'a node is not outdated because of an earlier one that had its id, %s',
+  (_, incarnation, finding) => {
+    const core = restoredCore({ size: 3, entries: 0 });
+    const voters = ['1', '2', '3'].map((id) => ({ id: nodeId(id), url: null, incarnation }));
+    const command = encodePayload({ kind: 'configuration', configuration: configurationOf({ voters }) });
+    const message = {
+      type: 'appendEntries',
+      term: term(1),
+      leaderId: nodeId('3'),
+      entries: [{ index: logIndex(1), term: term(1), command }],
+      prevLogIndex: logIndex(0),
+      prevLogTerm: term(0),
+      leaderCommit: logIndex(0),
+    } as const;
+    step(core, { type: 'receive', from: nodeId('3'), requestId: 1, message });
+    step(core, { type: 'compared', by: nodeId('2'), finding });
+    expect(core.isOutdated).toBe(false);
+  },
+);
 
 it('a candidate that cannot be reached gets no pre-vote until there was no leader for three election timeouts', () => {
   const core = restoredCore({ size: 3, entries: 1 });

@@ -2,15 +2,15 @@ import { expect, it } from 'vitest';
 import { present } from '../../src/lib/assert.ts';
 import { KvMachine } from '../../src/raft/machine/kv.ts';
 import { SimCluster } from '../../src/testing/sim/cluster.ts';
-import type { SimNode } from '../../src/testing/sim/node.ts';
+import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';
 import { nextLeader, outcomeOf, serverOf, valueAt } from '../support/sim-scenario.ts';
 
-/** Nodes 1 to 3 are members, and know each other. Node 3 is down. */
-async function withoutNode3() {
+/** The first of five nodes are members, and know each other. Node 3 is down. */
+async function withoutNode3(initialSize = 3) {
   const cluster = new SimCluster({
     seed: 1,
     size: 5,
-    initialSize: 3,
+    initialSize,
     network: { delayMsMin: 0, delayMsMax: 2, lossProbability: 0 },
     diskMsMax: 1,
     limits: {},
@@ -80,4 +80,13 @@ it('a copy from before such a change does not vote, because the new members reme
   await keep(3, 4);
 
   expect(cluster.leader()).toBeUndefined();
+});
+
+it('a node that began the cluster alone and has lost its data is told so by members that it does not know', async () => {
+  const { cluster, node, setVoters, keep } = await withoutNode3(1);
+  await setVoters(1, 2, 4);
+  cluster.replaceDisk(node(1));
+  await keep(1, 2);
+
+  expect(statusOf(node(1))).toMatchObject({ role: 'follower', isOutdated: true });
 });

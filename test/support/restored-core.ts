@@ -38,6 +38,6 @@ export function restoredCore(node: {
   );
   if (isProven)
     for (const { id: by } of membersOf(core.configuration))
-      step(core, { type: 'compared', by, isOutdated: false });
+      step(core, { type: 'compared', by, finding: 'complete' });
   return core;
 }

@@ -67,7 +67,7 @@ class World {
       response: (from) => heard.push(`answer of ${from}`),
       lost: (to) => heard.push(`lost to ${to}`),
       progressed: () => {},
-      compared: (by, isOutdated) => heard.push(`${isOutdated ? 'outdated' : 'complete'} says ${by}`),
+      compared: (by, finding) => heard.push(`${finding} says ${by}`),
       mismatch: (peer, reason, kind) => heard.push(`${kind} at ${peer}: ${reason}`),
     });
     const stop = () => {

@@ -30,11 +30,11 @@ export type Input =
       readonly message: Message;
       readonly isReachable?: boolean;
     }
-  /** Another node compared this node's data with what it remembers. `isOutdated` is true if some of it is lost. */
+  /** Another node compared this node's data with what it remembers. */
   | {
       readonly type: 'compared';
       readonly by: NodeId;
-      readonly isOutdated: boolean;
+      readonly finding: Finding;
       /** Those of the other node's configuration, if it has named them. */
       readonly voters?: VoterGroups | undefined;
     }
@@ -98,3 +98,6 @@ export interface LogRead {
   readonly bytesMax: number;
   readonly entriesMax: number;
 }
+
+/** What a node finds of another one's data: all of it, an older copy, or another data directory than it has expected. */
+export type Finding = 'complete' | 'outdated' | 'replaced';

@@ -287,6 +287,13 @@ export function isMember(state: CoreState, configuration: Configuration): boolea
   return membersOf(configuration).some((member) => isSelf(state, member));
 }
 
+/** Whether a configuration names this node's data directory. It names none of an initial member. */
+export function hasIncarnation({ options }: CoreState, configuration: Configuration): boolean {
+  return membersOf(configuration).some(
+    ({ id, incarnation }) => id === options.id && incarnation === options.incarnation,
+  );
+}
+
 /** Whether this node is a voter in the current configuration. */
 export function isVotingMember(state: CoreState): boolean {
   return isVoterIn(state, state.configuration);

@@ -21,7 +21,7 @@ import { receiveReads } from './reads.ts';
 import { receiveLost, replicateRead } from './replication.ts';
 import { receiveFollowerResponse } from './responses.ts';
 import { becomeFollower } from './roles.ts';
-import { type CoreState, isMember } from './state.ts';
+import { type CoreState, hasIncarnation, isMember } from './state.ts';
 import { receiveTick } from './time.ts';
 import { receiveTransfer } from './transfer.ts';
 
@@ -142,15 +142,17 @@ function refuse(draft: Draft, to: NodeId, requestId: number, request: Request): 
 /** Handles another node's comparison of this node's data with what it remembers. */
 function receiveComparison(
   draft: Draft,
-  { by, isOutdated, voters }: Extract<Input, { type: 'compared' }>,
+  { by, finding, voters }: Extract<Input, { type: 'compared' }>,
 ): void {
   const { state } = draft;
-  if (!isOutdated) {
+  if (finding === 'complete') {
     state.provenBy?.set(by, voters ?? state.provenBy.get(by));
     return;
   }
   // A node that is not a member does not vote anyway. The other one may remember an earlier node with this id.
   if (state.isOutdated || !isMember(state, state.configuration)) return;
+  // It has missed the change that made this data directory a member.
+  if (finding === 'replaced' && hasIncarnation(state, state.configuration)) return;
   state.isOutdated = true;
   draft.events.push({ type: 'outdated', by });
   if (state.role !== 'follower') becomeFollower(draft, state.currentTerm, null, 'outdated');

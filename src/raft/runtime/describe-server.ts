@@ -4,7 +4,7 @@ import { contains } from '../core/configuration.ts';
 import { isConfigurationCommitted, knownMembers, latestConfiguration } from '../core/configuration-log.ts';
 import type { CoreEvent } from '../core/effects.ts';
 import { isHeard } from '../core/peers.ts';
-import { applicableIndex, type CoreState, isProven } from '../core/state.ts';
+import { applicableIndex, type CoreState, hasIncarnation, isProven } from '../core/state.ts';
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { type Configuration, type Member, membersOf } from '../model/configuration.ts';
 import type { KnownMembers, NodeProgress, PeerMemory, Self } from '../ports.ts';
@@ -102,17 +102,14 @@ function phaseOf(core: CoreState): ConfigurationPhase {
  * it had them.
  */
 export function progressOf(core: CoreState, stateHashes: NodeProgress['stateHashes']): NodeProgress {
-  const { durableTerm, durableIndex, abstainThrough, snapshot, configurations, options } = core;
-  const naming = configurations.findLast(({ configuration }) =>
-    membersOf(configuration).some(({ incarnation }) => incarnation === options.incarnation),
-  );
+  const { durableTerm, durableIndex, abstainThrough, snapshot, configurations } = core;
   return {
     term: durableTerm,
     // While a leader's snapshot replaces the log, durableIndex falls to the commit index, which can be old after a start.
     lastIndex: logIndex(Math.max(durableIndex, abstainThrough, snapshot?.index ?? 0)),
     commitIndex: applicableIndex(core),
     stateHashes,
-    memberAt: naming?.index,
+    memberAt: configurations.findLast(({ configuration }) => hasIncarnation(core, configuration))?.index,
     isUnproven: isProven(core) ? undefined : true,
   };
 }

@@ -2,6 +2,7 @@ import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Outgoing } from '../core/effects.ts';
+import type { Finding } from '../core/inputs.ts';
 import { isRequest, type Request, type Response } from '../core/messages.ts';
 import type { CoreState } from '../core/state.ts';
 import type { NodeId } from '../model/brands.ts';
@@ -77,8 +78,8 @@ export class PeerRequests implements TransportHandlers {
     this.#parts.stateHashes.compare(hello);
   }
 
-  compared(by: NodeId, isOutdated: boolean, voters?: VoterGroups): void {
-    this.#parts.driver.enqueue({ type: 'compared', by, isOutdated, voters });
+  compared(by: NodeId, finding: Finding, voters?: VoterGroups): void {
+    this.#parts.driver.enqueue({ type: 'compared', by, finding, voters });
   }
 
   mismatch(peer: NodeId, reason: string, kind: 'foreign' | 'outnumbered' | 'twin'): void {

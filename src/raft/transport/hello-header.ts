@@ -5,6 +5,7 @@ import { INDEX_MAX, MEMBERS_MAX } from '../../lib/limits.ts';
 import { isPeerUrl } from '../../lib/peer-url.ts';
 import { parseNodeId } from '../model/brands.ts';
 import type { Hello } from '../ports.ts';
+import { isDataLoss } from './admission.ts';
 
 /** Of each text in a hello. Refusals repeat them. */
 export const HELLO_TEXT_LENGTH_MAX = 256;
@@ -60,7 +61,7 @@ function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
     [format, startCount, value.term, levelMax].every((count) => isWhole(count, Number.MAX_SAFE_INTEGER)) &&
     [value.lastIndex, value.commitIndex, value.memberAt ?? 0].every((index) => isWhole(index, INDEX_MAX)) &&
     isGroup(value.group) &&
-    (value.confirms === undefined || areVoterGroups(field(value.confirms, 'voters'))) &&
+    (value.comparison === undefined || isComparison(value.comparison)) &&
     Array.isArray(value.stateHashes) &&
     value.stateHashes.every((pair) => Array.isArray(pair) && pair.every(Number.isInteger))
   );
@@ -70,6 +71,11 @@ function isGroup(value: unknown): boolean {
   const [members, size] = [field(value, 'members'), field(value, 'size')];
   const isWhole = typeof members === 'string' && members.length <= MEMBERS_TEXT_LENGTH_MAX;
   return value === undefined || (isWhole && Number.isInteger(size) && Number(size) > 0);
+}
+
+function isComparison(value: unknown): boolean {
+  const finding = field(value, 'finding');
+  return (finding === 'complete' || isDataLoss(finding)) && areVoterGroups(field(value, 'voters'));
 }
 
 function areVoterGroups(value: unknown): boolean {

@@ -4,9 +4,25 @@ import type { Logger } from '../../lib/logger.ts';
 import type { Envelope, Request, Response } from '../core/messages.ts';
 import { logIndex, type NodeId, term } from '../model/brands.ts';
 import type { Member } from '../model/configuration.ts';
-import type { Clock, Hello, KnownMembers, NetworkNode, Transport, TransportHandlers } from '../ports.ts';
+import type {
+  Clock,
+  Comparison,
+  Hello,
+  KnownMembers,
+  NetworkNode,
+  Transport,
+  TransportHandlers,
+} from '../ports.ts';
 import type { LinkStats } from '../stats.ts';
-import { type Admission, admit, hasOtherData, hasRejoined, type View } from './admission.ts';
+import {
+  type Admission,
+  admit,
+  findingFor,
+  hasOtherData,
+  hasRejoined,
+  isDataLoss,
+  type View,
+} from './admission.ts';
 import { differenceOf, groupOf, isOutnumbered } from './foreign-cluster.ts';
 import { HELLO_TEXT_LENGTH_MAX } from './hello-header.ts';
 import { Links } from './links.ts';
@@ -49,8 +65,8 @@ export interface PeerTransportOptions extends NetworkNode {
 interface Peer {
   readonly member: Member;
   admitsThisNode: boolean;
-  /** Its process, if this node admits it and it waits for more nodes to do so. */
-  unprovenRun?: string | undefined;
+  /** For the next greeting. */
+  comparison?: Omit<Comparison, 'voters'> | undefined;
   /** How many nodes of another cluster work with the one at its address; 0 if that is the peer. */
   foreignNodes: number;
 }
@@ -182,7 +198,9 @@ export class PeerTransport implements Transport {
       default:
         return assertNever(admission, 'admission');
     }
-    if (hello.confirms?.run === own.run) this.#handlers?.compared(hello.id, false, hello.confirms.voters);
+    const { comparison } = hello;
+    if (comparison?.run === own.run)
+      this.#handlers?.compared(hello.id, comparison.finding, comparison.voters);
     if (message === null) return reply({ type: 'answered', hello: own, response: null });
     if (senderOf(message) !== hello.id || this.#handlers === undefined)
       return reply({ type: 'lost', hello: own });
@@ -280,7 +298,8 @@ export class PeerTransport implements Transport {
     // The responses of an outdated program count, so that the leader learns where its log ends, and can send it the entry
     // that stops it.
     const admission = this.#admit(hello, { isFromLeader: false, isResponse: true, level: 0 });
-    peer.unprovenRun = admission.type === 'admitted' && hello.isUnproven === true ? hello.run : undefined;
+    const finding = findingFor(hello, admission);
+    peer.comparison = finding && { run: hello.run, finding };
     if (admission.type === 'refused' && admission.problem === 'foreign')
       this.#reportForeign(peer, hello, admission.reason);
     else if (admission.type === 'refused')
@@ -308,13 +327,11 @@ export class PeerTransport implements Transport {
     const { id } = peer.member;
     if (reply.type === 'answered') {
       this.#links.accepted(id);
-      if (!peer.admitsThisNode) this.#handlers?.compared(id, false);
+      if (!peer.admitsThisNode) this.#handlers?.compared(id, 'complete');
       peer.admitsThisNode = true;
     }
     if (reply.type !== 'refused') return;
-    // A peer with an old configuration may still expect an earlier node with this id.
-    const isReplaced = reply.problem === 'replaced' && this.#own?.incarnation !== this.#hello.incarnation;
-    if (reply.problem === 'outdated' || isReplaced) this.#handlers?.compared(id, true);
+    if (isDataLoss(reply.problem)) this.#handlers?.compared(id, reply.problem);
     else if (reply.problem === 'foreign') this.#reportForeign(peer, reply.hello, reply.reason);
   }
 
@@ -356,10 +373,12 @@ export class PeerTransport implements Transport {
     return this.#hello;
   }
 
-  #greetingFor({ foreignNodes, unprovenRun: run }: Peer): Hello {
+  #greetingFor({ foreignNodes, comparison }: Peer): Hello {
     if (foreignNodes > 0) return this.#foreignHello();
     const hello = this.#ownHello();
-    return run === undefined ? hello : { ...hello, confirms: { run, voters: this.#options.voters() } };
+    return comparison === undefined
+      ? hello
+      : { ...hello, comparison: { ...comparison, voters: this.#options.voters() } };
   }
 
   /** For nodes of other clusters. */
