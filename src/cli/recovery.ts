@@ -84,7 +84,7 @@ export function planText(plan: RecoveryPlan): string {
           `${listed(repairable)} can be repaired with the log of ${survivors[0].name}. Then a majority can vote again, and nothing is lost.`,
         ]
       : [...whyBest(survivors), ...whatIsKept(plan)];
-  const isCompared = survivors.length > 1;
+  const isCompared = differences.logs.length > 1;
   return [table, '', ...advice, ...(isCompared ? ['', diffSummaryLines(differences)] : [])].join('\n');
 }
 

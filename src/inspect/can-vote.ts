@@ -1,5 +1,11 @@
 import type { NodeId } from '../raft/model/brands.ts';
-import { type Member, membersOf } from '../raft/model/configuration.ts';
+import {
+  type Member,
+  membersOf,
+  quorumSize,
+  type VoterGroups,
+  voterGroupsOf,
+} from '../raft/model/configuration.ts';
 import type { Survivor } from './read-survivor.ts';
 import { Donor } from './repair/donor.ts';
 import { planRepair } from './repair/plan.ts';
@@ -10,7 +16,16 @@ import { surveyLog } from './repair/survey.ts';
  * acknowledged, also by what `all` survivors remember of it. Entries that it has cut may be on another voter instead.
  */
 export function canVote(survivor: Survivor, all: readonly Survivor[]): boolean {
-  return survivor.damage === undefined && hasAllThatItHad(survivor, all);
+  return survivor.damage === undefined && !survivor.isShort && hasAllThatItHad(survivor, all);
+}
+
+/** Whether one of these, which all can vote, would win an election. Each goes by the configuration in its own log (§6). */
+export function canElect(voting: readonly Survivor[]): boolean {
+  return voting.filter(mayCampaign).some((candidate) => {
+    const votes = voting.filter((voter) => !isNewer(voter, candidate) && coversCut(candidate, voter));
+    const hasVoted = (id: NodeId) => votes.some(({ identity }) => identity.id === id);
+    return votersOf(candidate).every((group) => group.filter(hasVoted).length >= quorumSize(group.length));
+  });
 }
 
 /** Whether another log has all that is damaged in this one, and with it the node could vote. */
@@ -21,6 +36,7 @@ export async function canBeCompleted(
 ): Promise<boolean> {
   if (survivor.damage === undefined || from.damage !== undefined || !hasAllThatItHad(survivor, all))
     return false;
+  if (survivor.location === undefined || from.location === undefined) return false;
   const survey = await surveyLog(survivor.location);
   await using donor = await Donor.open({ name: from.name, location: from.location, writer: 'none' });
   const { verdict, abstainThrough } = await planRepair(survey, donor);
@@ -29,8 +45,9 @@ export async function canBeCompleted(
 
 function hasAllThatItHad(survivor: Survivor, all: readonly Survivor[]): boolean {
   const { identity, state, lastIndex, peers } = survivor;
-  if (state === undefined || (hasCut(survivor) && !all.some((other) => coversCut(other, state, all))))
-    return false;
+  const hasCutEntries = (other: Survivor) =>
+    mayCampaign(other) && coversCut(other, survivor) && canVote(other, all);
+  if (state === undefined || (hasCut(survivor) && !all.some(hasCutEntries))) return false;
   // A node that was told that it is outdated has an entry for itself.
   if (peers.has(identity.id)) return false;
   const records = all.flatMap((other) => other.peers.get(identity.id) ?? []);
@@ -39,30 +56,48 @@ function hasAllThatItHad(survivor: Survivor, all: readonly Survivor[]): boolean 
   return records.every(
     ({ incarnation, startCount, term, commitIndex }) =>
       incarnation !== identity.incarnation ||
-      (startCount <= state.startCount && term <= state.currentTerm && commitIndex <= lastIndex),
+      (startCount <= state.startCount &&
+        term <= state.currentTerm &&
+        commitIndex <= Math.max(Number(lastIndex), state.abstainThrough)),
   );
 }
 
-function hasCut({ state, lastIndex }: Survivor): boolean {
-  return (state?.abstainThrough ?? 0) > lastIndex;
+/** Also if it has the entries again: only a leader ends that. */
+function hasCut({ state }: Survivor): boolean {
+  return (state?.abstainThrough ?? 0) > 0;
 }
 
-/** Whether this one can be a candidate for whom a node votes that has cut entries: see `coversCutEntries` in the core. */
-function coversCut(
-  candidate: Survivor,
-  { currentTerm, abstainThrough }: NonNullable<Survivor['state']>,
-  all: readonly Survivor[],
-): boolean {
-  const { identity, configuration, lastTerm, lastIndex } = candidate;
-  const isVoter = (configuration?.voters ?? identity.peers).some(({ id }) => id === identity.id);
-  const isAsFar = lastTerm > currentTerm || (lastTerm === BigInt(currentTerm) && lastIndex >= abstainThrough);
-  return isVoter && isAsFar && !hasCut(candidate) && canVote(candidate, all);
+function votersOf({ configuration, identity }: Survivor): VoterGroups {
+  return configuration === undefined ? [identity.peers.map(({ id }) => id)] : voterGroupsOf(configuration);
+}
+
+/** A voter may until it knows that its removal is committed: see `mayCampaign` in the core. */
+function mayCampaign(survivor: Survivor): boolean {
+  const { identity, configurations, committedThrough } = survivor;
+  const committed = configurations.findLastIndex(({ index }) => index <= committedThrough);
+  const possible = configurations
+    .slice(Math.max(committed, 0))
+    .flatMap(({ configuration }) => voterGroupsOf(configuration));
+  const initial = committed === -1 ? identity.peers.map(({ id }) => id) : [];
+  return [initial, ...possible].flat().includes(identity.id) && !hasCut(survivor);
+}
+
+/** See `coversCutEntries` in the core. */
+function coversCut(candidate: Survivor, { state }: Survivor): boolean {
+  if (state === undefined || state.abstainThrough === 0) return true;
+  return !isNewer(
+    { lastTerm: BigInt(state.currentTerm), lastIndex: BigInt(state.abstainThrough) },
+    candidate,
+  );
+}
+
+/** §5.4.1 */
+function isNewer(one: Pick<Survivor, 'lastTerm' | 'lastIndex'>, other: Survivor): boolean {
+  return one.lastTerm === other.lastTerm ? one.lastIndex > other.lastIndex : one.lastTerm > other.lastTerm;
 }
 
 /** The member with this id in the configuration of the newest log. */
 function memberIn(all: readonly Survivor[], id: NodeId): Member | undefined {
-  const newest = all.reduce((a, b) =>
-    b.lastTerm > a.lastTerm || (b.lastTerm === a.lastTerm && b.lastIndex > a.lastIndex) ? b : a,
-  );
+  const newest = all.reduce((a, b) => (isNewer(b, a) ? b : a));
   return newest.configuration && membersOf(newest.configuration).find((member) => member.id === id);
 }

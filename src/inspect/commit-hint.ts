@@ -21,7 +21,7 @@ export async function readCommitHint(location: LogLocation): Promise<bigint> {
   if (last?.firstIndex === undefined) return 0n;
   const directory = dirname(resolve(last.path));
   if (basename(directory) !== LOG_DIRECTORY) return 0n;
-  const hint = await hintIn(join(dirname(directory), COMMIT_FILE));
+  const hint = await commitHintIn(dirname(directory));
   // Check this after reading the hint: a running node may have started another segment, which can have the committed
   // entries.
   return (await roleOf(last)) === 'last' ? hint : 0n;
@@ -34,7 +34,7 @@ export async function readCommitHint(location: LogLocation): Promise<bigint> {
 export async function refuseLostLog(path: string): Promise<void> {
   const directory = resolve(path);
   const dataDirectory = basename(directory) === LOG_DIRECTORY ? dirname(directory) : directory;
-  const hint = await hintIn(join(dataDirectory, COMMIT_FILE));
+  const hint = await commitHintIn(dataDirectory);
   if (hint === 0n) return;
   throw new RaftError(
     'damaged',
@@ -77,7 +77,10 @@ export function missingCommitted(
   };
 }
 
-async function hintIn(path: string): Promise<bigint> {
-  const decoded = decodeCommitHint(await readBytes(path, 0, SMALL_BODY_BYTES_MAX));
+/** 0 if it is missing or damaged. */
+export async function commitHintIn(dataDirectory: string): Promise<bigint> {
+  const decoded = decodeCommitHint(
+    await readBytes(join(dataDirectory, COMMIT_FILE), 0, SMALL_BODY_BYTES_MAX),
+  );
   return decoded.type === 'value' ? BigInt(decoded.value) : 0n;
 }

@@ -26,7 +26,7 @@ export interface ReadOptions {
  */
 export async function* readLog(
   location: LogLocation,
-  options: ReadOptions = {},
+  options: ReadOptions & { readonly onScanned?: (result: ScanResult) => void } = {},
 ): AsyncGenerator<SegmentItem, void> {
   let continuity: Continuity = {};
   for (const segment of location.segments) {
@@ -45,6 +45,7 @@ export async function* readLog(
     }
     const missing = missingCommitted(step.value, scanOptions.firstIndex, hint);
     if (missing !== undefined) yield { segment, item: { type: 'problem', problem: missing } };
+    options.onScanned?.(step.value);
     continuity = continuityAfter(continuity, step.value);
   }
 }

@@ -6,24 +6,26 @@ import { shellWord } from '../lib/shell-word.ts';
 import { decodeIdentity, type NodeIdentity } from '../logfmt/identity.ts';
 import { decodePeers, type PeerRecord } from '../logfmt/peers-record.ts';
 import { type Decoded, decodeState, type StateRecord } from '../logfmt/records.ts';
-import type { NodeId } from '../raft/model/brands.ts';
+import type { ScanResult } from '../logfmt/scan.ts';
+import { logIndex, type NodeId } from '../raft/model/brands.ts';
 import type { Configuration } from '../raft/model/configuration.ts';
 import { configurationIn } from '../raft/model/entry.ts';
 import type { SnapshotInfo } from '../raft/model/snapshot.ts';
-import { readCommitHint } from './commit-hint.ts';
-import { type LogLocation, locateLog } from './locate.ts';
+import { commitHintIn } from './commit-hint.ts';
+import { LOG_DIRECTORY, type LogLocation, locateLog, segmentsIn } from './locate.ts';
 import { readBytes } from './log-file.ts';
-import { readLog } from './read-log.ts';
-import { inspectSnapshot, snapshotsIn } from './snapshot-file.ts';
+import { isUnfinishedTail, readLog } from './read-log.ts';
+import { inspectSnapshot, installingIn, snapshotsIn } from './snapshot-file.ts';
 
-/** A data directory that is left after the loss of others. */
+/** A data directory that is left after the loss of others, as its node would find it at a start. */
 export interface Survivor {
   /** The name that the user gave. */
   readonly name: string;
   readonly directory: string;
   readonly identity: NodeIdentity;
-  readonly location: LogLocation;
-  /** The newest snapshot that is intact, if there is one. */
+  /** Undefined if it has no log, or one that a snapshot replaces. */
+  readonly location: LogLocation | undefined;
+  /** The newest snapshot that is intact, if it has entries that the log lacks. */
   readonly snapshotPath: string | undefined;
   /** The last entry; 0 if there is none. */
   readonly lastIndex: bigint;
@@ -34,9 +36,13 @@ export interface Survivor {
   readonly terms: readonly { readonly from: bigint; readonly term: bigint }[];
   /** The latest configuration in the log; undefined if only the initial one is known. */
   readonly configuration: Configuration | undefined;
+  /** That of the snapshot, and all later ones. */
+  readonly configurations: readonly SnapshotInfo['configuration'][];
+  /** Whether the log ends before the snapshot. No entry is missing, but the node refuses to start. */
+  readonly isShort: boolean;
   /** Why the log cannot be used as it is; undefined if it is whole. */
   readonly damage: string | undefined;
-  /** Its last vote; undefined if that is not readable. */
+  /** Its last vote, and the entries that it has cut or would cut; undefined if that is not readable. */
   readonly state: StateRecord | undefined;
   /** What it remembers of the other nodes, and what they have told it of itself. */
   readonly peers: ReadonlyMap<NodeId, PeerRecord>;
@@ -44,6 +50,43 @@ export interface Survivor {
 
 /** Errors: `no-such-file`, `damaged`. */
 export async function readSurvivor(name: string, directory: string): Promise<Survivor> {
+  const identity = await readIdentity(directory);
+  const installing = await installingIn(directory);
+  const hasLog = installing === undefined && (await segmentsIn(join(directory, LOG_DIRECTORY))).length > 0;
+  const location = hasLog ? await locateLog(directory) : undefined;
+  const hint = await commitHintIn(directory);
+  const paths =
+    installing === undefined ? (await snapshotsIn(directory)).map(({ path }) => path) : [installing];
+  const { path, info } = await newestIntact(paths);
+  const snapshotIndex = BigInt(info?.index ?? 0);
+  const { logEnd, cutThrough, damage, ...content } = await readContent(location, info);
+  const firstIndex = location?.segments[0].firstIndex ?? 1n;
+  const state = await valueIn(join(directory, 'state'), decodeState);
+  const lacks = () => {
+    if (firstIndex > snapshotIndex + 1n) return `no intact snapshot has the entries before ${firstIndex}`;
+    if (!hasLog && paths.length > 0 && info === undefined) return 'the snapshot that replaces it is damaged';
+    return content.lastIndex < hint ? `it is gone, but entries up to ${hint} are committed` : undefined;
+  };
+  return {
+    name,
+    directory,
+    identity,
+    location,
+    ...content,
+    configuration: content.configurations.at(-1)?.configuration,
+    snapshotPath: firstIndex > 1n || logEnd < snapshotIndex ? path : undefined,
+    isShort: installing === undefined && logEnd < snapshotIndex,
+    committedThrough: snapshotIndex > hint ? snapshotIndex : hint,
+    damage: damage ?? lacks(),
+    state: state && {
+      ...state,
+      abstainThrough: logIndex(Math.max(state.abstainThrough, Number(cutThrough))),
+    },
+    peers: (await valueIn(join(directory, 'peers'), decodePeers)) ?? new Map(),
+  };
+}
+
+async function readIdentity(directory: string): Promise<NodeIdentity> {
   const bytes = await readBytes(join(directory, 'node.json'), 0, SMALL_BODY_BYTES_MAX);
   if (bytes.length === 0)
     throw new RaftError('no-such-file', `${directory} has no data of a node.`, {
@@ -58,41 +101,48 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
     throw new RaftError('damaged', `${directory}/node.json is damaged: ${decoded.detail}.`, {
       suggestions: ['Leave this directory out.'],
     });
-  const location = await locateLog(directory);
-  const hint = await readCommitHint(location);
-  const { path: snapshotPath, info } = await newestSnapshot(directory);
-  let last = { index: BigInt(info?.index ?? 0), term: BigInt(info?.term ?? 0) };
-  let configuration = info?.configuration.configuration;
+  return decoded.value;
+}
+
+interface Content extends Pick<Survivor, 'lastIndex' | 'lastTerm' | 'terms' | 'configurations' | 'damage'> {
+  /** The last index without the snapshot. */
+  readonly logEnd: bigint;
+  /** The last index in a torn tail that may have been acknowledged; otherwise 0. */
+  readonly cutThrough: bigint;
+}
+
+/** What a snapshot and a log have together. A torn tail is left out, with the whole entries in it. */
+async function readContent(
+  location: LogLocation | undefined,
+  info: SnapshotInfo | undefined,
+): Promise<Content> {
+  let [lastIndex, lastTerm] = [BigInt(info?.index ?? 0), BigInt(info?.term ?? 0)];
+  const configurations = info === undefined ? [] : [info.configuration];
+  let logEnd = (location?.segments[0].firstIndex ?? 1n) - 1n;
+  let cutThrough = 0n;
+  let isTorn = false;
   let damage: string | undefined;
-  const terms = info === undefined ? [] : [{ from: BigInt(info.index), term: BigInt(info.term) }];
-  for await (const { item } of readLog(location)) {
+  const terms = info === undefined ? [] : [{ from: lastIndex, term: lastTerm }];
+  const onScanned = ({ tornTail }: ScanResult) => {
+    if (tornTail?.maybeAcknowledged === true && damage === undefined)
+      cutThrough = tornTail.lastIndex ?? logEnd + 1n;
+  };
+  for await (const { item } of location === undefined ? [] : readLog(location, { onScanned })) {
     if (item.type === 'problem') {
       if (item.problem.fatal) damage ??= item.problem.detail;
+      isTorn ||= isUnfinishedTail(item.problem);
       continue;
     }
+    if (isTorn) continue;
     const { index, term, command } = item.frame;
-    if (index > last.index) {
-      if (term !== last.term) terms.push({ from: index, term });
-      last = { index, term };
-    }
-    configuration = configurationIn(command) ?? configuration;
+    logEnd = index;
+    if (index <= lastIndex) continue;
+    if (term !== lastTerm) terms.push({ from: index, term });
+    [lastIndex, lastTerm] = [index, term];
+    const configuration = configurationIn(command);
+    if (configuration !== undefined) configurations.push({ index: logIndex(Number(index)), configuration });
   }
-  const committedThrough = BigInt(info?.index ?? 0) > hint ? BigInt(info?.index ?? 0) : hint;
-  return {
-    name,
-    directory,
-    identity: decoded.value,
-    location,
-    snapshotPath,
-    lastIndex: last.index,
-    lastTerm: last.term,
-    committedThrough,
-    configuration,
-    damage,
-    terms,
-    state: await valueIn(join(directory, 'state'), decodeState),
-    peers: (await valueIn(join(directory, 'peers'), decodePeers)) ?? new Map(),
-  };
+  return { lastIndex, lastTerm, terms, configurations, damage, logEnd, cutThrough };
 }
 
 /** Undefined if the file is missing or damaged. */
@@ -102,10 +152,10 @@ async function valueIn<T>(path: string, decode: (bytes: Uint8Array) => Decoded<T
   return decoded?.type === 'value' ? decoded.value : undefined;
 }
 
-async function newestSnapshot(
-  directory: string,
+async function newestIntact(
+  paths: readonly string[],
 ): Promise<{ readonly path?: string; readonly info?: SnapshotInfo }> {
-  for (const { path } of (await snapshotsIn(directory)).toReversed()) {
+  for (const path of paths.toReversed()) {
     const info = await inspectSnapshot(path);
     if (info !== undefined) return { path, info };
   }

@@ -16,6 +16,7 @@ export interface SnapshotFile {
 const SNAPSHOT_DIRECTORY = 'snapshots';
 
 const SNAPSHOT_NAME = /^([0-9]{20})\.snapshot$/;
+const INSTALLING_NAME = /^[0-9]{20}\.installing$/;
 
 /** The snapshots of a data directory, the oldest first. None if they cannot be listed. */
 export async function snapshotsIn(dataDirectory: string): Promise<readonly SnapshotFile[]> {
@@ -25,6 +26,13 @@ export async function snapshotsIn(dataDirectory: string): Promise<readonly Snaps
     const digits = SNAPSHOT_NAME.exec(name)?.[1];
     return digits === undefined ? [] : [{ path: join(directory, name), index: BigInt(digits) }];
   });
+}
+
+/** A leader's snapshot that was replacing the log when the node stopped. The next start deletes what is left of that log. */
+export async function installingIn(dataDirectory: string): Promise<string | undefined> {
+  const directory = join(dataDirectory, SNAPSHOT_DIRECTORY);
+  const name = (await readdir(directory).catch(() => [])).find((each) => INSTALLING_NAME.test(each));
+  return name && join(directory, name);
 }
 
 /** Undefined if the file is damaged. */

@@ -1,6 +1,5 @@
 import { RaftError } from '../lib/errors.ts';
-import type { NodeId } from '../raft/model/brands.ts';
-import { canBeCompleted, canVote } from './can-vote.ts';
+import { canBeCompleted, canElect, canVote } from './can-vote.ts';
 import { type DiffSummary, diffLogs } from './diff.ts';
 import { readSurvivor, type Survivor } from './read-survivor.ts';
 
@@ -16,7 +15,7 @@ export interface RecoveryPlan {
   readonly committedThrough: bigint;
   /** Those that would vote if they were started. */
   readonly voting: readonly Survivor[];
-  /** Whether these are a majority of the voters. Then no recovery is needed. */
+  /** Whether these can elect a leader. Then no recovery is needed. */
   readonly isMajority: boolean;
   /**
    * Those that are damaged, and can vote once the log of the best survivor has completed theirs. With them, there is a
@@ -48,28 +47,19 @@ export async function planRecovery(
   const stranger = others.find(({ identity }) => identity.clusterId !== best.identity.clusterId);
   if (stranger !== undefined)
     throw new RaftError('configuration', `${stranger.name} and ${best.name} belong to different clusters.`);
-  const { voters, oldVoters } = best.configuration ?? { voters: best.identity.peers, oldVoters: null };
-  const isMajority = (voting: readonly Survivor[]) =>
-    [voters, oldVoters ?? voters].every(
-      (group) => group.filter(({ id }) => has(voting, id)).length * 2 > group.length,
-    );
   const voting = read.filter((survivor) => canVote(survivor, read));
   const repairable: Survivor[] = [];
-  if (!isMajority(voting))
+  if (!canElect(voting))
     for (const survivor of others) if (await canBeCompleted(survivor, best, read)) repairable.push(survivor);
   return {
     survivors: [best, ...others],
     safeThrough: agreeThrough(best, knower ?? best),
     committedThrough: (knower ?? best).committedThrough,
     voting,
-    isMajority: isMajority(voting),
-    repairable: isMajority([...voting, ...repairable]) ? repairable : [],
+    isMajority: canElect(voting),
+    repairable: canElect([...voting, ...repairable]) ? repairable : [],
     differences: await compare([best, ...others]),
   };
-}
-
-function has(survivors: readonly Survivor[], id: NodeId): boolean {
-  return survivors.some(({ identity }) => identity.id === id);
 }
 
 /** The best survivor first. `knower` knows of the most committed entries. */
@@ -107,7 +97,11 @@ function compareNumbers(a: bigint, b: bigint): number {
 }
 
 async function compare(survivors: readonly Survivor[]): Promise<DiffSummary> {
-  const logs = diffLogs(survivors.map(({ name, location }) => ({ name, location, writer: 'none' })));
+  const logs = diffLogs(
+    survivors.flatMap(({ name, location }) =>
+      location === undefined ? [] : { name, location, writer: 'none' },
+    ),
+  );
   for (;;) {
     const { done, value } = await logs.next();
     if (done === true) return value;

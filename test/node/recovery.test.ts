@@ -1,10 +1,11 @@
-import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFailed } from 'vitest';
 import { createServer, KvMachine, LocalHub, localPeer, type Server } from '../../src/index.ts';
 import { planRecovery, type RecoveryPlan } from '../../src/inspect/survivors.ts';
+import { present } from '../../src/lib/assert.ts';
 import { utf8 } from '../../src/lib/bytes.ts';
 import { createPrng, nextInteger, type Prng } from '../../src/lib/prng.ts';
 import { encodePeers } from '../../src/logfmt/peers-record.ts';
@@ -202,6 +203,48 @@ it.each([
   );
 
   expect(plan.isMajority).toBe(isMajority);
+});
+
+describe('a directory is read as its node would find it', () => {
+  const SEGMENT = join('log', '00000000000000000001.log');
+
+  /** Of three nodes with the same 60 entries, after something has happened to node 1. */
+  async function planAfter(change: (directory: string) => void, committed = 1): Promise<RecoveryPlan> {
+    const parent = temporaryDirectory();
+    const names = ['1', '2', '3'];
+    for (const name of names) await createLog(parent, name, Array(60).fill(3), committed);
+    change(join(parent, '1'));
+    return await planRecovery(names.map((name) => ({ name, directory: join(parent, name) })));
+  }
+
+  it('with a doubtful last entry, it waits for a log of its current term', async () => {
+    const plan = await planAfter((directory) => {
+      const bytes = readFileSync(join(directory, SEGMENT));
+      writeFileSync(join(directory, SEGMENT), bytes.fill(0xff, bytes.length - 1));
+    });
+
+    expect(plan).toMatchObject({ isMajority: false, voting: [{ name: '2' }, { name: '3' }] });
+  });
+
+  it('whole entries after a lost sector are cut, and a new cluster can begin without them', async () => {
+    const plan = await planAfter((directory) =>
+      writeFileSync(join(directory, SEGMENT), readFileSync(join(directory, SEGMENT)).fill(0, 512, 1_024)),
+    );
+    const torn = present(plan.survivors[2], 'node 1');
+
+    expect(torn).toMatchObject({ name: '1', damage: undefined, lastIndex: 12n });
+    expect(await keysAfterRecovery({ ...plan, survivors: [torn] }, temporaryDirectory())).toContain('after');
+  });
+
+  it.each([
+    [0, undefined],
+    [7, 'it is gone, but entries up to 7 are committed'],
+  ])('without a log, and with %i committed entries', async (committed, damage) => {
+    const plan = await planAfter((directory) => rmSync(join(directory, SEGMENT)), committed);
+
+    expect(plan.survivors[2]).toMatchObject({ name: '1', damage });
+    expect(plan.isMajority).toBe(damage === undefined);
+  });
 });
 
 /** Creates the data of one of five nodes: an entry for each term, of which the first `committed` are known to be committed. */

@@ -51,11 +51,11 @@ export async function beginCluster({ from, to, url, clusterId }: BeginOptions): 
 
 /** Copies the newest snapshot if it has entries that the log no longer has. Returns its index, or 0. */
 async function copySnapshot(
-  { location, name, snapshotPath }: Survivor,
+  { name, snapshotPath }: Survivor,
   to: Pick<OpenedStore, 'store' | 'snapshots'> & { readonly clusterId: string },
 ): Promise<bigint> {
-  if (location.segments[0].firstIndex === 1n) return 0n;
-  const found = snapshotPath === undefined ? undefined : await loadSnapshot(snapshotPath);
+  if (snapshotPath === undefined) return 0n;
+  const found = await loadSnapshot(snapshotPath);
   if (found === undefined) throw new RaftError('damaged', `The snapshot of ${name} is damaged.`);
   await putSnapshot(to, { ...found.info, clusterId: to.clusterId }, found.state);
   return BigInt(found.info.index);
@@ -77,7 +77,12 @@ export async function putSnapshot(
 }
 
 /** Copies the entries after an index. */
-async function copyEntries({ location, name }: Survivor, after: bigint, store: LogStore): Promise<void> {
+async function copyEntries(
+  { location, name, lastIndex }: Survivor,
+  after: bigint,
+  store: LogStore,
+): Promise<void> {
+  if (location === undefined) return;
   let entries: Entry[] = [];
   let bytes = 0;
   for await (const { item } of readLog(location)) {
@@ -86,7 +91,7 @@ async function copyEntries({ location, name }: Survivor, after: bigint, store: L
       throw new RaftError('damaged', `The log of ${name} is damaged: ${item.problem.detail}.`);
     }
     const { index, term: ofEntry, command } = item.frame;
-    if (index <= after) continue;
+    if (index <= after || index > lastIndex) continue;
     // The frame is a view of a buffer that is used again.
     entries.push({ index: logIndex(Number(index)), term: term(Number(ofEntry)), command: command.slice() });
     bytes += command.length;
