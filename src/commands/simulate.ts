@@ -97,11 +97,12 @@ shows the shortest list of faults that was found, and the command that reproduce
     }
     const jobs = Math.min(flags.jobs ?? availableParallelism(), to - from + 1);
     const failed: SeedReport[] = [];
-    const totals = { seeds: to - from + 1, answered: 0, undecided: 0, stuck: 0 };
+    const totals = { seeds: to - from + 1, answered: 0, undecided: 0, stuck: 0, skipped: 0 };
     await this.#run({ from, to, jobs, ...options }, async (report, bar) => {
       totals.answered += report.answered;
       if (report.linearizable === null && report.violation === null) totals.undecided++;
       if (report.needsRecovery) totals.stuck++;
+      if (report.disaster === 'skipped') totals.skipped++;
       if (this.jsonEnabled()) await this.writeJson(report);
       if (report.violation === null) return;
       failed.push(report);

@@ -13,7 +13,7 @@ describe('production nodes under random faults', () => {
     });
   }
 
-  it.each([
+  it.each<readonly [number, string]>([
     [317, 'a member has missed a rejoin'],
     [651, 'a read at the end of a joint configuration'],
     [10_002, 'a leader with a full queue hangs in a read of its log'],
@@ -25,10 +25,27 @@ describe('production nodes under random faults', () => {
     [24_302, 'a node is taken for an older copy while it installs a snapshot'],
     [24_443, 'most of the majority runs a release that is too old'],
     [24_499, 'clients write faster than one entry per request can follow'],
+    [30_964, 'the only initial member loses its disk'],
+    [31_959, 'the only initial member loses its disk'],
   ])('pass seed %i, which once failed: %s', async (seed) => {
     const report = await simulate({ seed, nodes: 5, durationMs: 20_000 });
 
     expect(report).toMatchObject({ violation: undefined, needsRecovery: false });
+  });
+
+  it.each<readonly [number, string, string]>([
+    ...[1_104, 1_129, 1_300, 1_325, 1_457, 1_577, 2_570].map(
+      (seed) => [seed, 'a node has no log yet', expect.stringMatching(/recovered|restarted/)] as const,
+    ),
+    [1_140, 'a log ends before its snapshot', 'recovered'],
+    [1_450, 'a snapshot was replacing a log', 'restarted'],
+    [2_118, 'a node would cut an entry at its start', 'recovered'],
+    [2_248, 'a learner is far behind', 'restarted'],
+    [2_393, 'only the newest log has a change of members', 'restarted'],
+  ])('overcome the disaster of seed %i, which once failed: %s', async (seed, _, disaster) => {
+    const report = await simulate({ seed, nodes: 5, durationMs: 8_000, hasDisaster: true });
+
+    expect(report).toMatchObject({ violation: undefined, disaster });
   });
 
   it('do the same again with the same seed, and something else with another one', async () => {

@@ -86,7 +86,6 @@ export const MAY_IMPORT: Readonly<Record<Room, readonly (Room | 'core types')[]>
   backup: ['lib', 'model', 'files', 'logfmt', 'machine', 'inspect', 'http', 'client', 'operate'],
   tui: ['lib', 'model', 'logfmt', 'systems', 'machine', 'inspect', 'health', 'operate'],
   check: ['lib', 'model', 'ports', 'client'],
-  sim: ['lib', 'logfmt', 'http', 'client', 'routes', 'check', ...RAFT],
   chaos: ['lib', 'model', 'host', 'api', 'client', 'local', 'health', 'operate', 'check'],
   node: [
     'lib',
@@ -102,6 +101,7 @@ export const MAY_IMPORT: Readonly<Record<Room, readonly (Room | 'core types')[]>
     'operate',
     ...RAFT,
   ],
+  sim: ['lib', 'logfmt', 'http', 'client', 'routes', 'inspect', 'node', 'check', ...RAFT],
   cli: [
     'lib',
     'files',

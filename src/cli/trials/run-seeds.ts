@@ -1,7 +1,8 @@
 import { present } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { shellWord } from '../../lib/shell-word.ts';
-import type { SimulationOptions, SimulationReport, Violation } from '../../testing/sim/simulation.ts';
+import type { SimulationReport, Violation } from '../../testing/sim/report.ts';
+import type { SimulationOptions } from '../../testing/sim/simulation.ts';
 
 /** What is the same for all seeds. */
 export interface Scenario extends Omit<SimulationOptions, 'seed'> {
@@ -91,13 +92,14 @@ async function runSeed(seed: number, scenario: Scenario): Promise<SeedReport> {
 }
 
 function reportOf(report: SimulationReport): SeedReport {
-  const { seed, violation, linearizable, answered, needsRecovery, plan, hash, transcript } = report;
+  const { seed, violation, linearizable, answered, needsRecovery, disaster, plan, hash, transcript } = report;
   return {
     seed,
     violation: violation ?? null,
     linearizable,
     answered,
     needsRecovery,
+    disaster,
     hash,
     faults: plan.map(({ number }) => number),
     transcript: violation === undefined ? [] : transcript.slice(-TRANSCRIPT_LINES_MAX),

@@ -28,10 +28,12 @@ export function simulationSummary({
   failed,
   undecided,
   stuck,
+  skipped,
   answered,
   nodes,
   durationMs,
-}: Scenario & Readonly<Record<'seeds' | 'failed' | 'undecided' | 'stuck' | 'answered', number>>): string {
+}: Scenario &
+  Readonly<Record<'seeds' | 'failed' | 'undecided' | 'stuck' | 'skipped' | 'answered', number>>): string {
   const scale = `${counted(seeds, 'seed')}, up to ${counted(nodes, 'node')}, ${durationMs / 1_000} s of faults each`;
   const verdict = failed === 0 ? 'no violations' : `${counted(failed, 'seed')} failed`;
   const doubt =
@@ -42,7 +44,11 @@ export function simulationSummary({
     stuck === 0
       ? ''
       : ` For ${counted(stuck, 'seed')}, progress was not checked in full: a majority could elect no leader, because a node had cut an entry.`;
-  return `${scale}: ${answered.toLocaleString('en')} requests answered, ${verdict}.${doubt}${excused}`;
+  const untried =
+    skipped === 0
+      ? ''
+      : ` For ${counted(skipped, 'seed')}, raft recover was not tried: it needs temporary files. Set TMPDIR to a directory that you can write to.`;
+  return `${scale}: ${answered.toLocaleString('en')} requests answered, ${verdict}.${doubt}${excused}${untried}`;
 }
 
 /** Which seeds of a simulation are done. */

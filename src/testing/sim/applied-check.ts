@@ -18,6 +18,11 @@ export class AppliedCheck {
   /** The first and the last index that was applied at each level. */
   readonly #ranges = new Map<number, { readonly first: number; readonly last: number }>();
 
+  /** The first one of each index. */
+  get all(): readonly Applied[] {
+    return [...this.#expected.values()];
+  }
+
   add(applied: Applied): BrokenProperty | undefined {
     const first = this.#expected.get(applied.index);
     if (first !== undefined) {

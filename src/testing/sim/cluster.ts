@@ -24,8 +24,6 @@ import { type Applied, type SimNode, statusOf } from './node.ts';
 import { SimStreams } from './streams.ts';
 import { type Tap, tapStore, tapTransport } from './taps.ts';
 
-const CLUSTER_ID = 'simulated';
-
 /** Copies count their lives from here, so that each process has a unique number. */
 const COPY_LIVES = 1_000_000;
 
@@ -57,8 +55,11 @@ export interface SimClusterOptions {
  * and disks. The seed determines everything that happens.
  */
 export class SimCluster {
+  /** A recovery begins a cluster with another one. */
+  id = 'simulated';
   readonly clock = new SimClock();
   readonly nodes: readonly SimNode[];
+  readonly initialMembers: readonly PeerAddress[];
   /** Clients have given up on these nodes. */
   avoided: readonly SimNode[] = [];
   /** All commands that any node applied, in chronological order. */
@@ -73,7 +74,6 @@ export class SimCluster {
   readonly #uplinks = new Uplinks();
   /** By address. */
   readonly #copies = new Map<string, SimNode>();
-  readonly #initialMembers: readonly PeerAddress[];
 
   constructor(options: SimClusterOptions) {
     this.#options = options;
@@ -103,7 +103,7 @@ export class SimCluster {
       return node;
     });
     const initial = this.nodes.filter(({ isInitial }) => isInitial);
-    this.#initialMembers = initial.map(({ id, address }) => ({ id, url: address }));
+    this.initialMembers = initial.map(({ id, address }) => ({ id, url: address }));
   }
 
   /** Starts a node with the data on its disk. Run the clock to complete the start. */
@@ -117,7 +117,7 @@ export class SimCluster {
     const taps = () => (node.life === life ? own : []);
     const server = this.#createServer(node, node.disk.mount(), taps);
     node.server = server;
-    if (node.isInitial) server.setConfiguration(this.#initialMembers);
+    if (node.isInitial) server.setConfiguration(this.initialMembers);
     this.#connect(server, node, taps);
     server.start().catch((error: unknown) => {
       if (node.life !== life) return;
@@ -217,7 +217,7 @@ export class SimCluster {
     const peers = members.map(({ id, url = '' }) => ({ id, url }));
     const { identity, ...opened } = await openStorage(disk, {
       directory: `node${node.id}`,
-      identity: { ...selfOf(node), peers, joins: !node.isInitial },
+      identity: { ...selfOf(node, this.id), peers, joins: !node.isInitial },
       blankDirectory: 'initialize',
       limits: this.#options.limits,
       levelMax: node.program,
@@ -248,7 +248,7 @@ export class SimCluster {
         return {
           transport: tapTransport(transport, taps),
           forward: simulatedForward({
-            clusterId: CLUSTER_ID,
+            clusterId: this.id,
             from: address,
             clock,
             carry: (...packet) => this.#carry(...packet),
@@ -258,7 +258,7 @@ export class SimCluster {
           setMembers: (members) => transport.setMembers(members),
           identify: async ({ url }) => {
             const found = present(this.#at(url), `a node at ${url}`);
-            return { ...selfOf(found), levelMax: found.program };
+            return { ...selfOf(found, this.id), levelMax: found.program };
           },
         };
       },
@@ -367,6 +367,6 @@ function changedFile(
   );
 }
 
-function selfOf({ id, births }: SimNode): Self {
-  return { id, clusterId: CLUSTER_ID, incarnation: `incarnation-${id}.${births}` };
+function selfOf({ id, births }: SimNode, clusterId: string): Self {
+  return { id, clusterId, incarnation: `incarnation-${id}.${births}` };
 }

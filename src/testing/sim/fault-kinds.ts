@@ -204,6 +204,8 @@ export const KINDS = {
     words: 'comes back with an empty disk',
     isPossible: (maker, node) =>
       isUnharmed(maker, node) &&
+      // Nobody can keep the only initial member from beginning again (docs/GUARANTEES.md).
+      !(node.isInitial && maker.cluster.initialMembers.length === 1) &&
       maker.operator.inUse.every((each) => each === node || rememberedIndex(each, node) > 0),
     begin: (maker, node) => maker.impair(node, () => maker.cluster.replaceDisk(node)),
   },

@@ -27,6 +27,10 @@ export class SafetyChecks {
     this.model = isStore ? new StoreModel(fail) : undefined;
   }
 
+  get allApplied(): readonly Applied[] {
+    return this.#applied.all;
+  }
+
   of(node: SimNode): NodeCheck {
     const check = this.#nodes.get(node) ?? new NodeCheck(node, this.#terms, this.#fail);
     this.#nodes.set(node, check);

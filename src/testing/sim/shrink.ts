@@ -1,4 +1,5 @@
-import { type SimulationOptions, type SimulationReport, simulate } from './simulation.ts';
+import type { SimulationReport } from './report.ts';
+import { type SimulationOptions, simulate } from './simulation.ts';
 
 /** Simulations that a search runs at most. */
 const RUNS_MAX = 60;

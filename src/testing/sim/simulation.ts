@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { present } from '../../lib/assert.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
-import { createPrng, nextOf, nextUint32, type Prng } from '../../lib/prng.ts';
+import { createPrng, nextChance, nextOf, nextUint32, type Prng } from '../../lib/prng.ts';
 import { sum } from '../../lib/sum.ts';
 import { History } from '../check/history.ts';
 import { checkLinearizability } from '../check/linearizability.ts';
@@ -9,6 +9,7 @@ import { LockWorkload } from '../check/lock-workload.ts';
 import { SimCluster } from './cluster.ts';
 import { nodeChooser } from './connection.ts';
 import { SimCoordinator } from './coordinator.ts';
+import { type Disaster, type DisasterOutcome, disasterOf, recoverFrom } from './disaster.ts';
 import { ALL_KINDS, type FaultKind } from './fault-kinds.ts';
 import { type Fault, planFaults } from './fault-plan.ts';
 import { FaultInjector } from './faults.ts';
@@ -17,6 +18,7 @@ import { MOMENTS, Moments } from './moments.ts';
 import type { SimNode } from './node.ts';
 import { Operator } from './operator.ts';
 import { createMachineOf, firstReleases, NEXT_RELEASE } from './releases.ts';
+import type { SimulationReport, Violation } from './report.ts';
 import { SafetyChecks } from './safety.ts';
 import { commandOf, machineOf, type UserMachine } from './user-machine.ts';
 import { type Variety, varietyOf } from './variety.ts';
@@ -33,6 +35,8 @@ export interface SimulationOptions {
   readonly durationMs: number;
   /** Only these faults of the plan, by their numbers; all by default. */
   readonly faults?: readonly number[];
+  /** Tries a disaster also if the seed has none. */
+  readonly hasDisaster?: true;
   /** Called every `WATCH_MS`. It must not change anything. */
   readonly watch?: (view: SimView) => void;
 }
@@ -48,32 +52,12 @@ export interface SimView {
   readonly faults: readonly { readonly atMs: number; readonly words: string }[];
 }
 
-/** A property that was violated. */
-export interface Violation {
-  /** `safety`: the cluster did something wrong. `liveness`: the cluster did not recover or make progress. */
-  readonly kind: 'safety' | 'liveness';
-  readonly property: string;
-  readonly detail: string;
-}
-
-export interface SimulationReport {
-  readonly seed: number;
-  readonly violation: Violation | undefined;
-  /** Whether what clients saw is linearizable. Null if there were too many possible orders. */
-  readonly linearizable: boolean | null;
-  /** Requests of clients that were answered. */
-  readonly answered: number;
-  /** The bare majority or the whole cluster had no node that may lead: see `needsRecovery`. */
-  readonly needsRecovery: boolean;
-  readonly plan: readonly Fault[];
-  /** What happened, a line each, with simulated times. */
-  readonly transcript: readonly string[];
-  /** Of the transcript and all applied commands. The same options give the same hash. */
-  readonly hash: string;
-}
-
 /** What the nodes outside the worst majority suffer. */
 const LASTING: readonly FaultKind[] = ['kill', 'pause', 'isolate', 'one-way', 'one-way', 'hung-disk'];
+
+/** The part of the seeds that try a disaster, and of the nodes that survive it. */
+const DISASTER_PART = 0.25;
+const SURVIVOR_PART = 0.6;
 
 /** 2026-01-01 */
 const WALL_START_MS = 1_767_225_600_000;
@@ -106,6 +90,7 @@ class Simulation implements Situation {
   #phase: 'faults' | 'majority' | 'recovery' | 'stuck' = 'faults';
   #violation: Violation | undefined;
   #needsRecovery = false;
+  #disaster: Disaster | undefined;
 
   constructor(options: SimulationOptions) {
     const { seed, machine } = options;
@@ -171,6 +156,7 @@ class Simulation implements Situation {
       Promise.all([...this.#clients, ...watchers, this.#locks].map((client) => client.run(stop.signal))),
     );
     await this.#runUntil(durationMs, () => false);
+    this.#drawDisaster();
     await this.#serveWithMajority();
     await this.#recover();
     stop.abort();
@@ -191,6 +177,7 @@ class Simulation implements Situation {
     }
     // Without the writes that are still under way, a history cannot be judged.
     const linearizable = haveEnded() ? this.#checkHistory() : null;
+    const disaster = await this.#tryDisaster();
     for (const line of this.#transcript) this.#hash.update(`${line}\n`);
     return {
       seed,
@@ -198,6 +185,7 @@ class Simulation implements Situation {
       linearizable,
       answered: sum(this.#clients.map(({ answered }) => answered)),
       needsRecovery: this.#needsRecovery,
+      disaster,
       plan,
       transcript: this.#transcript,
       hash: this.#hash.digest('hex').slice(0, 16),
@@ -249,6 +237,24 @@ class Simulation implements Situation {
     this.#note(`${name}: ${words}`);
     this.#begun.push({ atMs: this.#wallMs(), words });
     ALL_KINDS[fault.kind].begin(this.#faults, node, fault);
+  }
+
+  /** In the middle of the last faults, when the logs differ most. */
+  #drawDisaster(): void {
+    const prng = this.#prng('disaster');
+    if (!nextChance(prng, DISASTER_PART) && this.#options.hasDisaster !== true) return;
+    const survivors = this.cluster.nodes.filter(() => nextChance(prng, SURVIVOR_PART));
+    this.#disaster = disasterOf(this.cluster, survivors, this.#checks.allApplied);
+  }
+
+  async #tryDisaster(): Promise<DisasterOutcome | null> {
+    if (this.#disaster === undefined || this.#violation !== undefined || this.#options.machine !== undefined)
+      return null;
+    return await recoverFrom(this.#disaster, {
+      variety: this.#variety,
+      note: (text) => this.#note(`disaster: ${text}`),
+      fail: this.#unsafe,
+    });
   }
 
   /** A cluster that is healed completely can hide that it needs more than a majority. */
@@ -308,6 +314,7 @@ class Simulation implements Situation {
     if (needsRecovery(this, owing)) {
       this.#phase = 'stuck';
       this.#needsRecovery = true;
+      this.#disaster = disasterOf(this.cluster, owing, this.#checks.allApplied);
     } else
       this.#fail(
         'liveness',
