@@ -82,6 +82,27 @@ it('a copy from before such a change does not vote, because the new members reme
   expect(cluster.leader()).toBeUndefined();
 });
 
+it('a member with an empty disk does not vote for a new one that has never met it', async () => {
+  const { cluster, node, setVoters, put, keep } = await withoutNode3();
+  await setVoters(1, 3, 4);
+  await keep(1, 3);
+  expect(await put('unknown-to-4')).toHaveProperty('index');
+  cluster.replaceDisk(node(3));
+  await keep(3, 4);
+
+  expect(cluster.leader()).toBeUndefined();
+});
+
+it('a cluster that was restored as a whole is not stopped by a node that had joined later', async () => {
+  const { cluster, node, setVoters, put, keep } = await withoutNode3();
+  const copies = [node(1), node(2)].map((each) => ({ each, files: each.disk.files() }));
+  await setVoters(1, 2, 4);
+  for (const { each, files } of copies) cluster.replaceDisk(each, files);
+  await keep(1, 2, 4);
+
+  expect(await put('after')).toHaveProperty('index');
+});
+
 it('a node that began the cluster alone and has lost its data is told so by members that it does not know', async () => {
   const { cluster, node, setVoters, keep } = await withoutNode3(1);
   await setVoters(1, 2, 4);

@@ -1,5 +1,6 @@
 import { INDEX_ZERO, type LogIndex, type NodeId, type Term, term } from '../model/brands.ts';
 import { membersOf } from '../model/configuration.ts';
+import { isComplete, mustAbstain } from './abstention.ts';
 import { contains, isQuorum, voterIds } from './configuration.ts';
 import { isConfigurationCommitted, latestConfiguration, removedAt } from './configuration-log.ts';
 import { type Draft, reply } from './draft.ts';
@@ -11,11 +12,9 @@ import {
   type Ballot,
   type CoreState,
   hearsFromLeader,
-  isComplete,
   isMember,
   isVotingMember,
   mayCampaign,
-  mustAbstain,
   resetElectionTimer,
   takeRequestId,
 } from './state.ts';

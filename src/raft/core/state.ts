@@ -1,15 +1,9 @@
 import { nextInteger, type Prng } from '../../lib/prng.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../model/brands.ts';
-import {
-  type Configuration,
-  type Member,
-  membersOf,
-  quorumSize,
-  type VoterGroups,
-} from '../model/configuration.ts';
+import { type Configuration, type Member, membersOf, type VoterGroups } from '../model/configuration.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { MembershipChange } from './change-state.ts';
-import { contains, isQuorum, type LoggedConfiguration } from './configuration.ts';
+import { contains, type LoggedConfiguration } from './configuration.ts';
 import type { Role } from './effects.ts';
 import type { Delivered, Flow } from './flow.ts';
 import type { Proposal } from './inputs.ts';
@@ -361,31 +355,6 @@ export function hearsFromLeader(state: CoreState): boolean {
     state.leaderContactMs !== null &&
     state.nowMs - state.leaderContactMs < state.options.electionTimeoutMsMin
   );
-}
-
-/** Whether the node must not vote for a candidate, or for itself, because it may have lost anything. */
-export function mustAbstain(state: CoreState, candidate: NodeId): boolean {
-  return state.isOutdated || !(isProven(state) || isProvenFor(state, candidate));
-}
-
-/** Whether the node has all entries that it has acknowledged. Otherwise it must not lead. */
-export function isComplete(state: CoreState): boolean {
-  return state.abstainThrough === 0 && !mustAbstain(state, state.options.id);
-}
-
-/** Whether a majority of this node's own configuration has found its data complete. */
-export function isProven({ provenBy, configuration, options }: CoreState): boolean {
-  return provenBy === null || isQuorum(configuration, (id) => id === options.id || provenBy.has(id));
-}
-
-/**
- * The same for the configuration of a candidate, in which the vote would count. If this node has missed a change of members,
- * most of those that it knows may be gone.
- */
-function isProvenFor({ provenBy, options }: CoreState, candidate: NodeId): boolean {
-  const hasMajority = (group: readonly NodeId[]) =>
-    group.filter((id) => id === options.id || provenBy?.has(id)).length >= quorumSize(group.length);
-  return provenBy?.get(candidate)?.every(hasMajority) === true;
 }
 
 /** The last index that is both committed and durable on this node. */

@@ -1,10 +1,11 @@
 import type { LeaderHint } from '../../lib/errors.ts';
+import { isProven } from '../core/abstention.ts';
 import { blockingVoters } from '../core/change.ts';
 import { contains } from '../core/configuration.ts';
 import { isConfigurationCommitted, knownMembers, latestConfiguration } from '../core/configuration-log.ts';
 import type { CoreEvent } from '../core/effects.ts';
 import { isHeard } from '../core/peers.ts';
-import { applicableIndex, type CoreState, hasIncarnation, isProven } from '../core/state.ts';
+import { applicableIndex, type CoreState, hasIncarnation } from '../core/state.ts';
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { type Configuration, type Member, membersOf } from '../model/configuration.ts';
 import type { KnownMembers, NodeProgress, PeerMemory, Self } from '../ports.ts';

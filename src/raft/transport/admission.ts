@@ -1,4 +1,3 @@
-import type { Finding } from '../core/inputs.ts';
 import type { Member } from '../model/configuration.ts';
 import type { Hello, Remembered } from '../ports.ts';
 
@@ -85,12 +84,6 @@ function admitUnknown(hello: Hello, view: View): Admission {
   return atItsAddress === undefined || (isSuccessor && isResponse)
     ? { type: 'unclear', reason }
     : { type: 'admitted' };
-}
-
-/** What a node tells another one of its data without being asked. */
-export function findingFor(hello: Hello, admission: Admission): Finding | undefined {
-  if (admission.type === 'admitted') return hello.isUnproven === true ? 'complete' : undefined;
-  return admission.type === 'refused' && isDataLoss(admission.problem) ? admission.problem : undefined;
 }
 
 /** Whether the sender has another data directory than the member that this node knows under its id. */

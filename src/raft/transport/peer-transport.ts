@@ -14,15 +14,8 @@ import type {
   TransportHandlers,
 } from '../ports.ts';
 import type { LinkStats } from '../stats.ts';
-import {
-  type Admission,
-  admit,
-  findingFor,
-  hasOtherData,
-  hasRejoined,
-  isDataLoss,
-  type View,
-} from './admission.ts';
+import { type Admission, admit, hasOtherData, hasRejoined, isDataLoss, type View } from './admission.ts';
+import { comparisonIn, findingFor } from './comparison.ts';
 import { differenceOf, groupOf, isOutnumbered } from './foreign-cluster.ts';
 import { HELLO_TEXT_LENGTH_MAX } from './hello-header.ts';
 import { Links } from './links.ts';
@@ -198,9 +191,8 @@ export class PeerTransport implements Transport {
       default:
         return assertNever(admission, 'admission');
     }
-    const { comparison } = hello;
-    if (comparison?.run === own.run)
-      this.#handlers?.compared(hello.id, comparison.finding, comparison.voters);
+    const told = comparisonIn(hello, own, this.#options.isQuorum);
+    if (told !== undefined) this.#handlers?.compared(hello.id, told.finding, told.voters);
     if (message === null) return reply({ type: 'answered', hello: own, response: null });
     if (senderOf(message) !== hello.id || this.#handlers === undefined)
       return reply({ type: 'lost', hello: own });
@@ -225,8 +217,8 @@ export class PeerTransport implements Transport {
     const view = { isFromLeader, isResponse, level, own, member, remembered, atItsAddress };
     const admission = admit(hello, view);
     // A request alone proves nothing, because its sender may use any id.
-    const isProven = atItsAddress === 'it' || remembered?.incarnation === hello.incarnation;
-    if (admission.type === 'admitted' && member !== undefined && !hasOtherData(hello, view) && isProven) {
+    const isIdentified = atItsAddress === 'it' || remembered?.incarnation === hello.incarnation;
+    if (admission.type === 'admitted' && member !== undefined && !hasOtherData(hello, view) && isIdentified) {
       this.#remember(hello);
       this.#handlers?.progressed(hello);
     }
