@@ -9,8 +9,9 @@ import { startMember } from '../../cli/node/join-node.ts';
 import { joinCommand } from '../../cli/node/start.ts';
 import { prose } from '../../cli/prose.ts';
 import { usage } from '../../cli/values.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
+import { shellWord } from '../../lib/shell-word.ts';
 import { identityIn } from '../../node/data-directory.ts';
 import { prepareRejoin, removeStopped, requireRejoin } from '../../node/recovery/rejoin.ts';
 import { setDataAside } from '../../node/recovery/set-aside.ts';
@@ -96,7 +97,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     const peers = flags.server === undefined ? await initialPeers(dataDir, startup.id) : [];
     const certificate = await credentialsIn(startup.tls?.files);
     const credentials = flags.tls === undefined ? certificate : await credentialsIn(flags.tls);
-    const { servers } = peers.length > 0 ? { servers: peers } : await findCluster(flags);
+    const { servers } = peers.length > 0 ? { servers: peers } : await othersOf(dataDir, flags);
     const running = await readLiveLock(dataDir, systemProcesses());
     if (running !== undefined) {
       throw new RaftError(
@@ -121,6 +122,22 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     // From here on, a signal stops the node, and not this command under it.
     this.takeSignals(() => {});
     await NodeRun.run(['--data-dir', dataDir], this.config);
+  }
+}
+
+/** For a node that has joined later, or has begun the cluster alone. */
+async function othersOf(
+  dataDir: string,
+  flags: ServerFlags,
+): Promise<{ readonly servers: readonly string[] }> {
+  try {
+    return await findCluster(flags);
+  } catch (error) {
+    const { code } = asRaftError(error);
+    if (code !== 'no-such-file' || flags.dir !== undefined) throw error;
+    throw new RaftError(code, 'This node needs the address of another member. Nothing was changed.', {
+      suggestions: [`raft node rejoin --data-dir ${shellWord(dataDir)} --server URL`],
+    });
   }
 }
 
