@@ -83,7 +83,7 @@ export function planText(plan: RecoveryPlan): string {
       ? [
           `${listed(repairable)} can be repaired with the log of ${survivors[0].name}. Then a majority can vote again, and nothing is lost.`,
         ]
-      : [...whyBest(survivors), ...whatIsKept(plan)];
+      : [...whyBest(plan), ...whatIsKept(plan)];
   const isCompared = differences.logs.length > 1;
   return [table, '', ...advice, ...(isCompared ? ['', diffSummaryLines(differences)] : [])].join('\n');
 }
@@ -106,13 +106,33 @@ export function nextCommands({ plan, cluster }: FoundPlan, names: readonly strin
   return [...down, ...repairs, 'raft cluster start', ...rejoins];
 }
 
+/** How to get at what a damaged directory still has. */
+export function salvageCommands({
+  directory,
+  location,
+  snapshotPath,
+  readableThrough,
+}: Survivor): readonly string[] {
+  if (readableThrough === 0n) return [];
+  return location === undefined && snapshotPath !== undefined
+    ? [`raft snapshot inspect ${shellWord(snapshotPath)}   # can be restored like a backup`]
+    : [
+        `raft log state ${shellWord(directory)} --at ${readableThrough} --json   # the keys and values before the damage`,
+      ];
+}
+
 function listed(survivors: readonly Survivor[]): string {
   return survivors.map(({ name }) => name).join(', ');
 }
 
-function whyBest([best, ...others]: RecoveryPlan['survivors']): readonly string[] {
+function whyBest({ survivors: [best, ...others], strayed }: RecoveryPlan): readonly string[] {
+  if (best.damage !== undefined) return [];
   const longer = others.filter(({ damage, lastIndex }) => damage !== undefined && lastIndex > best.lastIndex);
   return [
+    ...strayed.map(
+      ({ name }) =>
+        `${name} does not count: it has lost the cluster's data, and may have taken other writes since.`,
+    ),
     `Start from ${best.name}: no other intact log has newer entries.`,
     ...longer.map(
       ({ name, lastIndex, directory }) =>
@@ -121,17 +141,27 @@ function whyBest([best, ...others]: RecoveryPlan['survivors']): readonly string[
   ];
 }
 
-function whatIsKept({ survivors: [best], safeThrough, committedThrough }: RecoveryPlan): readonly string[] {
-  const { name, directory, lastIndex, damage } = best;
+function whatIsKept({
+  survivors: [best],
+  safeThrough,
+  committedThrough,
+  differences,
+  strayed,
+}: RecoveryPlan): readonly string[] {
+  const { name, lastIndex, damage } = best;
   if (damage !== undefined)
     return [
-      'Its log is damaged, so it cannot start a new cluster. Use a backup (raft snapshot restore), or save the readable keys:',
-      `raft log state ${shellWord(directory)} --json`,
+      `The best log, that of ${name}, is damaged, so it cannot start a new cluster. Use a backup (raft snapshot restore).`,
+      ...salvageCommands(best).map((command) => `  ${command}`),
     ];
   return [
-    `All acknowledged writes up to entry ${safeThrough} are preserved.`,
+    differences.conflicts > 0 && strayed.length === 0
+      ? `The logs contradict each other. Only the writes in that of ${name} are preserved.`
+      : `All acknowledged writes up to entry ${safeThrough} are preserved.`,
     ...(committedThrough > safeThrough
-      ? [`${name} lacks entries ${safeThrough + 1n} to ${committedThrough}, which were committed.`]
+      ? [
+          `${name} ${lastIndex > safeThrough ? 'may lack' : 'lacks'} entries ${safeThrough + 1n} to ${committedThrough}, which were committed.`,
+        ]
       : []),
     ...(lastIndex > safeThrough
       ? [

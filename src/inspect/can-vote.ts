@@ -19,13 +19,21 @@ export function canVote(survivor: Survivor, all: readonly Survivor[]): boolean {
   return survivor.damage === undefined && !survivor.isShort && hasAllThatItHad(survivor, all);
 }
 
-/** Whether one of these, which all can vote, would win an election. Each goes by the configuration in its own log (§6). */
-export function canElect(voting: readonly Survivor[]): boolean {
-  return voting.filter(mayCampaign).some((candidate) => {
-    const votes = voting.filter((voter) => !isNewer(voter, candidate) && coversCut(candidate, voter));
-    const hasVoted = (id: NodeId) => votes.some(({ identity }) => identity.id === id);
-    return votersOf(candidate).every((group) => group.filter(hasVoted).length >= quorumSize(group.length));
-  });
+/** Whether a node would be elected by those that can vote. It goes by the configuration in its own log (§6). */
+export function canWin(candidate: Survivor, voting: readonly Survivor[]): boolean {
+  const votes = voting.filter(
+    (voter) =>
+      !isNewer(voter, candidate) &&
+      coversCut(candidate, voter) &&
+      // See `isProvenFor` in the core.
+      (voter.lastIndex > 0n || areQuorum(voting, votersOf(voter))),
+  );
+  return mayCampaign(candidate) && areQuorum(votes, votersOf(candidate));
+}
+
+function areQuorum(survivors: readonly Survivor[], voters: VoterGroups): boolean {
+  const isThere = (id: NodeId) => survivors.some(({ identity }) => identity.id === id);
+  return voters.every((group) => group.filter(isThere).length >= quorumSize(group.length));
 }
 
 /** Whether another log has all that is damaged in this one, and with it the node could vote. */
@@ -43,23 +51,36 @@ export async function canBeCompleted(
   return verdict === 'repairable' && abstainThrough === undefined;
 }
 
-function hasAllThatItHad(survivor: Survivor, all: readonly Survivor[]): boolean {
-  const { identity, state, lastIndex, peers } = survivor;
-  const hasCutEntries = (other: Survivor) =>
-    mayCampaign(other) && coversCut(other, survivor) && canVote(other, all);
-  if (state === undefined || (hasCut(survivor) && !all.some(hasCutEntries))) return false;
-  // A node that was told that it is outdated has an entry for itself.
-  if (peers.has(identity.id)) return false;
+/** Whether a node has lost data, and then had nobody to ask. Its log may have another history than the cluster. */
+export function mayHaveRunAlone(survivor: Survivor, all: readonly Survivor[]): boolean {
+  return isOutdated(survivor, all) && areQuorum([survivor], votersOf(survivor));
+}
+
+/** Whether a node is known to have an older copy of its data, or a new disk. */
+export function isOutdated(
+  { identity, state, lastIndex, peers }: Survivor,
+  all: readonly Survivor[],
+): boolean {
+  // A node that was told so has an entry for itself.
+  if (peers.has(identity.id)) return true;
   const records = all.flatMap((other) => other.peers.get(identity.id) ?? []);
   const expected = memberIn(all, identity.id)?.incarnation ?? records[0]?.incarnation;
-  if (expected !== undefined && expected !== identity.incarnation) return false;
-  return records.every(
+  if (expected !== undefined && expected !== identity.incarnation) return true;
+  if (state === undefined) return false;
+  return records.some(
     ({ incarnation, startCount, term, commitIndex }) =>
-      incarnation !== identity.incarnation ||
-      (startCount <= state.startCount &&
-        term <= state.currentTerm &&
-        commitIndex <= Math.max(Number(lastIndex), state.abstainThrough)),
+      incarnation === identity.incarnation &&
+      (startCount > state.startCount ||
+        term > state.currentTerm ||
+        commitIndex > Math.max(Number(lastIndex), state.abstainThrough)),
   );
+}
+
+function hasAllThatItHad(survivor: Survivor, all: readonly Survivor[]): boolean {
+  const hasCutEntries = (other: Survivor) =>
+    mayCampaign(other) && coversCut(other, survivor) && canVote(other, all);
+  if (survivor.state === undefined || isOutdated(survivor, all)) return false;
+  return !hasCut(survivor) || all.some(hasCutEntries);
 }
 
 /** Also if it has the entries again: only a leader ends that. */

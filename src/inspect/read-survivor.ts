@@ -42,6 +42,8 @@ export interface Survivor {
   readonly isShort: boolean;
   /** Why the log cannot be used as it is; undefined if it is whole. */
   readonly damage: string | undefined;
+  /** The state can be computed up to this index: no damage comes before. */
+  readonly readableThrough: bigint;
   /** Its last vote, and the entries that it has cut or would cut; undefined if that is not readable. */
   readonly state: StateRecord | undefined;
   /** What it remembers of the other nodes, and what they have told it of itself. */
@@ -65,7 +67,9 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
   const lacks = () => {
     if (firstIndex > snapshotIndex + 1n) return `no intact snapshot has the entries before ${firstIndex}`;
     if (!hasLog && paths.length > 0 && info === undefined) return 'the snapshot that replaces it is damaged';
-    return content.lastIndex < hint ? `it is gone, but entries up to ${hint} are committed` : undefined;
+    if (content.lastIndex < hint) return `it is gone, but entries up to ${hint} are committed`;
+    // A node creates its log before it takes part in any term.
+    return !hasLog && info === undefined && state?.currentTerm !== 0 ? 'it is gone' : undefined;
   };
   return {
     name,
@@ -104,7 +108,11 @@ async function readIdentity(directory: string): Promise<NodeIdentity> {
   return decoded.value;
 }
 
-interface Content extends Pick<Survivor, 'lastIndex' | 'lastTerm' | 'terms' | 'configurations' | 'damage'> {
+interface Content
+  extends Pick<
+    Survivor,
+    'lastIndex' | 'lastTerm' | 'terms' | 'configurations' | 'damage' | 'readableThrough'
+  > {
   /** The last index without the snapshot. */
   readonly logEnd: bigint;
   /** The last index in a torn tail that may have been acknowledged; otherwise 0. */
@@ -120,6 +128,7 @@ async function readContent(
   const configurations = info === undefined ? [] : [info.configuration];
   let logEnd = (location?.segments[0].firstIndex ?? 1n) - 1n;
   let cutThrough = 0n;
+  let readableThrough = lastIndex;
   let isTorn = false;
   let damage: string | undefined;
   const terms = info === undefined ? [] : [{ from: lastIndex, term: lastTerm }];
@@ -137,12 +146,13 @@ async function readContent(
     const { index, term, command } = item.frame;
     logEnd = index;
     if (index <= lastIndex) continue;
+    if (damage === undefined && index === readableThrough + 1n) readableThrough = index;
     if (term !== lastTerm) terms.push({ from: index, term });
     [lastIndex, lastTerm] = [index, term];
     const configuration = configurationIn(command);
     if (configuration !== undefined) configurations.push({ index: logIndex(Number(index)), configuration });
   }
-  return { lastIndex, lastTerm, terms, configurations, damage, logEnd, cutThrough };
+  return { lastIndex, lastTerm, terms, configurations, damage, readableThrough, logEnd, cutThrough };
 }
 
 /** Undefined if the file is missing or damaged. */

@@ -1,5 +1,5 @@
 import { RaftError } from '../lib/errors.ts';
-import { canBeCompleted, canElect, canVote } from './can-vote.ts';
+import { canBeCompleted, canVote, canWin, isOutdated, mayHaveRunAlone } from './can-vote.ts';
 import { type DiffSummary, diffLogs } from './diff.ts';
 import { readSurvivor, type Survivor } from './read-survivor.ts';
 
@@ -11,7 +11,7 @@ export interface RecoveryPlan {
    * acknowledged or not, and others may be lost.
    */
   readonly safeThrough: bigint;
-  /** Up to this index, a survivor knows that entries were committed. More than `safeThrough` if the best one lacks some. */
+  /** Up to this index, a survivor knows that entries were committed. More than `safeThrough` if the best one may lack some. */
   readonly committedThrough: bigint;
   /** Those that would vote if they were started. */
   readonly voting: readonly Survivor[];
@@ -22,6 +22,8 @@ export interface RecoveryPlan {
    * majority again. None if there is one without them, or not even with them.
    */
   readonly repairable: readonly Survivor[];
+  /** Those that have lost data and may have gone on with another history. They come last, and prove nothing. */
+  readonly strayed: readonly Survivor[];
   /** How the logs of the survivors differ. */
   readonly differences: DiffSummary;
 }
@@ -36,56 +38,95 @@ export async function planRecovery(
 ): Promise<RecoveryPlan> {
   const read: Survivor[] = [];
   for (const { name, directory } of directories) read.push(await readSurvivor(name, directory));
-  const knower = read.toSorted((a, b) => compareNumbers(b.committedThrough, a.committedThrough))[0];
-  const [best, ...others] = read.toSorted((a, b) =>
-    knower === undefined ? 0 : inOrderOfWorth(a, b, knower),
-  );
-  if (best === undefined)
+  const [first] = read;
+  if (first === undefined)
     throw new RaftError('no-such-file', 'No node has any data left.', {
       suggestions: ['raft snapshot restore --help   # starts a new cluster from a backup'],
     });
-  const stranger = others.find(({ identity }) => identity.clusterId !== best.identity.clusterId);
+  const stranger = read.find(({ identity }) => identity.clusterId !== first.identity.clusterId);
   if (stranger !== undefined)
-    throw new RaftError('configuration', `${stranger.name} and ${best.name} belong to different clusters.`);
+    throw new RaftError('configuration', `${stranger.name} and ${first.name} belong to different clusters.`);
+  const differences = await compare(ranked(read));
+  const doubtful = read.filter((each) =>
+    (differences.conflicts > 0 ? isOutdated : mayHaveRunAlone)(each, read),
+  );
+  const strayed = doubtful.length < read.length ? doubtful : [];
+  const trusted = read.filter((each) => !strayed.includes(each));
+  const knower = knowerAmong(trusted);
+  const [best = first, ...others] = ranked(trusted);
+  // Old copies of former members can be a majority of their own.
+  const canElect = (voting: readonly Survivor[]) =>
+    voting.some((candidate) => !lacksCommitted(candidate, knower) && canWin(candidate, voting));
   const voting = read.filter((survivor) => canVote(survivor, read));
   const repairable: Survivor[] = [];
   if (!canElect(voting))
     for (const survivor of others) if (await canBeCompleted(survivor, best, read)) repairable.push(survivor);
   return {
-    survivors: [best, ...others],
-    safeThrough: agreeThrough(best, knower ?? best),
-    committedThrough: (knower ?? best).committedThrough,
+    survivors: [best, ...others, ...strayed],
+    safeThrough: provenThrough(best, trusted),
+    committedThrough: knower.committedThrough,
     voting,
     isMajority: canElect(voting),
     repairable: canElect([...voting, ...repairable]) ? repairable : [],
-    differences: await compare([best, ...others]),
+    strayed,
+    differences,
   };
 }
 
-/** The best survivor first. `knower` knows of the most committed entries. */
-function inOrderOfWorth(a: Survivor, b: Survivor, knower: Survivor): number {
-  const lacks = (survivor: Survivor) => agreeThrough(survivor, knower) < knower.committedThrough;
-  return (
-    Number(a.damage !== undefined) - Number(b.damage !== undefined) ||
-    Number(lacks(a)) - Number(lacks(b)) ||
-    compareNumbers(b.lastTerm, a.lastTerm) ||
-    compareNumbers(b.lastIndex, a.lastIndex)
+/** The one that knows of the most committed entries. */
+function knowerAmong(survivors: readonly Survivor[]): Survivor {
+  return survivors.reduce((a, b) => (b.committedThrough > a.committedThrough ? b : a));
+}
+
+/** The best survivor first. */
+function ranked(survivors: readonly Survivor[]): readonly Survivor[] {
+  const knower = knowerAmong(survivors);
+  return survivors.toSorted(
+    (a, b) =>
+      Number(a.damage !== undefined) - Number(b.damage !== undefined) ||
+      Number(lacksCommitted(a, knower)) - Number(lacksCommitted(b, knower)) ||
+      compareNumbers(b.lastTerm, a.lastTerm) ||
+      compareNumbers(b.lastIndex, a.lastIndex),
   );
 }
 
+/** Whether a survivor certainly lacks an entry that `knower` knows to be committed. */
+function lacksCommitted(survivor: Survivor, knower: Survivor): boolean {
+  const index = least(knower.committedThrough, knower.lastIndex);
+  const [own, known] = [termAt(survivor, index), termAt(knower, index)];
+  const differs = own !== undefined && known !== undefined && own.term !== known.term;
+  return survivor.lastIndex < knower.committedThrough || differs;
+}
+
+/** Up to where a survivor certainly has the committed entries. */
+function provenThrough(survivor: Survivor, all: readonly Survivor[]): bigint {
+  return all.map((knower) => agreeThrough(survivor, knower)).reduce((a, b) => (a > b ? a : b));
+}
+
 /**
- * Up to where a survivor has the entries that `knower` knows to be committed. Two logs with an entry of the same index and
- * term are equal up to there (§5.3, Log Matching).
+ * The same by what one node knows. Two logs with an entry of the same index and term are equal up to there (§5.3, Log
+ * Matching).
  */
 function agreeThrough(survivor: Survivor, knower: Survivor): bigint {
-  let index = survivor.lastIndex < knower.committedThrough ? survivor.lastIndex : knower.committedThrough;
-  for (;;) {
+  const possible = least(survivor.lastIndex, knower.committedThrough);
+  // A leader has all that was committed until its term (§5.4.3), so this needs no log of `knower`.
+  if (
+    knower.state !== undefined &&
+    survivor.lastTerm >= knower.state.currentTerm &&
+    survivor.lastTerm >= knower.lastTerm
+  )
+    return possible;
+  for (let index = least(possible, knower.lastIndex); ; ) {
     const own = termAt(survivor, index);
     const known = termAt(knower, index);
-    // What a snapshot has is committed.
-    if (own === undefined || known === undefined || own.term === known.term) return index;
+    if (own === undefined || known === undefined) return 0n;
+    if (own.term === known.term) return index;
     index = (own.from > known.from ? own.from : known.from) - 1n;
   }
+}
+
+function least(a: bigint, b: bigint): bigint {
+  return a < b ? a : b;
 }
 
 function termAt({ terms }: Survivor, index: bigint): Survivor['terms'][number] | undefined {

@@ -177,6 +177,48 @@ it('promises no more than the only intact log has', async () => {
   expect(plan.committedThrough).toBe(4n);
 });
 
+it.each([
+  ['a deposed leader', 3, 1n],
+  ['a node in the last term', 4, 3n],
+])('beside a node whose log is gone, promises only what is certain of %s', async (_, last, safeThrough) => {
+  const directory = temporaryDirectory();
+  await createLog(directory, '3', [3, 4, 4], 3);
+  await createLog(directory, '5', [3, last, last, last], 1);
+  rmSync(join(directory, '3', 'log'), { recursive: true });
+
+  const plan = await planRecovery(['3', '5'].map((name) => ({ name, directory: join(directory, name) })));
+
+  expect(plan).toMatchObject({ survivors: [{ name: '5' }, { name: '3' }], safeThrough });
+});
+
+it('does not advise to start a majority that lacks committed entries', async () => {
+  const directory = temporaryDirectory();
+  for (const name of ['1', '2', '3']) await createLog(directory, name, [1], 1);
+  await createLog(directory, '6', [1, 2, 2], 3);
+
+  const plan = await planRecovery(
+    ['1', '2', '3', '6'].map((name) => ({ name, directory: join(directory, name) })),
+  );
+
+  expect([plan.isMajority, plan.survivors[0].name]).toEqual([false, '6']);
+});
+
+it('does not start from a node that has lost its disk and gone on with another history', async () => {
+  const directory = temporaryDirectory();
+  await createLog(directory, '1', [2, 2, 2, 2], 4);
+  await createLog(directory, '2', [1, 1], 2);
+  const had = { incarnation: 'lost', startCount: 1, run: 'a', term: term(1), commitIndex: logIndex(2) };
+  writeFileSync(join(directory, '2', 'peers'), encodePeers(new Map([[nodeId('1'), had]])));
+
+  const plan = await planRecovery(['1', '2'].map((name) => ({ name, directory: join(directory, name) })));
+
+  expect(plan).toMatchObject({
+    survivors: [{ name: '2' }, { name: '1' }],
+    strayed: [{ name: '1' }],
+    safeThrough: 2n,
+  });
+});
+
 it('does not count a node that the others remember with other data', async () => {
   const directory = temporaryDirectory();
   const names = ['1', '2', '3'];
@@ -237,13 +279,13 @@ describe('a directory is read as its node would find it', () => {
   });
 
   it.each([
-    [0, undefined],
+    [0, 'it is gone'],
     [7, 'it is gone, but entries up to 7 are committed'],
   ])('without a log, and with %i committed entries', async (committed, damage) => {
     const plan = await planAfter((directory) => rmSync(join(directory, SEGMENT)), committed);
 
     expect(plan.survivors[2]).toMatchObject({ name: '1', damage });
-    expect(plan.isMajority).toBe(damage === undefined);
+    expect(plan.isMajority).toBe(false);
   });
 });
 

@@ -6,7 +6,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags.ts';
 import { joinCommand } from '../../cli/node/start.ts';
 import { prose } from '../../cli/prose.ts';
-import { findPlan } from '../../cli/recovery.ts';
+import { findPlan, salvageCommands } from '../../cli/recovery.ts';
 import type { Survivor } from '../../inspect/read-survivor.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { shellWord } from '../../lib/shell-word.ts';
@@ -66,25 +66,25 @@ refused.`;
           suggestions: [['raft recover plan', ...argv.map((name) => shellWord(String(name)))].join(' ')],
         },
       );
-    if (plan.committedThrough > plan.safeThrough && !flags.force)
-      throw new RaftError(
-        'answered-no',
-        `${best.name} lacks entries that were committed: ${plan.safeThrough + 1n} to ${plan.committedThrough}. Nothing was changed.`,
-        {
-          suggestions: [
-            'raft recover plan   # shows which node has them',
-            'Or continue without them: --force',
-          ],
-        },
-      );
     if (best.damage !== undefined)
       throw new RaftError(
         'damaged',
         `The log of ${best.name} is damaged: ${best.damage}. Nothing was changed.`,
         {
           suggestions: [
-            `raft log repair ${shellWord(best.directory)}   # shows what can be kept`,
-            `raft log state ${shellWord(best.directory)} --json   # prints the keys and values that can be read`,
+            ...salvageCommands(best),
+            'raft snapshot restore --help   # starts a new cluster from a backup',
+          ],
+        },
+      );
+    if (plan.committedThrough > plan.safeThrough && !flags.force)
+      throw new RaftError(
+        'answered-no',
+        `${best.name} ${best.lastIndex > plan.safeThrough ? 'may lack' : 'lacks'} entries that were committed: ${plan.safeThrough + 1n} to ${plan.committedThrough}. Nothing was changed.`,
+        {
+          suggestions: [
+            'raft recover plan   # shows what each node has',
+            'Or continue without them: --force',
           ],
         },
       );
