@@ -25,8 +25,8 @@ describe('production nodes under random faults', () => {
     [24_302, 'a node is taken for an older copy while it installs a snapshot'],
     [24_443, 'most of the majority runs a release that is too old'],
     [24_499, 'clients write faster than one entry per request can follow'],
-    [30_964, 'the only initial member loses its disk'],
-    [31_959, 'the only initial member loses its disk'],
+    [30_964, 'the only initial member lost its disk, a fault that is now left to missed-change.test.ts'],
+    [31_959, 'the same'],
   ])('pass seed %i, which once failed: %s', async (seed) => {
     const report = await simulate({ seed, nodes: 5, durationMs: 20_000 });
 

@@ -43,7 +43,7 @@ export function simulationSummary({
   const excused =
     stuck === 0
       ? ''
-      : ` For ${counted(stuck, 'seed')}, progress was not checked in full: a majority could elect no leader, because a node had cut an entry.`;
+      : ` For ${counted(stuck, 'seed')}, progress was not checked in full: a majority could elect no leader, because a node could not show that it had lost nothing.`;
   const untried =
     skipped === 0
       ? ''

@@ -331,10 +331,12 @@ export class SimCluster {
     const hashed = new SessionMachine(machine);
     const { onApplied = (applied) => this.applied.push(applied) } = this.#options;
     let restoredAt: number | undefined;
+    let restoredHash: number | undefined;
     if (restore !== undefined)
       machine.restore = (snapshot, index) => {
         restoredAt = index;
         restore(snapshot, index);
+        restoredHash = hashed.hash();
       };
     machine.apply = (index, command, level = 0, timeMs = 0) => {
       const response = apply(index, command, level, timeMs);
@@ -348,6 +350,7 @@ export class SimCluster {
           response: new Uint8Array(response),
           stateHash: hashed.hash(),
           restoredAt,
+          restoredHash,
         });
       return response;
     };

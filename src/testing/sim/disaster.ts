@@ -69,7 +69,7 @@ export function disasterOf(
   return disks.some(({ survives }) => survives) ? { disks, applied } : undefined;
 }
 
-/** Does what `raft recover plan` advises, and checks what it has promised. */
+/** Checks the verdict of `raft recover plan`, and what it promises of a new cluster. */
 export async function recoverFrom(disaster: Disaster, parts: DisasterParts): Promise<DisasterOutcome> {
   using directories = DataDirectories.create();
   if (directories === undefined) return 'skipped';
@@ -119,10 +119,14 @@ class Aftermath {
   }
 
   /** The survivors must serve if the plan says so. If it does not, it must not send anybody into a needless recovery. */
-  async restart({ isMajority }: RecoveryPlan): Promise<void> {
+  async restart({ isMajority, survivors }: RecoveryPlan): Promise<void> {
     for (const node of this.#survivors) this.#cluster.start(node);
     const hasServed = await this.#takesWrite();
-    if (hasServed !== isMajority)
+    const runs = (id: string) => this.#survivors.some((node) => node.id === id && node.failure === undefined);
+    const misjudged = survivors.find(({ identity, damage }) => damage !== undefined && runs(identity.id));
+    if (misjudged !== undefined)
+      this.#parts.fail(PROPERTY, `the plan calls ${misjudged.name} damaged, but it starts`);
+    else if (hasServed !== isMajority)
       this.#parts.fail(
         PROPERTY,
         `the plan calls the survivors ${isMajority ? 'a majority, but they take no' : 'no majority, but they take a'} write. ${describeNodes(this.#survivors)}`,
@@ -130,7 +134,7 @@ class Aftermath {
     else if (hasServed) this.#checkKept(Number.POSITIVE_INFINITY);
   }
 
-  /** `raft recover apply`. Then another node joins. */
+  /** `raft recover apply --force`. Then another node joins. */
   async recover(
     { survivors: [best], safeThrough }: RecoveryPlan,
     directories: DataDirectories,
@@ -142,6 +146,8 @@ class Aftermath {
       'the best survivor',
     );
     note(`${best.name} begins a new cluster, which keeps all up to entry ${safeThrough}`);
+    if (safeThrough < best.committedThrough)
+      fail(PROPERTY, `the plan gives up committed entries of ${best.name}`);
     await recoverNode(best, first.address, NEW_CLUSTER_ID);
     cluster.id = NEW_CLUSTER_ID;
     cluster.damageDisk(first, directories.read(best.name));
@@ -179,7 +185,13 @@ class Aftermath {
       const broken = check.add(each);
       if (broken !== undefined) return fail(PROPERTY, broken.detail);
     }
-    const restoredAt = applied.find(({ command }) => equalBytes(command, WRITE))?.restoredAt ?? 0;
+    const { restoredAt = 0, restoredHash } = present(
+      applied.find(({ command }) => equalBytes(command, WRITE)),
+      'the write',
+    );
+    const last = this.#disaster.applied.findLast(({ index }) => index <= restoredAt);
+    if (last !== undefined && last.stateHash !== restoredHash)
+      fail(PROPERTY, `the snapshot after entry ${restoredAt} has another state than the cluster had there`);
     const indexes = new Set(applied.map(({ index }) => index));
     const lost = promised.find(({ index }) => index > restoredAt && !indexes.has(index));
     if (lost !== undefined) fail(PROPERTY, `entry ${lost.index} is lost, although the plan keeps it`);

@@ -36,15 +36,20 @@ export function worstMajority({ operator, durableOf }: Situation, prng: Prng): r
 
 /**
  * Whether these nodes cannot elect a leader, because one has cut an entry that may have been committed, and no other one can show
- * that it has it. That takes `raft recover`: see docs/decisions/0004-torn-tail.md.
+ * that it has it (docs/decisions/0004-torn-tail.md), or because one cannot be told from a node with a new disk (0017-admission.md).
  */
 export function needsRecovery({ operator, durableOf }: Situation, nodes: readonly SimNode[]): boolean {
   const states = new Map(
     nodes.filter((node) => node !== operator.impaired).map((node) => [node.id, durableOf(node)]),
   );
   const hasCut = (state: DurableState | undefined) => (state?.hardState.abstainThrough ?? 0) > 0;
+  const looksWiped = (state: DurableState | undefined) =>
+    state?.lastIndex === 0 &&
+    state.configuration.configuration.voters.length > 0 &&
+    !areMajorities(state.configuration.configuration, (id) => states.has(id));
   const wouldVote = (voter: DurableState | undefined, { last }: DurableState): boolean =>
     voter !== undefined &&
+    !looksWiped(voter) &&
     !isBehind(last, voter.last) &&
     !(hasCut(voter) && isBehind(last, { index: voter.hardState.abstainThrough, term: voter.startTerm }));
   const canWin = ([own, state]: [string, DurableState | undefined]): boolean => {
@@ -55,7 +60,9 @@ export function needsRecovery({ operator, durableOf }: Situation, nodes: readonl
     );
     return isVoter && areMajorities(configuration, (id) => wouldVote(states.get(id), state));
   };
-  return [...states.values()].some(hasCut) && ![...states].some(canWin);
+  return (
+    [...states.values()].some((state) => hasCut(state) || looksWiped(state)) && ![...states].some(canWin)
+  );
 }
 
 /** Whether there is a leader, the members are the wanted ones, and each has applied this index. */

@@ -16,6 +16,8 @@ export interface Applied {
   readonly stateHash?: number | undefined;
   /** The index of the snapshot from which the machine was last restored. */
   readonly restoredAt?: number | undefined;
+  /** Of the state in that snapshot. */
+  readonly restoredHash?: number | undefined;
 }
 
 export interface SimNode {
