@@ -52,6 +52,8 @@ export class SnapshotTransfer {
     // A message may arrive twice, or late.
     if (offset === this.#receivedBytes) {
       this.#isWriting = true;
+      // After an error, the file begins anew: a second sync can succeed although the first one has dropped the data.
+      this.#receivedBytes = 0;
       try {
         this.#receivedBytes = await this.#write(message);
       } finally {
