@@ -58,6 +58,7 @@ async function search(bug: Bug): Promise<string> {
       plugins: [plant(bug)],
       bundle: true,
       platform: 'node',
+      target: `node${process.versions.node}`,
       format: 'esm',
       banner: { js: "const require = process.getBuiltinModule('module').createRequire(import.meta.url);" },
       logLevel: 'error',
