@@ -1,8 +1,8 @@
 import type { NodeId } from '../raft/model/brands.ts';
 import {
+  hasMajorities,
   type Member,
   membersOf,
-  quorumSize,
   type VoterGroups,
   voterGroupsOf,
 } from '../raft/model/configuration.ts';
@@ -33,7 +33,7 @@ export function canWin(candidate: Survivor, voting: readonly Survivor[]): boolea
 
 function areQuorum(survivors: readonly Survivor[], voters: VoterGroups): boolean {
   const isThere = (id: NodeId) => survivors.some(({ identity }) => identity.id === id);
-  return voters.every((group) => group.filter(isThere).length >= quorumSize(group.length));
+  return hasMajorities(voters, isThere);
 }
 
 /** Whether another log has all that is damaged in this one, and with it the node could vote. */

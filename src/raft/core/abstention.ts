@@ -1,5 +1,5 @@
 import type { NodeId } from '../model/brands.ts';
-import { quorumSize } from '../model/configuration.ts';
+import { hasMajorities } from '../model/configuration.ts';
 import { isQuorum } from './configuration.ts';
 import type { CoreState } from './state.ts';
 
@@ -25,7 +25,8 @@ export function isProven({ provenBy, configuration, options }: CoreState): boole
 function isProvenFor({ provenBy, options, log }: CoreState, candidate: NodeId): boolean {
   // It may have a new disk, and members that have joined since may never have seen the old one.
   if (log.lastIndex === 0) return false;
-  const hasMajority = (group: readonly NodeId[]) =>
-    group.filter((id) => id === options.id || provenBy?.has(id)).length >= quorumSize(group.length);
-  return provenBy?.get(candidate)?.every(hasMajority) === true;
+  const voters = provenBy?.get(candidate);
+  return (
+    voters !== undefined && hasMajorities(voters, (id) => id === options.id || provenBy?.has(id) === true)
+  );
 }

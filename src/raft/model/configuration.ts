@@ -38,6 +38,10 @@ export function voterGroupsOf({ voters, oldVoters }: Configuration): VoterGroups
   return (oldVoters === null ? [voters] : [voters, oldVoters]).map((group) => group.map(({ id }) => id));
 }
 
+export function hasMajorities(voters: VoterGroups, includes: (id: NodeId) => boolean): boolean {
+  return voters.every((group) => group.filter(includes).length >= quorumSize(group.length));
+}
+
 /** Creates a configuration, with its members sorted by id. */
 export function configurationOf(members: {
   readonly voters: readonly Member[];
