@@ -55,6 +55,12 @@ describe('production nodes under random faults', () => {
     expect(transcript.join()).toMatch(/Cannot fdatasync \S+\.incoming/);
   });
 
+  it('elect nobody after the interrupted promotion of seed 53234, a limit in docs/GUARANTEES.md', async () => {
+    const { violation } = await simulate({ seed: 53_234, nodes: 5, durationMs: 20_000 });
+
+    expect(violation).toMatchObject({ kind: 'liveness', property: 'progress' });
+  });
+
   it('do the same again with the same seed, and something else with another one', async () => {
     const options = { seed: 7, nodes: 3, durationMs: 5_000 };
     const [first, second, other] = [
