@@ -13,7 +13,7 @@ import { HTTP_MAKERS } from '../support/fuzz-http.ts';
 import { type FuzzRequest, fuzzRequest, type Situation } from '../support/fuzz-request.ts';
 import { RPC_MAKERS } from '../support/fuzz-rpc.ts';
 import { USER_MAKERS } from '../support/fuzz-user.ts';
-import { RealCluster, type RealNode } from '../support/real-cluster.ts';
+import { RealCluster, type RealNode, STEADY_LEADER } from '../support/real-cluster.ts';
 import { scaled } from '../support/scale.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { Writers } from '../support/writers.ts';
@@ -94,7 +94,7 @@ function complaintAbout(request: FuzzRequest, { responses }: RawOutcome, { who, 
 it('nobody reads or writes more than the own role allows, whatever is forged', async () => {
   onTestFailed(() => void process.stderr.write(`SEED=${SEED} npx vitest run --project process intruders\n`));
   const authority = await Authority.create(temporaryDirectory());
-  const cluster = await RealCluster.start(3, authority);
+  const cluster = await RealCluster.start(3, authority, STEADY_LEADER);
   const writers = Writers.start(cluster, 2);
   const leader = await cluster.leader();
   const { term, lastIndex, clusterId } = await cluster.client.status(leader.url);

@@ -42,6 +42,9 @@ interface FirstStart {
   readonly flags?: readonly string[];
 }
 
+/** For tests that expect no election: with the default timeout, a busy machine causes one now and then. */
+export const STEADY_LEADER: FirstStart = { flags: ['--election-timeout-ms', '3000', '--heartbeat-ms', '50'] };
+
 /** A cluster of real processes with real disks, which ends with the test, whatever becomes of it. */
 export class RealCluster {
   readonly client: RaftClient;
