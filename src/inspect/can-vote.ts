@@ -1,5 +1,6 @@
 import type { NodeId } from '../raft/model/brands.ts';
 import {
+  type Configuration,
   hasMajorities,
   type Member,
   membersOf,
@@ -28,7 +29,7 @@ export function canWin(candidate: Survivor, voting: readonly Survivor[]): boolea
       // See `isProvenFor` in the core.
       (voter.lastIndex > 0n || areQuorum(voting, votersOf(voter))),
   );
-  return mayCampaign(candidate) && areQuorum(votes, votersOf(candidate));
+  return mayCampaign(candidate, voting) && areQuorum(votes, votersOf(candidate));
 }
 
 function areQuorum(survivors: readonly Survivor[], voters: VoterGroups): boolean {
@@ -78,7 +79,7 @@ export function isOutdated(
 
 function hasAllThatItHad(survivor: Survivor, all: readonly Survivor[]): boolean {
   const hasCutEntries = (other: Survivor) =>
-    mayCampaign(other) && coversCut(other, survivor) && canVote(other, all);
+    mayCampaign(other, all) && coversCut(other, survivor) && canVote(other, all);
   if (survivor.state === undefined || isOutdated(survivor, all)) return false;
   return !hasCut(survivor) || all.some(hasCutEntries);
 }
@@ -92,15 +93,30 @@ function votersOf({ configuration, identity }: Survivor): VoterGroups {
   return configuration === undefined ? [identity.peers.map(({ id }) => id)] : voterGroupsOf(configuration);
 }
 
-/** A voter may until it knows that its removal is committed: see `mayCampaign` in the core. */
-function mayCampaign(survivor: Survivor): boolean {
+/** A voter may until it knows that its removal is committed, a learner if it blocks a candidate: see `mayCampaign` in the core. */
+function mayCampaign(survivor: Survivor, all: readonly Survivor[]): boolean {
   const { identity, configurations, committedThrough } = survivor;
   const committed = configurations.findLastIndex(({ index }) => index <= committedThrough);
+  const eligibleIn = (configuration: Configuration) =>
+    blocksCandidate(survivor, all)
+      ? membersOf(configuration).map(({ id }) => id)
+      : voterGroupsOf(configuration).flat();
   const possible = configurations
     .slice(Math.max(committed, 0))
-    .flatMap(({ configuration }) => voterGroupsOf(configuration));
+    .flatMap(({ configuration }) => eligibleIn(configuration));
   const initial = committed === -1 ? identity.peers.map(({ id }) => id) : [];
-  return [initial, ...possible].flat().includes(identity.id) && !hasCut(survivor);
+  return [...initial, ...possible].includes(identity.id) && !hasCut(survivor);
+}
+
+/** Whether a node with an older log would start, and ask this one for its vote. */
+function blocksCandidate(survivor: Survivor, all: readonly Survivor[]): boolean {
+  return all.some(
+    (other) =>
+      other.damage === undefined &&
+      !isOutdated(other, all) &&
+      isNewer(survivor, other) &&
+      votersOf(other).flat().includes(survivor.identity.id),
+  );
 }
 
 /** See `coversCutEntries` in the core. */

@@ -63,7 +63,8 @@ export function checkConfiguration(
       areSame(configuration.oldVoters ?? [], expected.configuration.oldVoters ?? []),
     `${id} does not go by the configuration at ${expected.index}, the latest in its log`,
   );
-  if (core.role !== 'leader' || expected.index > committedThrough) return;
+  // An elected learner leads until its no-op is committed.
+  if (core.role !== 'leader' || Math.max(expected.index, core.termStartIndex) > committedThrough) return;
   const voters = [...configuration.voters, ...(configuration.oldVoters ?? [])];
   check(
     voters.some((member) => member.id === id),

@@ -12,6 +12,7 @@ import { encodePeers } from '../../src/logfmt/peers-record.ts';
 import { createDisk, openDataDirectory } from '../../src/node/data-directory.ts';
 import { beginCluster } from '../../src/node/recovery/begin-cluster.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
+import { type Configuration, configurationOf } from '../../src/raft/model/configuration.ts';
 import { encodePayload } from '../../src/raft/model/entry.ts';
 import { eventually } from '../support/eventually.ts';
 import { seeds } from '../support/scale.ts';
@@ -247,6 +248,29 @@ it.each([
   expect(plan.isMajority).toBe(isMajority);
 });
 
+it('counts on a learner that has a newer log than the leader that began to promote it', async () => {
+  const directory = temporaryDirectory();
+  const members = (...ids: string[]) => ids.map((id) => ({ id: nodeId(id), url: null, incarnation: null }));
+  const before = configurationOf({ voters: members('1', '2', '3'), learners: members('4') });
+  const joint = { ...configurationOf({ voters: members('1', '2', '3', '4') }), oldVoters: before.voters };
+  await createLog(
+    directory,
+    '1',
+    [
+      [1, before],
+      [1, joint],
+    ],
+    1,
+  );
+  await createLog(directory, '3', [[1, before]], 1);
+  await createLog(directory, '4', [[1, before], 2], 1);
+  const plan = (...names: string[]) =>
+    planRecovery(names.map((name) => ({ name, directory: join(directory, name) })));
+
+  expect((await plan('1', '3', '4')).isMajority).toBe(true);
+  expect((await plan('1', '4')).isMajority).toBe(false);
+});
+
 describe('a directory is read as its node would find it', () => {
   const SEGMENT = join('log', '00000000000000000001.log');
 
@@ -293,7 +317,7 @@ describe('a directory is read as its node would find it', () => {
 async function createLog(
   parent: string,
   name: string,
-  terms: readonly number[],
+  terms: readonly (number | readonly [term: number, Configuration])[],
   committed: number,
   abstainThrough = INDEX_ZERO,
 ): Promise<void> {
@@ -307,8 +331,13 @@ async function createLog(
   } as const;
   const peers = ['1', '2', '3', '4', '5'].map((id) => ({ id: nodeId(id), url: `http://${id}` }));
   const { store } = await openDataDirectory({ ...place, disk: await createDisk(directory) }, peers);
-  const command = encodePayload({ kind: 'noop', timeMs: 0 });
-  const entries = terms.map((each, i) => ({ index: logIndex(i + 1), term: term(each), command }));
+  const entries = terms.map((each, i) => {
+    const [own, configuration] = typeof each === 'number' ? [each] : each;
+    const command = encodePayload(
+      configuration ? { kind: 'configuration', configuration } : { kind: 'noop', timeMs: 0 },
+    );
+    return { index: logIndex(i + 1), term: term(own), command };
+  });
   const hardState = { currentTerm: term(4), votedFor: null, abstainThrough };
   await store.persist({ hardState, entries });
   await store.saveCommitHint(logIndex(committed));

@@ -27,6 +27,7 @@ describe('production nodes under random faults', () => {
     [24_499, 'clients write faster than one entry per request can follow'],
     [30_964, 'the only initial member lost its disk, a fault that is now left to missed-change.test.ts'],
     [31_959, 'the same'],
+    [53_234, 'a learner with the newest log blocks the leader that began to promote it'],
   ])('pass seed %i, which once failed: %s', async (seed) => {
     const report = await simulate({ seed, nodes: 5, durationMs: 20_000 });
 
@@ -53,12 +54,6 @@ describe('production nodes under random faults', () => {
 
     expect(violation).toBeUndefined();
     expect(transcript.join()).toMatch(/Cannot fdatasync \S+\.incoming/);
-  });
-
-  it('elect nobody after the interrupted promotion of seed 53234, a limit in docs/GUARANTEES.md', async () => {
-    const { violation } = await simulate({ seed: 53_234, nodes: 5, durationMs: 20_000 });
-
-    expect(violation).toMatchObject({ kind: 'liveness', property: 'progress' });
   });
 
   it('do the same again with the same seed, and something else with another one', async () => {

@@ -51,6 +51,7 @@ export function createCore(options: CoreOptions, restored: CoreRestored): CoreSt
     configurations: [logged[committed] ?? initial, ...logged.slice(committed + 1)],
     hasBeenMember: false,
     removalReportedMs: null,
+    blocksCandidate: false,
     ...restored.hardState,
     log,
     startTerm: restored.hardState.currentTerm,

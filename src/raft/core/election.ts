@@ -86,13 +86,13 @@ export function receiveRequestVote(
 }
 
 /**
- * A candidate that this node cannot connect to gets its pre-vote only after this many election timeouts without a
- * leader.
+ * After this many election timeouts without a leader, any leader is better than none: a candidate that this node cannot
+ * connect to, or a learner.
  */
-const UNREACHABLE_TIMEOUTS = 3;
+const LEADERLESS_TIMEOUTS = 3;
 
 /**
- * Handles PreVote. A response is not a promise and changes no state (dissertation 9.6). Candidates that this node can
+ * Handles PreVote. A response is not a promise and changes no term (dissertation 9.6). Candidates that this node can
  * connect to are preferred: as a leader, an unreachable one could not get requests forwarded from here.
  */
 export function receivePreVote(
@@ -111,6 +111,7 @@ export function receivePreVote(
     !leadsWithQuorum(state) &&
     (isReachable || isLongLeaderless(state)) &&
     isUpToDate(state, request);
+  state.blocksCandidate ||= blocksCandidate(state, request);
   const removal = voteGranted ? undefined : removalOf(state, request);
   reply(draft, from, requestId, {
     type: 'preVoteResponse',
@@ -118,6 +119,13 @@ export function receivePreVote(
     voteGranted,
     ...(removal === undefined ? {} : { removedAt: removal }),
   });
+}
+
+/** Whether the election may be stuck on this node, which neither votes for the candidate nor campaigns itself. */
+function blocksCandidate(state: CoreState, request: PreVote): boolean {
+  return (
+    state.role === 'follower' && !mayCampaign(state) && isLongLeaderless(state) && !isUpToDate(state, request)
+  );
 }
 
 /**
@@ -268,7 +276,7 @@ function leadsWithQuorum(state: CoreState): boolean {
 }
 
 function isLongLeaderless(state: CoreState): boolean {
-  return state.nowMs - state.lastLeaderMs >= UNREACHABLE_TIMEOUTS * state.options.electionTimeoutMsMax;
+  return state.nowMs - state.lastLeaderMs >= LEADERLESS_TIMEOUTS * state.options.electionTimeoutMsMax;
 }
 
 function nextTerm(state: CoreState): Term {

@@ -60,6 +60,7 @@ function acceptLeader(draft: Draft, { term, leaderId }: AppendEntries | InstallS
   state.leaderContactMs = state.nowMs;
   state.lastLeaderMs = state.nowMs;
   state.removalReportedMs = null;
+  state.blocksCandidate = false;
   return true;
 }
 

@@ -193,6 +193,8 @@ export interface CoreState {
    * an election, or after a pause of the process.
    */
   removalReportedMs: number | null;
+  /** Whether this learner has refused a candidate with an older log, long after the last leader. A leader ends that. */
+  blocksCandidate: boolean;
 
   // Persistent. Changes are written with the next persist.
   currentTerm: Term;
@@ -295,10 +297,12 @@ export function isVotingMember(state: CoreState): boolean {
 
 /**
  * Whether this node may start an election. It may even if an uncommitted configuration removes it, because its log may
- * be the only one that can win and commit that configuration (dissertation 4.2.2).
+ * be the only one that can win and commit that configuration (dissertation 4.2.2). For the same reason, a learner may
+ * if it blocks a candidate that takes it for a voter (docs/decisions/0012-membership.md).
  */
 export function mayCampaign(state: CoreState): boolean {
-  return state.configurations.some(({ configuration }) => isVoterIn(state, configuration));
+  const isEligible = state.blocksCandidate ? isMember : isVoterIn;
+  return state.configurations.some(({ configuration }) => isEligible(state, configuration));
 }
 
 function isVoterIn(state: CoreState, { voters, oldVoters }: Configuration): boolean {
