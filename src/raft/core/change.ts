@@ -54,7 +54,8 @@ function refusalOf(state: CoreState, request: ChangeRequest): ChangeRefusal | nu
   if (!isExpected || replacesVoter(configuration, request)) return { reason: 'expectation-failed', index };
   const isUnderWay =
     state.change !== null || configuration.oldVoters !== null || !isConfigurationCommitted(state);
-  return isUnderWay ? { reason: 'change-in-progress' } : null;
+  // An elected learner only clears up an interrupted change, and would abandon this one.
+  return isUnderWay || !isVotingMember(state) ? { reason: 'change-in-progress' } : null;
 }
 
 /**
@@ -203,8 +204,12 @@ function appendConfiguration(draft: Draft, configuration: Configuration): void {
   replicateToAll(draft);
 }
 
-/** A leader that is not in C_new leads until C_new is committed, without counting itself, and then steps down (§6). */
+/**
+ * A leader that is not in C_new leads until C_new is committed, without counting itself, and then steps down (§6). An elected
+ * learner does so after its no-op.
+ */
 function stepAside(draft: Draft): void {
+  draft.state.lastLeaderMs = draft.state.nowMs;
   handOver(draft);
   becomeFollower(draft, draft.state.currentTerm, null, 'removed');
 }

@@ -154,6 +154,6 @@ function describeStepDown(reason: StepDownReason): string {
     case 'outdated':
       return 'its data is outdated';
     case 'removed':
-      return 'it is not a voter in the new configuration';
+      return 'it is not a voter in the latest configuration';
   }
 }

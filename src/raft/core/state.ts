@@ -240,7 +240,7 @@ export interface CoreState {
   electionDeadlineMs: number;
   /** When this node last heard from the current leader; null if not known. */
   leaderContactMs: number | null;
-  /** When this node last heard from any leader, or started. */
+  /** When this node last heard from any leader, stepped aside, or started. */
   lastLeaderMs: number;
   nextRequestId: number;
 
