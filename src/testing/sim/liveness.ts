@@ -1,5 +1,6 @@
 import { nextUint32, type Prng } from '../../lib/prng.ts';
-import { configurationOf } from '../../raft/model/configuration.ts';
+import type { NodeId } from '../../raft/model/brands.ts';
+import { configurationOf, voterGroupsOf } from '../../raft/model/configuration.ts';
 import type { SimCluster } from './cluster.ts';
 import { areMajorities, type DurableState, isBehind } from './durable-state.ts';
 import { type SimNode, statusOf } from './node.ts';
@@ -35,7 +36,7 @@ export function worstMajority({ operator, durableOf }: Situation, prng: Prng): r
 }
 
 /**
- * Whether these nodes cannot elect a leader, because one has cut an entry that may have been committed, and no other one can show
+ * Whether these nodes cannot elect a leader, because one has cut an entry that may have been committed, and no candidate can show
  * that it has it (docs/decisions/0004-torn-tail.md), or because one cannot be told from a node with a new disk (0017-admission.md).
  */
 export function needsRecovery({ operator, durableOf }: Situation, nodes: readonly SimNode[]): boolean {
@@ -52,13 +53,17 @@ export function needsRecovery({ operator, durableOf }: Situation, nodes: readonl
     !looksWiped(voter) &&
     !isBehind(last, voter.last) &&
     !(hasCut(voter) && isBehind(last, { index: voter.hardState.abstainThrough, term: voter.startTerm }));
-  const canWin = ([own, state]: [string, DurableState | undefined]): boolean => {
+  const canWin = ([own, state]: [NodeId, DurableState | undefined]): boolean => {
     if (state === undefined || hasCut(state)) return false;
     const { configuration } = state.configuration;
-    const isVoter = [...configuration.voters, ...(configuration.oldVoters ?? [])].some(
-      ({ id }) => id === own,
+    // A learner campaigns if a node with an older log takes it for a voter.
+    const mayCampaign = [...states.values()].some(
+      (other) =>
+        other !== undefined &&
+        (other === state || isBehind(other.last, state.last)) &&
+        voterGroupsOf(other.configuration.configuration).flat().includes(own),
     );
-    return isVoter && areMajorities(configuration, (id) => wouldVote(states.get(id), state));
+    return mayCampaign && areMajorities(configuration, (id) => wouldVote(states.get(id), state));
   };
   return (
     [...states.values()].some((state) => hasCut(state) || looksWiped(state)) && ![...states].some(canWin)
