@@ -9,6 +9,11 @@ import { temporaryDirectory } from '../support/temporary-directory.ts';
 it('a server whose lock is deleted stops, and does not touch its files any more', async () => {
   const { server, directory } = await startAlone();
   await server.command(Buffer.from('put before yes'));
+  // The worst moment: the lock was seen intact just before its loss is noticed.
+  const lastSeenMs = Date.now();
+  const now = vi.spyOn(Date, 'now').mockReturnValue(lastSeenMs);
+  onTestFinished(() => now.mockRestore());
+  await server.command(Buffer.from('put again yes'));
 
   unlinkSync(join(directory, 'lock'));
 

@@ -105,6 +105,7 @@ export class HeldLock {
   #content: LockContent;
   /** When the lock was last seen intact. Uses the wall clock, which continues while the machine is suspended. */
   #seenMs = Date.now();
+  #isLost = false;
   #lose: (reason: RaftError) => void = () => {};
 
   constructor(directory: string, content: LockContent, stopListening: () => Promise<void>) {
@@ -121,9 +122,9 @@ export class HeldLock {
     return this.#content;
   }
 
-  /** Whether the lock was seen intact within the last `LOCK_TRUST_MS`. */
+  /** Whether the lock was seen intact within the last `LOCK_TRUST_MS`, and not lost since. */
   get isTrusted(): boolean {
-    return Math.abs(Date.now() - this.#seenMs) < LOCK_TRUST_MS;
+    return !this.#isLost && Math.abs(Date.now() - this.#seenMs) < LOCK_TRUST_MS;
   }
 
   /** Whether this process still holds the lock. Reads its file unless it `isTrusted`. */
@@ -164,6 +165,7 @@ export class HeldLock {
   async #beat(): Promise<boolean> {
     try {
       if (!(await this.#isOwn())) {
+        this.#isLost = true;
         this.#lose(lostLock(this.#path));
         return false;
       }
@@ -172,7 +174,7 @@ export class HeldLock {
     } catch {
       // A file that cannot be read or written at the moment may still be this process's lock.
     }
-    return true;
+    return !this.#isLost;
   }
 
   async #isOwn(): Promise<boolean> {
