@@ -14,6 +14,9 @@ import { temporaryDirectory } from '../support/temporary-directory.ts';
 /** The client gives up so late that the test would fail before. */
 const FAR_MS = 600_000;
 
+/** The tests expect exact indexes, so a slow disk must not make the leader step down. */
+const TIMING = { electionTimeoutMsMin: 1_000, electionTimeoutMsMax: 2_000, heartbeatMs: 25 };
+
 interface Started {
   readonly server: Server;
   readonly url: string;
@@ -31,7 +34,7 @@ async function start(
       const warnings: string[] = [];
       const logger = { info: () => {}, warn: (message: string) => void warnings.push(message) };
       const id = String(at + 1);
-      const server = createServer({ id, dataDir: join(directory, id), apply, logger });
+      const server = createServer({ id, dataDir: join(directory, id), apply, logger, timing: TIMING });
       onTestFinished(() => server.stop());
       return { server, url: await httpTransport(server, { port: 0 }), warnings };
     }),
