@@ -2,6 +2,7 @@ import type { NodeId } from '../raft/model/brands.ts';
 import {
   type Configuration,
   hasMajorities,
+  isSoleVoter,
   type Member,
   membersOf,
   type VoterGroups,
@@ -54,7 +55,7 @@ export async function canBeCompleted(
 
 /** Whether a node has lost data, and then had nobody to ask. Its log may have another history than the cluster. */
 export function mayHaveRunAlone(survivor: Survivor, all: readonly Survivor[]): boolean {
-  return isOutdated(survivor, all) && areQuorum([survivor], votersOf(survivor));
+  return isOutdated(survivor, all) && isSoleVoter(votersOf(survivor), survivor.identity.id);
 }
 
 /** Whether a node is known to have an older copy of its data, or a new disk. */
@@ -81,7 +82,9 @@ function hasAllThatItHad(survivor: Survivor, all: readonly Survivor[]): boolean 
   const hasCutEntries = (other: Survivor) =>
     mayCampaign(other, all) && coversCut(other, survivor) && canVote(other, all);
   if (survivor.state === undefined || isOutdated(survivor, all)) return false;
-  return !hasCut(survivor) || all.some(hasCutEntries);
+  if (!hasCut(survivor)) return true;
+  // A sole voter does not start then: see `restoreCore`.
+  return !isSoleVoter(votersOf(survivor), survivor.identity.id) && all.some(hasCutEntries);
 }
 
 /** Also if it has the entries again: only a leader ends that. */

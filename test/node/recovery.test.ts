@@ -12,7 +12,7 @@ import { encodePeers } from '../../src/logfmt/peers-record.ts';
 import { createDisk, openDataDirectory } from '../../src/node/data-directory.ts';
 import { beginCluster } from '../../src/node/recovery/begin-cluster.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
-import { type Configuration, configurationOf } from '../../src/raft/model/configuration.ts';
+import { type Configuration, configurationOf, type Member } from '../../src/raft/model/configuration.ts';
 import { encodePayload } from '../../src/raft/model/entry.ts';
 import { eventually } from '../support/eventually.ts';
 import { seeds } from '../support/scale.ts';
@@ -250,7 +250,6 @@ it.each([
 
 it('counts on a learner that has a newer log than the leader that began to promote it', async () => {
   const directory = temporaryDirectory();
-  const members = (...ids: string[]) => ids.map((id) => ({ id: nodeId(id), url: null, incarnation: null }));
   const before = configurationOf({ voters: members('1', '2', '3'), learners: members('4') });
   const joint = { ...configurationOf({ voters: members('1', '2', '3', '4') }), oldVoters: before.voters };
   await createLog(
@@ -269,6 +268,31 @@ it('counts on a learner that has a newer log than the leader that began to promo
 
   expect((await plan('1', '3', '4')).isMajority).toBe(true);
   expect((await plan('1', '4')).isMajority).toBe(false);
+});
+
+it.each([
+  ['the only voter', '1', null, 'damaged'],
+  ['its learner', '2', null, 'started'],
+  ['a node that is becoming the only voter', '1', members('1', '3', '4'), 'started'],
+])('a cut entry keeps only a sole voter from starting: %s', async (_, id, oldVoters, expected) => {
+  const directory = temporaryDirectory();
+  await createLog(
+    directory,
+    id,
+    [[1, { voters: members('1'), oldVoters, learners: members('2') }]],
+    1,
+    logIndex(2),
+  );
+  const server = createServer({ id, dataDir: join(directory, id), apply: new KvMachine() });
+  new LocalHub().connect(server);
+
+  const outcome = await server.start().then(
+    () => 'started',
+    ({ code }) => code,
+  );
+  await server.stop();
+
+  expect(outcome).toBe(expected);
 });
 
 describe('a directory is read as its node would find it', () => {
@@ -312,6 +336,10 @@ describe('a directory is read as its node would find it', () => {
     expect(plan.isMajority).toBe(false);
   });
 });
+
+function members(...ids: string[]): readonly Member[] {
+  return ids.map((id) => ({ id: nodeId(id), url: null, incarnation: null }));
+}
 
 /** Creates the data of one of five nodes: an entry for each term, of which the first `committed` are known to be committed. */
 async function createLog(

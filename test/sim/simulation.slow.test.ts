@@ -56,6 +56,12 @@ describe('production nodes under random faults', () => {
     expect(transcript.join()).toMatch(/Cannot fdatasync \S+\.incoming/);
   });
 
+  it('recover in seed 63084, where the only voter has cut an entry that a learner has', async () => {
+    const report = await simulate({ seed: 63_084, nodes: 5, durationMs: 20_000 });
+
+    expect(report).toMatchObject({ violation: undefined, needsRecovery: true, disaster: 'recovered' });
+  });
+
   it('do the same again with the same seed, and something else with another one', async () => {
     const options = { seed: 7, nodes: 3, durationMs: 5_000 };
     const [first, second, other] = [

@@ -42,6 +42,11 @@ export function hasMajorities(voters: VoterGroups, includes: (id: NodeId) => boo
   return voters.every((group) => group.filter(includes).length >= quorumSize(group.length));
 }
 
+/** Whether no other node has a vote. */
+export function isSoleVoter(voters: VoterGroups, id: NodeId): boolean {
+  return hasMajorities(voters, (each) => each === id);
+}
+
 /** Creates a configuration, with its members sorted by id. */
 export function configurationOf(members: {
   readonly voters: readonly Member[];

@@ -1,6 +1,6 @@
 import { nextUint32, type Prng } from '../../lib/prng.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
-import { configurationOf, voterGroupsOf } from '../../raft/model/configuration.ts';
+import { configurationOf, isSoleVoter, voterGroupsOf } from '../../raft/model/configuration.ts';
 import type { SimCluster } from './cluster.ts';
 import { areMajorities, type DurableState, isBehind } from './durable-state.ts';
 import { type SimNode, statusOf } from './node.ts';
@@ -48,11 +48,13 @@ export function needsRecovery({ operator, durableOf }: Situation, nodes: readonl
     state?.lastIndex === 0 &&
     state.configuration.configuration.voters.length > 0 &&
     !areMajorities(state.configuration.configuration, (id) => states.has(id));
-  const wouldVote = (voter: DurableState | undefined, { last }: DurableState): boolean =>
-    voter !== undefined &&
-    !looksWiped(voter) &&
-    !isBehind(last, voter.last) &&
-    !(hasCut(voter) && isBehind(last, { index: voter.hardState.abstainThrough, term: voter.startTerm }));
+  const wouldVote = (id: NodeId, { last }: DurableState): boolean => {
+    const voter = states.get(id);
+    if (voter === undefined || looksWiped(voter) || isBehind(last, voter.last)) return false;
+    if (!hasCut(voter)) return true;
+    const starts = !isSoleVoter(voterGroupsOf(voter.configuration.configuration), id);
+    return starts && !isBehind(last, { index: voter.hardState.abstainThrough, term: voter.startTerm });
+  };
   const canWin = ([own, state]: [NodeId, DurableState | undefined]): boolean => {
     if (state === undefined || hasCut(state)) return false;
     const { configuration } = state.configuration;
@@ -63,7 +65,7 @@ export function needsRecovery({ operator, durableOf }: Situation, nodes: readonl
         (other === state || isBehind(other.last, state.last)) &&
         voterGroupsOf(other.configuration.configuration).flat().includes(own),
     );
-    return mayCampaign && areMajorities(configuration, (id) => wouldVote(states.get(id), state));
+    return mayCampaign && areMajorities(configuration, (id) => wouldVote(id, state));
   };
   return (
     [...states.values()].some((state) => hasCut(state) || looksWiped(state)) && ![...states].some(canWin)
