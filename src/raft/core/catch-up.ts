@@ -47,7 +47,11 @@ function followOne(state: CoreState, catchUps: Map<NodeId, CatchUp>, id: NodeId)
   }
   // The last round took less than an election timeout, so the missing entries cannot delay commits for longer than that
   // (dissertation 4.2.1).
-  if (state.nowMs - catchUp.roundBeganMs <= electionTimeoutMsMin) return 'done';
+  if (state.nowMs - catchUp.roundBeganMs <= electionTimeoutMsMin) {
+    // Only slow rounds in a row count: it may wait long for other new voters.
+    catchUp.round = 1;
+    return 'done';
+  }
   if (catchUp.round >= ROUNDS_MAX) return 'failed';
   catchUp.round++;
   catchUp.roundBeganMs = state.nowMs;
