@@ -40,14 +40,10 @@ function followOne(state: CoreState, catchUps: Map<NodeId, CatchUp>, id: NodeId)
     catchUp.progressMs = state.nowMs;
   }
   if (snapshot !== null) catchUp.progressMs = Math.max(catchUp.progressMs, snapshot.progressMs);
-  const { electionTimeoutMsMin, electionTimeoutMsMax } = state.options;
-  if (matchIndex < catchUp.throughIndex) {
-    const timeoutMs = STALLED_TIMEOUTS * electionTimeoutMsMax;
-    return state.nowMs - catchUp.progressMs > timeoutMs ? 'failed' : 'under-way';
-  }
+  if (matchIndex < catchUp.throughIndex) return hasStalled(state, catchUp) ? 'failed' : 'under-way';
   // The last round took less than an election timeout, so the missing entries cannot delay commits for longer than that
   // (dissertation 4.2.1).
-  if (state.nowMs - catchUp.roundBeganMs <= electionTimeoutMsMin) {
+  if (state.nowMs - catchUp.roundBeganMs <= state.options.electionTimeoutMsMin) {
     // Only slow rounds in a row count: it may wait long for other new voters.
     catchUp.round = 1;
     return 'done';
@@ -57,6 +53,10 @@ function followOne(state: CoreState, catchUps: Map<NodeId, CatchUp>, id: NodeId)
   catchUp.roundBeganMs = state.nowMs;
   catchUp.throughIndex = state.log.lastIndex;
   return matchIndex >= catchUp.throughIndex ? 'done' : 'under-way';
+}
+
+export function hasStalled(state: CoreState, { progressMs }: CatchUp): boolean {
+  return state.nowMs - progressMs > STALLED_TIMEOUTS * state.options.electionTimeoutMsMax;
 }
 
 function begin(state: CoreState): CatchUp {

@@ -1,7 +1,7 @@
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { type Configuration, configurationOf, type Member, quorumSize } from '../model/configuration.ts';
 import { encodePayload } from '../model/entry.ts';
-import { followCatchUp } from './catch-up.ts';
+import { followCatchUp, hasStalled } from './catch-up.ts';
 import type { MembershipChange } from './change-state.ts';
 import { areSameIds, areSameMembers, contains, voterIds } from './configuration.ts';
 import { isConfigurationCommitted, latestConfiguration } from './configuration-log.ts';
@@ -139,12 +139,23 @@ function nextStep(state: CoreState, change: MembershipChange): ChangeStep {
       return { type: 'fail', refusal: { reason: 'catch-up-failed', behind: progress.behind } };
     case 'done':
       return (
-        checkQuorum(state, change, []) ?? {
+        checkQuorum(state, change, []) ??
+        checkNewcomers(state, change) ?? {
           type: 'append',
           configuration: { ...target, oldVoters: configuration.voters },
         }
       );
   }
+}
+
+/** Delays and then stops the change if a new voter is silent. In an idle cluster, a dead one still has the whole log. */
+function checkNewcomers(state: CoreState, { catchUps, isForced }: MembershipChange): ChangeStep | undefined {
+  const silent = [...catchUps].filter(([id]) => !isHeard(state, id));
+  if (isForced || silent.length === 0) return undefined;
+  const behind = silent.filter(([, catchUp]) => hasStalled(state, catchUp)).map(([id]) => id);
+  return behind.length === 0
+    ? { type: 'wait' }
+    : { type: 'fail', refusal: { reason: 'catch-up-failed', behind } };
 }
 
 function isLearner(configuration: Configuration, member: Member): boolean {
