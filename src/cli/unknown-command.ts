@@ -88,6 +88,8 @@ function sameMeaning(
   const ofTopic = commands.filter((name) => name.startsWith(`${first} `));
   const word = ofTopic.length > 0 ? second : first;
   if (word === undefined) return undefined;
+  // It is spelled almost like `remove`, and its arguments would mean something else to `config set`.
+  if (word === 'demote') return { name: 'config set --help', replaces: Number.POSITIVE_INFINITY };
   const matching = (ofTopic.length > 0 ? ofTopic : commands).filter(
     (name) => name.split(' ')[1] === word || SYNONYMS[name]?.includes(word) === true,
   );

@@ -8,6 +8,7 @@ describe('an unknown command', () => {
     [['comand', 'put a b'], 'Unknown command: "comand".', "Did you mean: raft command 'put a b'"],
     [['log', 'verfy', 'x'], 'Unknown command: "log verfy".', 'Did you mean: raft log verify x'],
     [['lgo', 'verify', 'x'], 'Unknown command: "lgo".', 'Did you mean: raft log verify x'],
+    [['config', 'demote', 'a'], 'Unknown command: "config demote".', 'Did you mean: raft config set --help'],
     [['clustr', 'up'], 'Unknown command: "clustr".', 'Did you mean: raft cluster up'],
     [['clustr'], 'Unknown command: "clustr".', 'Did you mean: raft cluster'],
     [['kv', 'set', 'a', 'b'], 'Unknown command: "kv set".', 'Did you mean: raft kv put a b'],
