@@ -194,16 +194,18 @@ export class SimCluster {
   }
 
   #createServer(node: SimNode, disk: Disk, taps: () => readonly Tap[]): Server {
+    const { life } = node;
+    // Unlike a real process, one that was killed here still sees its writes fail.
+    const log = (text: string) => {
+      if (node.life === life) this.#options.log?.(node, text);
+    };
     return new Server({
       id: node.id,
       name: `node${node.id}`,
       machine: this.#observed(node),
       levelMax: node.program,
       clock: this.clockOf(node),
-      logger: {
-        info: (text) => this.#options.log?.(node, text),
-        warn: (text) => this.#options.log?.(node, text),
-      },
+      logger: { info: log, warn: log },
       timing: node.timing,
       coreLimits: this.#options.coreLimits ?? {},
       seed: nextUint32(this.#prng),
