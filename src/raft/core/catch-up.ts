@@ -1,6 +1,7 @@
 import { logIndex, type NodeId } from '../model/brands.ts';
 import type { Member } from '../model/configuration.ts';
 import type { CatchUp } from './change-state.ts';
+import { isHeard } from './peers.ts';
 import type { CoreState } from './state.ts';
 
 /** A learner that makes no progress for this many election timeouts has failed. */
@@ -23,7 +24,11 @@ export function followCatchUp(
   const behind: NodeId[] = [];
   let isUnderWay = false;
   for (const { id } of newcomers) {
-    const verdict = followOne(state, catchUps, id);
+    const catchUp = catchUps.get(id) ?? begin(state);
+    catchUps.set(id, catchUp);
+    const verdict = catchUp.isDone ? 'done' : followOne(state, catchUp, id);
+    catchUp.isDone = verdict === 'done';
+    if (catchUp.isDone && isHeard(state, id)) catchUp.progressMs = state.nowMs;
     if (verdict === 'failed') behind.push(id);
     if (verdict === 'under-way') isUnderWay = true;
   }
@@ -31,9 +36,7 @@ export function followCatchUp(
   return { type: isUnderWay ? 'under-way' : 'done' };
 }
 
-function followOne(state: CoreState, catchUps: Map<NodeId, CatchUp>, id: NodeId): CatchUpProgress['type'] {
-  const catchUp = catchUps.get(id) ?? begin(state);
-  catchUps.set(id, catchUp);
+function followOne(state: CoreState, catchUp: CatchUp, id: NodeId): CatchUpProgress['type'] {
   const { matchIndex = logIndex(0), snapshot = null } = state.peers.get(id) ?? {};
   if (matchIndex > catchUp.matchIndex) {
     catchUp.matchIndex = matchIndex;
@@ -43,11 +46,7 @@ function followOne(state: CoreState, catchUps: Map<NodeId, CatchUp>, id: NodeId)
   if (matchIndex < catchUp.throughIndex) return hasStalled(state, catchUp) ? 'failed' : 'under-way';
   // The last round took less than an election timeout, so the missing entries cannot delay commits for longer than that
   // (dissertation 4.2.1).
-  if (state.nowMs - catchUp.roundBeganMs <= state.options.electionTimeoutMsMin) {
-    // Only slow rounds in a row count: it may wait long for other new voters.
-    catchUp.round = 1;
-    return 'done';
-  }
+  if (state.nowMs - catchUp.roundBeganMs <= state.options.electionTimeoutMsMin) return 'done';
   if (catchUp.round >= ROUNDS_MAX) return 'failed';
   catchUp.round++;
   catchUp.roundBeganMs = state.nowMs;
@@ -66,5 +65,6 @@ function begin(state: CoreState): CatchUp {
     throughIndex: state.log.lastIndex,
     progressMs: state.nowMs,
     matchIndex: logIndex(0),
+    isDone: false,
   };
 }

@@ -29,7 +29,9 @@ export interface CatchUp {
   roundBeganMs: number;
   /** The round ends when the learner has the entries up to this index. */
   throughIndex: LogIndex;
-  /** When matchIndex last increased. */
+  /** When matchIndex last increased. Once it is done: when it was last in contact. */
   progressMs: number;
   matchIndex: LogIndex;
+  /** It stays so while it waits for other new voters: under load, their rounds may never end together. */
+  isDone: boolean;
 }

@@ -49,7 +49,7 @@ export type ChangeRefusal =
   /** The new voters would have no majority: the leader does not hear from `silent`. */
   | { readonly reason: 'stop-reserved'; readonly reserved: readonly NodeId[] }
   | { readonly reason: 'quorum-at-risk'; readonly silent: readonly NodeId[]; readonly quorum: number }
-  /** The new voters in `behind` did not catch up in time. */
+  /** The new voters in `behind` did not catch up in time, or are silent. */
   | { readonly reason: 'catch-up-failed'; readonly behind: readonly NodeId[] };
 
 /**

@@ -68,7 +68,7 @@ export function changeRejection(refusal: ChangeRefusal): RaftError {
     case 'catch-up-failed':
       return new RaftError(
         'unreachable',
-        `The new voters ${refusal.behind.join(', ')} did not catch up in time. The voters are unchanged.`,
+        `The new voters ${refusal.behind.join(', ')} did not catch up in time, or do not answer. The voters are unchanged.`,
         {
           suggestions: ['raft status   # shows whether they are running'],
         },
