@@ -28,6 +28,7 @@ describe('production nodes under random faults', () => {
     [30_964, 'the only initial member lost its disk, a fault that is now left to missed-change.test.ts'],
     [31_959, 'the same'],
     [53_234, 'a learner with the newest log blocks the leader that began to promote it'],
+    [80_452, 'a node is killed at the end of an installation, and later loses power'],
   ])('pass seed %i, which once failed: %s', async (seed) => {
     const report = await simulate({ seed, nodes: 5, durationMs: 20_000 });
 

@@ -178,3 +178,51 @@ describe("a leader's snapshot", () => {
     expect([...found].filter((each) => each.startsWith('20, log 1'))).toEqual([]);
   });
 });
+
+describe('a process is killed, and power fails after the next start', () => {
+  /** Kills the process at each operation of `work`, and gives the disk as the next process finds it. */
+  async function* killedDuring(work: (opened: OpenedStorage) => Promise<unknown>): AsyncGenerator<FakeDisk> {
+    for (const seed of seeds(8, 50)) {
+      let isDone = false;
+      for (let nth = 1; !isDone; nth++) {
+        const disk = new FakeDisk({ seed: `${seed}/${nth}` });
+        const opened = await withLog(disk.mount());
+        disk.interrupt({ nth, by: 'processDeath' });
+        isDone = await work(opened).then(
+          () => true,
+          () => false,
+        );
+        if (!isDone) yield disk;
+      }
+    }
+  }
+
+  it('an installation is not repeated over later entries', async () => {
+    const install = async (opened: OpenedStorage) => {
+      await receive(opened, snapshotAt(20, 2), 'state 20');
+      await opened.store.persist({ snapshot: snapshotAt(20, 2), entries: [] });
+    };
+    const found = new Set<string>();
+    for await (const disk of killedDuring(install)) {
+      const { store, recovered } = await open(disk.mount());
+      await store.persist({
+        entries: entriesOf({ from: recovered.lastIndex + 1, count: 2, term: 2, bytes: 10 }),
+      });
+      disk.powerLoss();
+      found.add(`${recovered.lastIndex}, then ${(await open(disk.mount())).recovered.lastIndex}`);
+    }
+    expect([...found]).toEqual(['25, then 27', '20, then 22']);
+  });
+
+  it('a snapshot that the start has found is still there', async () => {
+    const save = ({ snapshots }: OpenedStorage) =>
+      snapshots.save(snapshotAt(20, 2), [utf8('state 20')], { kept: () => 2 });
+    const found = new Set<number | undefined>();
+    for await (const disk of killedDuring(save)) {
+      if ((await open(disk.mount())).recovered.snapshot === undefined) continue;
+      disk.powerLoss();
+      found.add((await open(disk.mount())).recovered.snapshot?.info.index);
+    }
+    expect([...found]).toEqual([20]);
+  });
+});

@@ -27,9 +27,12 @@ export async function installSnapshot(
   return await replaceLog(disk, index, limits);
 }
 
-/** Completes an installation that a crash interrupted. */
+/** Makes the names of all snapshots durable, and completes an installation that a crash interrupted. */
 export async function finishInstallation(disk: Disk, limits: SegmentLimits): Promise<void> {
-  for (const name of await disk.list(SNAPSHOT_DIRECTORY)) {
+  const names = await disk.list(SNAPSHOT_DIRECTORY);
+  // A killed process may have renamed one without a sync. A power loss would undo that, and the log be replaced once more.
+  if (names.length > 0) await disk.fsyncDir(SNAPSHOT_DIRECTORY);
+  for (const name of names) {
     const installing = parseInstallingName(name);
     if (installing !== undefined) await (await replaceLog(disk, installing, limits)).close();
   }
