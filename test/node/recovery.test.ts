@@ -295,6 +295,21 @@ it.each([
   expect(outcome).toBe(expected);
 });
 
+it('does not count on the vote of a sole voter with a cut entry, even if a learner has it', async () => {
+  const directory = temporaryDirectory();
+  const alone = configurationOf({ voters: members('1'), learners: members('2', '3') });
+  await createLog(directory, '1', [1, [4, alone]], 2, logIndex(3));
+  await createLog(directory, '2', [1, [4, alone], 4], 2);
+  // It still takes node 2 for a voter, and so makes it campaign.
+  await createLog(directory, '3', [1], 1);
+
+  const plan = await planRecovery(
+    ['1', '2', '3'].map((name) => ({ name, directory: join(directory, name) })),
+  );
+
+  expect([plan.isMajority, plan.survivors[0].name]).toEqual([false, '2']);
+});
+
 describe('a directory is read as its node would find it', () => {
   const SEGMENT = join('log', '00000000000000000001.log');
 

@@ -13,6 +13,7 @@ describe('production nodes under random faults', () => {
     });
   }
 
+  // Any change of timing gives a seed another run, so a cause also needs a test of its own.
   it.each<readonly [number, string]>([
     [317, 'a member has missed a rejoin'],
     [651, 'a read at the end of a joint configuration'],
@@ -28,6 +29,7 @@ describe('production nodes under random faults', () => {
     [30_964, 'the only initial member lost its disk, a fault that is now left to missed-change.test.ts'],
     [31_959, 'the same'],
     [53_234, 'a learner with the newest log blocks the leader that began to promote it'],
+    [63_084, 'the only voter has cut an entry that a learner has'],
     [80_452, 'a node is killed at the end of an installation, and later loses power'],
   ])('pass seed %i, which once failed: %s', async (seed) => {
     const report = await simulate({ seed, nodes: 5, durationMs: 20_000 });
@@ -55,12 +57,6 @@ describe('production nodes under random faults', () => {
 
     expect(violation).toBeUndefined();
     expect(transcript.join()).toMatch(/Cannot fdatasync \S+\.incoming/);
-  });
-
-  it('recover in seed 63084, where the only voter has cut an entry that a learner has', async () => {
-    const report = await simulate({ seed: 63_084, nodes: 5, durationMs: 20_000 });
-
-    expect(report).toMatchObject({ violation: undefined, needsRecovery: true, disaster: 'recovered' });
   });
 
   it('do the same again with the same seed, and something else with another one', async () => {
