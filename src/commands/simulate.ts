@@ -39,7 +39,7 @@ shows the shortest list of faults that was found, and the command that reproduce
 
   static override flags = {
     seeds: Flags.string({
-      description: 'A seed, or the first and the last one.',
+      description: 'A seed, or the first and the last one. Default: 1..20.',
       helpValue: 'SEED[..SEED]',
       default: '1..20',
     }),
