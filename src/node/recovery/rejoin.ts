@@ -7,6 +7,7 @@ import { NodeProbe } from '../../client/node-probe.ts';
 import { Agents } from '../../http/agents.ts';
 import { errorIn } from '../../http/error-body.ts';
 import { HEADERS, PATHS } from '../../http/paths.ts';
+import { counted } from '../../lib/counted.ts';
 import { RaftError } from '../../lib/errors.ts';
 import {
   CHANGE_TIMEOUT_MS,
@@ -131,24 +132,48 @@ function partOf({ part }: Pick<MemberStatus, 'part'>): Part {
  * would not admit it (`unsupported`, `unreachable`).
  */
 export async function requireRejoin(found: FoundCluster, node: ReturningNode): Promise<void> {
-  const leader = requireLeader(await viewCluster(found, CLIENT_TIMEOUT_MS));
+  const leader = await leaderWithOthers(found, node.id);
   requireOthers(leader, node.id);
   await requireAdmission(leader, node);
 }
 
-function requireOthers({ members, configuration }: NodeStatus, id: string): void {
-  if (configuration.phase !== 'stable')
+/** Gives the leader time to hear a majority without this node: a new leader hears nobody before their disks have synced. */
+async function leaderWithOthers(found: FoundCluster, id: string): Promise<NodeStatus> {
+  const look = async () => requireLeader(await viewCluster(found, CLIENT_TIMEOUT_MS));
+  let leader = await look();
+  const endMs = performance.now() + CLIENT_TIMEOUT_MS;
+  while (!countOthers(leader, id).isMajority && performance.now() < endMs) {
+    await delay(HEARD_POLL_MS);
+    leader = await look();
+  }
+  return leader;
+}
+
+/** The voters that a leader hears besides one node. It hears itself. */
+interface OtherVoters {
+  readonly heard: number;
+  /** With that node. */
+  readonly voters: number;
+  readonly isMajority: boolean;
+}
+
+function countOthers({ members }: NodeStatus, id: string): OtherVoters {
+  const voters = members.filter(({ part }) => part === 'voter');
+  const heard = voters.filter((voter) => voter.id !== id && voter.isHeard === true).length;
+  return { heard, voters: voters.length, isMajority: heard >= quorumSize(voters.length) };
+}
+
+function requireOthers(leader: NodeStatus, id: string): void {
+  if (leader.configuration.phase !== 'stable')
     throw new RaftError('change-in-progress', 'The members are being changed. Nothing was changed.', {
       suggestions: ['raft config get   # shows the progress'],
     });
-  const voters = members.filter(({ part }) => part === 'voter');
-  const needed = quorumSize(voters.length);
-  const running = voters.filter((voter) => voter.id !== id && voter.isHeard === true).length;
+  const { heard, voters, isMajority } = countOthers(leader, id);
   // A sole voter has nobody to copy the data from.
-  if (running >= needed) return;
+  if (isMajority) return;
   throw new RaftError(
     'no-leader',
-    `Without this node, ${running} of ${voters.length} voters run, and ${needed} are needed. Nothing was changed.`,
+    `Without this node, the leader hears ${heard} of ${counted(voters, 'voter')}, and needs ${quorumSize(voters)}. Nothing was changed.`,
     {
       suggestions: [
         'raft status   # shows which nodes to start first',
