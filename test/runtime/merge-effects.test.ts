@@ -20,6 +20,11 @@ describe('two persists become one that leaves the disk as both would', () => {
     expect(merged(earlier, persist({ truncateFrom: 2, entries: '2/2' }))).toBe('cut from 2; 2/2');
   });
 
+  it('a truncation still reaches the disk if only entries follow it', () => {
+    const earlier = persist({ truncateFrom: 3, entries: '3/2' });
+    expect(merged(earlier, persist({ entries: '4/2' }))).toBe('cut from 3; 3/2 4/2');
+  });
+
   it('the deeper of two truncations counts', () => {
     const earlier = persist({ truncateFrom: 3, entries: '3/2 4/2' });
     expect(merged(earlier, persist({ truncateFrom: 4, entries: '4/3' }))).toBe('cut from 3; 3/2 4/3');
