@@ -1,29 +1,16 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach } from 'vitest';
 import { present } from '../../src/lib/assert.ts';
 import type { Disk } from '../../src/raft/storage/disk.ts';
 import { NodeDisk } from '../../src/raft/storage/node-disk.ts';
 import { type OpenedStorage, openStorage } from '../../src/raft/storage/open-storage.ts';
 import { FakeDisk } from '../../src/testing/sim/disk.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { entriesOf, hardStateOf, STORAGE_OPTIONS } from './workload.ts';
-
-const directories: string[] = [];
-
-afterEach(async () => {
-  for (const directory of directories.splice(0)) await rm(directory, { recursive: true });
-});
 
 /** Both disks, each made anew for every test. */
 export const DISKS = [
   {
     name: 'on the real disk',
-    make: async (): Promise<Disk> => {
-      const directory = await mkdtemp(join(tmpdir(), 'raft-storage-'));
-      directories.push(directory);
-      return await NodeDisk.create(directory);
-    },
+    make: (): Promise<Disk> => NodeDisk.create(temporaryDirectory()),
   },
   { name: 'on the fake disk', make: async (): Promise<Disk> => new FakeDisk({ seed: 1 }).mount() },
 ];
