@@ -46,8 +46,9 @@ export type ChangeRefusal =
   | { readonly reason: 'not-leader' | 'change-in-progress' }
   /** The current configuration, at `index`, is not the one that the client expected. */
   | { readonly reason: 'expectation-failed'; readonly index: LogIndex }
-  /** The new voters would have no majority: the leader does not hear from `silent`. */
+  /** The new voters would have no majority once the nodes in `reserved` stop. */
   | { readonly reason: 'stop-reserved'; readonly reserved: readonly NodeId[] }
+  /** The new voters would have no majority: the leader does not hear from `silent`. */
   | { readonly reason: 'quorum-at-risk'; readonly silent: readonly NodeId[]; readonly quorum: number }
   /** The new voters in `behind` did not catch up in time, or are silent. */
   | { readonly reason: 'catch-up-failed'; readonly behind: readonly NodeId[] };
