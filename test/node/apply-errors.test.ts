@@ -57,26 +57,35 @@ function clientOf(servers: readonly Started[]) {
   return client;
 }
 
-/** Plain JavaScript can return anything. */
-function untyped(apply: () => unknown): ApplyFunction {
-  return apply as ApplyFunction;
+/**
+ * Plain JavaScript can return anything. `indexes` gets the index of each call, which a test cannot know before: a new
+ * cluster appends the entry for its level at a time of its own.
+ */
+function untyped(apply: () => unknown, indexes: number[]): ApplyFunction {
+  return (index) => {
+    indexes.push(index);
+    return apply() as Uint8Array;
+  };
 }
 
 function fails(): never {
   throw new Error('boom');
 }
 
-it.for<readonly [string, () => unknown, RegExp]>([
-  ['throws', fails, /^apply threw "boom" for the command at index \d+,/],
-  ['returns text', () => 'text', /^apply returned a string for the command at index \d+,/],
-  ['returns nothing', () => {}, /^apply returned nothing for the command at index \d+,/],
-  ['is async', async () => fails(), /^apply returned a promise for the command at index \d+,/],
-])('an apply that %s is reported to the client at once, and in the log', async ([, apply, message]) => {
-  const [one] = await start(temporaryDirectory(), [untyped(apply)]);
+it.for<readonly [string, () => unknown, string]>([
+  ['throws', fails, 'threw "boom"'],
+  ['returns text', () => 'text', 'returned a string'],
+  ['returns nothing', () => {}, 'returned nothing'],
+  ['is async', async () => fails(), 'returned a promise'],
+])('an apply that %s is reported to the client at once, and in the log', async ([, apply, what]) => {
+  const indexes: number[] = [];
+  const [one] = await start(temporaryDirectory(), [untyped(apply, indexes)]);
   if (one === undefined) return expect.unreachable();
   const error = await clientOf([one])
     .command('x')
     .catch((error: unknown) => error);
+  expect(indexes).toHaveLength(1);
+  const message = new RegExp(`^apply ${what} for the command at index ${indexes[0]},`);
   expect(error).toMatchObject({
     code: 'outcome-unknown',
     message: expect.stringMatching(message),
@@ -89,21 +98,21 @@ it.for<readonly [string, () => unknown, RegExp]>([
 });
 
 it('a caller in the process, and the client of a series, hear of it too', async () => {
-  const [one] = await start(temporaryDirectory(), [untyped(fails)]);
+  const indexes: number[] = [];
+  const [one] = await start(temporaryDirectory(), [untyped(fails, indexes)]);
   if (one === undefined) return expect.unreachable();
   await leaderAmong([one]);
   const first = one.server.command(Buffer.from('x'));
   const behind = one.server.command(Buffer.from('y'));
-  await Promise.all([
-    expect(first).rejects.toMatchObject({
-      code: 'outcome-unknown',
-      cause: { code: 'machine-error', cause: { message: 'boom' } },
-    }),
-    expect(behind).rejects.toMatchObject({
-      code: 'outcome-unknown',
-      message: expect.stringMatching(/because apply failed for the command at index \d+/),
-    }),
-  ]);
+  await Promise.allSettled([first, behind]);
+  await expect(first).rejects.toMatchObject({
+    code: 'outcome-unknown',
+    cause: { code: 'machine-error', cause: { message: 'boom' } },
+  });
+  await expect(behind).rejects.toMatchObject({
+    code: 'outcome-unknown',
+    message: expect.stringContaining(`because apply failed for the command at index ${indexes[0]}`),
+  });
   const apply: ApplyFunction = (_, command) => (String(command) === 'bad' ? fails() : command);
   const [two] = await start(temporaryDirectory(), [(index, command) => apply(index, Buffer.from(command))]);
   if (two === undefined) return expect.unreachable();
@@ -121,14 +130,17 @@ it('a caller in the process, and the client of a series, hear of it too', async 
 
 it('a server fails at the command again until apply is corrected, and then applies it once', async () => {
   const directory = temporaryDirectory();
-  const [first] = await start(directory, [untyped(fails)]);
+  const indexes: number[] = [];
+  const [first] = await start(directory, [untyped(fails, indexes)]);
   if (first === undefined) return expect.unreachable();
-  await expect(clientOf([first]).command('x')).rejects.toThrow(/index \d+/);
-  await first.server.stopped;
+  const sent = clientOf([first]).command('x');
+  await Promise.allSettled([sent, first.server.stopped]);
+  const place = `index ${indexes[0]},`;
+  await expect(sent).rejects.toThrow(place);
 
-  const [second] = await start(directory, [untyped(fails)], { isRestart: true });
-  expect(await second?.server.stopped).toMatchObject({ message: expect.stringMatching(/index \d+/) });
-  expect(second?.warnings).toEqual([expect.stringMatching(/index \d+/)]);
+  const [second] = await start(directory, [untyped(fails, indexes)], { isRestart: true });
+  expect(await second?.server.stopped).toMatchObject({ message: expect.stringContaining(place) });
+  expect(second?.warnings).toEqual([expect.stringContaining(place)]);
 
   const applied: string[] = [];
   const corrected: ApplyFunction = (index, command) => {
@@ -138,7 +150,7 @@ it('a server fails at the command again until apply is corrected, and then appli
   const [third] = await start(directory, [corrected], { isRestart: true });
   if (third === undefined) return expect.unreachable();
   await clientOf([third]).command('y');
-  expect(applied).toEqual([expect.stringMatching(/^\d+ x$/), expect.stringMatching(/^\d+ y$/)]);
+  expect(applied).toEqual([`${indexes[0]} x`, expect.stringMatching(/^\d+ y$/)]);
 });
 
 it('if apply fails only on the leader, the others apply the command once, and the client is told', async () => {
