@@ -76,7 +76,8 @@ describe('the library', () => {
     const second = await startCluster(directory);
     await readThroughEach(second);
     results.push(...(await commandThroughEach(second, 'cas')));
-    expect(new Set(results)).toEqual(new Set(['{"ok":true,"swapped":true,"index":2} 2']));
+    expect(results[0]).toMatch(/^\{"ok":true,"swapped":true,"index":(\d+)\} \1$/);
+    expect(results).toEqual(Array(2 * IDS.length).fill(results[0]));
   });
 
   it('answers programs of the first release (f11d6a8)', async () => {
