@@ -260,7 +260,7 @@ export interface TransportHandlers {
   lost(to: NodeId, requestId: number): void;
   /** A member has introduced itself, as it does with each message. */
   progressed(hello: Hello): void;
-  /** A peer compared this node's data with what it remembers. `voters` are the peer's, if it has named them. */
+  /** A peer compared this node's data with what it remembers. If it was not asked, it names its `voters`. */
   compared(peer: NodeId, finding: Finding, voters?: VoterGroups): void;
   /**
    * The server at a peer's address does not belong to this cluster (`foreign`; `outnumbered` if this node is the one to stop

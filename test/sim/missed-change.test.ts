@@ -82,6 +82,25 @@ it('a copy from before such a change does not vote, because the new members reme
   expect(cluster.leader()).toBeUndefined();
 });
 
+it('a copy that one new member has found outdated does not vote for another that has never met it', async () => {
+  const { cluster, node, setVoters, put, keep, settle } = await withoutNode3();
+  const copy = node(3).disk.files();
+  await setVoters(3, 4, 5);
+  await keep(3, 5);
+  expect(await put('unknown-to-4')).toHaveProperty('index');
+  await settle();
+  cluster.replaceDisk(node(3), copy);
+  await keep(3, 5);
+  cluster.powerLoss(node(5));
+  cluster.start(node(4));
+  await settle();
+  expect(cluster.leader()).toBeUndefined();
+
+  cluster.start(node(5));
+  expect(await put('after')).toHaveProperty('index');
+  expect(await valueAt(node(4), 'unknown-to-4')).toBe('yes');
+});
+
 it('a member with an empty disk does not vote for a new one that has never met it', async () => {
   const { cluster, node, setVoters, put, keep } = await withoutNode3();
   await setVoters(1, 3, 4);

@@ -10,8 +10,8 @@ const comparison = { run: OWN.run, finding: 'complete', voters: [['1', '2'].map(
 it('a comparison counts only for the process whose data was compared', () => {
   const hello = helloOf('2', { comparison });
 
-  expect(comparisonIn(hello, OWN, () => false)).toEqual(comparison);
-  expect(comparisonIn(hello, { ...OWN, run: 'on-a-copy' }, () => false)).toBeUndefined();
+  expect(comparisonIn(hello, OWN)).toEqual(comparison);
+  expect(comparisonIn(hello, { ...OWN, run: 'on-a-copy' })).toBeUndefined();
 });
 
 it.each([

@@ -22,9 +22,9 @@ export function isProven({ provenBy, configuration, options }: CoreState): boole
  * The same for the configuration of a candidate, in which the vote would count. If this node has missed a change of members,
  * most of those that it knows may be gone.
  */
-function isProvenFor({ provenBy, options, log }: CoreState, candidate: NodeId): boolean {
-  // It may have a new disk, and members that have joined since may never have seen the old one.
-  if (log.lastIndex === 0) return false;
+function isProvenFor({ provenBy, isDoubted, options, log }: CoreState, candidate: NodeId): boolean {
+  // It may have an old copy or a new disk, and members that have joined since may never have seen the lost data.
+  if (isDoubted || log.lastIndex === 0) return false;
   const voters = provenBy?.get(candidate);
   return (
     voters !== undefined && hasMajorities(voters, (id) => id === options.id || provenBy?.has(id) === true)

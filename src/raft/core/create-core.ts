@@ -60,6 +60,7 @@ export function createCore(options: CoreOptions, restored: CoreRestored): CoreSt
     durableIndex: restored.lastIndex,
     durableTerm: restored.hardState.currentTerm,
     provenBy: restored.isUnproven === true ? new Map() : null,
+    isDoubted: false,
     isOutdated: restored.isOutdated === true,
     role: 'follower',
     leaderId: null,

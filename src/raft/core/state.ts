@@ -217,6 +217,8 @@ export interface CoreState {
    * them. Null if no confirmation is needed.
    */
   readonly provenBy: Map<NodeId, VoterGroups | undefined> | null;
+  /** A node that was not asked has reported a loss of data. Then only a majority of this node's own voters can confirm it. */
+  isDoubted: boolean;
   /** Another node has seen votes or entries that this node no longer has. It must rejoin as a new member. */
   isOutdated: boolean;
 

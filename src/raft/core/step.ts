@@ -1,5 +1,6 @@
 import { assertNever } from '../../lib/assert.ts';
 import { logIndex, type NodeId } from '../model/brands.ts';
+import { isSoleVoter, voterGroupsOf } from '../model/configuration.ts';
 import { advanceChange, receiveChange } from './change.ts';
 import { advanceCommitIndex } from './commit.ts';
 import { createDraft, type Draft, finish, reply } from './draft.ts';
@@ -151,8 +152,13 @@ function receiveComparison(
   }
   // A node that is not a member does not vote anyway. The other one may remember an earlier node with this id.
   if (state.isOutdated || !isMember(state, state.configuration)) return;
-  // It has missed the change that made this data directory a member.
+  // The sender has missed the change that made this data directory a member.
   if (finding === 'replaced' && hasIncarnation(state, state.configuration)) return;
+  // A former member must not stop a cluster that was restored as a whole. So this node's own members decide, if it has any.
+  if (voters !== undefined && !isSoleVoter(voterGroupsOf(state.configuration), state.options.id)) {
+    state.isDoubted = true;
+    return;
+  }
   state.isOutdated = true;
   draft.events.push({ type: 'outdated', by });
   if (state.role !== 'follower') becomeFollower(draft, state.currentTerm, null, 'outdated');

@@ -1,5 +1,5 @@
 import type { Finding } from '../core/inputs.ts';
-import type { Comparison, Hello, NetworkNode } from '../ports.ts';
+import type { Comparison, Hello } from '../ports.ts';
 import { type Admission, isDataLoss } from './admission.ts';
 
 /** What a node tells another one of its data without being asked. */
@@ -8,15 +8,7 @@ export function findingFor(hello: Hello, admission: Admission): Finding | undefi
   return admission.type === 'refused' && isDataLoss(admission.problem) ? admission.problem : undefined;
 }
 
-/**
- * What a node believes of that. Only one that needs nobody for a majority takes bad news unasked. The others ask their members,
- * and a former member must not stop a cluster that was restored as a whole.
- */
-export function comparisonIn(
-  { comparison }: Hello,
-  own: Hello,
-  isQuorum: NetworkNode['isQuorum'],
-): Comparison | undefined {
-  if (comparison?.run !== own.run) return undefined;
-  return comparison.finding === 'complete' || isQuorum((id) => id === own.id) ? comparison : undefined;
+/** The comparison in a hello, if it is about this process and not about an earlier one of this node. */
+export function comparisonIn({ comparison }: Hello, own: Hello): Comparison | undefined {
+  return comparison?.run === own.run ? comparison : undefined;
 }

@@ -191,7 +191,7 @@ export class PeerTransport implements Transport {
       default:
         return assertNever(admission, 'admission');
     }
-    const told = comparisonIn(hello, own, this.#options.isQuorum);
+    const told = comparisonIn(hello, own);
     if (told !== undefined) this.#handlers?.compared(hello.id, told.finding, told.voters);
     if (message === null) return reply({ type: 'answered', hello: own, response: null });
     if (senderOf(message) !== hello.id || this.#handlers === undefined)
