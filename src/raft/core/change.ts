@@ -150,8 +150,9 @@ function nextStep(state: CoreState, change: MembershipChange): ChangeStep {
 
 /** Delays and then stops the change if a new voter is silent. In an idle cluster, a dead one still has the whole log. */
 function checkNewcomers(state: CoreState, { catchUps, isForced }: MembershipChange): ChangeStep | undefined {
-  const silent = [...catchUps].filter(([id]) => !isHeard(state, id));
-  if (isForced || silent.length === 0) return undefined;
+  const isExcused = (id: NodeId) => isForced && (state.peers.get(id)?.matchIndex ?? 0) >= state.commitIndex;
+  const silent = [...catchUps].filter(([id]) => !isHeard(state, id) && !isExcused(id));
+  if (silent.length === 0) return undefined;
   const behind = silent.filter(([, catchUp]) => hasStalled(state, catchUp)).map(([id]) => id);
   return behind.length === 0
     ? { type: 'wait' }
