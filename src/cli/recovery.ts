@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Survivor } from '../inspect/read-survivor.ts';
-import { planRecovery, type RecoveryPlan } from '../inspect/survivors.ts';
+import { isContradictory, planRecovery, type RecoveryPlan } from '../inspect/survivors.ts';
 import { findNode } from '../lib/find-node.ts';
 import { shellWord } from '../lib/shell-word.ts';
 import { readCluster } from '../operate/local/cluster-file.ts';
@@ -40,12 +40,13 @@ export async function findPlan(names: readonly string[], dir: string | undefined
 
 /** `raft recover plan --json`. Every uint64 is a decimal string. */
 export function planJson(plan: RecoveryPlan): object {
-  const { survivors, safeThrough, isMajority, repairable, differences } = plan;
+  const { survivors, safeThrough, isMajority, repairable, strayed, differences } = plan;
   return {
     startFrom: survivors[0].name,
     safeThrough: String(safeThrough),
     isMajority,
     repairable: repairable.map(({ name }) => name),
+    strayed: strayed.map(({ name }) => name),
     survivors: survivors.map(({ name, directory, lastIndex, lastTerm, committedThrough, damage }) => ({
       name,
       directory,
@@ -141,22 +142,18 @@ function whyBest({ survivors: [best, ...others], strayed }: RecoveryPlan): reado
   ];
 }
 
-function whatIsKept({
-  survivors: [best],
-  safeThrough,
-  committedThrough,
-  differences,
-  strayed,
-}: RecoveryPlan): readonly string[] {
+function whatIsKept(plan: RecoveryPlan): readonly string[] {
+  const { survivors, safeThrough, committedThrough } = plan;
+  const [best] = survivors;
   const { name, lastIndex, damage } = best;
   if (damage !== undefined)
     return [
-      `The best log, that of ${name}, is damaged, so it cannot start a new cluster. Use a backup (raft snapshot restore).`,
+      `${name} has the best log, but it is damaged and cannot start a new cluster. Use a backup (raft snapshot restore).`,
       ...salvageCommands(best).map((command) => `  ${command}`),
     ];
   return [
-    differences.conflicts > 0 && strayed.length === 0
-      ? `The logs contradict each other. Only the writes in that of ${name} are preserved.`
+    isContradictory(plan)
+      ? `The logs contradict each other. Only the writes in ${name}'s log are preserved.`
       : `All acknowledged writes up to entry ${safeThrough} are preserved.`,
     ...(committedThrough > safeThrough
       ? [

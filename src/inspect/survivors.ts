@@ -73,6 +73,11 @@ export async function planRecovery(
   };
 }
 
+/** Whether logs that count have different committed entries. Whichever one is kept, acknowledged writes are lost. */
+export function isContradictory({ differences, strayed }: RecoveryPlan): boolean {
+  return differences.conflicts > 0 && strayed.length === 0;
+}
+
 /** The one that knows of the most committed entries. */
 function knowerAmong(survivors: readonly Survivor[]): Survivor {
   return survivors.reduce((a, b) => (b.committedThrough > a.committedThrough ? b : a));

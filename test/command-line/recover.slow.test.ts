@@ -1,6 +1,8 @@
 import { cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { createLog } from '../support/survivor-log.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { eventually, TestCluster } from './cluster-runner.ts';
 import { raft } from './runner.ts';
 
@@ -55,4 +57,20 @@ it('a damaged log and an old copy cost nothing: the plan names the commands that
 
   expect(await cluster.run('kv', 'get', 'color')).toMatchObject({ code: 0, stdout: 'green' });
   expect((await cluster.leader()).members.map(({ part }) => part)).toEqual(['voter', 'voter', 'voter']);
+});
+
+it('logs that contradict each other are recovered only with --force', async () => {
+  const parent = temporaryDirectory();
+  await createLog(parent, '1', [1, 3, 3, 3], 4);
+  await createLog(parent, '2', [1, 2, 2], 3);
+  const directories = ['1', '2'].map((name) => join(parent, name));
+
+  const plan = await raft(['recover', 'plan', ...directories]);
+  expect(plan.stdout).toContain('The logs contradict each other.');
+  expect(plan.stdout).not.toContain('All acknowledged writes');
+  expect(await raft(['recover', 'apply', ...directories])).toMatchObject({
+    code: 3,
+    stderr: expect.stringContaining('The logs contradict each other'),
+  });
+  expect(await raft(['recover', 'apply', ...directories, '--force'])).toMatchObject({ code: 0 });
 });

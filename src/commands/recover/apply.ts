@@ -8,6 +8,7 @@ import { joinCommand } from '../../cli/node/start.ts';
 import { prose } from '../../cli/prose.ts';
 import { findPlan, salvageCommands } from '../../cli/recovery.ts';
 import type { Survivor } from '../../inspect/read-survivor.ts';
+import { isContradictory, type RecoveryPlan } from '../../inspect/survivors.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { shellWord } from '../../lib/shell-word.ts';
 import { recoverNode } from '../../node/recovery/recover-node.ts';
@@ -58,12 +59,13 @@ refused.`;
         },
       );
     const [best] = plan.survivors;
+    const planCommand = ['raft recover plan', ...argv.map((name) => shellWord(String(name)))].join(' ');
     if (plan.repairable.length > 0 && !flags.force)
       throw new RaftError(
         'answered-no',
         'Nothing was changed, because a damaged log can be repaired without losing data.',
         {
-          suggestions: [['raft recover plan', ...argv.map((name) => shellWord(String(name)))].join(' ')],
+          suggestions: [planCommand],
         },
       );
     if (best.damage !== undefined)
@@ -77,17 +79,11 @@ refused.`;
           ],
         },
       );
-    if (plan.committedThrough > plan.safeThrough && !flags.force)
-      throw new RaftError(
-        'answered-no',
-        `${best.name} ${best.lastIndex > plan.safeThrough ? 'may lack' : 'lacks'} entries that were committed: ${plan.safeThrough + 1n} to ${plan.committedThrough}. Nothing was changed.`,
-        {
-          suggestions: [
-            'raft recover plan   # shows what each node has',
-            'Or continue without them: --force',
-          ],
-        },
-      );
+    const loss = lossOf(plan);
+    if (loss !== undefined && !flags.force)
+      throw new RaftError('answered-no', `${loss} Nothing was changed.`, {
+        suggestions: [`${planCommand}   # shows what each node has`, 'Or continue without them: --force'],
+      });
     if (cluster !== undefined) await requireStopped(cluster);
     // If the last attempt was interrupted, the others already wait for the new cluster.
     const isRepeated = cluster !== undefined && cluster.clusterId !== best.identity.clusterId;
@@ -102,6 +98,16 @@ refused.`;
       ].join('\n'),
     );
   }
+}
+
+/** A sentence about the committed entries that the new cluster would not have, if there are any. */
+function lossOf(plan: RecoveryPlan): string | undefined {
+  const { survivors, safeThrough, committedThrough } = plan;
+  const [{ name, lastIndex }] = survivors;
+  if (isContradictory(plan))
+    return `The logs contradict each other, so ${name} lacks entries that were committed.`;
+  if (committedThrough <= safeThrough) return undefined;
+  return `${name} ${lastIndex > safeThrough ? 'may lack' : 'lacks'} entries that were committed: ${safeThrough + 1n} to ${committedThrough}.`;
 }
 
 async function requireStopped({ nodes }: Cluster): Promise<void> {

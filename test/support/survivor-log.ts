@@ -1,0 +1,36 @@
+import { join } from 'node:path';
+import { createDisk, openDataDirectory } from '../../src/node/data-directory.ts';
+import { INDEX_ZERO, logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
+import type { Configuration } from '../../src/raft/model/configuration.ts';
+import { encodePayload } from '../../src/raft/model/entry.ts';
+
+/** Creates the data of one of five nodes: an entry for each term, of which the first `committed` are known to be committed. */
+export async function createLog(
+  parent: string,
+  name: string,
+  terms: readonly (number | readonly [term: number, Configuration])[],
+  committed: number,
+  abstainThrough = INDEX_ZERO,
+): Promise<void> {
+  const directory = join(parent, name);
+  const place = {
+    directory,
+    id: nodeId(name),
+    name,
+    clusterId: 'cluster',
+    blankDirectory: 'initialize',
+  } as const;
+  const peers = ['1', '2', '3', '4', '5'].map((id) => ({ id: nodeId(id), url: `http://${id}` }));
+  const { store } = await openDataDirectory({ ...place, disk: await createDisk(directory) }, peers);
+  const entries = terms.map((each, i) => {
+    const [own, configuration] = typeof each === 'number' ? [each] : each;
+    const command = encodePayload(
+      configuration ? { kind: 'configuration', configuration } : { kind: 'noop', timeMs: 0 },
+    );
+    return { index: logIndex(i + 1), term: term(own), command };
+  });
+  const hardState = { currentTerm: term(4), votedFor: null, abstainThrough };
+  await store.persist({ hardState, entries });
+  await store.saveCommitHint(logIndex(committed));
+  await store.close();
+}
