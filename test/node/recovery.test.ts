@@ -9,13 +9,12 @@ import { present } from '../../src/lib/assert.ts';
 import { utf8 } from '../../src/lib/bytes.ts';
 import { createPrng, nextInteger, type Prng } from '../../src/lib/prng.ts';
 import { encodePeers } from '../../src/logfmt/peers-record.ts';
-import { createDisk, openDataDirectory } from '../../src/node/data-directory.ts';
 import { beginCluster } from '../../src/node/recovery/begin-cluster.ts';
-import { INDEX_ZERO, logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
-import { type Configuration, configurationOf, type Member } from '../../src/raft/model/configuration.ts';
-import { encodePayload } from '../../src/raft/model/entry.ts';
+import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
+import { configurationOf, type Member } from '../../src/raft/model/configuration.ts';
 import { eventually } from '../support/eventually.ts';
 import { seeds } from '../support/scale.ts';
+import { createLog } from '../support/survivor-log.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 interface Written {
@@ -271,15 +270,21 @@ it('counts on a learner that has a newer log than the leader that began to promo
 });
 
 it.each([
-  ['the only voter', '1', null, 'damaged'],
-  ['its learner', '2', null, 'started'],
-  ['a node that is becoming the only voter', '1', members('1', '3', '4'), 'started'],
-])('a cut entry keeps only a sole voter from starting: %s', async (_, id, oldVoters, expected) => {
+  ['the only voter', '1', {}, 'damaged'],
+  ['its learner', '2', {}, 'started'],
+  ['a node that is becoming the only voter', '1', { oldVoters: members('1', '3', '4') }, 'started'],
+  [
+    'a later node with its id',
+    '1',
+    { voters: [{ id: nodeId('1'), url: null, incarnation: 'lost' }] },
+    'started',
+  ],
+])('a cut entry keeps only a sole voter from starting: %s', async (_, id, change, expected) => {
   const directory = temporaryDirectory();
   await createLog(
     directory,
     id,
-    [[1, { voters: members('1'), oldVoters, learners: members('2') }]],
+    [[1, { voters: members('1'), oldVoters: null, learners: members('2'), ...change }]],
     1,
     logIndex(2),
   );
@@ -354,35 +359,4 @@ describe('a directory is read as its node would find it', () => {
 
 function members(...ids: string[]): readonly Member[] {
   return ids.map((id) => ({ id: nodeId(id), url: null, incarnation: null }));
-}
-
-/** Creates the data of one of five nodes: an entry for each term, of which the first `committed` are known to be committed. */
-async function createLog(
-  parent: string,
-  name: string,
-  terms: readonly (number | readonly [term: number, Configuration])[],
-  committed: number,
-  abstainThrough = INDEX_ZERO,
-): Promise<void> {
-  const directory = join(parent, name);
-  const place = {
-    directory,
-    id: nodeId(name),
-    name,
-    clusterId: 'cluster',
-    blankDirectory: 'initialize',
-  } as const;
-  const peers = ['1', '2', '3', '4', '5'].map((id) => ({ id: nodeId(id), url: `http://${id}` }));
-  const { store } = await openDataDirectory({ ...place, disk: await createDisk(directory) }, peers);
-  const entries = terms.map((each, i) => {
-    const [own, configuration] = typeof each === 'number' ? [each] : each;
-    const command = encodePayload(
-      configuration ? { kind: 'configuration', configuration } : { kind: 'noop', timeMs: 0 },
-    );
-    return { index: logIndex(i + 1), term: term(own), command };
-  });
-  const hardState = { currentTerm: term(4), votedFor: null, abstainThrough };
-  await store.persist({ hardState, entries });
-  await store.saveCommitHint(logIndex(committed));
-  await store.close();
 }
