@@ -2,6 +2,7 @@ import { planRecovery, type RecoveryPlan } from '../../inspect/survivors.ts';
 import { present } from '../../lib/assert.ts';
 import { EMPTY_BYTES, equalBytes, utf8 } from '../../lib/bytes.ts';
 import { asRaftError } from '../../lib/errors.ts';
+import { diskCodeOf } from '../../lib/fs-errors.ts';
 import { MACHINE_STATE_BYTES_MAX } from '../../lib/limits.ts';
 import { decodeIdentity } from '../../logfmt/identity.ts';
 import { recoverNode } from '../../node/recovery/recover-node.ts';
@@ -73,11 +74,11 @@ export function disasterOf(
 export async function recoverFrom(disaster: Disaster, parts: DisasterParts): Promise<DisasterOutcome> {
   using directories = DataDirectories.create();
   if (directories === undefined) return 'skipped';
-  const named = disaster.disks.flatMap(({ files, survives }, i) =>
-    survives ? { name: `node${i + 1}`, directory: directories.write(`node${i + 1}`, files) } : [],
-  );
-  parts.note(`only these disks are left: ${named.map(({ name }) => name).join(', ')}`);
   try {
+    const named = disaster.disks.flatMap(({ files, survives }, i) =>
+      survives ? { name: `node${i + 1}`, directory: directories.write(`node${i + 1}`, files) } : [],
+    );
+    parts.note(`only these disks are left: ${named.map(({ name }) => name).join(', ')}`);
     const plan = await planRecovery(named);
     await new Aftermath(disaster, parts).restart(plan);
     if (plan.isMajority) return 'restarted';
@@ -85,9 +86,15 @@ export async function recoverFrom(disaster: Disaster, parts: DisasterParts): Pro
     await new Aftermath(disaster, parts).recover(plan, directories);
     return 'recovered';
   } catch (error) {
+    // The temporary files are on a real disk, whose limits say nothing about the recovery.
+    if (isDiskFull(error)) return 'skipped';
     parts.fail(PROPERTY, directories.withoutRoot(asRaftError(error).message));
     return 'refused';
   }
+}
+
+function isDiskFull(error: unknown): boolean {
+  return diskCodeOf(error) === 'disk-full' || asRaftError(error).code === 'disk-full';
 }
 
 /** A cluster with the disks of a disaster, and without further faults. */
