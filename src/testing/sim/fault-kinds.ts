@@ -1,5 +1,6 @@
 import { LOG_DIRECTORY } from '../../raft/storage/layout.ts';
 import type { FaultInjector } from './faults.ts';
+import type { Moment } from './moments.ts';
 import { type SimNode, statusOf } from './node.ts';
 import { type Members, rememberedIndex } from './operator.ts';
 import { NEXT_RELEASE, OLD_RELEASE } from './releases.ts';
@@ -13,6 +14,8 @@ interface FaultParameters {
 export interface FaultDefinition {
   /** A description of the fault, which follows the name of the node. */
   readonly words: string;
+  /** It always waits for this moment. */
+  readonly moment?: Moment;
   /** Always unless given. */
   readonly isPossible?: (maker: FaultInjector, node: SimNode) => boolean;
   readonly begin: (maker: FaultInjector, node: SimNode, place: FaultParameters) => void;
@@ -172,11 +175,7 @@ export const KINDS = {
   transfer: {
     words: 'shall lead',
     isPossible: ({ cluster }) => cluster.leader() !== undefined,
-    begin: ({ cluster }, node) => {
-      const leader = cluster.leader();
-      // It may refuse: the other node may be down.
-      leader?.server?.transferLeadership(leader === node ? null : node.id).catch(() => {});
-    },
+    begin: transferTo,
   },
   leave: {
     words: 'leaves the cluster, and returns',
@@ -256,9 +255,51 @@ export const UPGRADE_KINDS = {
   },
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
-export type FaultKind = keyof typeof KINDS | keyof typeof UPGRADE_KINDS;
+/** Sequences that single faults hardly ever add up to. A run that has one of them has it many times. */
+export const SEQUENCE_KINDS = {
+  flood: {
+    words: 'is cut off, and gets many commands that it cannot commit',
+    moment: 'heartbeat',
+    begin: (maker, node, { forMs, dice }) => {
+      const { cluster, client } = maker;
+      const count = 20 + (dice % 200);
+      maker.cutFor(2_500 + forMs, (from, to) => from === node || to === node);
+      client.flood(node, count);
+      // The next leader gets fewer, so that its snapshots end within the entries of this one.
+      for (let step = 0; step < 6; step++)
+        maker.after(1_200 + 200 * step, () => client.flood(cluster.leader() ?? node, Math.ceil(count / 10)));
+    },
+  },
+  'hand-overs': {
+    words: 'is cut off, while each node in turn shall lead',
+    begin: (maker, node, { dice }) => {
+      const nodes = maker.operator.inUse;
+      const stepMs = 100 + (dice % 500);
+      const turns = [...nodes, ...nodes];
+      maker.cutFor(turns.length * stepMs, (from, to) => from === node || to === node);
+      for (const [i, each] of turns.entries()) maker.after(i * stepMs, () => transferTo(maker, each));
+    },
+  },
+  'late-renewal': {
+    words: 'has a client that renews a lease just as it runs out',
+    isPossible: ({ client }) => client.hasLeases,
+    begin: ({ client }, node) => client.renewLate(node),
+  },
+} as const satisfies Readonly<Record<string, FaultDefinition>>;
 
-export const ALL_KINDS: Readonly<Record<FaultKind, FaultDefinition>> = { ...KINDS, ...UPGRADE_KINDS };
+export type FaultKind = keyof typeof KINDS | keyof typeof UPGRADE_KINDS | keyof typeof SEQUENCE_KINDS;
+
+export const ALL_KINDS: Readonly<Record<FaultKind, FaultDefinition>> = {
+  ...KINDS,
+  ...UPGRADE_KINDS,
+  ...SEQUENCE_KINDS,
+};
+
+/** It may refuse: the node may be down. */
+function transferTo({ cluster }: FaultInjector, node: SimNode): void {
+  const leader = cluster.leader();
+  leader?.server?.transferLeadership(leader === node ? null : node.id).catch(() => {});
+}
 
 /** It may refuse: a node may be down, or run the old release. */
 function finishUpgrade({ cluster }: FaultInjector): void {

@@ -1,5 +1,5 @@
 import { createPrng, nextChance, nextInteger, nextOf, nextUint32, type Prng } from '../../lib/prng.ts';
-import { type FaultKind, KINDS, UPGRADE_KINDS } from './fault-kinds.ts';
+import { ALL_KINDS, type FaultKind, KINDS, SEQUENCE_KINDS, UPGRADE_KINDS } from './fault-kinds.ts';
 import { MOMENTS, type Moment } from './moments.ts';
 
 /** A planned fault. The same plan always has the same effect. */
@@ -42,6 +42,7 @@ export function planFaults(seed: number, durationMs: number, hasUpgrades: boolea
     ...draw(kinds.length === 0 ? USUAL : kinds, nextInteger(prng, 400, 3_000)).map(aim),
     ...(changes ? draw(['other-members'], nextInteger(prng, 1_000, 6_000)) : []),
     ...(hasUpgrades ? draw(Object.keys(UPGRADE_KINDS) as FaultKind[], nextInteger(prng, 1_000, 10_000)) : []),
+    ...some(Object.keys(SEQUENCE_KINDS) as FaultKind[], 0.1).flatMap((kind) => draw([kind], 5_000)),
   ]
     .sort((a, b) => a.atMs - b.atMs)
     .map((fault, i) => ({ ...fault, number: i + 1 }));
@@ -60,11 +61,12 @@ function drawFaults(
     atMs += nextInteger(prng, 20, gapMsMax)
   ) {
     const forMs = nextInteger(prng, 20, nextOf(prng, [200, 1_000, 2_000, 2_000, 6_000]));
+    const kind = nextOf(prng, kinds);
     faults.push({
-      kind: nextOf(prng, kinds),
+      kind,
       atMs,
       forMs,
-      moment: undefined,
+      moment: ALL_KINDS[kind].moment,
       node: nextUint32(prng),
       dice: nextUint32(prng),
     });

@@ -1,4 +1,5 @@
 import type { Request } from '../../raft/core/messages.ts';
+import type { AwkwardClient } from './awkward-client.ts';
 import type { SimCluster } from './cluster.ts';
 import type { SimNode } from './node.ts';
 import type { Operator } from './operator.ts';
@@ -11,6 +12,7 @@ type Cut = (from: SimNode, to: SimNode) => boolean;
 export class FaultInjector {
   readonly cluster: SimCluster;
   readonly operator: Operator;
+  readonly client: AwkwardClient;
   readonly calmNetwork: SimCluster['network'];
   /** By node, how much later its requests arrive a second time. */
   readonly repeatMs = new Map<SimNode, number>();
@@ -20,9 +22,10 @@ export class FaultInjector {
   readonly #repeated = new WeakSet<Request>();
   #healings = 0;
 
-  constructor(cluster: SimCluster, operator: Operator) {
+  constructor(cluster: SimCluster, operator: Operator, client: AwkwardClient) {
     this.cluster = cluster;
     this.operator = operator;
+    this.client = client;
     this.calmNetwork = cluster.network;
     cluster.isCut = (from, to) => this.#cuts.size > 0 && [...this.#cuts].some((cut) => cut(from, to));
   }

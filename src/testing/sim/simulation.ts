@@ -6,6 +6,7 @@ import { sum } from '../../lib/sum.ts';
 import { History } from '../check/history.ts';
 import { checkLinearizability } from '../check/linearizability.ts';
 import { LockWorkload } from '../check/lock-workload.ts';
+import { AwkwardClient } from './awkward-client.ts';
 import { SimCluster } from './cluster.ts';
 import { nodeChooser } from './connection.ts';
 import { SimCoordinator } from './coordinator.ts';
@@ -115,7 +116,6 @@ class Simulation implements Situation {
     });
     this.cluster = cluster;
     this.operator = new Operator(cluster, (text) => this.#note(text));
-    this.#faults = new FaultInjector(cluster, this.operator);
     const { load } = variety;
     const parts = {
       cluster,
@@ -124,6 +124,13 @@ class Simulation implements Situation {
       checks: this.#checks,
       command: machine && ((prng: Prng) => commandOf(machine, prng)),
     };
+    const awkward = new AwkwardClient({
+      ...parts,
+      prng: this.#prng('awkward client'),
+      model: this.#checks.model,
+      unexpected: this.#unexpected,
+    });
+    this.#faults = new FaultInjector(cluster, this.operator, awkward);
     this.#clients = Array.from(
       { length: load.clients },
       (_, i) => new SimClient(i, { ...parts, prng: this.#prng(`client ${i}`) }),

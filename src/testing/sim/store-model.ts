@@ -23,6 +23,8 @@ export class StoreModel {
   readonly #items = new Map<string, { readonly value: string; readonly lease: number | undefined }>();
   /** By id, the time before which a lease must not expire. */
   readonly #leases = new Map<number, number>();
+  /** By id, when a lease has expired. */
+  readonly #expiredMs = new Map<number, number>();
   /** The leases that claim the one lock of the workload. The first holds it. */
   #queue: number[] = [];
   #token = 0;
@@ -47,6 +49,17 @@ export class StoreModel {
       this.#fail('store', `at index ${index}, ${textOf(bytes)} gets the wrong response ${textOf(response)}`);
   }
 
+  /** A client has been told that a lease lasts until then. */
+  renewed(lease: number, untilMs: number): void {
+    this.#leases.set(lease, untilMs);
+    this.#checkExpiry(lease);
+  }
+
+  #checkExpiry(lease: number): void {
+    if ((this.#expiredMs.get(lease) ?? Number.POSITIVE_INFINITY) < (this.#leases.get(lease) ?? 0))
+      this.#fail('locks', `lease ${lease} expires early`);
+  }
+
   /** Returns whether the command had its effect. */
   #execute(index: number, command: KvCommand, nowMs: number): boolean {
     if ('ttlMs' in command && command.ttlMs !== undefined) this.#leases.set(index, nowMs + command.ttlMs);
@@ -66,8 +79,8 @@ export class StoreModel {
         if (this.#queue.push(index) === 1) this.#token = index;
         return this.#token === index;
       case 'expire':
-        if (nowMs < (this.#leases.get(command.lease) ?? 0))
-          this.#fail('locks', `lease ${command.lease} expires early`);
+        this.#expiredMs.set(command.lease, nowMs);
+        this.#checkExpiry(command.lease);
         return this.#end(index, command.lease);
       default:
         return command.op === 'release' && this.#end(index, command.lease);
