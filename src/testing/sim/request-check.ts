@@ -41,15 +41,11 @@ export class RequestCheck {
 
   answered(command: Uint8Array, { index, response }: CommandResult): void {
     const applied = this.#applied.get(index);
-    if (
-      applied === undefined ||
-      !equalBytes(applied.command, command) ||
-      !equalBytes(applied.response, response)
-    )
-      this.#fail(
-        'responses',
-        `${textOf(command)} gets ${textOf(response)} with index ${index}, which is not what was applied there`,
-      );
+    const gets = () => `${textOf(command)} gets ${textOf(response)} with index ${index}`;
+    if (applied === undefined || !equalBytes(applied.command, command))
+      this.#fail('responses', `${gets()}, where it was not applied`);
+    else if (!equalBytes(applied.response, response))
+      this.#fail('responses', `${gets()}, but apply returned ${textOf(applied.response)}`);
   }
 
   #wasDone(text: string, index: number): void {
