@@ -135,6 +135,11 @@ export abstract class BaseCommand extends Command {
     this.#onSignal = handler;
   }
 
+  /** From now on, a signal ends the process without any of its code. */
+  protected releaseSignals(): void {
+    this.#releaseSignals();
+  }
+
   /**
    * Sends a write. If a signal ends the command meanwhile, it prints what `interrupted` returns: what may have been applied.
    */

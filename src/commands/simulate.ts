@@ -6,9 +6,14 @@ import { type LiveBar, withLiveBar } from '../cli/progress-bar.ts';
 import { prose } from '../cli/prose.ts';
 import { recordingFile } from '../cli/recording.ts';
 import { signalExitCode } from '../cli/signals.ts';
-import { loadMachine } from '../cli/trials/load-machine.ts';
+import { openMachine } from '../cli/trials/load-machine.ts';
 import { runSeeds, type SeedReport, type SeedsRequest } from '../cli/trials/run-seeds.ts';
-import { failureLines, SeedProgress, simulationSummary } from '../cli/trials/simulation-report.ts';
+import {
+  failureLines,
+  machineSummary,
+  SeedProgress,
+  simulationSummary,
+} from '../cli/trials/simulation-report.ts';
 import { VIOLATION_EXIT_CODE } from '../cli/trials/violation-exit-code.ts';
 import { parseRange, usage } from '../cli/values.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
@@ -82,11 +87,14 @@ shows the shortest list of faults that was found, and the command that reproduce
       throw usage('--record needs one seed.', [
         `raft simulate --seeds ${from} --record ${shellWord(record)}`,
       ]);
+    const machine = flags.machine === undefined ? undefined : await openMachine(flags.machine);
+    // A handler would never run while a machine is in an endless loop.
+    if (machine !== undefined) this.releaseSignals();
     const options = {
       nodes: flags.nodes ?? NODES,
       durationMs: flags.duration ?? DURATION_MS,
       machineFile: flags.machine,
-      machine: await loadMachine(flags.machine),
+      loadMachine: machine?.load,
       ...(flags.faults === undefined ? {} : { faults: parseFaults(flags.faults) }),
     };
     if (record !== undefined) {
@@ -110,7 +118,7 @@ shows the shortest list of faults that was found, and the command that reproduce
       this.print(failureLines(report, options));
     });
     if (!this.jsonEnabled()) this.print(simulationSummary({ ...totals, failed: failed.length, ...options }));
-    if (failed.length === 0) return;
+    if (failed.length === 0) return machine && this.print(machineSummary(machine));
     const isUnsafe = failed.some(({ violation }) => violation?.kind === 'safety');
     this.exit(VIOLATION_EXIT_CODE[isUnsafe ? 'safety' : 'liveness']);
   }
@@ -135,6 +143,7 @@ shows the shortest list of faults that was found, and the command that reproduce
         }
       } catch (thrown) {
         const error = asRaftError(thrown);
+        if (error.code === 'usage') throw error;
         const suggestions = [...error.suggestions, seeds.rest()];
         throw new RaftError(error.code, error.message, { suggestions, cause: error });
       }

@@ -2,30 +2,49 @@ import { Console } from 'node:console';
 import { existsSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { asRaftError } from '../../lib/errors.ts';
+import { shellWord } from '../../lib/shell-word.ts';
 import { INDEX_ZERO } from '../../raft/model/brands.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
 import type { UserMachine } from '../../testing/sim/user-machine.ts';
 import { usage } from '../values.ts';
 
-const EXPORTS = 'It must export the functions createMachine() and command(random): see docs/TESTING.md.';
+const EXPORTS = 'docs/TESTING.md describes the two exports, createMachine() and command(random).';
 
-/** Imports the module of `--machine`, and tries its exports, so that a slip in them is not reported as a violation. */
-export async function loadMachine(file: string | undefined): Promise<UserMachine | undefined> {
-  if (file === undefined) return undefined;
+/** The module of `--machine`. */
+export interface MachineModule {
+  readonly file: string;
+  /** Runs its code anew. */
+  readonly load: () => Promise<UserMachine>;
+  /** Whether the states of its machines can be compared, and not only their responses. */
+  readonly hasState: boolean;
+}
+
+/** Imports the module, and tries its exports, so that a slip in them is not reported as a violation. */
+export async function openMachine(file: string): Promise<MachineModule> {
   if (!existsSync(file)) throw usage(`${file} does not exist.`);
   // Standard output has the reports.
   globalThis.console = new Console(process.stderr);
+  let loads = 0;
+  const load = (): Promise<UserMachine> => import(`${pathToFileURL(file).href}?${++loads}`);
   try {
-    const module: UserMachine = await import(pathToFileURL(file).href);
+    const module = await load();
     check(module);
-    return module;
+    const machine = module.createMachine();
+    return {
+      file,
+      load,
+      hasState: typeof machine !== 'function' && (machine.hash ?? machine.snapshot) !== undefined,
+    };
   } catch (error) {
-    const hint = /\.m?ts$/.test(file)
-      ? ['For TypeScript, install tsx and set NODE_OPTIONS="--import tsx".']
-      : [];
     const { message } = error instanceof Error ? error : asRaftError(error);
-    throw usage(`Cannot simulate ${file}: ${message}`, [EXPORTS, ...hint]);
+    throw usage(`Cannot simulate ${file}: ${message}`, [hintFor(file, error)]);
   }
+}
+
+function hintFor(file: string, error: unknown): string {
+  if (/\.m?ts$/.test(file) && !process.env.NODE_OPTIONS?.includes('tsx'))
+    return 'For TypeScript, install tsx and set NODE_OPTIONS="--import tsx".';
+  return error instanceof SyntaxError ? `node ${shellWord(file)}   # shows the line` : EXPORTS;
 }
 
 function check(module: UserMachine): void {
@@ -46,13 +65,21 @@ function checkSnapshot(machine: StateMachine): void {
   if (machine.snapshot === undefined && machine.restore === undefined) return;
   if (machine.snapshot === undefined || machine.restore === undefined)
     throw new Error('a machine needs both snapshot() and restore(), or neither is used.');
-  const snapshot = machine.snapshot();
+  const snapshot = attempt('snapshot() fails', machine.snapshot.bind(machine));
   const chunks = snapshot instanceof Uint8Array ? [snapshot] : Array.from(snapshot);
   if (snapshot instanceof Promise || !chunks.every((chunk) => chunk instanceof Uint8Array))
     throw new Error('snapshot() must return bytes, and not text or a promise.');
+  const restored: unknown = attempt('restore() fails with the result of snapshot()', () =>
+    machine.restore?.(Buffer.concat(chunks), INDEX_ZERO),
+  );
+  if (restored instanceof Promise)
+    throw new Error('restore() must not return a promise: nobody waits for it.');
+}
+
+function attempt<T>(failure: string, call: () => T): T {
   try {
-    machine.restore(Buffer.concat(chunks), INDEX_ZERO);
+    return call();
   } catch (error) {
-    throw new Error(`restore() fails with the result of snapshot(): ${error}`);
+    throw new Error(`${failure}: ${error}`);
   }
 }

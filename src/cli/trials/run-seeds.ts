@@ -6,7 +6,7 @@ import type { SimulationOptions } from '../../testing/sim/simulation.ts';
 
 /** What is the same for all seeds. */
 export interface Scenario extends Omit<SimulationOptions, 'seed'> {
-  /** Where `machine` is from. */
+  /** What `loadMachine` loads. */
   readonly machineFile?: string | undefined;
 }
 
@@ -123,8 +123,10 @@ async function* inProcess(request: SeedsRequest): AsyncGenerator<SeedReport, voi
   );
   let next = from;
   for await (const line of child) {
-    const report: SeedReport | { readonly error: { readonly message: string } } = JSON.parse(String(line));
-    if ('error' in report) throw new RaftError('unexpected', report.error.message);
+    const report: SeedReport | { readonly error: Pick<RaftError, 'code' | 'message'> } = JSON.parse(
+      String(line),
+    );
+    if ('error' in report) throw new RaftError(report.error.code, report.error.message);
     yield report;
     next++;
   }

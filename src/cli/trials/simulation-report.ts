@@ -1,9 +1,16 @@
 import { counted } from '../../lib/counted.ts';
 import type { BarProgress, DescribeRate } from '../progress-bar.ts';
+import type { MachineModule } from './load-machine.ts';
 import { commandFor, type Scenario, type SeedReport, type SeedsRequest } from './run-seeds.ts';
 
-const USUAL_CAUSES =
-  '  Look for clocks, random numbers, variables outside the machine, and snapshots that lack something or change later.';
+/** By property, the mistakes in a user's machine that violate it. */
+const USUAL_CAUSES: Readonly<Record<string, readonly string[]>> = {
+  'State Machine Safety': [
+    '  Look for clocks, random numbers, variables outside the machine, and snapshots that lack something or change later.',
+    '  If equal states can have different snapshots, give the machine a hash().',
+  ],
+  responses: ['  Check that the machine does not change the bytes that apply has returned.'],
+};
 
 /** The violation of a seed, and the command that reproduces it. */
 export function failureLines(
@@ -14,9 +21,7 @@ export function failureLines(
     ...transcript,
     '',
     `Seed ${seed} violates ${violation?.property}: ${violation?.detail}`,
-    ...(scenario.machineFile !== undefined && violation?.property === 'State Machine Safety'
-      ? [USUAL_CAUSES]
-      : []),
+    ...(scenario.machineFile === undefined ? [] : (USUAL_CAUSES[violation?.property ?? ''] ?? [])),
     `  ${commandFor(seed, { ...scenario, faults })}   # repeats it, with ${counted(faults.length, 'fault')}`,
     '  With --record FILE, raft top --replay FILE shows it.',
     '',
@@ -49,6 +54,13 @@ export function simulationSummary({
       ? ''
       : ` For ${counted(skipped, 'seed')}, raft recover was not tried: it needs temporary files. Set TMPDIR to a directory that you can write to.`;
   return `${scale}: ${answered.toLocaleString('en')} requests answered, ${verdict}.${doubt}${excused}${untried}`;
+}
+
+/** What a run without violations shows about a user's machine. */
+export function machineSummary({ file, hasState }: MachineModule): string {
+  return hasState
+    ? `The nodes that ran ${file} agreed on all responses and states, by hash() or by snapshots of up to 1 MiB.`
+    : `The nodes that ran ${file} agreed on all responses. States were not compared: it has no snapshot() or hash().`;
 }
 
 /** Which seeds of a simulation are done. */

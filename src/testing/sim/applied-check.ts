@@ -2,6 +2,8 @@ import { equalBytes } from '../../lib/bytes.ts';
 import type { Applied } from './node.ts';
 import { levelOfCommand, NEXT_RELEASE } from './releases.ts';
 
+const CONTEXT_BYTES = 40;
+
 /** A property that does not hold, and why. */
 export interface BrokenProperty {
   readonly property: string;
@@ -62,9 +64,22 @@ function differenceOf(one: Applied, first: Applied): string | undefined {
     return `to the command ${textOf(one.command)} at index ${one.index}, ${both(({ response }) => `responds ${textOf(response)}`)}`;
   if (one.stateHash === undefined || first.stateHash === undefined || one.stateHash === first.stateHash)
     return undefined;
-  return `after the command ${textOf(one.command)} at index ${one.index}, ${who(one)} has another state than ${who(first)}`;
+  return `after the command ${textOf(one.command)} at index ${one.index}, ${who(one)} has another state than ${who(first)}${contrast(one, first)}`;
+}
+
+/** Both states around their first difference, as the end of a sentence. */
+function contrast({ state: one }: Applied, { state: other }: Applied): string {
+  if (one === undefined || other === undefined) return '';
+  let at = 0;
+  while (at < one.length && one[at] === other[at]) at++;
+  const [from, to] = [Math.max(0, at - CONTEXT_BYTES), at + CONTEXT_BYTES];
+  const part = (state: Uint8Array) =>
+    `${from > 0 ? '…' : ''}${textOf(state.subarray(from, to))}${to < state.length ? '…' : ''}`;
+  return `: its snapshot is ${part(one)}, not ${part(other)}`;
 }
 
 function textOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString('latin1');
+  return Buffer.from(bytes)
+    .toString('latin1')
+    .replace(/[^ -~]/g, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`);
 }

@@ -47,6 +47,8 @@ export interface SimClusterOptions {
   tapsOf?(node: SimNode): readonly Tap[];
   /** Instead of collecting them in `applied`. */
   onApplied?(applied: Applied): void;
+  /** For `Applied.state`. */
+  stateOf?(machine: BuiltInMachine): Uint8Array | undefined;
   createMachine(program: number, node: SimNode): BuiltInMachine;
 }
 
@@ -351,6 +353,7 @@ export class SimCluster {
           level,
           response: new Uint8Array(response),
           stateHash: hashed.hash(),
+          state: this.#options.stateOf?.(machine),
           restoredAt,
           restoredHash,
         });

@@ -14,6 +14,8 @@ export interface Applied {
   readonly response: Uint8Array;
   /** Of the state afterwards, if the machine can tell. */
   readonly stateHash?: number | undefined;
+  /** The state itself, if the run keeps it. */
+  readonly state?: Uint8Array | undefined;
   /** The index of the snapshot from which the machine was last restored. */
   readonly restoredAt?: number | undefined;
   /** Of the state in that snapshot. */

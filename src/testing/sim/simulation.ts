@@ -21,7 +21,7 @@ import { Operator } from './operator.ts';
 import { createMachineOf, firstReleases, NEXT_RELEASE } from './releases.ts';
 import type { SimulationReport, Violation } from './report.ts';
 import { SafetyChecks } from './safety.ts';
-import { commandOf, machineOf, type UserMachine } from './user-machine.ts';
+import { commandOf, machineOf, stateOf, type UserMachine } from './user-machine.ts';
 import { type Variety, varietyOf } from './variety.ts';
 import { SimWatcher } from './watcher.ts';
 import { SimClient } from './workload.ts';
@@ -30,8 +30,8 @@ export interface SimulationOptions {
   readonly seed: number;
   /** The seed decides how many of them are members at first. */
   readonly nodes: number;
-  /** Instead of the key-value store. */
-  readonly machine?: UserMachine | undefined;
+  /** Instead of the key-value store. Called for each run, so that none begins with the variables of another. */
+  readonly loadMachine?: (() => Promise<UserMachine>) | undefined;
   /** How long faults happen, in simulated milliseconds. Then a majority is repaired, and then the rest. */
   readonly durationMs: number;
   /** Only these faults of the plan, by their numbers; all by default. */
@@ -71,13 +71,17 @@ const RECOVERY_MS_MAX = 60_000;
 
 /** Runs a cluster of production servers through the faults of a seed, and checks its guarantees. */
 export async function simulate(options: SimulationOptions): Promise<SimulationReport> {
-  return new Simulation(options).run();
+  return new Simulation({ ...options, machine: await options.loadMachine?.() }).run();
+}
+
+interface RunOptions extends SimulationOptions {
+  readonly machine: UserMachine | undefined;
 }
 
 class Simulation implements Situation {
   readonly cluster: SimCluster;
   readonly operator: Operator;
-  readonly #options: SimulationOptions;
+  readonly #options: RunOptions;
   readonly #variety: Variety;
   readonly #faults: FaultInjector;
   readonly #moments = new Moments();
@@ -93,7 +97,7 @@ class Simulation implements Situation {
   #needsRecovery = false;
   #disaster: Disaster | undefined;
 
-  constructor(options: SimulationOptions) {
+  constructor(options: RunOptions) {
     const { seed, machine } = options;
     const variety = varietyOf(seed, options.nodes);
     this.#options = options;
@@ -102,7 +106,7 @@ class Simulation implements Situation {
     const cluster: SimCluster = new SimCluster({
       ...variety.cluster,
       // A machine is checked by comparing nodes, also after they were restored.
-      ...(machine && { initialSize: Math.min(options.nodes, 3), snapshotLogBytesMin: 300 }),
+      ...(machine && { initialSize: Math.min(options.nodes, 3), snapshotLogBytesMin: 300, stateOf }),
       createMachine: (program, node) =>
         machine === undefined
           ? createMachineOf(program, variety.history)
