@@ -30,6 +30,14 @@ it('refuses a fault that a seed does not have, also in another process', async (
   expect([code, stderr]).toEqual([2, expect.stringMatching(/and no fault 9999\.\n$/)]);
 });
 
+it('reports no violation if there is no room for the temporary files of a disaster', async () => {
+  const args = ['simulate', '--seeds', '1..12', '--duration', '5', '--jobs', '1'];
+
+  const { code, stdout } = await raft(args, { fileBlocksMax: 1 });
+
+  expect([code, stdout]).toEqual([0, expect.stringMatching(/no violations.*raft recover was not tried/)]);
+});
+
 describe('--machine', () => {
   const example = readFileSync('examples/bank-machine.js', 'utf8');
   const fileWith = (right: string | RegExp, wrong: string) => {
