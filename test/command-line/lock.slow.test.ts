@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { oldRelease, startedByOld } from '../support/old-release.ts';
+import { hasReleaseHistory, loadRelease, startedByOld } from '../support/old-release.ts';
 import { THIS_PROGRAM } from '../support/real-cluster.ts';
 import { areGone, eventually, TestCluster } from './cluster-runner.ts';
 import { jsonLines, raft, startRaft } from './runner.ts';
@@ -178,10 +178,10 @@ it('examples/scheduled-jobs.ts: another process runs the job when the leading on
   expect(runs[1]?.token).toBeGreaterThan(runs[0]?.token ?? Number.NaN);
 });
 
-it.each(['leads', 'follows'])(
-  'a node of the last release that %s is named as the one to upgrade',
+it.runIf(hasReleaseHistory).each(['leads', 'follows'])(
+  'a node of 0.1.0 that %s is named as the one to upgrade',
   async (part) => {
-    const old = oldRelease('d840308');
+    const old = await loadRelease('0.1.0');
     const mixed = await startedByOld(old, part === 'leads' ? old.program : THIS_PROGRAM);
     const first = await mixed.leader();
     const second = await mixed.join(part === 'leads' ? THIS_PROGRAM : old.program);

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import { textOf } from '../../src/lib/bytes.ts';
-import { oldRelease, startedByOld } from '../support/old-release.ts';
+import { hasReleaseHistory, loadRelease, startedByOld } from '../support/old-release.ts';
 import { THIS_PROGRAM } from '../support/real-cluster.ts';
 
-it.each([
-  ['the last release', 'this version'],
-  ['this version', 'the last release'],
+it.runIf(hasReleaseHistory).each([
+  ['0.1.0', 'this version'],
+  ['this version', '0.1.0'],
 ])('a follower of %s and a leader of %s refuse what the store would misread', async (version) => {
-  const old = oldRelease('d840308');
+  const old = await loadRelease('0.1.0');
   const [member, first] =
     version === 'this version' ? [THIS_PROGRAM, old.program] : [old.program, THIS_PROGRAM];
   const cluster = await startedByOld(old, first);

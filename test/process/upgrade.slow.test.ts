@@ -5,12 +5,10 @@ import { textOf } from '../../src/lib/bytes.ts';
 import { Authority } from '../../src/tls/authority.ts';
 import { Counters } from '../support/counters.ts';
 import { eventually } from '../support/eventually.ts';
-import { type OldRelease, oldRelease, startedByOld } from '../support/old-release.ts';
+import { hasReleaseHistory, loadRelease, type OldRelease, startedByOld } from '../support/old-release.ts';
 import { RealCluster, type RealNode, THIS_PROGRAM } from '../support/real-cluster.ts';
 import { scaled } from '../support/scale.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
-
-const LAST_RELEASE = 'd840308';
 
 /** Of each version. */
 const CLIENTS = 2;
@@ -39,35 +37,37 @@ const SCENARIOS = [
 
 for (const { size, isSecure } of SCENARIOS) {
   const name = `${size} nodes ${isSecure ? 'with' : 'without'} TLS`;
-  it(`${name} are upgraded one by one under writes, and go back`, async ({ annotate }) => {
-    const old = oldRelease(LAST_RELEASE);
-    const authority = isSecure ? await Authority.create(temporaryDirectory()) : undefined;
-    const flags = ['--election-timeout-ms', String(ELECTION_TIMEOUT_MS)];
-    const cluster = await RealCluster.start(size, authority, { program: old.program, flags });
-    const counters = await startCounters(cluster, old);
-    const term = await newestTerm(cluster);
+  it.runIf(hasReleaseHistory)(
+    `${name} are upgraded one by one under writes, and go back`,
+    async ({ annotate }) => {
+      const old = await loadRelease('0.1.0');
+      const authority = isSecure ? await Authority.create(temporaryDirectory()) : undefined;
+      const flags = ['--election-timeout-ms', String(ELECTION_TIMEOUT_MS)];
+      const cluster = await RealCluster.start(size, authority, { program: old.program, flags });
+      const counters = await startCounters(cluster, old);
+      const term = await newestTerm(cluster);
 
-    await replaceAll(cluster, counters, THIS_PROGRAM);
-    await replaceAll(cluster, counters, old.program);
-    await counters.stop();
+      await replaceAll(cluster, counters, THIS_PROGRAM);
+      await replaceAll(cluster, counters, old.program);
+      await counters.stop();
 
-    const elections = (await newestTerm(cluster)) - term;
-    const [gapMs, writeMs] = [counters.longestGapMs, counters.longestStepMs].map(Math.round);
-    await annotate(
-      `${counters.acknowledged} writes, ${elections} elections, longest time without a write ${gapMs} ms, longest write ${writeMs} ms`,
-    );
-    expect(await counters.total()).toBe(counters.acknowledged);
-    await expectWhole(cluster);
-  });
+      const elections = (await newestTerm(cluster)) - term;
+      const [gapMs, writeMs] = [counters.longestGapMs, counters.longestStepMs].map(Math.round);
+      await annotate(
+        `${counters.acknowledged} writes, ${elections} elections, longest time without a write ${gapMs} ms, longest write ${writeMs} ms`,
+      );
+      expect(await counters.total()).toBe(counters.acknowledged);
+      await expectWhole(cluster);
+    },
+  );
 }
 
-it.each([
-  ['the last release', 'this version'],
-  ['this version', 'the last release'],
+it.runIf(hasReleaseHistory).each([
+  ['0.1.0', 'this version'],
+  ['this version', '0.1.0'],
 ])('a new member of %s gets its state from a leader of %s, as a snapshot', async (version) => {
-  const old = oldRelease(LAST_RELEASE);
-  const [leader, member] =
-    version === 'the last release' ? [THIS_PROGRAM, old.program] : [old.program, THIS_PROGRAM];
+  const old = await loadRelease('0.1.0');
+  const [leader, member] = version === '0.1.0' ? [THIS_PROGRAM, old.program] : [old.program, THIS_PROGRAM];
   const cluster = await startedByOld(old, leader);
   await cluster.client.command('put color blue');
   for await (const _ of cluster.client.commands(bulk())) {

@@ -55,7 +55,7 @@ interface Position {
 
 /** The names of all recorded data sets, such as `d840308-three`. */
 export function dataSets(): readonly string[] {
-  // There are surfaces and programs, too.
+  // There are surfaces, too.
   const descriptions = readdirSync(RELEASES).flatMap((file) => /^([\w-]+)\.json$/.exec(file)?.[1] ?? []);
   return descriptions.filter((name) => existsSync(join(RELEASES, `${name}.tar.gz`)));
 }

@@ -1,10 +1,24 @@
-import { execFileSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { RealCluster } from './real-cluster.ts';
-import { temporaryDirectory } from './temporary-directory.ts';
 
-const RELEASES = join(import.meta.dirname, '../fixtures/releases');
+const ROOT = join(import.meta.dirname, '../..');
+const CACHE = join(ROOT, 'node_modules/.cache/raft-releases');
+
+/** The commits of the releases whose nodes can run beside those of this version. */
+const COMMITS = { '0.1.0': 'd840308', '0.2.0': 'a1928df4' } as const;
+
+export type Release = keyof typeof COMMITS;
+
+/** False in a shallow clone or an unpacked archive, where the tests with earlier releases are skipped. */
+export const hasReleaseHistory = Object.values(COMMITS).every(
+  (commit) => spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: ROOT }).status === 0,
+);
 
 /** What this version's tests use of the library of another. */
 type Library = Pick<typeof import('../../src/index.ts'), 'createClient' | 'Credentials'>;
@@ -16,13 +30,49 @@ export interface OldRelease {
   readonly library: Library;
 }
 
-/** Unpacks the release that was built from this commit, until the test ends. */
-export function oldRelease(commit: string): OldRelease {
-  const directory = temporaryDirectory();
-  execFileSync('tar', ['-xzf', join(RELEASES, `${commit}-program.tar.gz`), '-C', directory]);
+/** Returns a release, built from the git history by the first test that asks for it, and kept until the next `npm ci`. */
+export async function loadRelease(release: Release): Promise<OldRelease> {
+  const directory = join(CACHE, COMMITS[release]);
+  // The workers of one run share a parent, so what an aborted run left behind blocks nobody.
+  const staging = `${directory}.${process.ppid}`;
+  while (!existsSync(directory)) {
+    if (claim(staging)) await build(COMMITS[release], staging, directory);
+    else await sleep(100);
+  }
   // Vitest transforms what is imported, which takes seconds for a bundle.
   const library: Library = createRequire(import.meta.url)(join(directory, 'dist/index.js'));
   return { program: join(directory, 'bin/run.js'), library };
+}
+
+/** Creates a directory, and returns false if another worker has created it first. */
+function claim(directory: string): boolean {
+  mkdirSync(CACHE, { recursive: true });
+  try {
+    mkdirSync(directory);
+    return true;
+  } catch (error) {
+    if (error instanceof Error && 'code' in error && error.code === 'EEXIST') return false;
+    throw error;
+  }
+}
+
+/** Builds a commit with its own locked dependencies. The type declarations, which take most of the time, are left out. */
+async function build(commit: string, staging: string, directory: string): Promise<void> {
+  // Not in the cache, because esbuild ignores a tsconfig.json below node_modules.
+  const source = mkdtempSync(join(tmpdir(), 'raft-release-'));
+  const run = (file: string, ...args: string[]) => promisify(execFile)(file, args, { cwd: source });
+  try {
+    await run('git', '-C', ROOT, 'archive', '--output', join(source, 'source.tar'), commit);
+    await run('tar', '-xf', 'source.tar');
+    await run('npm', 'ci', '--ignore-scripts', '--include=dev', '--prefer-offline', '--no-audit');
+    await run(process.execPath, '--import', 'tsx', 'scripts/bundle.ts');
+    for (const name of ['bin', 'dist', 'package.json', 'oclif.manifest.json']) {
+      cpSync(join(source, name), join(staging, name), { recursive: true });
+    }
+    if (!existsSync(directory)) renameSync(staging, directory);
+  } finally {
+    for (const path of [source, staging]) rmSync(path, { recursive: true, force: true });
+  }
 }
 
 /** A node that began with the old release, and runs `program` now. A cluster that this version begins has a higher level. */
