@@ -1,5 +1,6 @@
 import { assertNever } from '../lib/assert.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../lib/limits.ts';
+import type { FlippedBit } from './flipped-bit.ts';
 import { FRAME_BYTES_MIN, FRAME_HEADER_BYTES } from './frame.ts';
 import {
   type Expectation,
@@ -76,6 +77,8 @@ export interface Evidence {
   readonly expected: Expectation;
   /** `log` if there are valid frames before. */
   readonly trust: Trust;
+  /** Set if the frame here is intact except for one bit. It is looked for only in the first damage of a file. */
+  readonly flippedBit: FlippedBit | undefined;
   /** A sector in this range was written but never reached the disk. */
   readonly lostSector: boolean;
   /** The data from here on fits into one unsynced batch. */
@@ -100,10 +103,11 @@ export function classify(evidence: Evidence): Verdict {
     };
   }
   if (evidence.lostSector && evidence.withinBatch && evidence.segment === 'last' && isLog(evidence)) {
-    return {
-      kind: 'torn-tail',
-      detail: `a sector of the last batch never reached the disk, so ${frame} is incomplete`,
-    };
+    const detail =
+      evidence.flippedBit === undefined
+        ? `a sector of the last batch never reached the disk, so ${frame} is incomplete`
+        : `${frame} has one wrong bit, from an interrupted write or from later damage`;
+    return { kind: 'torn-tail', detail };
   }
   if (evidence.nextIndex !== undefined) return classifyFollowed(evidence, frame);
   const tail = classifyTail(evidence, frame);

@@ -12,7 +12,10 @@ export interface NextFrame {
 }
 
 /** Where damage begins, and what is known about it. */
-export type ResyncStart = Pick<Evidence, 'offset' | 'header' | 'expected' | 'dataEnd' | 'trust'>;
+export type ResyncStart = Pick<
+  Evidence,
+  'offset' | 'header' | 'expected' | 'dataEnd' | 'trust' | 'flippedBit'
+>;
 
 /** The next valid frame may be at most this many entries further on. */
 const INDEX_JUMP_MAX = 2 ** 24;
@@ -78,7 +81,8 @@ export function* findNextFrame(
   const follower = yield* frameBehind(window, start);
   if (follower !== undefined) return follower;
   let unconfirmed: Candidate | undefined;
-  let offset = start.offset + 1;
+  const { flippedBit } = start;
+  let offset = start.offset + (flippedBit === undefined ? 1 : FRAME_HEADER_BYTES + flippedBit.size);
   while (offset + NONZERO_BYTES_MIN <= start.dataEnd && !budget.isSpent) {
     if (!(yield* window.load(offset, FRAME_HEADER_BYTES))) break;
     const found = findPlausibleHeader(window, offset, start);
@@ -106,10 +110,11 @@ interface Candidate extends NextFrame {
 
 /** The frame to which the SIZE of the damaged frame leads, if its header is exactly as expected. */
 function* frameBehind(window: Window, start: ResyncStart): Reading<NextFrame | undefined> {
-  const { header, expected } = start;
-  const offset = start.offset + FRAME_HEADER_BYTES + header.size;
-  if (start.trust === 'unknown' || expected.index === undefined || !isPlausibleSize(header.size))
-    return undefined;
+  const { header, expected, flippedBit } = start;
+  const { size } = flippedBit ?? header;
+  const offset = start.offset + FRAME_HEADER_BYTES + size;
+  const isFrame = start.trust === 'log' || flippedBit !== undefined;
+  if (!isFrame || expected.index === undefined || !isPlausibleSize(size)) return undefined;
   if (offset + NONZERO_BYTES_MIN > start.dataEnd) return undefined;
   const behind = yield* readHeader(window, offset);
   const next = { index: expected.index + 1n, termMin: expected.termMin };

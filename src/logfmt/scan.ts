@@ -1,11 +1,12 @@
 import { BATCH_BYTES_MAX, PROBLEMS_KEPT_MAX, SCAN_CHUNK_BYTES } from '../lib/limits.ts';
 import { classify, describeDisorder, type Evidence, lostMax, type Problem, promisedEnd } from './damage.ts';
+import { findFlippedBit } from './flipped-bit.ts';
 import type { FrameFold } from './fold.ts';
 import { FRAME_FIELDS, FRAME_HEADER_BYTES, type Position } from './frame.ts';
 import { isPlausibleSize, plausibleFields, readHeader } from './header.ts';
 import { findDataEnd, findNextFrame, WorkBudget } from './resync.ts';
 import { type Disorder, type FrameCallback, FrameRun } from './run.ts';
-import { holdsLostSector, isWholeButForSize } from './sectors.ts';
+import { holdsLostSector } from './sectors.ts';
 import { type Reading, Window } from './window.ts';
 
 export interface ScanOptions {
@@ -47,8 +48,8 @@ interface TornTail {
   /** The log is cut at this offset. */
   readonly offset: number;
   /**
-   * The cut contains a complete frame with a wrong checksum and no lost sector. Bit rot in an acknowledged entry looks
-   * the same, so the node must vote as if it still had this entry.
+   * The cut contains a frame with one wrong bit, or a complete one with a wrong checksum and no lost sector. Bit rot in
+   * an acknowledged entry looks the same, so the node must vote as if it still had this entry.
    */
   readonly maybeAcknowledged: boolean;
   /** The first index that is cut, if known. */
@@ -188,25 +189,22 @@ class Scanner {
     const header = yield* readHeader(this.#window, offset);
     const expected = { index: this.#run.expectedIndex, termMin: this.#run.termMin };
     const trust = this.#run.entries > 0 || (this.#options.startOffset ?? 0) > 0 ? 'log' : 'unknown';
-    const next = yield* findNextFrame(
-      this.#window,
-      { offset, header, expected, dataEnd, trust },
-      this.#budget,
-    );
+    // Only the first damage decides what a node cuts, and checking each would make the scan quadratic.
+    const isFirst = this.#cut === undefined && !this.#fatal;
+    const flippedBit = isFirst ? yield* findFlippedBit(this.#window, offset, header) : undefined;
+    const start = { offset, header, expected, dataEnd, trust, flippedBit } as const;
+    const next = yield* findNextFrame(this.#window, start, this.#budget);
     const { fileBytes } = this.#window;
     const end = next?.offset ?? fileBytes;
     const search = { from: offset, to: end, before: dataEnd, dataEnd };
     return {
-      offset,
+      ...start,
       end,
-      dataEnd,
       fileBytes,
-      header,
-      expected,
       nextIndex: next?.index,
       segment: this.#options.segment,
-      trust,
-      lostSector: yield* holdsLostSector(this.#window, search, header),
+      lostSector:
+        flippedBit?.isInZeroByte !== false && (yield* holdsLostSector(this.#window, search, header)),
       withinBatch: dataEnd - offset <= (this.#options.batchBytesMax ?? BATCH_BYTES_MAX),
       gaveUp: next === undefined && this.#budget.isSpent,
     };
@@ -227,7 +225,8 @@ class Scanner {
       firstIndex: expected.index,
       entriesBefore: this.#run.entries,
       lastKept: this.#run.last,
-      maybeAcknowledged: false,
+      // Zeros do not prove a torn write here: the command may have had them all along.
+      maybeAcknowledged: evidence.flippedBit !== undefined,
     };
     const end = promisedEnd(evidence);
     const search = {
@@ -236,14 +235,8 @@ class Scanner {
       before: this.#window.fileBytes,
       dataEnd: evidence.dataEnd,
     };
-    if (end !== undefined && end <= evidence.end && plausibleFields(header, expected) >= 2) {
+    if (end !== undefined && end <= evidence.end && plausibleFields(header, expected) >= 2)
       this.#cut.maybeAcknowledged ||= !(yield* holdsLostSector(this.#window, search, header));
-    } else if (
-      evidence.nextIndex === undefined &&
-      (yield* isWholeButForSize(this.#window, offset, header, evidence.dataEnd))
-    ) {
-      this.#cut.maybeAcknowledged = true;
-    }
   }
 
   #reportZeros(offset: number): number {

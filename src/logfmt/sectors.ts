@@ -77,25 +77,3 @@ function* isZeros(window: Window, from: number, to: number): Reading<boolean> {
   for (let at = from - base; at < to - base; at++) if (bytes[at] !== 0) return false;
   return true;
 }
-
-/**
- * Whether the last frame is complete except for one flipped bit in SIZE. Such a frame seems to end after the end of the
- * file, like a torn write, but its checksum is valid with the correct SIZE.
- */
-export function* isWholeButForSize(
-  window: Window,
-  from: number,
-  header: Header,
-  dataEnd: number,
-): Reading<boolean> {
-  for (let bit = 0; bit < 32; bit++) {
-    const size = (header.size ^ (1 << bit)) >>> 0;
-    const end = from + FRAME_HEADER_BYTES + size;
-    if (!isPlausibleSize(size) || end < dataEnd || end > window.fileBytes) continue;
-    if (!(yield* window.load(from, end - from))) continue;
-    const frame = window.bytes.slice(from - window.base, end - window.base);
-    new DataView(frame.buffer).setUint32(FRAME_FIELDS.size, size, true);
-    if (crc32(frame, FRAME_FIELDS.term) === header.crc) return true;
-  }
-  return false;
-}
