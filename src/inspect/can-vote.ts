@@ -60,11 +60,10 @@ export function mayHaveRunAlone(survivor: Survivor, all: readonly Survivor[]): b
 
 /** Whether a node is known to have an older copy of its data, or a new disk. */
 export function isOutdated(
-  { identity, state, lastIndex, peers }: Survivor,
+  { identity, state, lastIndex, isMarkedOutdated }: Survivor,
   all: readonly Survivor[],
 ): boolean {
-  // A node that was told so has an entry for itself.
-  if (peers.has(identity.id)) return true;
+  if (isMarkedOutdated) return true;
   const records = all.flatMap((other) => other.peers.get(identity.id) ?? []);
   const expected = memberIn(all, identity.id)?.incarnation ?? records[0]?.incarnation;
   if (expected !== undefined && expected !== identity.incarnation) return true;

@@ -4,6 +4,7 @@ import { SMALL_BODY_BYTES_MAX } from '../lib/limits.ts';
 import { otherVersion } from '../lib/other-version.ts';
 import { shellWord } from '../lib/shell-word.ts';
 import { decodeIdentity, type NodeIdentity } from '../logfmt/identity.ts';
+import { decodeOutdatedBy } from '../logfmt/outdated-record.ts';
 import { decodePeers, type PeerRecord } from '../logfmt/peers-record.ts';
 import { type Decoded, decodeState, type StateRecord } from '../logfmt/records.ts';
 import type { ScanResult } from '../logfmt/scan.ts';
@@ -46,7 +47,9 @@ export interface Survivor {
   readonly readableThrough: bigint;
   /** Its last vote, and the entries that it has cut or would cut; undefined if that is not readable. */
   readonly state: StateRecord | undefined;
-  /** What it remembers of the other nodes, and what they have told it of itself. */
+  /** Whether a peer has told it that it has lost data. */
+  readonly isMarkedOutdated: boolean;
+  /** What it remembers of the other nodes. */
   readonly peers: ReadonlyMap<NodeId, PeerRecord>;
 }
 
@@ -86,8 +89,18 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
       ...state,
       abstainThrough: logIndex(Math.max(state.abstainThrough, Number(cutThrough))),
     },
-    peers: (await valueIn(join(directory, 'peers'), decodePeers)) ?? new Map(),
+    ...(await readPeers(directory, identity)),
   };
+}
+
+async function readPeers(
+  directory: string,
+  identity: NodeIdentity,
+): Promise<Pick<Survivor, 'peers' | 'isMarkedOutdated'>> {
+  const peers = (await valueIn(join(directory, 'peers'), decodePeers)) ?? new Map<NodeId, PeerRecord>();
+  const mark = await readBytes(join(directory, 'outdated'), 0, SMALL_BODY_BYTES_MAX);
+  const by = decodeOutdatedBy(identity, mark.length === 0 ? undefined : mark, peers.get(identity.id));
+  return { peers, isMarkedOutdated: by !== undefined };
 }
 
 async function readIdentity(directory: string): Promise<NodeIdentity> {

@@ -164,6 +164,10 @@ export interface Hello extends Self {
   readonly memberAt?: LogIndex | undefined;
   /** Whether the node still waits for a majority to find its data complete. */
   readonly isUnproven?: boolean | undefined;
+  /** Whether a peer has found that the node has lost data. Then no peer counts its acknowledgements. */
+  readonly isOutdated?: boolean | undefined;
+  /** What the process found on its disk. `term` and `lastIndex` soon hide a loss, because the node follows its peers. */
+  readonly atStart?: Pick<Hello, 'term' | 'lastIndex'>;
   /** Only for a node that is unproven or has lost data. It may not know the sender, and so not ask. */
   readonly comparison?: Comparison;
   /** Only for nodes of another cluster. */
@@ -180,7 +184,7 @@ export interface Comparison {
 /** What a node reports about its data. */
 export type NodeProgress = Pick<
   Hello,
-  'term' | 'lastIndex' | 'commitIndex' | 'stateHashes' | 'memberAt' | 'isUnproven'
+  'term' | 'lastIndex' | 'commitIndex' | 'stateHashes' | 'memberAt' | 'isUnproven' | 'isOutdated'
 >;
 
 /** What a node reports about its cluster to a node of another one. */
@@ -260,7 +264,7 @@ export interface TransportHandlers {
   lost(to: NodeId, requestId: number): void;
   /** A member has introduced itself, as it does with each message. */
   progressed(hello: Hello): void;
-  /** A peer compared this node's data with what it remembers. If it was not asked, it names its `voters`. */
+  /** A peer compared this node's data with what it remembers. With `complete`, it may name its `voters`. */
   compared(peer: NodeId, finding: Finding, voters?: VoterGroups): void;
   /**
    * The server at a peer's address does not belong to this cluster (`foreign`; `outnumbered` if this node is the one to stop

@@ -244,6 +244,8 @@ export interface ServiceStatus {
   readonly logTimeMs?: LogIndex;
   /** The other nodes have seen votes or entries that this node no longer has. It does not vote, and must rejoin. */
   readonly isOutdated: boolean;
+  /** The node that has seen them, if that is known. It need not be a member. */
+  readonly outdatedBy?: NodeId;
   /** The level of the cluster, as far as this node has applied the log: see `LEVEL_MAX`. */
   readonly level?: number;
   /** The highest level that the program of this node knows. */

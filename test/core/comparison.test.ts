@@ -78,7 +78,7 @@ it('a node whose data is outdated does not vote, whatever others say, and stops 
   expect(events).toEqual([{ type: 'outdated', by: '3' }]);
   step(core, { type: 'compared', by: nodeId('2'), finding: 'complete' });
   expect(votes(core)).toBe(false);
-  expect(core.isOutdated).toBe(true);
+  expect(core.outdatedBy).toBe('3');
 });
 
 it.each([
@@ -101,7 +101,7 @@ it.each([
     } as const;
     step(core, { type: 'receive', from: nodeId('3'), requestId: 1, message });
     step(core, { type: 'compared', by: nodeId('2'), finding });
-    expect(core.isOutdated).toBe(false);
+    expect(core.outdatedBy).toBeUndefined();
   },
 );
 

@@ -23,8 +23,8 @@ export interface CoreRestored {
    * the data with what it remembers (`compared`). False by default.
    */
   readonly isUnproven?: boolean;
-  /** See `CoreState`. False by default. */
-  readonly isOutdated?: boolean;
+  /** How often the node has started with this data, including this time. 1 by default. */
+  readonly startCount?: number;
 }
 
 /** Creates the core of a node that starts: a follower without a leader (§5.2). */
@@ -52,6 +52,7 @@ export function createCore(options: CoreOptions, restored: CoreRestored): CoreSt
     hasBeenMember: false,
     removalReportedMs: null,
     blocksCandidate: false,
+    outdatedBy: undefined,
     ...restored.hardState,
     log,
     startTerm: restored.hardState.currentTerm,
@@ -59,9 +60,8 @@ export function createCore(options: CoreOptions, restored: CoreRestored): CoreSt
     pendingPersists: [],
     durableIndex: restored.lastIndex,
     durableTerm: restored.hardState.currentTerm,
+    isFirstStart: (restored.startCount ?? 1) === 1,
     provenBy: restored.isUnproven === true ? new Map() : null,
-    isDoubted: false,
-    isOutdated: restored.isOutdated === true,
     role: 'follower',
     leaderId: null,
     commitIndex: restored.commitIndex,

@@ -2,7 +2,7 @@ import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import { configurationEvent, noteConfigurations, rollBackConfigurations } from './configuration-log.ts';
-import type { CoreEvent, Effects, Halt, Outcome, Outgoing } from './effects.ts';
+import type { CoreEvent, Effects, Halt, HardState, Outcome, Outgoing } from './effects.ts';
 import type { LogRead } from './inputs.ts';
 import { append, truncateFrom, windowRange } from './log.ts';
 import type { Message } from './messages.ts';
@@ -103,15 +103,18 @@ function finishPersist(draft: Draft): Effects['persist'] {
     lastIndex: state.log.lastIndex,
     term: state.currentTerm,
   });
-  const { currentTerm, votedFor, abstainThrough } = state;
   return {
     sequence: state.lastSequence,
     entries: draft.appended,
-    ...(draft.hardStateChanged ? { hardState: { currentTerm, votedFor, abstainThrough } } : {}),
+    ...(draft.hardStateChanged ? { hardState: copyHardState(state) } : {}),
     ...(snapshot === undefined ? {} : { snapshot }),
     ...(truncateFrom === undefined ? {} : { truncateFrom }),
     ...(compactThrough === undefined ? {} : { compactThrough }),
   };
+}
+
+function copyHardState({ currentTerm, votedFor, abstainThrough, outdatedBy }: CoreState): HardState {
+  return { currentTerm, votedFor, abstainThrough, ...(outdatedBy === undefined ? {} : { outdatedBy }) };
 }
 
 function finishCommit(state: CoreState): Effects['committed'] {

@@ -14,6 +14,11 @@ export interface HardState {
    * does not campaign, and votes as if it still had them. 0 if nothing was cut.
    */
   readonly abstainThrough: LogIndex;
+  /**
+   * The peer that has seen votes or entries that this node no longer has; its own id if the peer is not known. Once set, it
+   * stays: the node never votes again with this data directory.
+   */
+  readonly outdatedBy?: NodeId | undefined;
 }
 
 export interface Outgoing {

@@ -35,7 +35,7 @@ export type Input =
       readonly type: 'compared';
       readonly by: NodeId;
       readonly finding: Finding;
-      /** The voters in the sender's configuration. It names them exactly if this node has not asked it. */
+      /** The voters in the sender's configuration, if it has named them with `complete`. */
       readonly voters?: VoterGroups | undefined;
     }
   /** Clients propose commands, which are appended as one batch. */

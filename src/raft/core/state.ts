@@ -200,6 +200,8 @@ export interface CoreState {
   currentTerm: Term;
   votedFor: NodeId | null;
   abstainThrough: LogIndex;
+  /** See `HardState`. */
+  outdatedBy: NodeId | undefined;
   readonly log: CoreLog;
 
   /** The term with which this node started. Entries that it has cut are of no later one. */
@@ -212,15 +214,13 @@ export interface CoreState {
   durableIndex: LogIndex;
   durableTerm: Term;
 
+  /** Whether no process has run on this data directory before. */
+  readonly isFirstStart: boolean;
   /**
    * The nodes that have confirmed since the start that this node's data is complete, each with its voters if it has named
    * them. Null if no confirmation is needed.
    */
   readonly provenBy: Map<NodeId, VoterGroups | undefined> | null;
-  /** A node that was not asked has reported a loss of data. Then only a majority of this node's own voters can confirm it. */
-  isDoubted: boolean;
-  /** Another node has seen votes or entries that this node no longer has. It must rejoin as a new member. */
-  isOutdated: boolean;
 
   // Volatile.
   role: Role;

@@ -1,6 +1,6 @@
 import { assertNever } from '../../lib/assert.ts';
 import { logIndex, type NodeId } from '../model/brands.ts';
-import { isSoleVoter, voterGroupsOf } from '../model/configuration.ts';
+import { receiveComparison } from './abstention.ts';
 import { advanceChange, receiveChange } from './change.ts';
 import { advanceCommitIndex } from './commit.ts';
 import { createDraft, type Draft, finish, reply } from './draft.ts';
@@ -22,7 +22,7 @@ import { receiveReads } from './reads.ts';
 import { receiveLost, replicateRead } from './replication.ts';
 import { receiveFollowerResponse } from './responses.ts';
 import { becomeFollower } from './roles.ts';
-import { type CoreState, hasIncarnation, isMember } from './state.ts';
+import type { CoreState } from './state.ts';
 import { receiveTick } from './time.ts';
 import { receiveTransfer } from './transfer.ts';
 
@@ -138,30 +138,6 @@ function refuse(draft: Draft, to: NodeId, requestId: number, request: Request): 
     default:
       return assertNever(request, 'request');
   }
-}
-
-/** Handles another node's comparison of this node's data with what it remembers. */
-function receiveComparison(
-  draft: Draft,
-  { by, finding, voters }: Extract<Input, { type: 'compared' }>,
-): void {
-  const { state } = draft;
-  if (finding === 'complete') {
-    state.provenBy?.set(by, voters ?? state.provenBy.get(by));
-    return;
-  }
-  // A node that is not a member does not vote anyway. The other one may remember an earlier node with this id.
-  if (state.isOutdated || !isMember(state, state.configuration)) return;
-  // The sender has missed the change that made this data directory a member.
-  if (finding === 'replaced' && hasIncarnation(state, state.configuration)) return;
-  // A former member must not stop a cluster that was restored as a whole. So this node's own members decide, if it has any.
-  if (voters !== undefined && !isSoleVoter(voterGroupsOf(state.configuration), state.options.id)) {
-    state.isDoubted = true;
-    return;
-  }
-  state.isOutdated = true;
-  draft.events.push({ type: 'outdated', by });
-  if (state.role !== 'follower') becomeFollower(draft, state.currentTerm, null, 'outdated');
 }
 
 /** Handles a completed write: its entries and votes count from now on. */

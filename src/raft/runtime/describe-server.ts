@@ -19,6 +19,11 @@ import type {
 import type { Applier } from './applier.ts';
 import { knownIncarnation } from './membership.ts';
 
+/** The warning of a node that learns that it is outdated, and at each later start. */
+export const OUTDATED =
+  'The data directory of this node was lost or restored from an older copy: the other nodes have seen votes or entries ' +
+  'that it no longer has. The node does not vote until it rejoins: raft node rejoin --data-dir DIR';
+
 export function describeServer(server: {
   readonly name: string;
   readonly core: CoreState;
@@ -27,6 +32,7 @@ export function describeServer(server: {
   readonly applier: Pick<Applier, 'lastApplied' | 'level'>;
 }): ServiceStatus {
   const { name, core, applier } = server;
+  const { outdatedBy } = core;
   return {
     id: core.options.id,
     name,
@@ -39,7 +45,8 @@ export function describeServer(server: {
     commitIndex: core.commitIndex,
     lastApplied: applier.lastApplied,
     logTimeMs: applier.lastApplied,
-    isOutdated: core.isOutdated,
+    isOutdated: outdatedBy !== undefined,
+    ...(outdatedBy === undefined || outdatedBy === core.options.id ? {} : { outdatedBy }),
     level: applier.level,
     levelMax: core.options.levelMax,
     members: membersOf(core.configuration).map((member) =>
@@ -112,6 +119,7 @@ export function progressOf(core: CoreState, stateHashes: NodeProgress['stateHash
     stateHashes,
     memberAt: configurations.findLast(({ configuration }) => hasIncarnation(core, configuration))?.index,
     isUnproven: isProven(core) ? undefined : true,
+    isOutdated: core.outdatedBy === undefined ? undefined : true,
   };
 }
 

@@ -16,13 +16,12 @@ import { removed } from './checks.ts';
 import { ClusterLevel } from './cluster-level.ts';
 import { readCommitted } from './committed-entries.ts';
 import { CoreDriver, type DriverHandlers } from './core-driver.ts';
-import { describeEvent, describeServer, leaderHint } from './describe-server.ts';
+import { describeEvent, describeServer, leaderHint, OUTDATED } from './describe-server.ts';
 import { DiskCheck } from './disk-check.ts';
 import { FreeSpace } from './free-space.ts';
 import { LeaseExpiry } from './lease-expiry.ts';
 import { LockWaits } from './lock-waits.ts';
 import { LogUpkeep } from './log-upkeep.ts';
-import { noteOutdated, OUTDATED } from './outdated.ts';
 import { PeerRequests } from './peer-requests.ts';
 import { PendingRequests } from './pending-requests.ts';
 import type { Recorder } from './recorder.ts';
@@ -232,7 +231,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
 
   /** Logs and records an event of the core, and acts on it. */
   event(event: CoreEvent): void {
-    const { options, recorder, opened, connection, ended } = this.#parts;
+    const { options, recorder, connection, ended } = this.#parts;
     options.logger.info(describeEvent(event));
     recorder.happened(event);
     switch (event.type) {
@@ -247,7 +246,6 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
         return;
       case 'outdated':
         options.logger.warn(OUTDATED);
-        noteOutdated(opened.peerMemory, opened.self);
         return;
       case 'role':
       case 'caughtUp':

@@ -9,6 +9,7 @@ import type { CommitHint } from './commit-hint.ts';
 import type { Disk } from './disk.ts';
 import { STATE_FILE } from './layout.ts';
 import type { HeldLock } from './lock.ts';
+import type { OutdatedMark } from './outdated-mark.ts';
 import type { DiskPeerMemory } from './peer-memory.ts';
 import type { SegmentedLog } from './segmented-log.ts';
 import { replaceFile } from './small-file.ts';
@@ -21,6 +22,7 @@ export interface DurableStoreParts {
   readonly log: SegmentedLog;
   readonly hint: CommitHint;
   readonly peerMemory: DiskPeerMemory;
+  readonly outdatedMark: OutdatedMark;
   readonly snapshots: SnapshotFiles;
   /** The lock of the directory, which `close` releases. */
   readonly lock: HeldLock | undefined;
@@ -32,12 +34,12 @@ export interface DurableStoreParts {
  */
 export class DurableStore implements LogStore {
   readonly #parts: DurableStoreParts;
-  #state: StateRecord;
+  #state: StateRecord & HardState;
   #persisting: Promise<void> | undefined;
   #failure: RaftError | undefined;
   #isClosed = false;
 
-  constructor(parts: DurableStoreParts, state: StateRecord) {
+  constructor(parts: DurableStoreParts, state: StateRecord & HardState) {
     this.#parts = parts;
     this.#state = state;
   }
@@ -110,6 +112,8 @@ export class DurableStore implements LogStore {
     if (batch.hardState !== undefined) {
       assertFollows(this.#state, batch.hardState);
       const next = { ...this.#state, ...batch.hardState };
+      if (next.outdatedBy !== undefined && this.#state.outdatedBy === undefined)
+        await this.#parts.outdatedMark.save(next.outdatedBy);
       await replaceFile(this.#parts.disk, STATE_FILE, encodeState(next));
       this.#state = next;
     }

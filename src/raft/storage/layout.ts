@@ -7,6 +7,7 @@ export const NODE_FILE = 'node.json';
 export const STATE_FILE = 'state';
 export const COMMIT_FILE = 'commit';
 export const PEERS_FILE = 'peers';
+export const OUTDATED_FILE = 'outdated';
 export const LOCK_FILE = 'lock';
 export const LOG_DIRECTORY = 'log';
 export const SNAPSHOT_DIRECTORY = 'snapshots';

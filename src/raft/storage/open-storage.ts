@@ -11,6 +11,7 @@ import { DurableStore } from './durable-store.ts';
 import { convertIdentity, type DirectoryOptions, establishIdentity } from './identity.ts';
 import { finishInstallation } from './install-snapshot.ts';
 import type { HeldLock } from './lock.ts';
+import { OutdatedMark } from './outdated-mark.ts';
 import { DiskPeerMemory } from './peer-memory.ts';
 import { recoverLog } from './recover.ts';
 import type { LogLimits } from './segmented-log.ts';
@@ -55,7 +56,7 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
   const snapshot = await snapshots.newest(warnings);
   refuseNewer(snapshot?.info);
   const committed = logIndex(Math.max(hint.index, snapshot?.info.index ?? 0));
-  const { log, state, configurations } = await recoverLog(disk, {
+  const { log, configurations, ...found } = await recoverLog(disk, {
     directory: options.directory,
     hint,
     committed,
@@ -66,6 +67,11 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
   });
   const converted = await convertIdentity(disk, identity, options.directory);
   if (converted !== undefined) warnings.push(converted);
+  const outdatedMark = new OutdatedMark(disk, identity, peerMemory);
+  const outdatedBy = await outdatedMark.read();
+  // An earlier release may have written only its own form of the mark, and `peers` may have been lost.
+  if (outdatedBy !== undefined) await outdatedMark.save(outdatedBy);
+  const state = { ...found.state, ...(outdatedBy === undefined ? {} : { outdatedBy }) };
   const { startCount, ...hardState } = state;
   const recovered: Recovered = {
     hardState,
@@ -77,7 +83,7 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
     snapshot,
     warnings,
   };
-  const store = new DurableStore({ disk, log, hint, peerMemory, snapshots, lock }, state);
+  const store = new DurableStore({ disk, log, hint, peerMemory, outdatedMark, snapshots, lock }, state);
   const freeBytes = () => disk.freeBytes();
   return { store, recovered, identity, peerMemory, snapshots, freeBytes, lost: lock?.lost };
 }

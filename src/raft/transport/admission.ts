@@ -55,6 +55,7 @@ export function admit(hello: Hello, view: View): Admission {
   if (hello.id === own.id) return refused('twin', `another process runs as ${node}`);
 
   if (member === undefined || hasOtherData(hello, view)) return admitUnknown(hello, view);
+  if (hello.isOutdated === true) return refused('outdated', `${node} was started with older data`);
   if (remembered?.incarnation === hello.incarnation) {
     if (remembered.run === hello.run) return { type: 'admitted' };
     if (isOlder(hello, remembered)) return refused('outdated', `${node} was started with older data`);
@@ -101,10 +102,9 @@ export function hasRejoined(hello: Hello, view: Pick<View, 'own' | 'member' | 'r
 
 /** Whether a process was started with data that lacks something the node had before. */
 function isOlder(hello: Hello, remembered: Remembered): boolean {
+  const { term, lastIndex } = hello.atStart ?? hello;
   return (
-    hello.startCount <= remembered.startCount ||
-    hello.term < remembered.term ||
-    hello.lastIndex < remembered.commitIndex
+    hello.startCount <= remembered.startCount || term < remembered.term || lastIndex < remembered.commitIndex
   );
 }
 

@@ -49,6 +49,7 @@ function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
     startCount,
     levelMax = 0,
     name = '',
+    atStart,
   } = value;
   const texts = [clusterId, incarnation, run, name];
   const isWhole = (count: unknown, max: number) =>
@@ -60,6 +61,7 @@ function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
     (url === null || (typeof url === 'string' && isPeerUrl(url) && URL.canParse(url))) &&
     [format, startCount, value.term, levelMax].every((count) => isWhole(count, Number.MAX_SAFE_INTEGER)) &&
     [value.lastIndex, value.commitIndex, value.memberAt ?? 0].every((index) => isWhole(index, INDEX_MAX)) &&
+    (atStart === undefined || ['term', 'lastIndex'].every((key) => Number.isInteger(field(atStart, key)))) &&
     isGroup(value.group) &&
     (value.comparison === undefined || isComparison(value.comparison)) &&
     Array.isArray(value.stateHashes) &&

@@ -3,7 +3,7 @@ import { MEMBERS_MAX } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Envelope, Request, Response } from '../core/messages.ts';
 import { logIndex, type NodeId, term } from '../model/brands.ts';
-import type { Member } from '../model/configuration.ts';
+import type { Member, PeerAddress } from '../model/configuration.ts';
 import type {
   Clock,
   Comparison,
@@ -15,13 +15,13 @@ import type {
 } from '../ports.ts';
 import type { LinkStats } from '../stats.ts';
 import { type Admission, admit, hasOtherData, hasRejoined, isDataLoss, type View } from './admission.ts';
-import { comparisonIn, findingFor } from './comparison.ts';
+import { comparisonIn, Findings, findingFor } from './findings.ts';
 import { differenceOf, groupOf, isOutnumbered } from './foreign-cluster.ts';
-import { HELLO_TEXT_LENGTH_MAX } from './hello-header.ts';
 import { Links } from './links.ts';
 import { type Greet, MemberAddresses, movesOf, unconfirmedMove, wrongAddress } from './member-addresses.ts';
 import { senderOf } from './message-json.ts';
 import { OwnAddress } from './own-address.ts';
+import { OwnHello } from './own-hello.ts';
 import type { Parcel, Reply, Wire } from './wire.ts';
 
 /** How often nodes greet each other to exchange their progress. */
@@ -73,31 +73,35 @@ export class PeerTransport implements Transport {
   readonly #startedMs: number;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #addresses: MemberAddresses;
+  readonly #hello: OwnHello;
   readonly #links: Links;
+  readonly #findings: Findings;
   readonly #ownAddress: OwnAddress;
   readonly #warnings = new Set<string>();
   #own: Member | undefined;
-  #hello: Hello;
-  #helloMs = Number.NEGATIVE_INFINITY;
   #handlers: TransportHandlers | undefined;
   #stopGreeting: () => void = () => {};
 
   constructor(options: PeerTransportOptions) {
-    const { self, startCount, format, machine, run, clock, levelMax, wire, moved } = options;
-    const name = options.name.slice(0, HELLO_TEXT_LENGTH_MAX);
-    const { id, clusterId, incarnation } = self;
+    const { self, run, clock, moved } = options;
     this.#options = options;
     this.#startedMs = clock.nowMs();
     this.#links = new Links(clock);
-    const node = { id, clusterId, incarnation, format, machine, startCount, run, name, levelMax };
-    this.#hello = { ...node, url: null, ...options.progress() };
-    const greet: Greet = (to, answered) => wire.send(to, this.#parcel(null), ({ hello }) => answered(hello));
+    this.#hello = new OwnHello(options);
+    this.#findings = new Findings({
+      report: (...finding) => this.#handlers?.compared(...finding),
+      isMember: (hello) => this.#peers.has(hello.id) && !hasOtherData(hello, this.#knownOf(hello)),
+      isAlone: () => options.isQuorum((each) => each === self.id),
+      isInitialMember: () => this.#own?.incarnation === null,
+      warn: (sentence) => this.#warnOnce(sentence),
+    });
+    const greet: Greet = (to, answered) => this.#send(to, this.#parcel(null), ({ hello }) => answered(hello));
     this.#addresses = new MemberAddresses(greet, movesOf(options.members, moved));
     this.#ownAddress = new OwnAddress({
       greet,
       clock,
-      self: node,
-      twin: (reason) => this.#handlers?.mismatch(id, reason, 'twin'),
+      self: { ...self, run },
+      twin: (reason) => this.#handlers?.mismatch(self.id, reason, 'twin'),
       unreachable: (url) => {
         if (options.isRefused?.(url) !== true) options.logger.warn(this.#wrongAddress(url));
       },
@@ -133,6 +137,7 @@ export class PeerTransport implements Transport {
     for (const [id, member] of members) {
       const known = this.#peers.get(id) ?? { admitsThisNode: false, foreignNodes: 0 };
       this.#peers.set(id, { ...known, member });
+      this.#findings.recognize(member);
     }
     wire.retain([...members.values()].map((member) => this.#addresses.addressOf(member)));
     if (hasNewAddress) this.#checkOwnAddresses();
@@ -154,7 +159,7 @@ export class PeerTransport implements Transport {
       this.#options.clock.soon(() => this.#handlers?.lost(to, requestId));
       return;
     }
-    this.#options.wire.send(this.#addresses.addressOf(peer.member), this.#parcel(message), (reply) => {
+    this.#send(this.#addresses.addressOf(peer.member), this.#parcel(message), (reply) => {
       const isCounted = this.#hear(peer, reply);
       const response = reply.type === 'answered' && isCounted ? reply.response : null;
       if (response === null) this.#handlers?.lost(to, requestId);
@@ -176,6 +181,8 @@ export class PeerTransport implements Transport {
       return reply({ type: 'answered', hello: own, response: null });
     const isFromLeader = message === null ? parcel.isFromLeader === true : 'leaderId' in message;
     const admission = this.#admit(hello, { isFromLeader, isResponse: false, level: this.#options.level() });
+    const told = comparisonIn(hello, own);
+    if (isDataLoss(told?.finding)) this.#findings.reportLoss(hello, told.finding);
     switch (admission.type) {
       case 'unclear':
         this.#lookFor(hello, isFromLeader);
@@ -191,8 +198,8 @@ export class PeerTransport implements Transport {
       default:
         return assertNever(admission, 'admission');
     }
-    const told = comparisonIn(hello, own);
-    if (told !== undefined) this.#handlers?.compared(hello.id, told.finding, told.voters);
+    if (told?.finding === 'complete') this.#findings.confirm(hello, told.voters);
+    if (isFromLeader && own.lastIndex === 0) this.#findings.recognize(hello);
     if (message === null) return reply({ type: 'answered', hello: own, response: null });
     if (senderOf(message) !== hello.id || this.#handlers === undefined)
       return reply({ type: 'lost', hello: own });
@@ -262,19 +269,28 @@ export class PeerTransport implements Transport {
   }
 
   #greetAll(): void {
-    const { wire, clock, memory } = this.#options;
+    const { clock, memory } = this.#options;
     memory.save();
     this.#links.greeted();
-    for (const peer of this.#peers.values())
-      wire.send(
-        this.#addresses.addressOf(peer.member),
-        { hello: this.#greetingFor(peer), message: null },
-        (reply) => this.#hear(peer, reply),
-      );
+    for (const peer of this.#peers.values()) this.#greet(peer);
     const isNew = clock.nowMs() - this.#startedMs < FIRST_GREETINGS_MS;
     const isWaiting = [...this.#peers.values()].some((peer) => !peer.admitsThisNode);
     const intervalMs = isNew && isWaiting ? FIRST_GREETING_INTERVAL_MS : GREETING_INTERVAL_MS;
     this.#stopGreeting = clock.after(intervalMs, () => this.#greetAll());
+  }
+
+  /** Any reply can report a loss, also one from a node that this one does not admit. */
+  #send(to: PeerAddress, parcel: Parcel, answered: (reply: Reply) => void): void {
+    this.#options.wire.send(to, parcel, (reply) => {
+      if (reply.type === 'refused' && isDataLoss(reply.problem))
+        this.#findings.reportLoss(reply.hello, reply.problem);
+      answered(reply);
+    });
+  }
+
+  #greet(peer: Peer): void {
+    const greeting = { hello: this.#greetingFor(peer), message: null };
+    this.#send(this.#addresses.addressOf(peer.member), greeting, (reply) => this.#hear(peer, reply));
   }
 
   /** Handles a reply from a peer's address. Returns whether the peer's votes and acknowledgements count. */
@@ -282,7 +298,7 @@ export class PeerTransport implements Transport {
     const { id } = peer.member;
     const { hello } = reply;
     if (hello === undefined || this.#handlers === undefined) return false;
-    if (hello.clusterId === this.#hello.clusterId && hello.id !== id) {
+    if (hello.clusterId === this.#options.self.clusterId && hello.id !== id) {
       this.#reportForeign(peer, hello, `the node at ${this.urlOf(id)} is ${hello.id}, not ${id}`);
       return false;
     }
@@ -290,8 +306,7 @@ export class PeerTransport implements Transport {
     // The responses of an outdated program count, so that the leader learns where its log ends, and can send it the entry
     // that stops it.
     const admission = this.#admit(hello, { isFromLeader: false, isResponse: true, level: 0 });
-    const finding = findingFor(hello, admission);
-    peer.comparison = finding && { run: hello.run, finding };
+    this.#noteFinding(peer, hello, admission);
     if (admission.type === 'refused' && admission.problem === 'foreign')
       this.#reportForeign(peer, hello, admission.reason);
     else if (admission.type === 'refused')
@@ -301,6 +316,14 @@ export class PeerTransport implements Transport {
     peer.foreignNodes = 0;
     this.#handleAdmission(peer, reply);
     return true;
+  }
+
+  /** Keeps what this node finds of a peer's data for the next greeting. A new loss is told at once, because the peer may vote. */
+  #noteFinding(peer: Peer, hello: Hello, admission: Admission): void {
+    const finding = findingFor(hello, admission);
+    const isNewLoss = isDataLoss(finding) && peer.comparison?.run !== hello.run;
+    peer.comparison = finding && { run: hello.run, finding };
+    if (isNewLoss) this.#greet(peer);
   }
 
   /** The node at a peer's address cannot work with this one. */
@@ -319,12 +342,11 @@ export class PeerTransport implements Transport {
     const { id } = peer.member;
     if (reply.type === 'answered') {
       this.#links.accepted(id);
-      if (!peer.admitsThisNode) this.#handlers?.compared(id, 'complete');
+      if (!peer.admitsThisNode) this.#findings.confirm(reply.hello);
       peer.admitsThisNode = true;
     }
-    if (reply.type !== 'refused') return;
-    if (isDataLoss(reply.problem)) this.#handlers?.compared(id, reply.problem);
-    else if (reply.problem === 'foreign') this.#reportForeign(peer, reply.hello, reply.reason);
+    if (reply.type === 'refused' && reply.problem === 'foreign')
+      this.#reportForeign(peer, reply.hello, reply.reason);
   }
 
   /** After a move, the node also checks its old address: its original may still run there. */
@@ -348,21 +370,10 @@ export class PeerTransport implements Transport {
     return { hello: this.#ownHello(), message };
   }
 
-  /**
-   * The hello changes at most once a second, except for a new term or URL, because peers remember it and save it to
-   * disk.
-   */
   #ownHello(): Hello {
-    const { self, clock, progress, moved } = this.#options;
-    const nowMs = clock.nowMs();
+    const { self, moved } = this.#options;
     const url = this.#ownUrl();
-    const now = progress();
-    const isCurrent = this.#hello.term === now.term && this.#hello.url === url;
-    if (isCurrent && nowMs - this.#helloMs < GREETING_INTERVAL_MS) return this.#hello;
-    this.#helloMs = nowMs;
-    const hasMoved = url !== null && moved?.get(self.id) === url;
-    this.#hello = { ...this.#hello, ...now, url, hasMoved };
-    return this.#hello;
+    return this.#hello.get(url, url !== null && moved?.get(self.id) === url);
   }
 
   #greetingFor({ foreignNodes, comparison }: Peer): Hello {

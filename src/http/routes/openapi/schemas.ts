@@ -66,6 +66,7 @@ export const nodeStatus = object<NodeStatus>({
   logTimeMs: optional(integer),
   machine: string,
   isOutdated: flag,
+  outdatedBy: optional(id),
   level: optional(integer),
   levelMax: optional(integer),
   members: list(member),

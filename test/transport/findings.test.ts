@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { nodeId } from '../../src/raft/model/brands.ts';
-import { comparisonIn } from '../../src/raft/transport/comparison.ts';
+import { comparisonIn } from '../../src/raft/transport/findings.ts';
 import { parseHello } from '../../src/raft/transport/hello-header.ts';
 import { helloOf } from './hellos.ts';
 

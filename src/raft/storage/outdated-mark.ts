@@ -1,0 +1,37 @@
+import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+import { decodeOutdatedBy, encodeOutdated } from '../../logfmt/outdated-record.ts';
+import { INDEX_ZERO, type NodeId, TERM_ZERO } from '../model/brands.ts';
+import type { PeerMemory, Self } from '../ports.ts';
+import type { Disk } from './disk.ts';
+import { OUTDATED_FILE } from './layout.ts';
+import { readSmallFile, replaceFile } from './small-file.ts';
+
+/**
+ * Keeps `HardState.outdatedBy`, for which the fixed format of `state` has no room. It must be as durable as a vote: after a
+ * restart, peers may be unable to detect the loss again, because each start raises the start count of the copy.
+ */
+export class OutdatedMark {
+  readonly #disk: Disk;
+  readonly #self: Self;
+  readonly #peerMemory: PeerMemory;
+
+  constructor(disk: Disk, self: Self, peerMemory: PeerMemory) {
+    this.#disk = disk;
+    this.#self = self;
+    this.#peerMemory = peerMemory;
+  }
+
+  async read(): Promise<NodeId | undefined> {
+    const file = await readSmallFile(this.#disk, OUTDATED_FILE, SMALL_BODY_BYTES_MAX);
+    return decodeOutdatedBy(this.#self, file, this.#peerMemory.recall(this.#self.id));
+  }
+
+  async save(by: NodeId): Promise<void> {
+    const { id, incarnation } = this.#self;
+    // After a rollback, 0.2.0 and 0.1.0 look only for this entry.
+    const ownRecord = { incarnation, startCount: 0, run: '', term: TERM_ZERO, commitIndex: INDEX_ZERO };
+    this.#peerMemory.remember(id, ownRecord);
+    this.#peerMemory.save();
+    await replaceFile(this.#disk, OUTDATED_FILE, encodeOutdated(incarnation, by));
+  }
+}
