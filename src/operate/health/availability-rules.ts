@@ -11,8 +11,9 @@ import {
   type Suggestion,
 } from './finding.ts';
 import { isSteady, reaches } from './links.ts';
+import { outdatedMajority } from './lost-data-rules.ts';
 import type { Observation, ObservedNode } from './observation.ts';
-import { canVote, hasLostData, isMajority, largestGroup } from './reach.ts';
+import { canVote, isMajority, largestGroup } from './reach.ts';
 import { slowWrites } from './slow-writes.ts';
 import { unreachableMajority } from './unreachable-majority-rule.ts';
 import { hasJustBegun } from './write-quorum.ts';
@@ -78,6 +79,7 @@ export function lostQuorum(
   }
   const group = largestGroup(observation);
   if (isMajority(group, source.members) || unreachableMajority(observation).length > 0) return [];
+  if (outdatedMajority(observation).length > 0) return [];
   const voters = smallestSet(source.members, group);
   const members = nodes.filter((node) => voters.some(({ id }) => id === node.id));
   const absent = members.filter((node) => missing.includes(node));
@@ -150,26 +152,6 @@ export function stuckChange({ leader, nodes }: Observation): readonly Finding[] 
   if (missing.length === 0) return [];
   const message = `The membership change cannot finish: it waits for ${names(missing)}, which ${describeFailure(missing)}.`;
   return [{ code: 'change-stuck', nodes: missing, message, next: restartSuggestions(missing) }];
-}
-
-/** Nodes that were started on an older copy of their data, or without it. */
-export function outdatedNodes(
-  { nodes, source }: Observation,
-  explained: ReadonlySet<ObservedNode>,
-): readonly Finding[] {
-  return nodes
-    .filter((node) => hasLostData(node) && isMember(node, source?.members ?? []) && !explained.has(node))
-    .map((node) => ({
-      code: 'node-outdated',
-      nodes: [node],
-      message: `${node.name} does not vote: it has lost data, or was restored from an older copy.`,
-      next: [
-        {
-          local: `node rejoin ${node.name}`,
-          else: `raft node rejoin --data-dir DIR   # on the machine of ${node.name}`,
-        },
-      ],
-    }));
 }
 
 /** Members that do not answer, if the cluster has a majority without them. */

@@ -14,7 +14,6 @@ import {
   lostQuorum,
   missingNodes,
   noLeader,
-  outdatedNodes,
   partition,
   stuckChange,
 } from './availability-rules.ts';
@@ -25,6 +24,7 @@ import type { Finding, Rule, Suggestion } from './finding.ts';
 import { fullState } from './full-state-rule.ts';
 import { largeWrites } from './large-writes-rule.ts';
 import { brokenLinks } from './link-rule.ts';
+import { outdatedMajority, outdatedNodes } from './lost-data-rules.ts';
 import { lostLogs } from './lost-log-rule.ts';
 import { notAdded } from './not-added-rule.ts';
 import type { Observation, ObservedNode } from './observation.ts';
@@ -54,6 +54,7 @@ const RULES: readonly Rule[] = [
   copiedNodes,
   silentLeader,
   majorityOutOfReach,
+  outdatedMajority,
   lostQuorum,
   stuckChange,
   outdatedNodes,

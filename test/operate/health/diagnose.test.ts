@@ -131,6 +131,21 @@ describe('a node that does not answer', () => {
     ]);
   });
 
+  it('is not what stops a cluster that was rolled back: the witness and both ways out are named', () => {
+    const status = { role: 'follower', leaderId: null, isOutdated: true, outdatedBy: nodeId('4') } as const;
+
+    expect(problems(threeNodes({ 1: { status }, 2: { status }, 3: null }))[0]).toMatchObject({
+      code: 'no-quorum',
+      message:
+        'Writes are not possible: node1 and node2 have lost data and cannot vote. Newer data of them was seen by node 4 (not a member).',
+      suggestions: [
+        expect.stringMatching(/^If the newer data still exists: stop node1 and node2/),
+        expect.stringMatching(/^Otherwise stop node 4/),
+        'raft recover plan',
+      ],
+    });
+  });
+
   it('is started before a node that lost data can rejoin', () => {
     const alone = { role: 'follower', leaderId: null } as const;
     const answers = threeNodes({
