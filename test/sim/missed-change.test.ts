@@ -1,45 +1,7 @@
 import { expect, it } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
-import { KvMachine } from '../../src/raft/machine/kv.ts';
-import { SimCluster } from '../../src/testing/sim/cluster.ts';
-import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';
-import { nextLeader, outcomeOf, serverOf, valueAt } from '../support/sim-scenario.ts';
-
-/** The first of five nodes are members, and know each other. Node 3 is down. */
-async function withoutNode3(initialSize = 3) {
-  const cluster = new SimCluster({
-    seed: 1,
-    size: 5,
-    initialSize,
-    network: { delayMsMin: 0, delayMsMax: 2, lossProbability: 0 },
-    diskMsMax: 1,
-    limits: {},
-    createMachine: () => new KvMachine(),
-  });
-  const node = (id: number): SimNode => present(cluster.nodes[id - 1], 'node');
-  const settle = () => cluster.clock.run(cluster.clock.nowMs() + 5_000);
-  const setVoters = async (...ids: number[]) => {
-    await settle();
-    const voters = ids.map(node).map(({ id, address }) => ({ id, url: address }));
-    const request = { voters, learners: [], expectIndex: null, isForced: true };
-    const changed = serverOf(await nextLeader(cluster)).changeConfiguration(request);
-    expect(await outcomeOf(cluster, changed)).toHaveProperty('index');
-    await settle();
-  };
-  const put = async (key: string) =>
-    outcomeOf(cluster, serverOf(await nextLeader(cluster)).command(Buffer.from(`put ${key} yes`)));
-  /** After a power failure, only these come back. */
-  const keep = async (...ids: number[]) => {
-    for (const each of cluster.nodes) cluster.powerLoss(each);
-    for (const id of ids) cluster.start(node(id));
-    await settle();
-    await settle();
-  };
-  for (const each of cluster.nodes) cluster.start(each);
-  await settle();
-  cluster.powerLoss(node(3));
-  return { cluster, node, setVoters, put, keep, settle };
-}
+import { statusOf } from '../../src/testing/sim/node.ts';
+import { valueAt } from '../support/sim-scenario.ts';
+import { withoutNode3 } from './five-nodes.ts';
 
 it.each([
   ['its old address', 'http://sim-2'],
@@ -112,14 +74,46 @@ it('a member with an empty disk does not vote for a new one that has never met i
   expect(cluster.leader()).toBeUndefined();
 });
 
-it('a cluster that was restored as a whole is not stopped by a node that had joined later', async () => {
+it('a copy that a new member has found outdated does not elect a removed node, also after a restart', async () => {
   const { cluster, node, setVoters, put, keep } = await withoutNode3();
+  const copy = node(3).disk.files();
+  const removed = node(2).disk.files();
+  cluster.powerLoss(node(2));
+  cluster.start(node(3));
+  await setVoters(3, 4, 5);
+  expect(await put('unknown-to-2')).toHaveProperty('index');
+  cluster.replaceDisk(node(3), copy);
+  cluster.damageDisk(node(2), removed);
+  await keep(3, 4);
+  await keep(2, 3);
+
+  expect(cluster.leader()).toBeUndefined();
+  expect(statusOf(node(3))).toMatchObject({ isOutdated: true, outdatedBy: '4' });
+});
+
+it('a cluster that was restored as a whole continues, until a node that had joined later tells it of the loss', async () => {
+  const { cluster, node, setVoters, put, keep, settle } = await withoutNode3();
   const copies = [node(1), node(2)].map((each) => ({ each, files: each.disk.files() }));
   await setVoters(1, 2, 4);
   for (const { each, files } of copies) cluster.replaceDisk(each, files);
-  await keep(1, 2, 4);
-
+  await keep(1, 2);
   expect(await put('after')).toHaveProperty('index');
+
+  cluster.start(node(4));
+  await settle();
+
+  expect(cluster.leader()).toBeUndefined();
+  expect([1, 2].map((id) => statusOf(node(id))?.outdatedBy)).toEqual(['4', '4']);
+});
+
+it('an empty disk learns of its loss from a leader that it does not know', async () => {
+  const { cluster, node, setVoters, keep } = await withoutNode3();
+  cluster.start(node(3));
+  await setVoters(3, 4, 5);
+  cluster.replaceDisk(node(3));
+  await keep(3, 4, 5);
+
+  expect(statusOf(node(3))?.isOutdated).toBe(true);
 });
 
 it('a node that began the cluster alone and has lost its data is told so by members that it does not know', async () => {

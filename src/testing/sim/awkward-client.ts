@@ -1,6 +1,6 @@
-import { textOf, utf8 } from '../../lib/bytes.ts';
+import { concatBytes, textOf, utf8 } from '../../lib/bytes.ts';
 import { LEASE_TTL_MS_MIN } from '../../lib/limits.ts';
-import { nextInteger } from '../../lib/prng.ts';
+import { nextChance, nextInteger } from '../../lib/prng.ts';
 import type { Server } from '../../raft/server.ts';
 import { askNode, fateAfter } from './connection.ts';
 import type { SimNode } from './node.ts';
@@ -26,19 +26,26 @@ export class AwkwardClient {
     this.#parts = parts;
   }
 
-  get hasLeases(): boolean {
+  get hasStore(): boolean {
     return this.#parts.model !== undefined;
   }
 
   /** Sends many commands at once. */
   flood(node: SimNode, count: number): void {
-    const { command, prng, checks, unexpected } = this.#parts;
-    for (let i = 0; i < count; i++) {
-      const bytes = command?.(prng) ?? this.#unique((value) => ({ op: 'put', key: 'flood', value }));
-      this.#ask(node, async (server) => checks.requests.answered(bytes, await server.command(bytes)))
-        .catch((error: unknown) => fateAfter(error) === 'not-done' && checks.requests.notDone(bytes))
-        .catch(unexpected);
-    }
+    const { command, prng } = this.#parts;
+    for (let i = 0; i < count; i++)
+      this.#send(node, command?.(prng) ?? this.#unique((value) => ({ op: 'put', key: 'flood', value })));
+  }
+
+  /** Sends a command with zeros like those of a torn write, perhaps with one set bit among them. Only text can have raw zeros. */
+  sendZeros(node: SimNode): void {
+    const { prng, checks } = this.#parts;
+    const zeros = new Uint8Array(nextInteger(prng, 20, 1_800));
+    if (nextChance(prng, 0.3)) zeros[nextInteger(prng, 0, zeros.length - 1)] = 1;
+    const end = nextChance(prng, 0.5) ? 'end' : '';
+    const command = concatBytes([utf8(`put zeros ${++this.#commands}`), zeros, utf8(end)]);
+    checks.requests.unique(command);
+    this.#send(node, command);
   }
 
   /** Takes a lease, and renews it just as it runs out. The renewal may fail, but if it succeeds, it must hold. */
@@ -62,6 +69,13 @@ export class AwkwardClient {
       textOf(await this.#ask(node, (server) => server.query(query, 'linearizable'))),
     );
     if (ended?.length === 0) model?.renewed(lease, sentMs + ttlMs);
+  }
+
+  #send(node: SimNode, command: Uint8Array): void {
+    const { checks, unexpected } = this.#parts;
+    this.#ask(node, async (server) => checks.requests.answered(command, await server.command(command)))
+      .catch((error: unknown) => fateAfter(error) === 'not-done' && checks.requests.notDone(command))
+      .catch(unexpected);
   }
 
   #unique(fieldsWith: (value: string) => object): Uint8Array {

@@ -19,6 +19,7 @@ import { StreamWire, serveStream } from '../../raft/transport/stream-wire.ts';
 import { SimClock } from './clock.ts';
 import { FakeDisk } from './disk.ts';
 import { simulatedForward } from './forward.ts';
+import { HelloFilter } from './hello-filter.ts';
 import { type SimNetworkOptions, Uplinks } from './network.ts';
 import { type Applied, type SimNode, statusOf } from './node.ts';
 import { SimStreams } from './streams.ts';
@@ -81,7 +82,11 @@ export class SimCluster {
     this.#options = options;
     this.network = options.network;
     this.#prng = createPrng(options.seed);
-    this.#streams = new SimStreams(this.clock, (...packet) => this.#carry(...packet));
+    this.#streams = new SimStreams(
+      this.clock,
+      (...packet) => this.#carry(...packet),
+      (address) => this.#at(address)?.refusesConnections === true,
+    );
     this.nodes = Array.from({ length: options.size }, (_, i): SimNode => {
       const node: SimNode = {
         id: nodeId(String(i + 1)),
@@ -92,6 +97,10 @@ export class SimCluster {
         hasMoved: false,
         births: 0,
         dataLosses: 0,
+        hasLostData: false,
+        witnesses: undefined,
+        hasOldRules: false,
+        refusesConnections: false,
         timing: DEFAULT_TIMING,
         isInitial: i < (options.initialSize ?? options.size),
         life: 0,
@@ -164,6 +173,8 @@ export class SimCluster {
     this.powerLoss(node);
     if (files.size === 0) node.births++;
     node.dataLosses++;
+    node.hasLostData = files.size > 0 || node.isInitial;
+    node.witnesses = undefined;
     this.damageDisk(node, files);
   }
 
@@ -232,23 +243,24 @@ export class SimCluster {
   #connect(server: Server, node: SimNode, taps: () => readonly Tap[]): void {
     const { address, life } = node;
     const clock = this.clockOf(node);
+    const run = `${node.id}.${life}`;
+    const filter = new HelloFilter(run, node.hasOldRules, taps);
     server.connect({
       open: async (opened) => {
-        const wire = new StreamWire({ dial: this.#streams.dial(address), clock });
+        const wire = filter.wrapWire(new StreamWire({ dial: this.#streams.dial(address), clock }));
         const transport = new PeerTransport({
           ...opened,
           clock,
           wire,
           format: 1,
           machine: 'simulated',
-          run: `${node.id}.${life}`,
+          run,
           logger: { info: () => {}, warn: (text) => this.#options.log?.(node, text) },
           listensAt: () => undefined,
           ...(node.hasMoved ? { moved: new Map([[node.id, address]]) } : {}),
         });
-        this.#streams.listen(address, (accept) =>
-          serveStream(accept, (parcel, reply) => transport.receive(parcel, reply)),
-        );
+        const receive = filter.wrapReceive((parcel, reply) => transport.receive(parcel, reply));
+        this.#streams.listen(address, (accept) => serveStream(accept, receive));
         return {
           transport: tapTransport(transport, taps),
           forward: simulatedForward({

@@ -60,11 +60,13 @@ export function disasterOf(
   const disks = nodes.map((node) => {
     const files = node.disk.files();
     const isNamed = decodeIdentity(files.get(NODE_FILE) ?? EMPTY_BYTES).type === 'value';
+    // No tool can recognize a copy if all that know of it are gone.
+    const isUnnoticed = node.witnesses?.some((each) => survivors.includes(each)) === false;
     return {
       files,
       isInitial: node.isInitial,
       births: node.births,
-      survives: isNamed && survivors.includes(node),
+      survives: isNamed && survivors.includes(node) && !isUnnoticed,
     };
   });
   return disks.some(({ survives }) => survives) ? { disks, applied } : undefined;

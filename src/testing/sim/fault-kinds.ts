@@ -1,29 +1,8 @@
-import { LOG_DIRECTORY } from '../../raft/storage/layout.ts';
-import type { FaultInjector } from './faults.ts';
-import type { Moment } from './moments.ts';
+import { DATA_KINDS, DATA_SEQUENCE_KINDS, isUnharmed } from './data-faults.ts';
+import type { FaultDefinition, FaultInjector } from './faults.ts';
 import { type SimNode, statusOf } from './node.ts';
-import { type Members, rememberedIndex } from './operator.ts';
+import type { Members } from './operator.ts';
 import { NEXT_RELEASE, OLD_RELEASE } from './releases.ts';
-
-interface FaultParameters {
-  readonly forMs: number;
-  /** For further choices. */
-  readonly dice: number;
-}
-
-export interface FaultDefinition {
-  /** A description of the fault, which follows the name of the node. */
-  readonly words: string;
-  /** It always waits for this moment. */
-  readonly moment?: Moment;
-  /** Always unless given. */
-  readonly isPossible?: (maker: FaultInjector, node: SimNode) => boolean;
-  readonly begin: (maker: FaultInjector, node: SimNode, place: FaultParameters) => void;
-}
-
-/** A majority must keep all data, so only one node at a time may lose some. */
-const isUnharmed = ({ operator }: FaultInjector, node: SimNode) =>
-  operator.isIdle && operator.members.voters.length >= 3 && operator.inUse.includes(node) && isRunning(node);
 
 /** Everything that can go wrong. */
 export const KINDS = {
@@ -109,6 +88,10 @@ export const KINDS = {
     begin: (maker, node, { forMs, dice }) =>
       maker.cutFor(forMs, (from, to) => (dice % 2 === 0 ? from : to) === node),
   },
+  firewall: {
+    words: 'refuses new connections',
+    begin: (maker, node, { forMs }) => maker.refuseConnectionsFor(forMs, [node]),
+  },
   halves: {
     words: 'is cut off together with others',
     begin: (maker, _, { forMs, dice }) =>
@@ -182,44 +165,7 @@ export const KINDS = {
     isPossible: isUnharmed,
     begin: (maker, node) => maker.operator.replace(node),
   },
-  'old-copy': {
-    words: 'will come back with the disk that it has now',
-    isPossible: isUnharmed,
-    begin: (maker, node, { dice }) => {
-      const copy = node.disk.files();
-      const { lastIndex = 0 } = statusOf(node) ?? {};
-      const { births } = node;
-      maker.after(dice % 3_000, () => {
-        // Nobody can refuse a copy as long as the others do not know of anything that it lacks (docs/GUARANTEES.md).
-        const isKnown = maker.operator.inUse.every(
-          (each) => each === node || rememberedIndex(each, node) > lastIndex,
-        );
-        if (isKnown && isUnharmed(maker, node) && node.births === births)
-          maker.impair(node, () => maker.cluster.replaceDisk(node, copy));
-      });
-    },
-  },
-  wipe: {
-    words: 'comes back with an empty disk',
-    isPossible: (maker, node) =>
-      isUnharmed(maker, node) &&
-      // Nobody can keep the only initial member from beginning again (docs/GUARANTEES.md).
-      !(node.isInitial && maker.cluster.initialMembers.length === 1) &&
-      maker.operator.inUse.every((each) => each === node || rememberedIndex(each, node) > 0),
-    begin: (maker, node) => maker.impair(node, () => maker.cluster.replaceDisk(node)),
-  },
-  'bit-flip': {
-    words: 'comes back with a wrong bit on its disk',
-    isPossible: isUnharmed,
-    begin: (maker, node, { dice }) =>
-      maker.impair(node, () => maker.cluster.damageDisk(node, flipped(node.disk.files(), dice))),
-  },
-  'last-entry': {
-    words: 'comes back with a wrong bit in its last entry',
-    isPossible: isUnharmed,
-    begin: (maker, node) =>
-      maker.impair(node, () => maker.cluster.damageDisk(node, withWrongEnd(node.disk.files()))),
-  },
+  ...DATA_KINDS,
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
 /** What happens while a cluster is upgraded. */
@@ -228,6 +174,15 @@ export const UPGRADE_KINDS = {
     words: 'restarts with the other release',
     begin: (maker, node, { forMs }) =>
       maker.replaceProgram(node, node.program === OLD_RELEASE ? NEXT_RELEASE : OLD_RELEASE, forMs),
+  },
+  'other-rules': {
+    words: 'restarts with the other rules for lost data',
+    // Only the present rules keep a node from voting that knows of its loss.
+    isPossible: (_, node) => !node.hasLostData,
+    begin: (maker, node, { forMs }) => {
+      node.hasOldRules = !node.hasOldRules;
+      maker.replaceProgram(node, node.program, forMs);
+    },
   },
   'rolling-upgrade': {
     words: 'is the first to be upgraded; the others follow, and shall finish the upgrade',
@@ -282,9 +237,10 @@ export const SEQUENCE_KINDS = {
   },
   'late-renewal': {
     words: 'has a client that renews a lease just as it runs out',
-    isPossible: ({ client }) => client.hasLeases,
+    isPossible: ({ client }) => client.hasStore,
     begin: ({ client }, node) => client.renewLate(node),
   },
+  ...DATA_SEQUENCE_KINDS,
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
 export type FaultKind = keyof typeof KINDS | keyof typeof UPGRADE_KINDS | keyof typeof SEQUENCE_KINDS;
@@ -311,28 +267,6 @@ function finishUpgrade({ cluster }: FaultInjector): void {
 
 function isRunning(node: SimNode): boolean {
   return statusOf(node) !== undefined;
-}
-
-/** The same files with one bit changed. */
-function flipped(files: ReadonlyMap<string, Uint8Array>, dice: number): ReadonlyMap<string, Uint8Array> {
-  const full = [...files].filter(([, bytes]) => bytes.length > 0);
-  const [path = '', bytes = new Uint8Array(1)] = full[dice % full.length] ?? [];
-  const changed = Uint8Array.from(bytes);
-  const at = Math.floor(dice / 64) % changed.length;
-  changed[at] = (changed[at] ?? 0) ^ (1 << (dice % 8));
-  return new Map([...files, [path, changed]]);
-}
-
-/** The same with one bit changed at the end of the log, where it looks like a torn write. */
-function withWrongEnd(files: ReadonlyMap<string, Uint8Array>): ReadonlyMap<string, Uint8Array> {
-  const path =
-    [...files.keys()].sort().findLast((name) => name.startsWith(LOG_DIRECTORY) && name.endsWith('.log')) ??
-    '';
-  const bytes = files.get(path);
-  const end = bytes?.findLastIndex((byte) => byte !== 0);
-  return bytes === undefined
-    ? files
-    : new Map([...files, [path, bytes.map((byte, at) => (at === end ? byte ^ 0x80 : byte))]]);
 }
 
 function idsOf({ voters, learners }: Members): string {

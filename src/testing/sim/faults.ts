@@ -1,12 +1,29 @@
 import type { Request } from '../../raft/core/messages.ts';
 import type { AwkwardClient } from './awkward-client.ts';
 import type { SimCluster } from './cluster.ts';
+import type { Moment } from './moments.ts';
 import type { SimNode } from './node.ts';
 import type { Operator } from './operator.ts';
 import type { Tap } from './taps.ts';
 
 /** Whether packets from one node to another get lost. */
 type Cut = (from: SimNode, to: SimNode) => boolean;
+
+interface FaultParameters {
+  readonly forMs: number;
+  /** For further choices. */
+  readonly dice: number;
+}
+
+export interface FaultDefinition {
+  /** A description of the fault, which follows the name of the node. */
+  readonly words: string;
+  /** It always waits for this moment. */
+  readonly moment?: Moment;
+  /** Always unless given. */
+  readonly isPossible?: (maker: FaultInjector, node: SimNode) => boolean;
+  readonly begin: (maker: FaultInjector, node: SimNode, place: FaultParameters) => void;
+}
 
 /** What faults are made of. */
 export class FaultInjector {
@@ -22,12 +39,23 @@ export class FaultInjector {
   readonly #repeated = new WeakSet<Request>();
   #healings = 0;
 
-  constructor(cluster: SimCluster, operator: Operator, client: AwkwardClient) {
+  constructor(
+    cluster: SimCluster,
+    operator: Operator,
+    client: AwkwardClient,
+    isTold: (node: SimNode) => boolean,
+  ) {
     this.cluster = cluster;
     this.operator = operator;
     this.client = client;
     this.calmNetwork = cluster.network;
-    cluster.isCut = (from, to) => this.#cuts.size > 0 && [...this.#cuts].some((cut) => cut(from, to));
+    // No rule can stop a copy that meets only nodes that do not know (docs/GUARANTEES.md). So it meets them once it is told.
+    const isHidden: Cut = (copy, from) =>
+      copy.witnesses?.includes(from) === false && copy !== from && !isTold(copy);
+    cluster.isCut = (from, to) =>
+      isHidden(from, to) ||
+      isHidden(to, from) ||
+      (this.#cuts.size > 0 && [...this.#cuts].some((cut) => cut(from, to)));
   }
 
   /** Ends all faults, also those that have more steps. */
@@ -39,6 +67,7 @@ export class FaultInjector {
     cluster.network = this.calmNetwork;
     for (const node of cluster.nodes) {
       node.diskMsMax = undefined;
+      node.refusesConnections = false;
       node.disk.limitSpace(Number.POSITIVE_INFINITY);
       cluster.resume(node);
       const isDown = node.server === undefined && operator.inUse.includes(node);
@@ -77,6 +106,13 @@ export class FaultInjector {
   cutFor(delayMs: number, cut: Cut): void {
     this.#cuts.add(cut);
     this.after(delayMs, () => this.#cuts.delete(cut));
+  }
+
+  refuseConnectionsFor(delayMs: number, nodes: readonly SimNode[]): void {
+    for (const node of nodes) node.refusesConnections = true;
+    this.after(delayMs, () => {
+      for (const node of nodes) node.refusesConnections = false;
+    });
   }
 
   /** Divides the nodes into two groups. */

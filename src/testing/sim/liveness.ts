@@ -37,17 +37,19 @@ export function worstMajority({ operator, durableOf }: Situation, prng: Prng): r
 
 /**
  * Whether these nodes cannot elect a leader, because one has cut an entry that may have been committed, and no candidate can show
- * that it has it (docs/decisions/0004-torn-tail.md), or because one cannot be told from a node with a new disk (0017-admission.md).
+ * that it has it (docs/decisions/0004-torn-tail.md), or because one cannot be told from a node with a new disk (0017-lost-data.md).
  */
 export function needsRecovery({ operator, durableOf }: Situation, nodes: readonly SimNode[]): boolean {
   const states = new Map(
     nodes.filter((node) => node !== operator.impaired).map((node) => [node.id, durableOf(node)]),
   );
   const hasCut = (state: DurableState | undefined) => (state?.hardState.abstainThrough ?? 0) > 0;
+  // A node that has rejoined no longer counts as the initial member with its id.
+  const isInitial = (id: NodeId) => states.has(id) && nodes.some((node) => node.id === id && node.isInitial);
   const looksWiped = (state: DurableState | undefined) =>
     state?.lastIndex === 0 &&
     state.configuration.configuration.voters.length > 0 &&
-    !areMajorities(state.configuration.configuration, (id) => states.has(id));
+    !areMajorities(state.configuration.configuration, isInitial);
   const wouldVote = (id: NodeId, { last }: DurableState): boolean => {
     const voter = states.get(id);
     if (voter === undefined || looksWiped(voter) || isBehind(last, voter.last)) return false;

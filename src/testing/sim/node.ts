@@ -36,6 +36,14 @@ export interface SimNode {
   births: number;
   /** How often its disk was replaced by an empty one or an old copy. */
   dataLosses: number;
+  /** Whether its disk is an old copy, or an empty one in the place of an initial member's. */
+  hasLostData: boolean;
+  /** The nodes that can notice that its disk is an old copy; undefined if it is not. */
+  witnesses: readonly SimNode[] | undefined;
+  /** Whether it deals with lost data as 0.2.0 does, from its next start on. */
+  hasOldRules: boolean;
+  /** Whether others cannot open connections to it. Its own connections work. */
+  refusesConnections: boolean;
   timing: Timing;
   /** Whether it is an initial member. Otherwise it waits until it is added. */
   isInitial: boolean;

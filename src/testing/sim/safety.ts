@@ -1,10 +1,12 @@
 import type { Clock } from '../../raft/ports.ts';
 import { AppliedCheck } from './applied-check.ts';
 import { areMajorities, configurationsIn } from './durable-state.ts';
+import { LostDataCheck } from './lost-data-check.ts';
 import { type Applied, type SimNode, statusOf } from './node.ts';
 import { NodeCheck } from './node-check.ts';
 import { RequestCheck } from './request-check.ts';
 import { StoreModel } from './store-model.ts';
+import type { Tap } from './taps.ts';
 import { type Fail, TermCheck } from './term-check.ts';
 
 /** All checks that run beside a simulated cluster. */
@@ -16,6 +18,7 @@ export class SafetyChecks {
   readonly #applied = new AppliedCheck();
   readonly #terms: TermCheck;
   readonly #nodes = new Map<SimNode, NodeCheck>();
+  readonly #losses = new Map<SimNode, LostDataCheck>();
   /** The highest index at which any node has applied a command. */
   lastApplied = 0;
   #level = 0;
@@ -34,6 +37,16 @@ export class SafetyChecks {
   of(node: SimNode): NodeCheck {
     const check = this.#nodes.get(node) ?? new NodeCheck(node, this.#terms, this.#fail);
     this.#nodes.set(node, check);
+    return check;
+  }
+
+  tapsOf(node: SimNode): readonly Tap[] {
+    return [this.of(node), this.lossOf(node)];
+  }
+
+  lossOf(node: SimNode): LostDataCheck {
+    const check = this.#losses.get(node) ?? new LostDataCheck(node, this.of(node), this.#fail);
+    this.#losses.set(node, check);
     return check;
   }
 
@@ -86,6 +99,7 @@ export class SafetyChecks {
       const status = node.pausedWork === undefined ? statusOf(node) : undefined;
       if (status === undefined) continue;
       this.of(node).look(status);
+      this.lossOf(node).look(status);
       const { level = 0 } = status;
       const tooOld = level > this.#level ? steady.find(({ levelMax }) => levelMax < level) : undefined;
       this.#level = Math.max(this.#level, level);

@@ -111,7 +111,7 @@ class Simulation implements Situation {
         machine === undefined
           ? createMachineOf(program, variety.history)
           : machineOf(machine, cluster.clockOf(node), `${seed} ${node.id} ${node.life}`),
-      tapsOf: (node) => [this.#checks.of(node), this.#moments.tapOf(node), this.#faults.tapOf(node)],
+      tapsOf: (node) => [...this.#checks.tapsOf(node), this.#moments.tapOf(node), this.#faults.tapOf(node)],
       log: (node, text) => this.#note(`node${node.id}: ${text}`),
       onApplied: (applied) => {
         if (applied.index > this.#checks.lastApplied) this.#hash.update(applied.command);
@@ -134,7 +134,12 @@ class Simulation implements Situation {
       model: this.#checks.model,
       unexpected: this.#unexpected,
     });
-    this.#faults = new FaultInjector(cluster, this.operator, awkward);
+    this.#faults = new FaultInjector(
+      cluster,
+      this.operator,
+      awkward,
+      (node) => this.#checks.lossOf(node).isTold,
+    );
     this.#clients = Array.from(
       { length: load.clients },
       (_, i) => new SimClient(i, { ...parts, prng: this.#prng(`client ${i}`) }),
@@ -217,6 +222,7 @@ class Simulation implements Situation {
     const releaseOf = hasUpgrades ? firstReleases(this.#prng('releases')) : () => NEXT_RELEASE;
     for (const [i, node] of this.cluster.nodes.entries()) {
       node.program = releaseOf();
+      node.hasOldRules = hasUpgrades && nextChance(this.#prng(`rules of ${node.id}`), 0.5);
       node.timing = present(this.#variety.timings[i], 'the timing of a node');
       // Clocks may jump back, but not before 1970.
       node.wallOffsetMs = WALL_START_MS;

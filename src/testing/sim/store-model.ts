@@ -39,11 +39,7 @@ export class StoreModel {
     if (level < levelOfCommand(bytes)) return;
     if (answer.error?.code === 'bad-command')
       return this.#fail('store', `at index ${index}, ${textOf(bytes)} is refused`);
-    const expected = this.#execute(
-      index,
-      JSON.parse(textOf(bytes).replace('"op":"set"', '"op":"put"')),
-      nowMs,
-    );
+    const expected = this.#execute(index, parseCommand(textOf(bytes)), nowMs);
     const found = answer.swapped ?? answer.applied ?? answer.found ?? answer.taken === undefined;
     if (expected !== found)
       this.#fail('store', `at index ${index}, ${textOf(bytes)} gets the wrong response ${textOf(response)}`);
@@ -114,4 +110,11 @@ export class StoreModel {
     this.changes.push({ index, key, value });
     return true;
   }
+}
+
+/** Clients send JSON, or `put KEY VALUE` as text. */
+function parseCommand(text: string): KvCommand {
+  const [, key, value] = /^put (\S+) (.*)$/s.exec(text) ?? [];
+  if (key !== undefined && value !== undefined) return { op: 'put', key, value };
+  return JSON.parse(text.replace('"op":"set"', '"op":"put"'));
 }

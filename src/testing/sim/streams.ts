@@ -32,8 +32,11 @@ export class SimStreams {
   readonly #carry: SendPacket;
   readonly #listeners = new Map<string, (accept: Accept) => void>();
   readonly #connections = new Set<Connection>();
+  /** Whether a firewall rejects new connections to an address. */
+  readonly #refuses: (address: string) => boolean;
 
-  constructor(clock: Pick<Clock, 'soon'>, carry: SendPacket) {
+  constructor(clock: Pick<Clock, 'soon'>, carry: SendPacket, refuses = (_address: string) => false) {
+    this.#refuses = refuses;
     this.#clock = clock;
     this.#carry = carry;
   }
@@ -66,7 +69,7 @@ export class SimStreams {
 
   #accept(connection: Connection): void {
     const listener = this.#listeners.get(connection.there.to);
-    if (listener === undefined || connection.state !== 'open') {
+    if (listener === undefined || this.#refuses(connection.there.to) || connection.state !== 'open') {
       this.#close(connection);
       return;
     }

@@ -1,3 +1,4 @@
+import type { Finding } from '../../raft/core/inputs.ts';
 import type { Envelope, Request, Response } from '../../raft/core/messages.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import type { LogStore, OpenedStore, Transport } from '../../raft/ports.ts';
@@ -12,6 +13,8 @@ export interface Tap {
   sent?(to: NodeId, envelope: Envelope<Request>): void;
   /** A request has arrived. `repeat` hands it to the node once more. The result is called with the node's response. */
   received?(request: Request, repeat: () => void): ((response: Response) => void) | undefined;
+  /** A peer's finding that this process lacks data has arrived. */
+  told?(by: NodeId, finding: Finding): void;
   answered?(from: NodeId, requestId: number, response: Response): void;
 }
 
