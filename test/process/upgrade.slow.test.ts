@@ -1,7 +1,11 @@
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
+import type { RaftClient } from '../../src/client/client-types.ts';
+import { present } from '../../src/lib/assert.ts';
 import { textOf } from '../../src/lib/bytes.ts';
+import { LEASE_LEVEL } from '../../src/raft/model/level.ts';
 import { Authority } from '../../src/tls/authority.ts';
 import { Counters } from '../support/counters.ts';
 import { eventually } from '../support/eventually.ts';
@@ -33,23 +37,32 @@ const SCENARIOS = [
   { size: 3, isSecure: true },
   { size: 5, isSecure: false },
   { size: 5, isSecure: true },
-].slice(0, scaled(1, 4));
+]
+  .slice(0, scaled(1, 4))
+  .flatMap((scenario) => (['0.1.0', '0.2.0'] as const).map((release) => ({ ...scenario, release })));
 
-for (const { size, isSecure } of SCENARIOS) {
-  const name = `${size} nodes ${isSecure ? 'with' : 'without'} TLS`;
+for (const { size, isSecure, release } of SCENARIOS) {
+  const name = `${size} nodes of ${release} ${isSecure ? 'with' : 'without'} TLS`;
   it.runIf(hasReleaseHistory)(
-    `${name} are upgraded one by one under writes, and go back`,
+    `${name} are upgraded one by one under load, and go back`,
     async ({ annotate }) => {
-      const old = await loadRelease('0.1.0');
+      const old = await loadRelease(release);
       const authority = isSecure ? await Authority.create(temporaryDirectory()) : undefined;
       const flags = ['--election-timeout-ms', String(ELECTION_TIMEOUT_MS)];
       const cluster = await RealCluster.start(size, authority, { program: old.program, flags });
-      const counters = await startCounters(cluster, old);
+      const counters = Counters.startWith(
+        cluster,
+        Array.from({ length: CLIENTS }, () => connectBoth(cluster, old)).flat(),
+        PAUSE_MS,
+      );
+      await counters.more(STEPS);
+      const stopLocks = release === '0.1.0' ? undefined : await contendForLocks(cluster, old);
       const term = await newestTerm(cluster);
 
       await replaceAll(cluster, counters, THIS_PROGRAM);
       await replaceAll(cluster, counters, old.program);
       await counters.stop();
+      await stopLocks?.();
 
       const elections = (await newestTerm(cluster)) - term;
       const [gapMs, writeMs] = [counters.longestGapMs, counters.longestStepMs].map(Math.round);
@@ -83,22 +96,98 @@ it.runIf(hasReleaseHistory).each([
   expect(textOf(answer)).toContain('"blue"');
 });
 
+it.runIf(hasReleaseHistory)(
+  'a node that was found outdated stays so in 0.2.0, and after the next upgrade',
+  async () => {
+    const { program } = await loadRelease('0.2.0');
+    const cluster = await RealCluster.start(3);
+    const leader = await cluster.leader();
+    const node = present(
+      cluster.nodes.find((each) => each !== leader),
+      'a follower',
+    );
+    const readMark = () =>
+      eventually('its status', () =>
+        cluster.client.status(node.url).then(
+          ({ isOutdated }) => isOutdated,
+          () => undefined,
+        ),
+      );
+    await cluster.settle();
+    await eventually(
+      'a peer remembers it',
+      () => readFileSync(join(leader.dataDir, 'peers'), 'utf8').includes(node.id) || undefined,
+    );
+    await cluster.kill(node);
+    cluster.restartBlank(node, ['--peers', cluster.peers]);
+    await eventually('it is told', async () => (await readMark()) || undefined);
+    await eventually('it has saved that', () => existsSync(join(node.dataDir, 'outdated')) || undefined);
+    await cluster.stop(node);
+    for (const other of cluster.running()) await cluster.kill(other);
+
+    cluster.restart(node, [], program);
+    expect(await readMark()).toBe(true);
+    await cluster.stop(node);
+    cluster.restart(node);
+    expect(await readMark()).toBe(true);
+  },
+);
+
 /** Commands that write large values over each other, so that the log grows and the state does not. */
 function* bulk(): Generator<string> {
   for (let n = 0; n < BULK_COMMANDS; n++) yield `put bulk ${String(n).padEnd(BULK_BYTES, '.')}`;
 }
 
-async function startCounters(cluster: RealCluster, old: OldRelease): Promise<Counters> {
+/** A client of this version, and one of the old release. */
+function connectBoth(cluster: RealCluster, old: OldRelease): readonly RaftClient[] {
   const options = { servers: cluster.nodes.map(({ url }) => url), timeoutMs: WRITE_MS_MAX };
   const { credentials } = cluster;
   const oldCredentials = credentials && new old.library.Credentials(credentials.files);
-  const clients = Array.from({ length: CLIENTS }, () => [
+  return [
     createClient({ ...options, credentials }),
     old.library.createClient({ ...options, credentials: oldCredentials }),
-  ]);
-  const counters = Counters.startWith(cluster, clients.flat(), PAUSE_MS);
-  await counters.more(STEPS);
-  return counters;
+  ];
+}
+
+/** Each version holds a lock of its own throughout, and both take turns with a third. The result ends that, and checks it. */
+async function contendForLocks(cluster: RealCluster, old: OldRelease): Promise<() => Promise<void>> {
+  await eventually(
+    'locks are enabled',
+    async () => (await cluster.statuses()).every(({ level = 0 }) => level >= LEASE_LEVEL) || undefined,
+  );
+  const clients = connectBoth(cluster, old);
+  const options = { ttlMs: 3 * WRITE_MS_MAX };
+  const held = await Promise.all(clients.map((client, i) => client.lock(`held-${i}`, options)));
+  const tokens: number[] = [];
+  let holders = 0;
+  let isStopped = false;
+  const takeTurns = async (client: RaftClient) => {
+    while (!isStopped) {
+      const lock = await client.lock('shared', options);
+      tokens.push(lock.token);
+      expect(++holders).toBe(1);
+      await client.transaction({
+        conditions: [{ lock: 'shared', token: lock.token }],
+        changes: [{ op: 'put', key: 'holder', value: String(lock.token) }],
+      });
+      holders--;
+      await lock.release();
+    }
+  };
+  const turns = Promise.all(clients.map(takeTurns));
+  // A failure is reported when the turns are awaited.
+  turns.catch(() => {});
+  return async () => {
+    isStopped = true;
+    await turns;
+    expect(tokens.length).toBeGreaterThan(clients.length);
+    expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b));
+    expect((await cluster.client.locks('held-')).map(({ holders }) => holders[0]?.token)).toEqual(
+      held.map(({ token }) => token),
+    );
+    for (const lock of held) expect(await lock.release()).toBe(true);
+    for (const client of clients) client.close();
+  };
 }
 
 /** Replaces the program of each node, the leader's in the middle; that one is killed instead of asked to stop. */
