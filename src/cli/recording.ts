@@ -1,4 +1,5 @@
 import * as Flags from '@oclif/core/flags';
+import { localZone } from '../files/time-zone.ts';
 import { jsonIn } from '../http/json.ts';
 import { counted } from '../lib/counted.ts';
 import { RaftError } from '../lib/errors.ts';
@@ -24,7 +25,7 @@ export const recordingFile = Flags.custom<string>({
 });
 
 export function headerNow(intervalMs: number): RecordingHeader {
-  return { version: VERSION, intervalMs, utcOffsetMinutes: -new Date().getTimezoneOffset() };
+  return { version: VERSION, intervalMs, utcOffsetMinutes: localZone().offsetAt(Date.now()) / 60_000 };
 }
 
 export interface RecordingFiles {

@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import * as Args from '@oclif/core/args';
 import { loadSnapshot } from '../inspect/snapshot-file.ts';
-import { localTime } from '../inspect/time-text.ts';
+import { formatZonedTime } from '../inspect/time-text.ts';
 import { RaftError } from '../lib/errors.ts';
 import { unreadable } from '../lib/fs-errors.ts';
 import { INDEX_MAX } from '../lib/limits.ts';
@@ -10,6 +10,7 @@ import { readSnapshot } from '../logfmt/snapshot.ts';
 import type { Snapshot } from '../raft/model/snapshot.ts';
 import { wholeNumber } from './flags.ts';
 import { indexOrTimeFlag } from './log/selection.ts';
+import { describeTimeFlags } from './log/time-flag.ts';
 import { standardInput } from './standard-input.ts';
 import { requireRedirected } from './standard-streams.ts';
 import { STREAM, usage } from './values.ts';
@@ -52,6 +53,8 @@ export async function requireState(
     throw usage(`${path} has one state only. --at and --index need a directory from raft backup.`);
   }
   if (moment instanceof Date) refuseFuture(moment.getTime());
+  const understood = describeTimeFlags({ at });
+  if (understood !== undefined) note(understood);
   const { lastIndexOf, requireBackup } = await import('../operate/backup/directory.ts');
   const { indexAt, stateAt } = await import('../operate/backup/state-at.ts');
   const backup = await requireBackup(path);
@@ -66,14 +69,14 @@ export async function requireState(
 function refuseFuture(timeMs: number): void {
   // A time with seconds stands for the end of that second.
   if (timeMs < Date.now() + 1_000) return;
-  throw usage(`${localTime(timeMs)} is in the future.`, [
+  throw usage(`${formatZonedTime(timeMs)} is in the future.`, [
     'Name the day, as in --at "yesterday 23:59", or leave out --at for the last state.',
   ]);
 }
 
-/** `index 12 of 2026-12-21 14:05:00` */
+/** `index 12 of 2026-12-21 14:05:00 +01:00` */
 export function momentWords({ info: { index, timeMs } }: Snapshot): string {
-  return `index ${index}${timeMs === null ? '' : ` of ${localTime(timeMs)}`}`;
+  return `index ${index}${timeMs === null ? '' : ` of ${formatZonedTime(timeMs)}`}`;
 }
 
 /** A snapshot from a file or from standard input. Errors: `damaged`, and those of `unreadable`. */

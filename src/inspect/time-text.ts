@@ -1,3 +1,5 @@
+import { localZone } from '../files/time-zone.ts';
+
 /** A time for programs: `2026-12-21T14:05:00.000Z`. */
 export function utcTime(timeMs: number): string {
   return new Date(timeMs).toISOString();
@@ -5,15 +7,30 @@ export function utcTime(timeMs: number): string {
 
 /** A time for people, in their time zone: `2026-12-21 14:05:00`. */
 export function localTime(timeMs: number): string {
-  const date = new Date(timeMs);
-  const day = [date.getFullYear(), twoDigits(date.getMonth() + 1), twoDigits(date.getDate())].join('-');
-  return `${day} ${localClock(timeMs)}`;
+  const date = toWallClock(timeMs);
+  const day = [date.getUTCFullYear(), twoDigits(date.getUTCMonth() + 1), twoDigits(date.getUTCDate())];
+  return `${day.join('-')} ${formatClock(date)}`;
 }
 
 /** The local time of day: `14:05:00`. */
 export function localClock(timeMs: number): string {
-  const date = new Date(timeMs);
-  return [date.getHours(), date.getMinutes(), date.getSeconds()].map(twoDigits).join(':');
+  return formatClock(toWallClock(timeMs));
+}
+
+/** A local time with its zone, in a form that `--at` accepts: `2026-12-21 14:05:00 +01:00` or `2026-12-21 13:05:00 UTC`. */
+export function formatZonedTime(timeMs: number): string {
+  const offsetMs = localZone().offsetAt(timeMs);
+  const offset = `${offsetMs < 0 ? '-' : '+'}${formatClock(new Date(Math.abs(offsetMs))).replace(/:00$/, '')}`;
+  return `${localTime(timeMs)} ${offsetMs === 0 ? 'UTC' : offset}`;
+}
+
+/** A date whose UTC fields show the local time. */
+function toWallClock(timeMs: number): Date {
+  return new Date(timeMs + localZone().offsetAt(timeMs));
+}
+
+function formatClock(date: Date): string {
+  return [date.getUTCHours(), date.getUTCMinutes(), date.getUTCSeconds()].map(twoDigits).join(':');
 }
 
 function twoDigits(value: number): string {

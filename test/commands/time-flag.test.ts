@@ -1,5 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { parseTime } from '../../src/cli/log/time-flag.ts';
+import { describeTimeFlags, parseTime } from '../../src/cli/log/time-flag.ts';
+import { formatZonedTime } from '../../src/inspect/time-text.ts';
 
 afterEach(() => vi.unstubAllEnvs());
 
@@ -10,6 +11,7 @@ it.each([
   ['2026-12-21 14:05', '2026-12-21T05:05:00.000Z'],
   ['2026-12-21', '2026-12-20T15:00:00.000Z'],
   ['14:05', '2026-12-22T05:05:00.000Z'],
+  ['14:05 +01:00', '2026-12-22T13:05:00.000Z'],
   ['14:05:30', '2026-12-22T05:05:30.000Z'],
   ['90s', '2026-12-21T19:58:30.000Z'],
   ['15m', '2026-12-21T19:45:00.000Z'],
@@ -122,4 +124,51 @@ it('refuses a local time that occurs twice, and says which times it can be', () 
   );
   expect(parseTime('2026-10-25 02:30 +0100').toISOString()).toBe('2026-10-25T01:30:00.000Z');
   expect(parseTime('2026-10-25 03:30').toISOString()).toBe('2026-10-25T02:30:00.000Z');
+});
+
+it.each([
+  [':/usr/share/zoneinfo/Europe/Berlin', '2026-07-01 14:00:00', '+02:00'],
+  ['/usr/share/zoneinfo/Australia/Sydney', '2026-01-01 14:00:00', '+11:00'],
+  [':America/St_Johns', '2026-01-01 14:00:00', '-03:30'],
+  // After the last change that the file lists.
+  ['Europe/Berlin', '2050-07-01 14:00:00', '+02:00'],
+  ['EST5EDT,M3.2.0,M11.1.0', '2026-03-08 01:59:59', '-05:00'],
+  ['EST5EDT,M3.2.0,M11.1.0', '2026-03-08 03:00:00', '-04:00'],
+  ['CET-1CEST,M3.5.0,M10.5.0/3', '2026-10-25 03:00:00', '+01:00'],
+  ['AEST-10AEDT,M10.1.0,M4.1.0/3', '2026-01-01 14:00:00', '+11:00'],
+  ['AAA3BBB1,J60,300', '2028-02-29 14:00:00', '-03:00'],
+  ['AAA3BBB1,J60,300', '2028-10-26 14:00:00', '-01:00'],
+  ['<+0330>-3:30', '2026-07-01 14:00:00', '+03:30'],
+  ['UTC+3', '2026-07-01 14:00:00', '-03:00'],
+  ['', '2026-07-01 14:00:00', 'UTC'],
+])('with TZ=%s, reads and prints %s as %s', (zone, local, offset) => {
+  vi.stubEnv('TZ', zone);
+  const timeMs = Date.parse(`${local} ${offset}`);
+  expect(parseTime(local).getTime()).toBe(timeMs);
+  expect(formatZonedTime(timeMs)).toBe(`${local} ${offset}`);
+  expect(parseTime(formatZonedTime(timeMs)).getTime()).toBe(timeMs);
+});
+
+it.each([
+  ['Europe/Berlin', '2026-03-29 02:30', 'does not exist'],
+  ['EST5EDT,M3.2.0,M11.1.0', '2026-11-01 01:30', 'is ambiguous'],
+  ['Australia/Lord_Howe', '2026-04-05 01:45', 'is ambiguous'],
+  ['Europe/Berln', '2026-07-01 14:00', 'TZ=Europe/Berln is unknown'],
+  ['CET-1CEST', '2026-07-01 14:00', 'is unknown'],
+])('with TZ=%s, %s needs an offset', (zone, local, problem) => {
+  vi.stubEnv('TZ', zone);
+  expect(() => parseTime(local)).toThrow(problem);
+  expect(parseTime(`${local} UTC`).getTime()).toBe(Date.parse(`${local} UTC`));
+});
+
+it('begins a day without a midnight at its first moment', () => {
+  vi.stubEnv('TZ', 'America/Sao_Paulo');
+  expect(formatZonedTime(parseTime('2018-11-04').getTime())).toBe('2018-11-04 01:00:00 -02:00');
+});
+
+it('tells how a time was understood, except in UTC', () => {
+  const flags = { since: new Date('2026-07-01T12:00Z'), until: undefined, at: 7n };
+  expect(describeTimeFlags(flags)).toBeUndefined();
+  vi.stubEnv('TZ', 'Europe/Berlin');
+  expect(describeTimeFlags(flags)).toBe('--since is 2026-07-01 14:00:00 +02:00.');
 });

@@ -82,7 +82,7 @@ export const MAY_IMPORT: Readonly<Record<Room, readonly (Room | 'core types')[]>
   local: ['lib', 'model', 'files', 'ports', 'host', 'lock', 'tls', 'http', 'api', 'client'],
   health: ['lib', 'model', 'core', 'ports', 'tls', 'api'],
   live: ['lib', 'model', 'tls', 'http', 'client', 'health'],
-  operate: ['lib', 'model', 'core', 'ports', 'tls', 'http', 'api', 'client', 'local', 'health'],
+  operate: ['lib', 'model', 'files', 'core', 'ports', 'tls', 'http', 'api', 'client', 'local', 'health'],
   backup: ['lib', 'model', 'files', 'logfmt', 'machine', 'inspect', 'http', 'client', 'operate'],
   tui: ['lib', 'model', 'logfmt', 'systems', 'machine', 'inspect', 'health', 'operate'],
   check: ['lib', 'model', 'ports', 'client'],

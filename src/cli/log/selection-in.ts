@@ -3,13 +3,14 @@ import type { LogLocation } from '../../inspect/locate.ts';
 import { logProgress } from '../../inspect/progress.ts';
 import { Selection, type SelectionRequest } from '../../inspect/selection.ts';
 import { sourceOf } from '../../inspect/source-of.ts';
-import { localTime } from '../../inspect/time-text.ts';
+import { formatZonedTime } from '../../inspect/time-text.ts';
 import { usage } from '../values.ts';
 import { withProgressBar } from './progress.ts';
+import { describeTimeFlags } from './time-flag.ts';
 
 /**
- * The entries of a log that some flags select. If its entries have no times, `note` is told what is known about them. Errors:
- * `usage`.
+ * The entries of a log that some flags select. `note` is told how times were understood, and what is known about entries
+ * without times. Errors: `usage`.
  */
 export async function selectionIn(
   location: LogLocation,
@@ -19,6 +20,8 @@ export async function selectionIn(
   // Wrong flags are reported before the log is read.
   const selection = await Selection.of(flags);
   if (!selection.hasTimes) return selection;
+  const understood = describeTimeFlags({ since: flags.since, until: flags.until });
+  if (understood !== undefined) note(understood);
   const times = await withProgressBar('Reading times', async ({ update }) =>
     sourceOf(location).times(await logProgress(location, update)),
   );
@@ -36,8 +39,8 @@ export async function selectionIn(
 function datedWords({ from, to, afterMs, beforeMs }: DatedRange): string {
   // To whole seconds, away from the entries.
   const known = [
-    ...(afterMs === undefined ? [] : [`after ${localTime(afterMs)}`]),
-    ...(beforeMs === undefined ? [] : [`before ${localTime(beforeMs + 999)}`]),
+    ...(afterMs === undefined ? [] : [`after ${formatZonedTime(afterMs)}`]),
+    ...(beforeMs === undefined ? [] : [`before ${formatZonedTime(beforeMs + 999)}`]),
   ];
   const range = to === undefined ? `those from index ${from} on` : `index ${from} to ${to}`;
   const when = known.length === 0 ? 'may all be from that time' : `were written ${known.join(' and ')}`;

@@ -1,12 +1,13 @@
 import * as Flags from '@oclif/core/flags';
-import { localTime, utcTime } from '../../inspect/time-text.ts';
+import { localZone } from '../../files/time-zone.ts';
+import { formatZonedTime, localTime, utcTime } from '../../inspect/time-text.ts';
 import { durationMs } from '../duration.ts';
 import { usage } from '../values.ts';
 import { inIsoOrder } from './written-date.ts';
 
 const DATE_AND_TIME =
   /^(\d{4})([-/])(\d\d)\2(\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)?(?: ?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?(?: [A-Z]{3,5})?))?)?$/;
-const TIME_OF_DAY = /^\d\d:\d\d(:\d\d([.,]\d+)?)?$/;
+const TIME_OF_DAY = /^\d\d:\d\d/;
 
 /** Seconds since 1970, with a fraction or as milliseconds, microseconds or nanoseconds. */
 const UNIX_TIME = /^@?(\d{10})(?:\.(\d+)|(\d{3}|\d{6}|\d{9}))?$/;
@@ -14,7 +15,9 @@ const UNIX_TIME = /^@?(\d{10})(?:\.(\d+)|(\d{3}|\d{6}|\d{9}))?$/;
 /** The name of a time zone other than UTC. CST is one in America, in China and in Cuba. */
 const ZONE_NAME = /:\d\d(?:[.,]\d+)? (?!UTC|GMT|AM|PM)([A-Z]{2,5})(?: \d{4})?$/;
 
-const HOUR_MS = 3_600_000;
+const DAY_MS = 86_400_000;
+
+const USE_OFFSET = 'Use an offset, such as +01:00, or UTC.';
 
 export const timeFlag = (description: string, { isEnd = false } = {}) =>
   Flags.custom<Date>({
@@ -37,10 +40,7 @@ export function parseTime(text: string, { nowMs = Date.now(), what = 'a time', i
   const time = new Date(timeMs);
   if (!Number.isNaN(time.getTime())) return time;
   const [, zone] = ZONE_NAME.exec(given) ?? [];
-  if (zone !== undefined)
-    throw usage(`The time zone ${zone} in "${text}" is ambiguous.`, [
-      'Use an offset, such as +01:00, or UTC.',
-    ]);
+  if (zone !== undefined) throw usage(`The time zone ${zone} in "${text}" is ambiguous.`, [USE_OFFSET]);
   throw usage(`Expected ${what}, such as 2026-12-21T14:05:00Z, 14:05 or 15m (ago), not "${text}".`);
 }
 
@@ -53,13 +53,21 @@ export function timeNear(text: string, nearMs = Date.now()): number {
   return parseTime(text, { what: 'an index or a time', ...(isOfDay ? { nowMs: nearMs } : {}) }).getTime();
 }
 
+/** Tells how the times in flags were understood, so that a wrong zone is noticed. Undefined without one, and in UTC. */
+export function describeTimeFlags(flags: Readonly<Record<string, unknown>>): string | undefined {
+  const clauses = Object.entries(flags).flatMap(([name, value]) =>
+    value instanceof Date && localZone().offsetAt(value.getTime()) !== 0
+      ? `--${name} is ${formatZonedTime(value.getTime())}`
+      : [],
+  );
+  return clauses.length === 0 ? undefined : `${clauses.join(', and ')}.`;
+}
+
 /** Replaces `today` and `yesterday` by the date, and adds it to a time of day. */
 function withDate(text: string, nowMs: number): string {
-  const dateOf = (timeMs: number) => localTime(timeMs).replace(/ .*/, '');
-  const today = dateOf(nowMs);
+  const today = localTime(nowMs).replace(/ .*/, '');
   if (TIME_OF_DAY.test(text)) return `${today} ${text}`;
-  // A day can have 23 or 25 hours, so count from noon.
-  const yesterday = dateOf(Date.parse(`${today}T12:00`) - 24 * HOUR_MS);
+  const yesterday = utcTime(Date.parse(today) - DAY_MS).replace(/T.*/, '');
   return text.replace(/^today\b/, today).replace(/^yesterday\b/, yesterday);
 }
 
@@ -77,11 +85,10 @@ function timeMsOf(text: string, isEnd: boolean): number {
   // JavaScript takes 30 February as 2 March.
   const midnight = new Date(`${date}T00:00Z`);
   if (Number.isNaN(midnight.getTime()) || !utcTime(midnight.getTime()).startsWith(date)) return Number.NaN;
-  // Without a time of day, JavaScript would take the date as UTC.
   const timeMs =
     Date.parse(`${date}T${clock ?? '00:00'}:${second ?? '00'}${isoZone(zone)}`) + millisecondsIn(fraction);
-  if (clock !== undefined && zone === undefined) refuseRepeated(text, timeMs);
-  return timeMs;
+  if (zone !== undefined || Number.isNaN(timeMs)) return timeMs;
+  return resolveLocalTime(text, timeMs, { isStartOfDay: clock === undefined });
 }
 
 /** The milliseconds in the digits after a decimal point. */
@@ -90,17 +97,27 @@ function millisecondsIn(fraction: string): number {
 }
 
 /** `+01:00` for `+0100`, `+01` and `+0100 CET`. */
-function isoZone(zone = ''): string {
+function isoZone(zone = 'Z'): string {
   const [, hours, minutes = '00'] = /^([+-]\d\d):?(\d\d)?/.exec(zone) ?? [];
-  if (hours !== undefined) return `${hours}:${minutes}`;
-  return zone === '' ? '' : 'Z';
+  return hours === undefined ? 'Z' : `${hours}:${minutes}`;
 }
 
-/** When clocks are set back, an hour has the same local times as the one before. */
-function refuseRepeated(text: string, timeMs: number): void {
-  const laterMs = timeMs + HOUR_MS;
-  if (Number.isNaN(timeMs) || localTime(timeMs) !== localTime(laterMs)) return;
-  throw usage(`"${text}" is ambiguous, because the clocks were set back during this hour.`, [
-    `Use ${utcTime(timeMs)} or ${utcTime(laterMs)}.`,
-  ]);
+/** The time at which local clocks show what UTC clocks show at `wallMs`. Errors: `usage` unless there is exactly one. */
+function resolveLocalTime(text: string, wallMs: number, { isStartOfDay }: { isStartOfDay: boolean }): number {
+  const { offsetAt, isKnown } = localZone();
+  if (!isKnown)
+    throw usage(`"${text}" is a local time, but the time zone TZ=${process.env.TZ} is unknown.`, [
+      USE_OFFSET,
+    ]);
+  // These differ only near a change of the clocks.
+  const [oldMs, newMs] = [wallMs - offsetAt(wallMs - DAY_MS), wallMs - offsetAt(wallMs + DAY_MS)];
+  const [firstMs, secondMs] = [...new Set([oldMs, newMs])].filter((ms) => ms + offsetAt(ms) === wallMs);
+  // A day also begins if its midnight is skipped or repeated.
+  if (isStartOfDay) return firstMs ?? oldMs;
+  if (firstMs !== undefined && secondMs === undefined) return firstMs;
+  const problem =
+    firstMs === undefined
+      ? 'does not exist, because the clocks were set forward'
+      : 'is ambiguous, because the clocks were set back';
+  throw usage(`"${text}" ${problem} during this hour.`, [`Use ${utcTime(oldMs)} or ${utcTime(newMs)}.`]);
 }

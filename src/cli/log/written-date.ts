@@ -31,8 +31,9 @@ function dateOf(year: string, month: string, day: string): string {
 
 /** Syslog leaves out the year. Logs are of the past, so a later date than tomorrow is one of last year. */
 function yearOf(month: string, day: string, nowMs: number): string {
-  const year = localTime(nowMs).slice(0, 4);
-  const isAhead = Date.parse(`${dateOf(year, month, day)}T00:00`) > nowMs + DAY_MS;
+  const today = localTime(nowMs).replace(/ .*/, '');
+  const year = today.slice(0, 4);
+  const isAhead = Date.parse(dateOf(year, month, day)) > Date.parse(today) + DAY_MS;
   return String(Number(year) - Number(isAhead));
 }
 

@@ -6,6 +6,7 @@ import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { indexOrTimeFlag } from '../../cli/log/selection.ts';
+import { describeTimeFlags } from '../../cli/log/time-flag.ts';
 import { prose } from '../../cli/prose.ts';
 import { usage } from '../../cli/values.ts';
 import { keysInFile } from '../../inspect/foreign/state-file.ts';
@@ -78,6 +79,7 @@ command is read-only and works while a node is writing.`;
   async #replay(log: string, { at, dir }: StateFlags, isWanted: (key: string) => boolean) {
     const { location, writer } = await findLog(log, dir, (text) => this.note(text));
     await requireLog(location);
+    this.noteIf(describeTimeFlags({ at }));
     const source = sourceOf(location);
     const committed = await source.committedThrough();
     const state = await withProgressBar('Replaying', async ({ update }) =>

@@ -1,4 +1,4 @@
-import { localTime } from '../../inspect/time-text.ts';
+import { formatZonedTime } from '../../inspect/time-text.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { shellWord } from '../../lib/shell-word.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
@@ -50,7 +50,7 @@ export async function stateAt(backup: Backup, index: number): Promise<Snapshot> 
 export async function indexAt(backup: Backup, timeMs: number): Promise<number> {
   const { found, damage } = await search(backup, timeMs);
   const [index, ...others] = found;
-  if (index === undefined) throw damage ?? notCovered(backup, `at ${localTime(timeMs)}`);
+  if (index === undefined) throw damage ?? notCovered(backup, `at ${formatZonedTime(timeMs)}`);
   if (others.length === 0) return index;
   throw new RaftError(
     'usage',

@@ -1,4 +1,5 @@
 import { createReadStream } from 'node:fs';
+import { localZone } from '../../files/time-zone.ts';
 import { jsonIn } from '../../http/json.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { unreadable } from '../../lib/fs-errors.ts';
@@ -75,6 +76,6 @@ function headerFor(overviews: readonly ClusterOverview[]): RecordingHeader {
   return {
     intervalMs: Math.max(usual, 1),
     version: first?.nodes.find(({ version }) => version !== null)?.version ?? 'unknown',
-    utcOffsetMinutes: -new Date(first?.atMs ?? 0).getTimezoneOffset(),
+    utcOffsetMinutes: localZone().offsetAt(first?.atMs ?? 0) / 60_000,
   };
 }
