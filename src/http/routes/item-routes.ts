@@ -26,6 +26,14 @@ const NOT_FOUND = 404;
 const PRECONDITION_FAILED = 412;
 const NOT_MODIFIED = 304;
 
+/**
+ * Query parameters, in lower case, that are a condition or an expiry in Consul, etcd or a transaction. A write that ignored
+ * one would do more than its sender means. Others are ignored, such as Consul's `token` and `dc`.
+ */
+const CONDITION_PARAMETER =
+  /^(cas|acquire|release|prev(exist|value|index)|conditions|value|index|exists|lock|if(-(index|exists|absent|lock))?)$/;
+const EXPIRY_PARAMETER = /^(ttl|ttlms|lease|ignore_lease)$/;
+
 /** `/kv/KEY`: items as resources of the web, with their index as the entity tag. `/kv/` lists them. */
 export function itemRoutes(store: ItemStore): readonly Route[] {
   const path = PATHS.items;
@@ -91,6 +99,7 @@ async function list(store: ItemStore, request: RouteRequest): Promise<RouteRespo
 /** Writes an item, or deletes it if the value is null. */
 async function write(store: ItemStore, request: RouteRequest, value: string | null): Promise<RouteResponse> {
   const key = keyIn(request);
+  refuseUnsupportedParameters(request.query);
   const condition = conditionIn(request.headers);
   if (condition.type === 'never') return otherVersion(key, undefined);
   const { index, answer } = await store.command(request, commandFor(key, value, condition));
@@ -100,6 +109,19 @@ async function write(store: ItemStore, request: RouteRequest, value: string | nu
   if (!isDone) return otherVersion(key, numberIn(answer, 'index'));
   const written = jsonResponse(200, { index });
   return value === null ? written : { ...written, headers: { etag: tagOf(index) } };
+}
+
+function refuseUnsupportedParameters(query: URLSearchParams): void {
+  for (const name of query.keys()) {
+    const isCondition = CONDITION_PARAMETER.test(name.toLowerCase());
+    if (!isCondition && !EXPIRY_PARAMETER.test(name.toLowerCase())) continue;
+    const advice = isCondition
+      ? `For a condition, send If-Match: "INDEX" or If-None-Match: *, or a transaction to ${PATHS.command}.`
+      : `For an expiry, send a transaction with "ttlMs" or "lease" to ${PATHS.command}.`;
+    throw new RaftError('bad-request', `The parameter "${name}" is not supported. Nothing was changed.`, {
+      suggestions: [advice],
+    });
+  }
 }
 
 function commandFor(key: string, value: string | null, condition: Condition): object {

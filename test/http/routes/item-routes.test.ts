@@ -136,3 +136,21 @@ describe('an item of the store', () => {
     expect(errorIn(await ask('GET', '/kv/?limit=many'))).toEqual([400, 'bad-request']);
   });
 });
+
+describe('a parameter of a write', () => {
+  it('is refused if it is a condition or an expiry elsewhere', async () => {
+    const ask = await startStore();
+    await ask('PUT', '/kv/color', 'blue');
+    for (const query of ['cas=0', 'acquire=s', 'prevExist=false', 'dc=a&TTL=1', 'ttlMs=1', '%6cease']) {
+      expect(errorIn(await ask('PUT', `/kv/color?${query}`, 'red'))).toEqual([400, 'bad-request']);
+      expect(errorIn(await ask('DELETE', `/kv/color?${query}`))).toEqual([400, 'bad-request']);
+    }
+    expect(await ask('GET', '/kv/color?index=1')).toEqual([200, '"1"', 'blue']);
+  });
+
+  it('is ignored otherwise', async () => {
+    const ask = await startStore();
+    const [status] = await ask('PUT', '/kv/color?dc=a&token=t&flags=1&cascade=1&_=7', 'blue');
+    expect(status).toBe(200);
+  });
+});

@@ -76,6 +76,8 @@ const COMMAND = {
   errors: WRITE,
 };
 
+const BAD_WRITE = '`bad-request`, also for a condition or an expiry in the query, such as `cas` or `ttl`.';
+
 /** All requests but those between nodes. A parameter at the end of a path takes the rest of it. */
 export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'GET /kv': {
@@ -114,7 +116,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     answer: json(written),
     answerHeaders: ['ETag'],
     errors: WRITE,
-    statuses: { 412: 'The condition does not hold. Nothing was written.' },
+    statuses: { 400: BAD_WRITE, 412: 'The condition does not hold. Nothing was written.' },
   },
   'DELETE /kv/{key}': {
     id: 'deleteItem',
@@ -123,7 +125,11 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     parameters: [KEY, IF_MATCH, ...SESSION],
     answer: json(written),
     errors: WRITE,
-    statuses: { 404: 'There is no such key.', 412: 'The condition does not hold. Nothing was deleted.' },
+    statuses: {
+      400: BAD_WRITE,
+      404: 'There is no such key.',
+      412: 'The condition does not hold. Nothing was deleted.',
+    },
   },
   'POST /raft/command': {
     ...COMMAND,
