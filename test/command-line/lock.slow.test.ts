@@ -123,6 +123,22 @@ describe('raft lock', () => {
   });
 });
 
+it('an interrupted job leaves the nodes that it has started running', async () => {
+  await using started = await TestCluster.create();
+  // The shell stays the parent of one process that is marked as a node is, like `cluster restart` while it runs.
+  const script = `"$0" "$1" cluster up -n 1 --base-port 0 --detach --dir "$2" >&2
+    RAFT_LOCK_JOB=none sh -c 'echo $$ is detached; exec sleep 100 >&- 2>&-' & wait`;
+  const job = lock('nodes', 'sh', '-c', script, process.execPath, THIS_PROGRAM, started.dir);
+  const child = Number.parseInt(await job.line(/ is detached/), 10);
+  onTestFinished(() => void process.kill(child, 'SIGKILL'));
+
+  job.child.kill('SIGTERM');
+  await job.ended;
+
+  expect((await started.process('node1')).state).toBe('running');
+  expect(areGone([child])).toBe(false);
+});
+
 it('a transaction is one entry for watches and for the log tools', async () => {
   await cluster.do('kv put guard yes');
   const input = '\ufeff{"changes":[{"op":"put","key":"t/a=b","value":"1"}]}\r\n';

@@ -1,8 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-
-/** A command of `raft lock` and all that it starts inherit this variable, with the marks of the jobs that they are part of. */
-export const JOB_VARIABLE = 'RAFT_LOCK_JOB';
+import { JOB_VARIABLE, NO_JOB } from '../../operate/local/names.ts';
 
 const POLL_MS = 20;
 
@@ -10,8 +8,9 @@ const POLL_MS = 20;
 const STAT = { state: 0, parent: 1, group: 2, foregroundGroup: 5 } as const;
 
 /**
- * A command and the processes that it has started. They are found by their parents and by a mark in their environment. Node
- * can only give them a process group together with a new session, in which `sudo` and `ssh` could not ask for a password.
+ * A command and the processes that it has started, except detached nodes of a local cluster. They are found by their parents
+ * and by a mark in their environment. Node can only give them a process group together with a new session, in which `sudo`
+ * and `ssh` could not ask for a password.
  */
 export class Job {
   readonly #mark: string;
@@ -49,6 +48,8 @@ export class Job {
     const running = processes();
     for (const { pid } of running) if (readProc(pid, 'environ').includes(this.#mark)) pids.add(pid);
     for (const known of pids) for (const { pid, parent } of running) if (parent === known) pids.add(pid);
+    // Between fork and exec, a detached node still has the environment of its parent, so it may have been added before.
+    for (const pid of pids) if (isDetached(pid)) pids.delete(pid);
     return this.known();
   }
 
@@ -70,6 +71,10 @@ function processes(): readonly { readonly pid: number; readonly parent: number }
   const pids =
     readProc(process.pid, 'stat') === '' ? [] : readdirSync('/proc').map(Number).filter(Number.isInteger);
   return pids.map((pid) => ({ pid, parent: Number(statOf(pid)[STAT.parent]) }));
+}
+
+function isDetached(pid: number): boolean {
+  return readProc(pid, 'environ').split('\0').includes(`${JOB_VARIABLE}=${NO_JOB}`);
 }
 
 function statOf(pid: number): readonly string[] {

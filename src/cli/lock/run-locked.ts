@@ -4,9 +4,10 @@ import { once } from 'node:events';
 import type { Lock } from '../../client/coordination/types.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { isForbidden, isMissing, reasonOf } from '../../lib/fs-errors.ts';
+import { JOB_VARIABLE } from '../../operate/local/names.ts';
 import { userEnvironment } from '../environment.ts';
 import { Guard, ORDER_MS } from './guard.ts';
-import { isInForeground, JOB_VARIABLE, Job } from './job.ts';
+import { isInForeground, Job } from './job.ts';
 
 const PASSED_SIGNALS = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const;
 

@@ -9,14 +9,14 @@ import { isForbidden, reasonOf } from '../../lib/fs-errors.ts';
 import { shellWord } from '../../lib/shell-word.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { certificateOf, isSecure } from './cluster-tls.ts';
-import { NETWORK_FILE } from './names.ts';
+import { JOB_VARIABLE, NETWORK_FILE, NO_JOB } from './names.ts';
 import { STOP_GRACE_MS } from './stop-nodes.ts';
 
 /** How a node's process relates to the command that starts it. */
 export type Attachment =
   /** It ignores Ctrl-C, and stops when that command ends, even by SIGKILL. */
   | 'supervised'
-  /** It keeps running when that command ends. */
+  /** It keeps running when that command ends, and when `raft lock` stops that command. */
   | 'detached';
 
 /** Either the exit code or the signal is defined. */
@@ -92,6 +92,7 @@ function launch(
     reject: false,
     cleanup: false,
     detached: attachment === 'detached',
+    env: attachment === 'detached' ? { [JOB_VARIABLE]: NO_JOB } : {},
   });
   if (attachment === 'detached') {
     subprocess.stdin.destroy();

@@ -13,6 +13,12 @@ export const NETWORK_FILE = 'network.json';
 /** The certificates of its nodes and commands, if it uses TLS. */
 export const TLS_DIR = 'tls';
 
+/** A command of `raft lock` and all that it starts inherit this variable, with the marks of the jobs that they are part of. */
+export const JOB_VARIABLE = 'RAFT_LOCK_JOB';
+
+/** The value of `JOB_VARIABLE` for a process that is not part of a job, even if its parent is. */
+export const NO_JOB = 'none';
+
 /** How the user runs this program: `raft`, or `npx raft` if it may not be on the PATH. */
 function programName(): string {
   const { npm_lifecycle_event: event, npm_lifecycle_script: script } = process.env;
