@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { utf8 } from '../../src/lib/bytes.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
@@ -7,6 +7,7 @@ import type { SnapshotInfo } from '../../src/raft/model/snapshot.ts';
 import type { Disk } from '../../src/raft/storage/disk.ts';
 import type { OpenedStorage } from '../../src/raft/storage/open-storage.ts';
 import { FakeDisk } from '../../src/testing/sim/disk.ts';
+import { latch } from '../support/latch.ts';
 import { seeds } from '../support/scale.ts';
 import { DISKS, open } from './directories.ts';
 import { entriesOf, hardStateOf } from './workload.ts';
@@ -80,6 +81,35 @@ describe.each(DISKS)('a log $name', ({ make }) => {
         'begins with entry 19, and no intact snapshot has the entries before it',
       ),
     });
+  });
+
+  it.each([
+    ['a snapshot', { hardState: hardStateOf(3), snapshot: snapshotAt(100, 3) }],
+    ['a truncation', { truncateFrom: logIndex(3) }],
+    ['a compaction', { compactThrough: logIndex(25) }],
+  ])('does not take the files that %s deletes for lost', async (_, change) => {
+    const disk = await make();
+    const opened = await withLog(disk);
+    await receive(opened, snapshotAt(100, 3), 'state 100');
+    const checks: unknown[] = [];
+    const unlink = disk.unlink.bind(disk);
+    vi.spyOn(disk, 'unlink').mockImplementation(async (path) => {
+      checks.push(opened.store.isFindable?.());
+      await unlink(path);
+      checks.push(opened.store.isFindable?.());
+      await disk.list('log');
+    });
+    const list = disk.list.bind(disk);
+    const changed = latch();
+    // This check lists the files only after the change.
+    vi.spyOn(disk, 'list').mockImplementationOnce((path) => changed.opened.then(() => list(path)));
+    checks.push(opened.store.isFindable?.());
+
+    await opened.store.persist({ ...change, entries: [] });
+    changed.open();
+
+    expect(new Set(await Promise.all(checks))).toEqual(new Set([true]));
+    await opened.store.close();
   });
 
   it("makes room for a leader's snapshot, and continues after it", async () => {

@@ -164,11 +164,16 @@ export class SegmentedLog {
 
   /** Whether the files of the log are where the next start looks for them. */
   async isFindable(): Promise<boolean> {
-    const names = await this.#disk.list(LOG_DIRECTORY);
-    // Those that were closed or deleted meanwhile are right in the list from before.
-    const isMissing = ({ firstIndex }: Segment) =>
-      !names.some((name) => parseSegmentName(name) === firstIndex);
-    return !this.#closed.some(isMissing) && (await this.#open.isNamed());
+    for (;;) {
+      const [open, removals] = [this.#open, this.#removals];
+      await this.#installing;
+      const closed = [...this.#closed];
+      const found = new Set((await this.#disk.list(LOG_DIRECTORY)).map(parseSegmentName));
+      if (closed.every(({ firstIndex }) => found.has(firstIndex)) && (await this.#open.isNamed()))
+        return true;
+      // If the log has deleted files itself during the check, that is not a loss, so check again.
+      if (open === this.#open && removals === this.#removals) return false;
+    }
   }
 
   /** Closes the files. `cleanly` also trims preallocated space. */
