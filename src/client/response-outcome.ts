@@ -129,6 +129,11 @@ export function queryOutcome(server: string, exchange: Exchange): Outcome<Uint8A
   if (status === 200) return { type: 'done', value: body };
   const error = errorIn(body);
   if (error === undefined) throw noNode(server, status);
+  return retryOrThrow(error);
+}
+
+/** For the error of a read. Throws it if another try would fail in the same way. */
+export function retryOrThrow(error: RaftError): Outcome<never> {
   if (CERTAINLY_NOT_DONE.has(error.code) || error.code === 'outcome-unknown') return { type: 'again', error };
   throw error;
 }

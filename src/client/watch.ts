@@ -7,11 +7,12 @@ import { PATHS } from '../http/paths.ts';
 import { present } from '../lib/assert.ts';
 import { utf8 } from '../lib/bytes.ts';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
-import { WATCH_SILENCE_MS, WATCH_STALE_MS } from '../lib/limits.ts';
+import { WATCH_HEARTBEAT_MS, WATCH_SILENCE_MS, WATCH_STALE_MS } from '../lib/limits.ts';
 import { giveUpError } from './deadline.ts';
 import { openStream, type StreamResponse } from './line-stream.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
 import { allDown, noNode, unreachable } from './response-outcome.ts';
+import { askStatus, membersIn } from './survey.ts';
 
 export type WatchTarget =
   | { readonly key: string; readonly prefix?: never }
@@ -107,7 +108,7 @@ class ClusterWatch {
   /** The leader's URL, from a node that was left. */
   #hint: string | undefined;
   #rounds = 0;
-  /** The members' URLs, from the last heartbeat. */
+  /** The members' URLs, from the last heartbeat or a status. */
   #members: readonly string[] = [];
 
   constructor(client: WatchClient, options: WatchOptions) {
@@ -125,8 +126,15 @@ class ClusterWatch {
       const server = this.#chooseServer();
       const leaving = yield* this.#follow(server);
       if (this.#signal.aborted) return;
+      if (leaving.error.code === 'no-leader' && this.#members.length === 0) await this.#askForMembers(server);
       await this.#leave(leaving);
     }
+  }
+
+  /** A node that is cut off refuses a new watch, so it sends no heartbeat with the members. */
+  async #askForMembers(server: string): Promise<void> {
+    const limits = { timeoutMs: WATCH_HEARTBEAT_MS, signal: this.#signal };
+    this.#members = membersIn([await askStatus(this.#client.agents, server, limits)]) ?? [];
   }
 
   #chooseServer(): string {
@@ -137,7 +145,7 @@ class ClusterWatch {
     return servers[this.#position++ % servers.length] ?? '';
   }
 
-  /** The user's servers. If all of them have failed, also the members from the last heartbeat. */
+  /** The user's servers. If all of them have failed, also the members. */
   #servers(): readonly string[] {
     const { servers } = this.#client;
     return this.#rounds === 0 ? servers : [...new Set([...servers, ...this.#members])];

@@ -8,7 +8,7 @@ import { writeNewFile } from '../../cli/new-file.ts';
 import { prose } from '../../cli/prose.ts';
 import { refuseTerminal } from '../../cli/standard-streams.ts';
 import { STREAM, usage } from '../../cli/values.ts';
-import { fetchSnapshot } from '../../client/fetch-snapshot.ts';
+import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
 import { inspectSnapshot } from '../../inspect/snapshot-file.ts';
 import { present } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
@@ -45,7 +45,7 @@ writes continue meanwhile. The command checks the file before it reports success
         throw usage('--json and - both need standard output.', ['Save to a FILE, or leave out --json.']);
     }
     const found = await findCluster(flags);
-    const pieces = fetchSnapshot(found.servers, found, flags.timeout ?? CLIENT_TIMEOUT_MS);
+    const pieces = fetchClusterSnapshot(found.servers, found, flags.timeout ?? CLIENT_TIMEOUT_MS);
     if (isStream) return this.#pass(pieces);
     let info: SnapshotInfo | undefined;
     await writeNewFile(args.file, pieces, async (temporary) => {
