@@ -1,4 +1,14 @@
-import { closeSync, createReadStream, openSync, ReadStream, readlinkSync, readSync } from 'node:fs';
+import {
+  closeSync,
+  createReadStream,
+  existsSync,
+  fstatSync,
+  openSync,
+  ReadStream,
+  readFileSync,
+  readlinkSync,
+  readSync,
+} from 'node:fs';
 import { concatBytes, EMPTY_BYTES, startsWith, utf8 } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
 import { unreadable } from '../lib/fs-errors.ts';
@@ -42,6 +52,33 @@ async function readAll(stream: AsyncIterable<unknown>, what: string): Promise<Ui
     chunks.push(chunk);
   }
   return Buffer.concat(chunks);
+}
+
+/** Whether standard input is a pipe, whose content cannot be seen without consuming it. */
+export function isInputPiped(): boolean {
+  return fstatSync(0).isFIFO();
+}
+
+/**
+ * The beginning of standard input as text, without consuming it. Empty unless it is a file that nobody has read from: the
+ * rest of a file belongs to its reader, such as a `while read` loop.
+ */
+export function peekAtInput(): string {
+  try {
+    if (!fstatSync(0).isFile() || isInputPartlyRead()) return '';
+    const buffer = new Uint8Array(COMMAND_BYTES_MAX);
+    const head = buffer.subarray(0, readSync(0, buffer, { position: 0 }));
+    return new TextDecoder(encodingOf(head)).decode(head);
+  } catch {
+    // It is open for writing only, as under nohup.
+    return '';
+  }
+}
+
+/** Only Linux tells the position in a file. */
+function isInputPartlyRead(): boolean {
+  const info = '/proc/self/fdinfo/0';
+  return existsSync(info) && !/^pos:\s*0$/m.test(readFileSync(info, 'latin1'));
 }
 
 /** How much of a file is read before its first line is used, in bytes. */

@@ -5,6 +5,7 @@ import { INDEX_MAX } from '../lib/limits.ts';
 import { savedTextOf } from '../lib/saved-text.ts';
 import { parseTxn } from '../raft/machine/txn-command.ts';
 import type { Condition, Transaction, Write } from '../raft/model/transaction.ts';
+import { peekAtInput } from './standard-input.ts';
 import { parseWholeNumber, usage } from './values.ts';
 
 const REPEATED = { multiple: true, multipleNonGreedy: true } as const;
@@ -44,6 +45,17 @@ export function transactionIn(bytes: Uint8Array): Transaction {
   if (parsed?.ok === true) return parsed.command;
   throw usage(`Invalid transaction: ${parsed?.problem.message ?? 'it is not an object in JSON'}.`, [
     'For example: {"conditions":[{"key":"a","value":"1"}],"changes":[{"op":"put","key":"a","value":"2"}]}',
+  ]);
+}
+
+/** A transaction in JSON, even an invalid one, or a first line that `etcdctl txn` takes as a comparison or a request. */
+const TRANSACTION_START = /^\s*(\{.*"(changes|conditions)"\s*:|[a-z]+\(".*?"\) *[=<>!])|^\r?\n(put|del) /s;
+
+/** Errors: `usage` if a transaction was redirected to a command that does not read it. */
+export function refuseUnreadTransaction(): void {
+  if (!TRANSACTION_START.test(peekAtInput())) return;
+  throw usage('Standard input has a transaction, but is read only with "-". Nothing was changed.', [
+    'raft kv txn -   # reads a transaction in JSON, and adds the flags to it',
   ]);
 }
 

@@ -6,16 +6,17 @@ import { withClient } from '../../cli/find-cluster.ts';
 import { leaseTime, serverFlags, timeoutFlags } from '../../cli/flags.ts';
 import { transact } from '../../cli/kv.ts';
 import { prose } from '../../cli/prose.ts';
-import { fileContent, readStandardInput } from '../../cli/standard-input.ts';
-import { transactionFlags, transactionIn } from '../../cli/transaction-flags.ts';
-import { STREAM, usage } from '../../cli/values.ts';
+import { fileContent, isInputPiped } from '../../cli/standard-input.ts';
+import { refuseUnreadTransaction, transactionFlags, transactionIn } from '../../cli/transaction-flags.ts';
+import { usage } from '../../cli/values.ts';
 
 export class KvTxn extends BaseCommand {
   static override summary = 'Change several keys at once, if all conditions hold.';
 
   static override description =
     prose`All changes take effect in one log entry, or none does. The exit code is 3 if a condition does not hold. Each flag for a
-condition or a change can be repeated. For keys that contain "=", give the transaction as JSON.`;
+condition or a change can be repeated. For keys that contain "=", give the transaction as JSON. Standard input
+is read only if FILE is -.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> --if ann=10 --if bob=0 --put ann=7 --put bob=3',
@@ -45,10 +46,8 @@ condition or a change can be repeated. For keys that contain "=", give the trans
     } = await this.parse(KvTxn);
     if (file?.includes('=') && !existsSync(file))
       throw usage(`"${file}" needs a flag of its own, such as --put.`);
-    const given =
-      file === undefined
-        ? undefined
-        : transactionIn(await (file === STREAM ? readStandardInput() : fileContent(file)));
+    if (file === undefined) refuseUnreadTransaction();
+    const given = file === undefined ? undefined : transactionIn(await fileContent(file));
     const conditions = [
       given?.conditions,
       flags.if,
@@ -60,10 +59,16 @@ condition or a change can be repeated. For keys that contain "=", give the trans
     const changes = [given?.changes, flags.put, flags.delete].flatMap((each) => each ?? []);
     if (conditions.length + changes.length === 0)
       throw usage('Give --put, --delete or a condition.', [SEE_HELP]);
+    if (file === undefined && isInputPiped())
+      this.note('Standard input is not read. To read a transaction from it, add "-".');
     const transaction = { conditions, changes, ttlMs: flags.ttl ?? given?.ttlMs, lease: given?.lease };
     const { index } = await this.whileSent(() =>
       withClient(flags, (client) => transact(client, transaction)),
     );
-    this.printResult({ index }, () => `The transaction was applied at index ${index}`);
+    this.printResult({ index }, () =>
+      changes.length === 0
+        ? `All conditions hold at index ${index}. Nothing was changed.`
+        : `The transaction was applied at index ${index}`,
+    );
   }
 }
