@@ -5,15 +5,23 @@ import { clusterNamed } from '../../cli/backup/arguments.ts';
 import { differenceLine } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { SEE_HELP } from '../../cli/failure.ts';
-import { withClient } from '../../cli/find-cluster.ts';
+import { findCluster } from '../../cli/find-cluster.ts';
 import { directory, serverFlags, timeoutFlags } from '../../cli/flags.ts';
 import { certificateCommands, startCommand } from '../../cli/node/start.ts';
 import { prose } from '../../cli/prose.ts';
 import { momentFlags, momentWords, requireState, snapshotArgument } from '../../cli/snapshot-argument.ts';
 import { parsePeers, usage } from '../../cli/values.ts';
+import { createClient } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { counted } from '../../lib/counted.ts';
-import { compareKeys, restoringTransaction, writeKeysBack } from '../../operate/backup/restore-keys.ts';
+import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import {
+  compareKeys,
+  fetchLiveState,
+  type KeyComparison,
+  restoringTransaction,
+  writeKeysBack,
+} from '../../operate/backup/restore-keys.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 
@@ -27,7 +35,8 @@ its own, so nodes of the old one are refused, even if they still run. For a clus
 <%= config.bin %> cluster up --restore.
 
 With --prefix and --to, it shows how these keys differ, and makes them as they were: it also deletes newer ones. This is one
-transaction, which fails with exit code 3 if one of its keys changes meanwhile. Keys with a lease are left alone.`;
+transaction, which fails with exit code 3 if one of its keys changes meanwhile. Keys with a lease are left alone. An
+empty prefix and the backup of another cluster get a warning with the number of keys to delete.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> backup.snapshot --output ./restored ' +
@@ -76,16 +85,28 @@ transaction, which fails with exit code 3 if one of its keys changes meanwhile. 
       ]);
     const cluster = clusterNamed(to, flags.tls);
     this.foundBy(cluster);
-    await withClient({ ...cluster, timeout: flags.timeout }, async (client) =>
-      this.#writeBack(client, await state(), prefix, flags['dry-run']),
-    );
+    const found = await findCluster(cluster);
+    const saved = await state();
+    const timeoutMs = flags.timeout ?? CLIENT_TIMEOUT_MS;
+    const live = await fetchLiveState(found, timeoutMs);
+    const comparison = compareKeys(saved, live, prefix);
+    const { servers, credentials } = found;
+    // The conditions of the transaction are indexes of the cluster that was compared.
+    const client = createClient({ servers, credentials, clusterId: live.info.clusterId, timeoutMs });
+    await this.#writeBack(client, saved, comparison, flags).finally(() => client.close());
   }
 
-  async #writeBack(client: RaftClient, snapshot: Snapshot, prefix: string, isDryRun: boolean): Promise<void> {
-    const { changes, leased, hasKeys } = await compareKeys(client, snapshot, prefix);
+  async #writeBack(
+    client: RaftClient,
+    snapshot: Snapshot,
+    comparison: KeyComparison,
+    { prefix, 'dry-run': isDryRun }: { readonly prefix: string | undefined; readonly 'dry-run': boolean },
+  ): Promise<void> {
+    const { changes, leased, hasKeys } = comparison;
     this.continueWithoutOutput();
     for (const change of changes) this.print(differenceLine(change));
     if (leased.length > 0) this.print(`Left alone: ${counted(leased.length, 'key')} with a lease.`);
+    this.noteIf(formatWarning(comparison, prefix === ''));
     const transaction = restoringTransaction(changes);
     const written =
       isDryRun || changes.length === 0
@@ -128,4 +149,18 @@ transaction, which fails with exit code 3 if one of its keys changes meanwhile. 
       ),
     );
   }
+}
+
+/** An unset shell variable as the prefix, or the wrong backup, can delete most keys of a cluster. */
+function formatWarning(
+  { changes, isOtherCluster }: KeyComparison,
+  hasEmptyPrefix: boolean,
+): string | undefined {
+  const reasons = [
+    ...(hasEmptyPrefix ? ['The empty prefix selects all keys.'] : []),
+    ...(isOtherCluster ? ['This backup is from another cluster.'] : []),
+  ];
+  if (reasons.length === 0) return undefined;
+  const deleted = changes.filter(({ restored }) => restored === null).length;
+  return `Warning: ${reasons.join(' ')} The restore will delete ${counted(deleted, 'key')}.`;
 }

@@ -1,12 +1,16 @@
 import type { RaftClient } from '../../client/client-types.ts';
-import { listItems } from '../../client/kv-list.ts';
+import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
+import { otherMachine } from '../../client/kv-answer.ts';
 import { counted } from '../../lib/counted.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
-import { decodeKvSnapshot, isKvSnapshot } from '../../raft/machine/kv-snapshot.ts';
+import { readerOf } from '../../logfmt/read-stream.ts';
+import { readSnapshot } from '../../logfmt/snapshot.ts';
+import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../raft/machine/kv-snapshot.ts';
 import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
+import type { FoundCluster } from '../cluster-view.ts';
 
 /** A key that differs between a cluster and a snapshot. Null where it does not exist. */
 export interface KeyDifference {
@@ -24,34 +28,55 @@ export interface KeyComparison {
   readonly leased: readonly string[];
   /** Whether any key has the prefix, here or there. */
   readonly hasKeys: boolean;
+  /** The saved state is not an earlier state of the live cluster. A cluster that was set up again can have the same id. */
+  readonly isOtherCluster: boolean;
 }
 
-export async function compareKeys(
-  client: RaftClient,
-  { state }: Snapshot,
-  prefix: string,
-): Promise<KeyComparison> {
-  const { machine } = decodeSessionSnapshot(state);
-  if (!isKvSnapshot(machine))
+/** The state of a cluster at one index. A list of keys would not do: a transaction can commit between two of its pages. */
+export async function fetchLiveState(found: FoundCluster, timeoutMs: number): Promise<Snapshot> {
+  const chunks = fetchClusterSnapshot(found.servers, found, timeoutMs);
+  const snapshot = await readSnapshot(readerOf(chunks)).finally(() => chunks.return());
+  if (snapshot !== undefined) return snapshot;
+  throw new RaftError('unreachable', 'The state of the cluster arrived damaged. Nothing was changed.', {
+    suggestions: ['Try again.'],
+  });
+}
+
+export function compareKeys(saved: Snapshot, live: Snapshot, prefix: string): KeyComparison {
+  const [before, now] = [decodeStore(saved), decodeStore(live)];
+  if (before === undefined)
     throw new RaftError('unsupported', 'This is not a backup of the key-value store.');
-  const { items, leases } = decodeKvSnapshot(machine);
-  const leased = new Set(leases.flatMap(({ keys }) => keys));
+  if (now === undefined) throw otherMachine();
+  const leased = new Set([...before.leases, ...now.leases].flatMap(({ keys }) => keys));
+  const savedItems = new Map<string, KvItem>();
   const differences = new Map<string, KeyDifference>();
-  for (const { key, value } of items)
+  for (const item of before.items) {
+    const { key, value } = item;
+    savedItems.set(key, item);
     if (key.startsWith(prefix)) differences.set(key, { key, now: null, index: null, restored: value });
+  }
   const savedCount = differences.size;
-  for await (const { key, value, index, lease } of listItems(client, { prefix })) {
-    const restored = differences.get(key)?.restored ?? null;
-    if (lease !== undefined) leased.add(key);
-    if (restored === value) differences.delete(key);
-    else differences.set(key, { key, now: value, index, restored });
+  let isOtherCluster = saved.info.clusterId !== live.info.clusterId || saved.info.index > live.info.index;
+  for (const { key, value, index } of now.items) {
+    const item = savedItems.get(key);
+    // In one history, a key that was not written since the saved state is the same there.
+    isOtherCluster ||= index <= saved.info.index && (item?.index !== index || item.value !== value);
+    if (!key.startsWith(prefix)) continue;
+    if (item?.value === value) differences.delete(key);
+    else differences.set(key, { key, now: value, index, restored: item?.value ?? null });
   }
   const sorted = [...differences.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   return {
     hasKeys: savedCount > 0 || sorted.length > 0,
+    isOtherCluster,
     changes: sorted.filter(({ key }) => !leased.has(key)),
     leased: sorted.map(({ key }) => key).filter((key) => leased.has(key)),
   };
+}
+
+function decodeStore({ state }: Snapshot): ReturnType<typeof decodeKvSnapshot> | undefined {
+  const { machine } = decodeSessionSnapshot(state);
+  return isKvSnapshot(machine) ? decodeKvSnapshot(machine) : undefined;
 }
 
 /** Writes keys back, unless one has changed since the comparison. Throws `too-large`: two transactions would not be atomic. */
