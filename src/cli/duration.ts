@@ -1,9 +1,14 @@
 import { LEASE_TTL_MS_MAX } from '../lib/limits.ts';
 import { usage } from './values.ts';
 
+const DAY_MS = 86_400_000;
+
 /** Each unit as it can be written, and its milliseconds. */
 const UNITS: readonly (readonly [pattern: string, milliseconds: number])[] = [
-  ['(?:d|days?)', 86_400_000],
+  // The longest month, so that `--keep 6mo` never keeps less than six calendar months.
+  ['(?:mo|months?)', 31 * DAY_MS],
+  ['(?:w|weeks?)', 7 * DAY_MS],
+  ['(?:d|days?)', DAY_MS],
   ['(?:h|hr|hrs|hours?)', 3_600_000],
   ['(?:m|mins?|minutes?)', 60_000],
   ['(?:s|secs?|seconds?)', 1_000],

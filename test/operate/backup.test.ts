@@ -232,7 +232,7 @@ describe('the upkeep', () => {
 
   it('needs a unit for the time to keep', () => {
     expect(() => parseKeep('7')).toThrow('with a unit');
-    expect(parseKeep('7h')).toBe(7 * HOUR_MS);
+    expect(['7h', '2w', '6mo'].map((text) => parseKeep(text) / HOUR_MS)).toEqual([7, 14 * 24, 186 * 24]);
   });
 
   it.each([

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import { schemeWith } from '../../lib/node-url.ts';
 import { type ServerFlags, tlsVariable } from '../cluster-flags.ts';
-import { durationMs, parseLongTime } from '../duration.ts';
+import { durationMs } from '../duration.ts';
 import { parseDirectory, parseNodeUrls, usage } from '../values.ts';
 
 export const backupArgument = {
@@ -18,9 +18,9 @@ const KEEP_MS_MIN = 1_000;
 
 /** In milliseconds. Other flags read a bare number as seconds, which here would delete nearly everything. */
 export function parseKeep(text: string): number {
-  if (durationMs(text.trim()) === undefined)
-    throw usage(`Expected a time with a unit, such as 7d or 12h, not "${text}".`);
-  return parseLongTime(text, KEEP_MS_MIN);
+  const keepMs = durationMs(text.trim()) ?? 0;
+  if (keepMs >= KEEP_MS_MIN && Number.isSafeInteger(keepMs)) return keepMs;
+  throw usage(`Expected a time of at least 1s with a unit, such as 12h, 7d, 2w or 6mo, not "${text}".`);
 }
 
 /** A cluster by its directory or by addresses, which have a colon. */

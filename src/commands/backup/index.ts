@@ -26,7 +26,7 @@ Restore it with raft snapshot restore. Ctrl-C ends the command.`;
 
   static override flags = {
     keep: Flags.custom<number>({
-      description: 'Delete what is not needed to go back this far, such as 7d. Default: keep everything.',
+      description: 'Delete what is not needed to go back this far, such as 12h, 7d, 2w or 6mo. Default: keep everything.',
       helpValue: 'TIME',
       parse: async (text) => parseKeep(text),
     })(),
