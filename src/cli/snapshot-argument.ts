@@ -55,13 +55,14 @@ export async function requireState(
   if (moment instanceof Date) refuseFuture(moment.getTime());
   const understood = describeTimeFlags({ at });
   if (understood !== undefined) note(understood);
-  const { lastIndexOf, requireBackup } = await import('../operate/backup/directory.ts');
+  const { lastIndexOf, withBackup } = await import('../operate/backup/directory.ts');
   const { indexAt, stateAt } = await import('../operate/backup/state-at.ts');
-  const backup = await requireBackup(path);
-  const last = lastIndexOf(backup);
-  const wanted = moment instanceof Date ? await indexAt(backup, moment.getTime()) : Number(moment ?? last);
-  const snapshot = await stateAt(backup, wanted);
-  if (moment instanceof Date && wanted === last)
+  const { snapshot, last } = await withBackup(path, async (backup) => {
+    const last = lastIndexOf(backup);
+    const wanted = moment instanceof Date ? await indexAt(backup, moment.getTime()) : Number(moment ?? last);
+    return { snapshot: await stateAt(backup, wanted), last };
+  });
+  if (moment instanceof Date && snapshot.info.index === last)
     note(`The backup ends with ${momentWords(snapshot)}. It cannot show whether anything was written later.`);
   return snapshot;
 }

@@ -44,10 +44,18 @@ function write(timeMs = 1_000 * (position.index + 1)) {
   return { index, term: term(1), command: encodePayload({ kind: 'command', timeMs, command }) };
 }
 
-async function saveThrough(last: number, timeMs?: number): Promise<string> {
+async function saveThrough(
+  last: number,
+  { timeMs, hasHash = true }: { timeMs?: number; hasHash?: boolean } = {},
+): Promise<string> {
   const after = position;
   const entries = Array.from({ length: last - after.index }, () => write(timeMs));
-  await writeEntries(dir, { after, entries, frames: encodeFrames(entries), stateHash: machine.hash() });
+  await writeEntries(dir, {
+    after,
+    entries,
+    frames: encodeFrames(entries),
+    stateHash: hasHash ? machine.hash() : undefined,
+  });
   return entriesPath(dir, { first: after.index + 1, last, isMerged: false });
 }
 
@@ -124,7 +132,7 @@ describe('a backup', () => {
 
   it('does not choose between two moments with the same time', async () => {
     await saveThrough(5);
-    await saveThrough(6, 3_000);
+    await saveThrough(6, { timeMs: 3_000 });
     expect([await restored(new Date(4_000)), await restored(new Date(2_000))]).toEqual(['usage', '2']);
   });
 
@@ -208,6 +216,24 @@ describe('a backup', () => {
     await saveThrough(3);
     expect((await verdict()).problems).toEqual([expect.stringContaining(words)]);
     expect(await restored(3)).toBe('damaged');
+  });
+
+  it.each([2, 3, 4])(
+    'does not restore index %d of another history, which only a later hash reveals',
+    async (index) => {
+      machine.apply(logIndex(1), utf8('put unlogged 1'));
+      await saveThrough(3, { hasHash: false });
+      await saveThrough(5);
+      expect(await restored(index)).toBe('damaged');
+      expect(await verdict()).toMatchObject({ ok: false, ranges: ['1-1'] });
+    },
+  );
+
+  it('does not call another history restorable because a merged file has it, too', async () => {
+    machine.apply(logIndex(1), utf8('put unlogged 1'));
+    for (const last of [2, 3, 10_000]) await saveThrough(last);
+    await tidy(dir, { keepMs: undefined, nowMs: Date.now() });
+    expect(await verdict()).toMatchObject({ ok: false, ranges: ['1-1'] });
   });
 });
 

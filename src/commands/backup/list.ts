@@ -4,7 +4,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { prose } from '../../cli/prose.ts';
 import { exitCodeOf } from '../../lib/errors.ts';
 import { contentsOf } from '../../operate/backup/contents.ts';
-import { requireBackup } from '../../operate/backup/directory.ts';
+import { withBackup } from '../../operate/backup/directory.ts';
 
 export class BackupList extends BaseCommand {
   static override summary = 'Show which times a backup can restore, and which are missing.';
@@ -19,7 +19,7 @@ backup verify. The exit code is 65 if no snapshot is intact.`;
 
   async run(): Promise<void> {
     const { args } = await this.parse(BackupList);
-    const contents = await contentsOf(await requireBackup(args.backup));
+    const contents = await withBackup(args.backup, contentsOf);
     this.printResult(contents, () => contentsText(contents));
     if (contents.ranges.length === 0) this.exit(exitCodeOf('damaged'));
   }

@@ -4,7 +4,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
 import { prose } from '../../cli/prose.ts';
 import { exitCodeOf } from '../../lib/errors.ts';
-import { requireBackup } from '../../operate/backup/directory.ts';
+import { withBackup } from '../../operate/backup/directory.ts';
 import { verifyBackup } from '../../operate/backup/verify.ts';
 
 export class BackupVerify extends BaseCommand {
@@ -21,8 +21,9 @@ missing, but are no damage.`;
 
   async run(): Promise<void> {
     const { args } = await this.parse(BackupVerify);
-    const backup = await requireBackup(args.backup);
-    const verdict = await withProgressBar('Replaying', (bar) => verifyBackup(backup, bar.update));
+    const verdict = await withProgressBar('Replaying', (bar) =>
+      withBackup(args.backup, (backup) => verifyBackup(backup, bar.update)),
+    );
     this.printResult(verdict, () => verdictText(verdict));
     if (!verdict.ok) this.exit(exitCodeOf('damaged'));
   }

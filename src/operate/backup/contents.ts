@@ -60,6 +60,6 @@ async function lastTimeIn({ files }: Span, startMs: number | null): Promise<numb
   return startMs;
 }
 
-function momentOf(index: number, timeMs: number | null): Moment {
+export function momentOf(index: number, timeMs: number | null): Moment {
   return { index, time: timeMs === null ? null : utcTime(timeMs) };
 }

@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { RaftError } from '../../lib/errors.ts';
+import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { unreadable } from '../../lib/fs-errors.ts';
 
 /** A file with the state after the entry `index`. */
@@ -47,6 +47,9 @@ const GAP_NAME = /^(\d{20})-(\d{20})\.gap$/;
 const INCARNATION_NAME = /^(.+)\.incarnation$/;
 const UNFINISHED_NAME = /\.(snapshot|entries\.gz|start|gap|incarnation)\.[0-9a-f]{8}\.new$/;
 
+/** How often a directory that keeps changing is listed. */
+const LISTINGS_MAX = 5;
+
 const digits = (index: number) => String(index).padStart(20, '0');
 
 export function snapshotPath(dir: string, index: number): string {
@@ -75,22 +78,34 @@ function namesIn(dir: string): Promise<string[]> {
   });
 }
 
+/** A listing is not atomic: beside a running backup, it can miss a new file and include the next one. */
+async function listUntilStable(dir: string): Promise<string[]> {
+  let names = await namesIn(dir);
+  for (let listings = 1; listings < LISTINGS_MAX; listings++) {
+    const previous = names;
+    names = await namesIn(dir);
+    if (names.length === previous.length && names.every((name, at) => name === previous[at])) break;
+  }
+  return names.sort();
+}
+
 /** Ignores other files. Errors: those of `unreadable`. */
 export async function readBackup(dir: string): Promise<Backup> {
-  const names = await namesIn(dir);
-  names.sort();
+  const names = await listUntilStable(dir);
   const named = (pattern: RegExp) =>
     names.map((name) => pattern.exec(name)).filter((match) => match !== null);
+  const indexed = (pattern: RegExp) =>
+    named(pattern).map(([name, index]) => ({ path: join(dir, name), index: Number(index) }));
   return {
     dir,
-    snapshots: named(SNAPSHOT_NAME).map(([name, index]) => ({ path: join(dir, name), index: Number(index) })),
+    snapshots: indexed(SNAPSHOT_NAME),
     entries: named(ENTRIES_NAME).map(([name, first, last, merged]) => ({
       path: join(dir, name),
       first: Number(first),
       last: Number(last),
       isMerged: merged !== undefined,
     })),
-    starts: named(START_NAME).map(([name, index]) => ({ path: join(dir, name), index: Number(index) })),
+    starts: indexed(START_NAME),
     gaps: named(GAP_NAME).map(([name, first, last]) => ({
       path: join(dir, name),
       first: Number(first),
@@ -102,7 +117,7 @@ export async function readBackup(dir: string): Promise<Backup> {
 }
 
 /** As `readBackup`, but throws `no-such-file` if nothing can be restored from it. */
-export async function requireBackup(dir: string): Promise<Backup> {
+async function requireBackup(dir: string): Promise<Backup> {
   const backup = await readBackup(dir);
   if (backup.snapshots.length > 0) return backup;
   throw new RaftError(
@@ -112,6 +127,24 @@ export async function requireBackup(dir: string): Promise<Backup> {
       suggestions: ['raft backup --help'],
     },
   );
+}
+
+/**
+ * Lists a backup and reads it. Starts over if a running backup has deleted a file that `read` needed. Errors:
+ * `no-such-file` if nothing can be restored from it.
+ */
+export async function withBackup<T>(dir: string, read: (backup: Backup) => Promise<T>): Promise<T> {
+  for (let backup = await requireBackup(dir); ; ) {
+    try {
+      return await read(backup);
+    } catch (error) {
+      if (asRaftError(error).code !== 'no-such-file') throw error;
+      const listed = [...backup.snapshots, ...backup.entries];
+      backup = await requireBackup(dir);
+      const left = new Set([...backup.snapshots, ...backup.entries].map(({ path }) => path));
+      if (listed.every(({ path }) => left.has(path))) throw error;
+    }
+  }
 }
 
 /** Snapshots alone do not make a backup: those of a node have the same names, and `--keep` would delete them. */

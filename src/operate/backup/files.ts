@@ -142,6 +142,11 @@ export function damageOf(error: unknown): RaftError {
   throw error;
 }
 
+/** For `catch`: a file that is damaged or gone becomes a value. */
+export function lossOf(error: unknown): RaftError {
+  return error instanceof RaftError && error.code === 'no-such-file' ? error : damageOf(error);
+}
+
 function timesOf(entries: readonly Entry[]): EntriesHeader['timesMs'] {
   let [min, max] = [Number.POSITIVE_INFINITY, 0];
   for (const entry of entries) {

@@ -14,6 +14,7 @@ export class BackupReplay {
   readonly #start: Snapshot;
   readonly #replay: Replay | undefined;
   #info: SnapshotInfo;
+  #isConfirmed = true;
 
   constructor(start: Snapshot) {
     this.#start = start;
@@ -32,6 +33,11 @@ export class BackupReplay {
     return this.#replay?.hash;
   }
 
+  /** False while no hash from a node has covered the last entries. Always true for machines that are not replayed. */
+  get isConfirmed(): boolean {
+    return this.#isConfirmed || this.#replay === undefined;
+  }
+
   /**
    * Applies the entries of a file that come next, up to an index. Returns whether the state was then compared with that of
    * a node. Errors: `damaged` if the file belongs to another history.
@@ -42,6 +48,9 @@ export class BackupReplay {
     if ((entries[index - file.first] ?? after).term !== term)
       throw damaged(file, `does not follow entry ${index} of term ${term}`);
     for (const entry of entries.slice(index - after.index, through - after.index)) {
+      if (entry.term < this.#info.term)
+        throw damaged(file, `does not follow entry ${this.#info.index} of term ${this.#info.term}`);
+      this.#isConfirmed = false;
       this.#replay?.apply({
         offset: 0,
         index: BigInt(entry.index),
@@ -61,6 +70,7 @@ export class BackupReplay {
     if (through < file.last || stateHash === undefined || this.hash === undefined) return false;
     if (this.hash !== stateHash)
       throw damaged(file, `leads to another state than a node had after entry ${file.last}`);
+    this.#isConfirmed = true;
     return true;
   }
 

@@ -18,11 +18,15 @@ import { BackupReplay } from './replay.ts';
  * The state after an index. If a file is damaged, it tries an older snapshot, or other files with the same entries. Errors:
  * `compacted` if the backup does not have this index, `damaged`.
  */
-export async function stateAt(backup: Backup, index: number): Promise<Snapshot> {
+export function stateAt(backup: Backup, index: number): Promise<Snapshot> {
+  return replayTo(backup, index, (replay) => replay.snapshot());
+}
+
+async function replayTo<T>(backup: Backup, index: number, take: (replay: BackupReplay) => T): Promise<T> {
   let damage: RaftError | undefined;
-  for (let { snapshots, entries } = backup; ; ) {
-    const base = snapshots.findLast((snapshot) => snapshot.index <= index);
-    const span = base && spanFrom(base, { entries });
+  for (let usable = backup; ; ) {
+    const base = usable.snapshots.findLast((snapshot) => snapshot.index <= index);
+    const span = base && spanFrom(base, usable);
     if (span === undefined || span.last < index) throw damage ?? notCovered(backup, `after index ${index}`);
     let reading: object = span.snapshot;
     try {
@@ -32,13 +36,26 @@ export async function stateAt(backup: Backup, index: number): Promise<Snapshot> 
         reading = file;
         replay.apply(file, await readEntries(file), Math.min(index, file.last));
       }
-      return replay.snapshot();
+      const result = take(replay);
+      await confirmReplay(replay, span);
+      return result;
     } catch (error) {
       const found = damageOf(error);
       damage ??= withAdvice(backup, found);
-      snapshots = snapshots.filter((file) => file !== reading);
-      entries = entries.filter((file) => file !== reading);
+      usable = without(usable, reading);
     }
+  }
+}
+
+/**
+ * Replays on to the next hash from a node, if the files reach one. A backup of 0.2.0 can have entries of another history
+ * after a snapshot, and only that hash shows it. Errors: `damaged`.
+ */
+async function confirmReplay(replay: BackupReplay, { files }: Span): Promise<void> {
+  for (const file of files.filter(({ last }) => last > replay.info.index)) {
+    const content = replay.isConfirmed ? undefined : await readEntries(file).catch(damageOf);
+    if (content === undefined || content instanceof RaftError) return;
+    replay.apply(file, content);
   }
 }
 

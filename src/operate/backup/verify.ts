@@ -1,11 +1,18 @@
-import { asRaftError } from '../../lib/errors.ts';
-import { type BackupContents, contentsOf } from './contents.ts';
-import { type Backup, type EntriesFile, lastIndexOf, type SnapshotFile, snapshotPath } from './directory.ts';
-import { damaged, damageOf, readEntries, readSnapshot } from './files.ts';
+import type { RaftError } from '../../lib/errors.ts';
+import { type BackupContents, type Moment, momentOf } from './contents.ts';
+import {
+  type Backup,
+  type EntriesFile,
+  lastIndexOf,
+  readBackup,
+  type SnapshotFile,
+  snapshotPath,
+} from './directory.ts';
+import { damaged, lossOf, readEntries, readSnapshot } from './files.ts';
 import { BackupReplay } from './replay.ts';
 import { bytesOf } from './upkeep.ts';
 
-/** What `raft backup verify --json` prints. Its ranges are those of the intact files. */
+/** What `raft backup verify --json` prints. Its ranges are those that it could replay. */
 export interface BackupVerdict extends BackupContents {
   readonly ok: boolean;
   readonly problems: readonly string[];
@@ -15,7 +22,10 @@ export interface BackupVerdict extends BackupContents {
 
 type Progress = (doneBytes: number, totalBytes: number) => void;
 
-/** Reads every file, replays the entries, and compares the state with the hashes from the nodes and with later snapshots. */
+/**
+ * Reads every file, replays the entries, and compares the state with the hashes from the nodes and with later snapshots.
+ * It skips files that a running backup deletes meanwhile. Errors: `no-such-file` if the last state needed one of them.
+ */
 export function verifyBackup(backup: Backup, progress: Progress = () => {}): Promise<BackupVerdict> {
   return new Verification(backup).run(progress);
 }
@@ -26,9 +36,12 @@ class Verification {
   readonly #snapshots: SnapshotFile[];
   readonly #unusable = new Set<object>();
   readonly #problems: string[] = [];
+  readonly #ranges: { readonly from: Moment; to: Moment }[] = [];
   /** Undefined after a wrong state, until the next snapshot. */
   #replay: BackupReplay | undefined;
+  #clusterId: string | null = null;
   #hashes = 0;
+  #vanished: RaftError | undefined;
 
   constructor(backup: Backup) {
     this.#backup = backup;
@@ -36,7 +49,7 @@ class Verification {
   }
 
   async run(progress: Progress): Promise<BackupVerdict> {
-    const { snapshots, entries } = this.#backup;
+    const { dir, snapshots, entries } = this.#backup;
     const totalBytes = await bytesOf(entries);
     let doneBytes = 0;
     for (const file of entries) {
@@ -45,17 +58,21 @@ class Verification {
       progress(doneBytes, totalBytes);
     }
     for (const file of this.#snapshots.splice(0)) await this.#checking(file, () => this.#checkSnapshot(file));
-    this.#problems.push(...missingFiles(this.#backup));
+    this.#extendRange();
+    const lastIndex = lastIndexOf(this.#backup);
+    if (this.#vanished !== undefined && this.#ranges.at(-1)?.to.index !== lastIndex) throw this.#vanished;
+    // Only a new listing tells files that retention has deleted from lost ones.
+    const problems = [...this.#problems, ...missingFiles(await readBackup(dir))];
     const isUsable = (file: object) => !this.#unusable.has(file);
-    const contents = await contentsOf({
-      ...this.#backup,
-      snapshots: snapshots.filter(isUsable),
-      entries: entries.filter(isUsable),
-    });
-    const problems = this.#problems;
+    const files = [...snapshots, ...entries].filter(isUsable);
     return {
-      ...contents,
-      lastIndex: lastIndexOf(this.#backup),
+      dir,
+      clusterId: this.#clusterId,
+      ranges: this.#ranges,
+      lastIndex,
+      snapshots: snapshots.filter(isUsable).map(({ index }) => index),
+      files: files.length,
+      bytes: await bytesOf(files),
       ok: problems.length === 0,
       problems,
       hashes: this.#hashes,
@@ -67,8 +84,9 @@ class Verification {
       await check();
     } catch (error) {
       this.#unusable.add(file);
-      // A running backup has deleted it meanwhile.
-      if (asRaftError(error).code !== 'no-such-file') this.#problems.push(damageOf(error).message);
+      const loss = lossOf(error);
+      if (loss.code === 'no-such-file') this.#vanished = loss;
+      else this.#problems.push(loss.message);
     }
   }
 
@@ -80,6 +98,7 @@ class Verification {
       this.#replay = undefined;
       if (replay.apply(file, content, index)) this.#hashes++;
       this.#replay = replay;
+      if (replay.isConfirmed) this.#extendRange();
     };
     for (const snapshot of this.#snapshots.filter(({ index }) => index <= file.last)) {
       applyThrough(snapshot.index);
@@ -91,14 +110,28 @@ class Verification {
 
   async #checkSnapshot(file: SnapshotFile): Promise<void> {
     const saved = new BackupReplay(await readSnapshot(file));
-    const { info, hash } = this.#replay ?? saved;
-    if (saved.info.clusterId !== info.clusterId)
-      throw damaged(file, `belongs to another cluster, ${saved.info.clusterId}`);
-    if (this.#replay?.info.index === file.index && hash !== undefined) {
-      if (saved.hash !== hash) throw damaged(file, 'has another state than the entries before it lead to');
+    const { clusterId, index, timeMs } = saved.info;
+    this.#clusterId ??= clusterId;
+    if (clusterId !== this.#clusterId) throw damaged(file, `belongs to another cluster, ${clusterId}`);
+    const replayed = this.#replay?.info.index === index ? this.#replay : undefined;
+    if (replayed?.hash !== undefined) {
+      if (saved.hash !== replayed.hash) {
+        if (!replayed.isConfirmed) this.#replay = undefined;
+        throw damaged(file, 'has another state than the entries before it lead to');
+      }
       this.#hashes++;
     }
+    this.#extendRange();
+    const moment = momentOf(index, timeMs);
+    if (this.#ranges.at(-1)?.to.index !== index) this.#ranges.push({ from: moment, to: moment });
     this.#replay = saved;
+  }
+
+  /** Entries count as restorable only once the next comparison has passed, or if none follows. */
+  #extendRange(): void {
+    const [range, info] = [this.#ranges.at(-1), this.#replay?.info];
+    if (range !== undefined && info !== undefined && info.index > range.to.index)
+      range.to = momentOf(info.index, info.timeMs);
   }
 }
 
