@@ -13,6 +13,8 @@ import { noNode, unreachable } from './response-outcome.ts';
 export interface FetchedLog extends LogPage {
   /** The entries as they have arrived. */
   readonly frames: Uint8Array;
+  /** The time on the node's clock, rounded down to a second; NaN if it sent none. */
+  readonly clockMs: number;
 }
 
 export interface LogRequest {
@@ -51,6 +53,7 @@ async function pageIn(response: StreamResponse, from: number): Promise<FetchedLo
   return {
     entries,
     frames,
+    clockMs: Date.parse(String(response.headers.date)),
     commitIndex: commit === undefined ? null : logIndex(Number(commit)),
     stateHash: hash === undefined ? undefined : Number(hash),
   };

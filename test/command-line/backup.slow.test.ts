@@ -64,11 +64,15 @@ it('a backup continues only with nodes that it has seen, and replaces a damaged 
   const file = (end: string) => join(dir, readdirSync(dir).find((name) => name.endsWith(end)) ?? end);
   const [seen, other] = [file('.incarnation'), join(dir, 'other.incarnation')];
   renameSync(seen, other);
+  // Otherwise the entry at the snapshot proves the cluster.
+  const anchor = file('.anchor');
+  renameSync(anchor, `${anchor}.hidden`);
   expect(await cluster.run('backup', dir, '--once')).toMatchObject({
     code: 78,
     stderr: expect.stringContaining('none of these nodes'),
   });
   renameSync(other, seen);
+  renameSync(`${anchor}.hidden`, anchor);
   await cluster.do('kv put a 2', `backup ${dir} --once`);
 
   truncateSync(file('.snapshot'), 20);

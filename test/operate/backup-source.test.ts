@@ -3,8 +3,11 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { HEADERS } from '../../src/http/paths.ts';
+import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { BackupSource } from '../../src/operate/backup/source.ts';
 import { viewOf } from '../../src/operate/cluster-view.ts';
+import { logIndex, term } from '../../src/raft/model/brands.ts';
 
 async function sourceOf(...listeners: RequestListener[]): Promise<BackupSource> {
   const servers: string[] = [];
@@ -42,4 +45,31 @@ it.each([
       (error) => error.code,
     ),
   ).toBe(outcome);
+});
+
+/** A log from index 5 on, with one entry for each letter. */
+const buildEntries = (letters: string) =>
+  [...letters].map((letter, at) => ({ index: logIndex(5 + at), term: term(1), command: utf8(letter) }));
+
+function serving(letters: string, { hasLeader = true } = {}): RequestListener {
+  const headers = hasLeader ? { [HEADERS.commitIndex]: 4 + letters.length } : {};
+  return (_, response) => response.writeHead(200, headers).end(encodeFrames(buildEntries(letters)));
+}
+
+it.each([
+  ['a lagging follower', serving('')],
+  ['a node of another history that has no leader', serving('xyz', { hasLeader: false })],
+])('a backup passes over %s', async (_, first) => {
+  const source = await sourceOf(first, serving('ab'));
+  const page = await source.readAfter(buildEntries('a'));
+  expect(page?.frames).toEqual(encodeFrames(buildEntries('ab').slice(1)));
+});
+
+it('a backup takes the earliest clock of the nodes', async () => {
+  const showing =
+    (timeMs: number): RequestListener =>
+    (_, response) =>
+      response.writeHead(200, { date: new Date(timeMs).toUTCString() }).end();
+  const source = await sourceOf(showing(9_000), showing(5_000), (_, response) => response.destroy());
+  expect(await source.readClock()).toBe(5_000);
 });

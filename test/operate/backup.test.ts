@@ -2,21 +2,28 @@ import { readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync 
 import { Readable } from 'node:stream';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { parseKeep } from '../../src/cli/backup/arguments.ts';
+import { eventText } from '../../src/cli/backup/backup-lines.ts';
 import { requireState } from '../../src/cli/snapshot-argument.ts';
 import { concatBytes, textOf, utf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
 import {
+  type Backup,
   entriesPath,
   gapPath,
+  lastIndexOf,
   readBackup,
   requireBackupOrEmpty,
   snapshotPath,
+  withBackup,
 } from '../../src/operate/backup/directory.ts';
-import { writeEntries, writeMarker, writeSnapshot } from '../../src/operate/backup/files.ts';
+import { readEnd } from '../../src/operate/backup/end.ts';
+import type { BackupEvent } from '../../src/operate/backup/events.ts';
+import { writeAnchor, writeEntries, writeMarker, writeSnapshot } from '../../src/operate/backup/files.ts';
 import { restoringTransaction } from '../../src/operate/backup/restore-keys.ts';
+import { type Clocks, Retention } from '../../src/operate/backup/retention.ts';
 import { indexAt, stateAt } from '../../src/operate/backup/state-at.ts';
-import { isSnapshotDue, tidy } from '../../src/operate/backup/upkeep.ts';
+import { deleteLeftovers, isSnapshotDue, mergeSmallFiles } from '../../src/operate/backup/upkeep.ts';
 import { verifyBackup } from '../../src/operate/backup/verify.ts';
 import { KvMachine } from '../../src/raft/machine/kv.ts';
 import { restoredState } from '../../src/raft/machine/restored-state.ts';
@@ -59,10 +66,10 @@ async function saveThrough(
   return entriesPath(dir, { first: after.index + 1, last, isMerged: false });
 }
 
-async function saveSnapshot(): Promise<string> {
+async function saveSnapshot(timeMs = 1_000 * position.index): Promise<string> {
   const index = logIndex(position.index);
   const configuration = { index: INDEX_ZERO, configuration: configurationOf({ voters }) };
-  const info = { ...position, index, term: term(1), timeMs: 1_000 * index, configuration };
+  const info = { ...position, index, term: term(1), timeMs, configuration };
   await writeSnapshot(dir, Readable.from(encodeSnapshot(info, machine.snapshot() ?? [])));
   return snapshotPath(dir, index);
 }
@@ -82,6 +89,13 @@ async function restored(at: number | Date): Promise<string> {
 async function verdict() {
   const { ranges, ...rest } = await verifyBackup(await readBackup(dir));
   return { ...rest, ranges: ranges.map(({ from, to }) => `${from.index}-${to.index}`) };
+}
+
+/** Deletes what is older than an hour. By default, everything is. */
+async function prune(clocks: Clocks = { localMs: Date.now() + 2 * HOUR_MS, clusterMs: Date.now() }) {
+  const events: BackupEvent[] = [];
+  await new Retention(dir, HOUR_MS, (event) => events.push(event)).prune(clocks);
+  return events;
 }
 
 function flipByte(path: string): void {
@@ -201,7 +215,7 @@ describe('a backup', () => {
     await saveThrough(3);
     flipByte(await saveSnapshot());
     await saveThrough(5);
-    await tidy(dir, { keepMs: HOUR_MS, nowMs: Date.now() + 2 * HOUR_MS });
+    await prune();
 
     expect(await restored(4)).toBe('4');
     expect(await verdict()).toMatchObject({ ok: false, ranges: ['1-5'] });
@@ -232,53 +246,130 @@ describe('a backup', () => {
   it('does not call another history restorable because a merged file has it, too', async () => {
     machine.apply(logIndex(1), utf8('put unlogged 1'));
     for (const last of [2, 3, 10_000]) await saveThrough(last);
-    await tidy(dir, { keepMs: undefined, nowMs: Date.now() });
+    await mergeSmallFiles(dir);
     expect(await verdict()).toMatchObject({ ok: false, ranges: ['1-1'] });
+  });
+
+  it('is compared from its last entry with a time on', async () => {
+    await saveThrough(3);
+    const entries = [{ index: logIndex(4), term: term(1), command: encodePayload({ kind: 'noop' }) }];
+    await writeEntries(dir, {
+      after: position,
+      entries,
+      frames: encodeFrames(entries),
+      stateHash: undefined,
+    });
+    expect((await readEnd(await readBackup(dir), 4)).tail).toMatchObject([{ index: 3 }, { index: 4 }]);
+  });
+});
+
+describe('retention', () => {
+  const NOW_MS = 1_000 * HOUR_MS;
+
+  /** Snapshots of the indexes 3, 5 and 7, which are 90, 70 and 40 minutes old unless a clock was wrong. */
+  async function saveHistory({ fileSkewMs = 0, leaderSkewMs = 0 } = {}): Promise<void> {
+    for (const [last, minutes] of [
+      [3, 90],
+      [5, 70],
+      [7, 40],
+    ] as const) {
+      const timeMs = NOW_MS - minutes * 60_000;
+      await saveThrough(last, { timeMs: timeMs + leaderSkewMs });
+      utimesSync(await saveSnapshot(timeMs + leaderSkewMs), 0, new Date(timeMs + fileSkewMs));
+    }
+    await saveThrough(9);
+  }
+
+  it('keeps what it takes to go back as far as promised, and says what it deletes', async () => {
+    await saveHistory();
+    expect((await prune({ localMs: NOW_MS, clusterMs: NOW_MS })).map(eventText)).toEqual([
+      expect.stringMatching(/^Deleted the history before index 5 of 1970-02-11 14:50:00.*: 4 files/),
+    ]);
+    expect(await verdict()).toMatchObject({ ok: true, ranges: ['5-9'], files: 4 });
+  });
+
+  const SKEW_MS = 100 * HOUR_MS;
+  it.each([
+    ['the files seem old', { fileSkewMs: -SKEW_MS }, {}],
+    ['the clock of the leader was behind', { leaderSkewMs: -SKEW_MS }, {}],
+    ['the local clock is ahead', {}, { localMs: NOW_MS + SKEW_MS }],
+    [
+      'the files seem old and the cluster is ahead',
+      { fileSkewMs: -SKEW_MS },
+      { clusterMs: NOW_MS + SKEW_MS },
+    ],
+  ])('deletes no more if %s', async (_, skews, clocks) => {
+    await saveHistory(skews);
+    expect(await prune({ localMs: NOW_MS, clusterMs: NOW_MS, ...clocks })).toMatchObject([
+      { type: 'kept', index: 7 },
+      { type: 'deleted', index: 5 },
+    ]);
+  });
+
+  it('deletes nothing without the time of the cluster', async () => {
+    await saveHistory();
+    expect(await prune({ localMs: NOW_MS, clusterMs: Number.NaN })).toEqual([]);
+  });
+
+  it('goes on after a clock that was once far ahead', async () => {
+    const entry = write();
+    await saveSnapshot(2 * Date.now());
+    await writeAnchor(dir, entry.index, [entry]);
+    expect(await prune()).toMatchObject([{ type: 'deleted', index: 2 }]);
+  });
+
+  it('keeps the snapshot before one that the later entries do not continue', async () => {
+    await saveThrough(3);
+    machine.apply(logIndex(3), utf8('put unlogged 1'));
+    await saveSnapshot();
+    machine.apply(logIndex(3), utf8('delete unlogged'));
+    await saveThrough(5);
+    expect(await prune()).toEqual([]);
+  });
+
+  it.each([
+    ['a restore', async (backup: Backup) => (await stateAt(backup, lastIndexOf(backup))).info, { index: 7 }],
+    ['a verification', verifyBackup, { ok: true, ranges: [{ to: { index: 7 } }] }],
+  ])('does not disturb %s', async (_, read, result) => {
+    await saveThrough(3);
+    const outcome = await withBackup<object>(dir, async (backup) => {
+      if (position.index === 3) {
+        await saveThrough(5);
+        await saveSnapshot();
+        await saveThrough(7);
+        await prune();
+      }
+      return await read(backup);
+    });
+    expect(outcome).toMatchObject(result);
+  });
+
+  it.each([
+    ['6m', '6 minutes'],
+    ['90m', '1 hour 30 minutes'],
+    ['2w', '14 days'],
+    ['6mo', '186 days'],
+    ['12mo', '372 days'],
+  ])('says that %s is %s', (text, words) => {
+    expect(eventText({ type: 'keeping', keepMs: parseKeep(text) })).toContain(`Keeping ${words} of history`);
+  });
+
+  it.each(['7', '1M', '0s'])('refuses to keep %s', (text) => {
+    expect(() => parseKeep(text)).toThrow('with a unit');
   });
 });
 
 describe('the upkeep', () => {
-  it('keeps what it takes to go back as far as promised', async () => {
-    for (const [last, hoursAgo] of [
-      [3, 9],
-      [5, 7],
-      [7, 4],
-    ] as const) {
-      await saveThrough(last);
-      utimesSync(await saveSnapshot(), 0, new Date(Date.now() - hoursAgo * HOUR_MS));
-    }
-    const options = { keepMs: 6 * HOUR_MS, nowMs: Date.now() };
-    expect(await isSnapshotDue(dir, options)).toBe(false);
-    await saveThrough(9);
-    await tidy(dir, options);
-
-    expect(await verdict()).toMatchObject({ ok: true, ranges: ['5-9'], files: 4 });
-    expect(await isSnapshotDue(dir, options)).toBe(true);
-  });
-
-  it('needs a unit for the time to keep', () => {
-    expect(() => parseKeep('7')).toThrow('with a unit');
-    expect(['7h', '2w', '6mo'].map((text) => parseKeep(text) / HOUR_MS)).toEqual([7, 14 * 24, 186 * 24]);
-  });
-
-  it.each([
-    ['damaged', flipByte],
-    ['lost', rmSync],
-  ])('takes a snapshot if the last state needs a %s file', async (_, harm) => {
-    const isDue = () => isSnapshotDue(dir, { keepMs: undefined, nowMs: Date.now() });
-    harm(snapshotPath(dir, 1));
-    expect(await isDue()).toBe(true);
-    await saveSnapshot();
-    const middle = await saveThrough(3);
-    await saveThrough(5);
-    expect(await isDue()).toBe(false);
-    harm(middle);
-    expect(await isDue()).toBe(true);
+  it('takes two snapshots in the time to keep, if there are new entries', async () => {
+    const isDue = (hours: number) => isSnapshotDue(dir, Date.now() + hours * HOUR_MS, 6 * HOUR_MS);
+    expect(await isDue(4)).toBe(false);
+    await saveThrough(3);
+    expect([await isDue(2), await isDue(4)]).toEqual([false, true]);
   });
 
   it('merges the small files before a large one', async () => {
     for (const last of [2, 3, 10_000, 10_001, 10_002]) await saveThrough(last);
-    await tidy(dir, { keepMs: undefined, nowMs: Date.now() });
+    await mergeSmallFiles(dir);
     expect((await readBackup(dir)).entries.filter(({ isMerged }) => isMerged)).toMatchObject([
       { first: 2, last: 3 },
     ]);
@@ -287,9 +378,10 @@ describe('the upkeep', () => {
   it('merges small files, and deletes them only an hour later', async () => {
     while (position.index < 260) await saveThrough(position.index + 1);
     writeFileSync(`${snapshotPath(dir, 0)}.0123abcd.new`, '');
-    for (const _ of [1, 2]) await tidy(dir, { keepMs: undefined, nowMs: Date.now() });
+    for (const _ of [1, 2]) await mergeSmallFiles(dir);
+    await deleteLeftovers(dir, Date.now());
     expect(await verdict()).toMatchObject({ ok: true, files: 261 });
-    await tidy(dir, { keepMs: undefined, nowMs: Date.now() + 2 * HOUR_MS });
+    await deleteLeftovers(dir, Date.now() + 2 * HOUR_MS);
 
     expect(readdirSync(dir)).toHaveLength(6);
     expect(await restored(new Date(100_000))).toBe('100');

@@ -4,9 +4,11 @@ import { assertNever } from '../../lib/assert.ts';
 import { counted } from '../../lib/counted.ts';
 import { harmlessLine } from '../../lib/terminal-escape.ts';
 import type { BackupContents, Moment } from '../../operate/backup/contents.ts';
-import type { BackupEvent } from '../../operate/backup/follow.ts';
+import type { BackupEvent } from '../../operate/backup/events.ts';
 import type { KeyDifference } from '../../operate/backup/restore-keys.ts';
 import type { BackupVerdict } from '../../operate/backup/verify.ts';
+import { timeWords } from '../../operate/health/format-amounts.ts';
+import { formatExactDuration } from '../duration.ts';
 import { valueText } from '../log/change-lines.ts';
 import { bytesText } from '../log/stats-lines.ts';
 import { type Column, renderTable } from '../table.ts';
@@ -31,7 +33,15 @@ export function eventText(event: BackupEvent): string {
     case 'stopped':
       return `The backup ends with index ${event.index}.`;
     case 'gap':
-      return `Indexes ${event.from} to ${event.to} are missing: the nodes that answer no longer have the next entry.`;
+      return `Indexes ${event.from} to ${event.to} are missing: the backup could not be continued entry by entry.`;
+    case 'keeping':
+      return `Keeping ${formatExactDuration(event.keepMs)} of history. Anything older will be deleted.`;
+    case 'deleted':
+      return `Deleted the history before index ${event.index} of ${localTime(event.timeMs)}: ${counted(event.files, 'file')}, ${bytesText(event.bytes)}. Everything later is kept.`;
+    case 'kept':
+      return `Keeping the history before index ${event.index} until both clocks call it old: ${timeWords(event.fileAgeMs)} by the file's time, ${timeWords(event.entryAgeMs)} by the cluster's clock.`;
+    case 'damaged':
+      return `The last state cannot be restored, so a new snapshot is needed: ${harmlessLine(event.reason)}`;
     case 'snapshot-failed':
       return `Could not save a snapshot, and will try again: ${harmlessLine(event.reason)}`;
     case 'waiting':

@@ -15,7 +15,7 @@ export class BackupCommand extends BaseCommand {
   static override description =
     prose`Saves a snapshot, and then every committed entry within a second. It waits through outages, and continues where it
 was when you start it again. A file never changes once it has its name, so you can copy the directory while it grows.
-Restore it with raft snapshot restore. Ctrl-C ends the command.`;
+Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 means that the last state can be restored.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> ./backup --keep 7d',
@@ -26,7 +26,8 @@ Restore it with raft snapshot restore. Ctrl-C ends the command.`;
 
   static override flags = {
     keep: Flags.custom<number>({
-      description: 'Delete what is not needed to go back this far, such as 12h, 7d, 2w or 6mo. Default: keep everything.',
+      description:
+        'Delete what is not needed to go back this far, such as 12h, 7d, 2w or 6mo. Default: keep everything.',
       helpValue: 'TIME',
       parse: async (text) => parseKeep(text),
     })(),

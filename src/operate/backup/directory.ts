@@ -23,6 +23,8 @@ export interface Backup {
   readonly dir: string;
   readonly snapshots: readonly SnapshotFile[];
   readonly entries: readonly EntriesFile[];
+  /** Files with the entry at the index of a snapshot. Backups of 0.2.0 have none. */
+  readonly anchors: readonly SnapshotFile[];
   /** The last of these is the index of the oldest snapshot that has to be there. */
   readonly starts: readonly { readonly path: string; readonly index: number }[];
   /** Entries that the backup never got. It continued with a snapshot of `last`. */
@@ -42,10 +44,11 @@ export interface Span {
 
 const SNAPSHOT_NAME = /^(\d{20})\.snapshot$/;
 const ENTRIES_NAME = /^(\d{20})-(\d{20})(\.merged)?\.entries\.gz$/;
+const ANCHOR_NAME = /^(\d{20})\.anchor$/;
 const START_NAME = /^(\d{20})\.start$/;
 const GAP_NAME = /^(\d{20})-(\d{20})\.gap$/;
 const INCARNATION_NAME = /^(.+)\.incarnation$/;
-const UNFINISHED_NAME = /\.(snapshot|entries\.gz|start|gap|incarnation)\.[0-9a-f]{8}\.new$/;
+const UNFINISHED_NAME = /\.(snapshot|entries\.gz|anchor|start|gap|incarnation)\.[0-9a-f]{8}\.new$/;
 
 /** How often a directory that keeps changing is listed. */
 const LISTINGS_MAX = 5;
@@ -58,6 +61,10 @@ export function snapshotPath(dir: string, index: number): string {
 
 export function entriesPath(dir: string, { first, last, isMerged }: Omit<EntriesFile, 'path'>): string {
   return join(dir, `${digits(first)}-${digits(last)}${isMerged ? '.merged' : ''}.entries.gz`);
+}
+
+export function anchorPath(dir: string, index: number): string {
+  return join(dir, `${digits(index)}.anchor`);
 }
 
 export function startPath(dir: string, index: number): string {
@@ -105,6 +112,7 @@ export async function readBackup(dir: string): Promise<Backup> {
       last: Number(last),
       isMerged: merged !== undefined,
     })),
+    anchors: indexed(ANCHOR_NAME),
     starts: indexed(START_NAME),
     gaps: named(GAP_NAME).map(([name, first, last]) => ({
       path: join(dir, name),

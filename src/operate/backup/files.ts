@@ -1,5 +1,5 @@
 import { createReadStream, existsSync } from 'node:fs';
-import { rename } from 'node:fs/promises';
+import { readFile, rename } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { constants, gunzip, gzip } from 'node:zlib';
@@ -7,13 +7,15 @@ import { type WholeFileOptions, writeWhole } from '../../files/whole-file.ts';
 import { field, jsonIn } from '../../http/json.ts';
 import { inspectSnapshot, loadSnapshot } from '../../inspect/snapshot-file.ts';
 import { present } from '../../lib/assert.ts';
+import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { systemCodeOf, unreadable, unwritable } from '../../lib/fs-errors.ts';
 import { otherVersion } from '../../lib/other-version.ts';
-import { decodeEntries } from '../../logfmt/frame.ts';
+import { decodeEntries, encodeFrames } from '../../logfmt/frame.ts';
 import { decodePayload, type Entry, timeOf } from '../../raft/model/entry.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import {
+  anchorPath,
   type EntriesFile,
   entriesPath,
   readBackup,
@@ -58,7 +60,7 @@ export function timeOfEntry({ command }: Entry): number | undefined {
 }
 
 /** The position of the last one. */
-export function endOf({ after, entries }: Entries): Position {
+function endOf({ after, entries }: Entries): Position {
   const { index, term } = present(entries.at(-1), 'the last entry');
   return { clusterId: after.clusterId, index, term };
 }
@@ -95,13 +97,21 @@ export async function readHeader(file: EntriesFile): Promise<EntriesHeader> {
   return (await unpack(file, HEADER_BYTES_MAX)).header;
 }
 
-/** Saves a snapshot as it arrives. Errors: `unreachable` if it is damaged, and those of the pieces. */
-export async function writeSnapshot(dir: string, pieces: AsyncIterable<Uint8Array>): Promise<SnapshotInfo> {
+/**
+ * Saves a snapshot as it arrives. It gets its name only if `accept` does not throw. Errors: `unreachable` if it is damaged,
+ * and those of the pieces.
+ */
+export async function writeSnapshot(
+  dir: string,
+  pieces: AsyncIterable<Uint8Array>,
+  accept?: (info: SnapshotInfo) => Promise<void>,
+): Promise<SnapshotInfo> {
   let info: SnapshotInfo | undefined;
   await write(snapshotPath(dir, 0), pieces, {
     async nameOf(temporary) {
       info = await inspectSnapshot(temporary);
       if (info === undefined) throw new RaftError('unreachable', 'The snapshot arrived damaged.');
+      await accept?.(info);
       const path = snapshotPath(dir, info.index);
       // A damaged file with this name would be kept in place of the new one.
       if (existsSync(path) && (await inspectSnapshot(path))?.index !== info.index)
@@ -113,6 +123,17 @@ export async function writeSnapshot(dir: string, pieces: AsyncIterable<Uint8Arra
   const { starts, snapshots } = await readBackup(dir);
   if (starts.length === 0) await writeMarker(startPath(dir, (snapshots[0] ?? saved).index));
   return saved;
+}
+
+/** Saves the entries up to the index of a snapshot, with which the cluster's log is compared later. */
+export function writeAnchor(dir: string, index: number, entries: readonly Entry[]): Promise<void> {
+  return write(anchorPath(dir, index), [encodeFrames(entries)], { replaces: true });
+}
+
+/** Empty if the file is missing or damaged. */
+export async function readAnchor(dir: string, index: number): Promise<readonly Entry[]> {
+  const { entries, end } = decodeEntries(await readFile(anchorPath(dir, index)).catch(() => EMPTY_BYTES));
+  return end === 'complete' && entries.at(-1)?.index === index ? entries : [];
 }
 
 /** An empty file that records a fact in its name, so that no file ever has to change. */
@@ -181,7 +202,13 @@ async function write(
   } catch (error) {
     if (error instanceof RaftError) throw error;
     // Another process follows the cluster, too. The same name has the same entries.
-    if (systemCodeOf(error) !== 'EEXIST') throw unwritable(path, error);
+    if (systemCodeOf(error) === 'EEXIST') return;
+    const failure = unwritable(path, error);
+    if (failure.code !== 'disk-full') throw failure;
+    throw new RaftError('disk-full', failure.message, {
+      suggestions: ['Free some space on this disk, or start the backup with a shorter --keep.'],
+      cause: error,
+    });
   }
 }
 

@@ -4,9 +4,14 @@ import { type FetchedLog, fetchLog } from '../../client/fetch-log.ts';
 import { fetchSnapshot } from '../../client/fetch-snapshot.ts';
 import { Agents, ExpectedCluster } from '../../http/agents.ts';
 import { present } from '../../lib/assert.ts';
+import { equalBytes } from '../../lib/bytes.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { encodeFrames } from '../../logfmt/frame.ts';
+import type { Entry } from '../../raft/model/entry.ts';
 import { type ClusterView, type FoundCluster, viewCluster } from '../cluster-view.ts';
+import { findTail } from './end.ts';
+import { otherHistory } from './identity.ts';
 
 /** A node that sends nothing for this long is left for the next one, in milliseconds. If no other one serves, it doubles. */
 const SILENCE_MS = { min: 500, max: 16_000 } as const;
@@ -14,8 +19,22 @@ const SILENCE_MS = { min: 500, max: 16_000 } as const;
 /** How long to wait for a node that may still have entries that the others have deleted, in milliseconds. */
 const AWAY_MS = 10_000;
 
+/** How long to wait for the time of a node, in milliseconds. */
+const CLOCK_WAIT_MS = 2_000;
+
+/** The highest index that a node accepts in a request. It answers with headers only. */
+const BEYOND_ANY_LOG = 10 ** 15 - 1;
+
+interface Wanted {
+  /** A node that lacks this entry is stale. */
+  readonly through: number;
+  /** The entries with which the page must begin. */
+  readonly tail?: readonly Entry[];
+}
+
 /** The nodes from which a backup reads. It stays with one as long as that has what is committed. */
 export class BackupSource {
+  readonly clusterId: string | undefined;
   readonly #found: FoundCluster;
   readonly #agents: Agents;
   #servers: string[];
@@ -25,15 +44,19 @@ export class BackupSource {
   #compactedSinceMs: number | undefined;
 
   constructor(found: FoundCluster, view: ClusterView) {
+    this.clusterId = found.clusterId;
     this.#found = found;
     this.#agents = new Agents({ keepAlive: true }, found.credentials, new ExpectedCluster(found.clusterId));
     this.#servers = serversIn(view);
   }
 
-  /** The entries from an index on; none if there are no more. Errors: `compacted` if no node that answers has them. */
-  async read(from: number): Promise<FetchedLog> {
+  /**
+   * The entries from an index on, from a node that has at least those up to `through`; none if there are no more. Errors:
+   * `compacted` if no node that answers has them.
+   */
+  async read(from: number, wanted: Wanted = { through: from - 1 }): Promise<FetchedLog> {
     for (;;) {
-      const result = await this.#askEach(from);
+      const result = await this.#askEach(from, wanted);
       if (!Array.isArray(result)) {
         this.#compactedSinceMs = undefined;
         return result;
@@ -46,19 +69,57 @@ export class BackupSource {
     }
   }
 
-  async #askEach(from: number): Promise<FetchedLog | RaftError[]> {
+  /**
+   * The entries after `tail`. They come in one response with the node's own copy of `tail`, which proves that they continue
+   * it. Undefined if no node can serve that copy. Errors: `configuration` if it differs.
+   */
+  async readAfter(tail: readonly Entry[]): Promise<FetchedLog | undefined> {
+    const from = tail[0]?.index;
+    if (from === undefined) return undefined;
+    const page = await this.read(from, { through: from + tail.length - 1, tail }).catch(unlessUnavailable);
+    return (
+      page && {
+        ...page,
+        entries: page.entries.slice(tail.length),
+        frames: page.frames.subarray(encodeFrames(tail).length),
+      }
+    );
+  }
+
+  /** The tail of the log up to an index, as `End` defines it. Empty if no node can serve it. */
+  async readTail(through: number): Promise<readonly Entry[]> {
+    for (let from = through; from > 0; from--) {
+      const page = await this.read(from, { through }).catch(unlessUnavailable);
+      if (page === undefined) break;
+      const tail = findTail(page.entries.slice(0, through - from + 1));
+      if (tail.length > 0) return tail;
+    }
+    return [];
+  }
+
+  /** The earliest time on the clocks of the nodes: one of them may share its clock with the backup. NaN if none answers. */
+  async readClock(): Promise<number> {
+    const request = { from: BEYOND_ANY_LOG, silenceMs: CLOCK_WAIT_MS };
+    const pages = await Promise.all(
+      this.#servers.map((server) => fetchLog(this.#agents, { server, ...request }).catch(() => undefined)),
+    );
+    const times = pages.flatMap((page) => page?.clockMs ?? []);
+    return times.length === 0 ? Number.NaN : Math.min(...times);
+  }
+
+  async #askEach(from: number, wanted: Wanted): Promise<FetchedLog | RaftError[]> {
     const failures: RaftError[] = [];
     for (const server of [...this.#servers]) {
       const beganMs = performance.now();
       const page = await fetchLog(this.#agents, { server, from, silenceMs: this.#silenceMs }).catch(
         asRaftError,
       );
-      const failure = page instanceof RaftError ? page : this.#whyStale(server, page, from);
+      const failure = page instanceof RaftError ? page : this.#whyStale(server, page, from, wanted.through);
       if (failure !== undefined) {
         failures.push(failure);
-        this.#servers.push(...this.#servers.splice(0, 1));
+        this.#servers = [...this.#servers.filter((other) => other !== server), server];
       }
-      if (page instanceof RaftError || (failure !== undefined && page.entries.length === 0)) continue;
+      if (page instanceof RaftError || !isUsable(page, wanted, failure !== undefined)) continue;
       if (performance.now() - beganMs < SILENCE_MS.min) this.#silenceMs = SILENCE_MS.min;
       return page;
     }
@@ -75,7 +136,10 @@ export class BackupSource {
   async findMembers(): Promise<ClusterView> {
     const servers = [...new Set([...this.#found.servers, ...this.#servers])];
     const view = await viewCluster({ ...this.#found, servers }, 0);
-    if (view.leader !== undefined) this.#servers = serversIn(view);
+    if (view.leader === undefined) return view;
+    this.#servers = serversIn(view);
+    // The cluster may have been rolled back to an index that the backup has not passed yet.
+    this.#commitIndex = Math.min(this.#commitIndex, view.leader.lastIndex);
     return view;
   }
 
@@ -83,15 +147,42 @@ export class BackupSource {
     this.#agents.destroy();
   }
 
-  #whyStale(server: string, { entries, commitIndex }: FetchedLog, from: number): RaftError | undefined {
+  #whyStale(
+    server: string,
+    { entries, commitIndex }: FetchedLog,
+    from: number,
+    through: number,
+  ): RaftError | undefined {
     if (commitIndex === null) return new RaftError('no-leader', `${server} knows no leader.`);
-    const known = Math.max(this.#commitIndex, from - 1);
+    const known = Math.max(this.#commitIndex, through);
     this.#commitIndex = Math.max(this.#commitIndex, commitIndex);
     const has = Math.min(commitIndex, from - 1 + entries.length);
     return has < known
       ? new RaftError('unreachable', `${server} does not have entry ${known} yet.`)
       : undefined;
   }
+}
+
+/** A stale node is good for the new entries that it has. Errors: `configuration` if the cluster has another history. */
+function isUsable(
+  { entries, commitIndex }: FetchedLog,
+  { through, tail = [] }: Wanted,
+  isStale: boolean,
+): boolean {
+  const differing = tail.find(({ term, command }, at) => {
+    const there = entries[at];
+    return there !== undefined && (there.term !== term || !equalBytes(there.command, command));
+  });
+  if (differing === undefined) return !isStale || (entries.at(-1)?.index ?? 0) > through;
+  // A node without a leader does not speak for the cluster: it may be left over from an earlier one.
+  if (commitIndex === null) return false;
+  throw otherHistory(`its entry ${differing.index} differs`);
+}
+
+/** For `catch`: the nodes have deleted the entries, or their release cannot serve any. */
+function unlessUnavailable(error: unknown): undefined {
+  const { code } = asRaftError(error);
+  if (code !== 'compacted' && code !== 'unsupported') throw error;
 }
 
 /** Those that answer first, and of them the leader last: it has the most work. */

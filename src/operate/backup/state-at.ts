@@ -6,12 +6,21 @@ import {
   type Backup,
   type EntriesFile,
   lastIndexOf,
+  type SnapshotFile,
   type Span,
   spanFrom,
   spansOf,
   without,
 } from './directory.ts';
-import { damageOf, readEntries, readHeader, readSnapshot, readSnapshotInfo, timeOfEntry } from './files.ts';
+import {
+  damageOf,
+  lossOf,
+  readEntries,
+  readHeader,
+  readSnapshot,
+  readSnapshotInfo,
+  timeOfEntry,
+} from './files.ts';
 import { BackupReplay } from './replay.ts';
 
 /**
@@ -20,6 +29,15 @@ import { BackupReplay } from './replay.ts';
  */
 export function stateAt(backup: Backup, index: number): Promise<Snapshot> {
   return replayTo(backup, index, (replay) => replay.snapshot());
+}
+
+/** Why the state after an index cannot be restored from a snapshot; undefined if it can. */
+export function findRestoreProblem(
+  backup: Backup,
+  base: SnapshotFile,
+  index: number,
+): Promise<RaftError | undefined> {
+  return replayTo({ ...backup, snapshots: [base] }, index, () => undefined).catch(lossOf);
 }
 
 async function replayTo<T>(backup: Backup, index: number, take: (replay: BackupReplay) => T): Promise<T> {

@@ -2,17 +2,8 @@ import { rm, stat } from 'node:fs/promises';
 import { concatBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { sum } from '../../lib/sum.ts';
-import {
-  type Backup,
-  type EntriesFile,
-  lastIndexOf,
-  readBackup,
-  type Span,
-  spanFrom,
-  spansOf,
-  startPath,
-} from './directory.ts';
-import { damageOf, type Entries, readEntries, readSnapshotInfo, writeEntries, writeMarker } from './files.ts';
+import { type Backup, type EntriesFile, readBackup, spanFrom, spansOf } from './directory.ts';
+import { type Entries, lossOf, readEntries, writeEntries } from './files.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -28,25 +19,16 @@ const SMALL_FILE_BYTES = 64 * 1024;
 const SNAPSHOT_AGE_MS = 24 * HOUR_MS;
 const SNAPSHOT_LOG_BYTES_MIN = 64 * 1024 * 1024;
 
-export interface UpkeepOptions {
-  /** See `FollowOptions`. */
-  readonly keepMs: number | undefined;
-  /** Ages are those of the files, because the clock of a leader may be wrong. */
-  readonly nowMs: number;
-}
-
-/** Also if the last state cannot be restored. Without `readsFiles`, it notices lost files, but not damaged ones. */
+/** By the age of the newest snapshot, and by the size of the entries after it. */
 export async function isSnapshotDue(
   dir: string,
-  { keepMs = Number.POSITIVE_INFINITY, nowMs }: UpkeepOptions,
-  { readsFiles = true } = {},
+  nowMs: number,
+  keepMs = Number.POSITIVE_INFINITY,
 ): Promise<boolean> {
   const backup = await readBackup(dir);
   const newest = backup.snapshots.at(-1);
   if (newest === undefined) return true;
-  const span = spanFrom(newest, backup);
-  if (span.last < lastIndexOf(backup) || (readsFiles && !(await isIntact(span)))) return true;
-  const { files } = span;
+  const { files } = spanFrom(newest, backup);
   if (files.length === 0) return false;
   const { size, mtimeMs } = await statOf(newest.path);
   if (nowMs - mtimeMs >= Math.min(SNAPSHOT_AGE_MS, keepMs / 2)) return true;
@@ -59,34 +41,16 @@ export async function bytesOf(files: readonly { readonly path: string }[]): Prom
   return sum(sizes);
 }
 
-/** Deletes what is no longer needed, and merges small files. It reads a file before it deletes what that one replaces. */
-export async function tidy(dir: string, { keepMs, nowMs }: UpkeepOptions): Promise<void> {
-  if (keepMs !== undefined) await deleteBefore(await readBackup(dir), nowMs - keepMs);
+/** Deletes unfinished files, and small ones that were merged. It reads a file before it deletes what that one replaces. */
+export async function deleteLeftovers(dir: string, nowMs: number): Promise<void> {
   const backup = await readBackup(dir);
   for (const path of backup.unfinished)
     if (await isOlder(path, nowMs - REPLACED_MS)) await rm(path, { force: true });
   await deleteMerged(backup, nowMs - REPLACED_MS);
-  for (const { files } of spansOf(backup)) await mergeSmall(dir, files);
 }
 
-/** Keeps the last snapshot before a time, and all that follows it. */
-async function deleteBefore(
-  { dir, snapshots, entries, starts, gaps }: Backup,
-  timeMs: number,
-): Promise<void> {
-  for (const base of snapshots.toReversed()) {
-    if (!(await isOlder(base.path, timeMs))) continue;
-    const old = [
-      ...[...snapshots, ...starts].filter(({ index }) => index < base.index),
-      ...[...entries, ...gaps].filter(({ last }) => last <= base.index),
-    ];
-    if (old.length === 0) return;
-    if (!(await isWhole(readSnapshotInfo(base)))) continue;
-    // First, so that the deleted files never count as lost.
-    await writeMarker(startPath(dir, base.index));
-    for (const { path } of old) await rm(path, { force: true });
-    return;
-  }
+export async function mergeSmallFiles(dir: string): Promise<void> {
+  for (const { files } of spansOf(await readBackup(dir))) await mergeSmall(dir, files);
 }
 
 async function deleteMerged({ entries }: Backup, timeMs: number): Promise<void> {
@@ -105,7 +69,7 @@ async function mergeSmall(dir: string, files: readonly EntriesFile[]): Promise<v
   const run: EntriesFile[] = [];
   const flush = async (): Promise<void> => {
     const small = run.splice(0);
-    if (small.length > 1) await merge(dir, small).catch(damageOf);
+    if (small.length > 1) await merge(dir, small).catch(lossOf);
   };
   for (const file of files) {
     const isSmall = !file.isMerged && (await statOf(file.path)).size < SMALL_FILE_BYTES;
@@ -133,13 +97,8 @@ async function merge(dir: string, files: readonly EntriesFile[]): Promise<void> 
   }
 }
 
-async function isIntact({ snapshot, files }: Span): Promise<boolean> {
-  for (const file of files) if (!(await isWhole(readEntries(file)))) return false;
-  return await isWhole(readSnapshotInfo(snapshot));
-}
-
 async function isWhole(reading: Promise<unknown>): Promise<boolean> {
-  return !((await reading.catch(damageOf)) instanceof RaftError);
+  return !((await reading.catch(lossOf)) instanceof RaftError);
 }
 
 async function isOlder(path: string, timeMs: number): Promise<boolean> {
@@ -147,6 +106,6 @@ async function isOlder(path: string, timeMs: number): Promise<boolean> {
 }
 
 /** A file that is gone counts as empty and new. */
-function statOf(path: string): Promise<{ readonly size: number; readonly mtimeMs: number }> {
+export function statOf(path: string): Promise<{ readonly size: number; readonly mtimeMs: number }> {
   return stat(path).catch(() => ({ size: 0, mtimeMs: Number.POSITIVE_INFINITY }));
 }
