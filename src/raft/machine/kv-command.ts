@@ -121,13 +121,21 @@ function plainEnd(bytes: Uint8Array, at: number): number {
   }
 }
 
+/** A slice keeps its whole string in memory, and a key outlives its first value. So the key of a longer command is copied. */
+const SLICED_LENGTH_MAX = 256;
+
+function copyText(text: string): string {
+  return Buffer.from(text).toString();
+}
+
 /** Ignores one line break at the end, which tools such as `echo` add. */
 function parseTyped(text: string, level: number): ParsedKvCommand {
   const match = /^(put|get|delete) (\S+)/.exec(text);
   if (match === null) return bad(formsAt(level));
   const [head, op, key = ''] = match;
   const rest = withoutLineBreak(text.slice(head.length));
-  if (op === 'put' && rest.startsWith(' ')) return withKey({ op, key, value: rest.slice(1) });
+  if (op === 'put' && rest.startsWith(' '))
+    return withKey({ op, key: text.length > SLICED_LENGTH_MAX ? copyText(key) : key, value: rest.slice(1) });
   if ((op === 'get' || op === 'delete') && rest === '') return withKey({ op, key });
   return bad(formsAt(level));
 }

@@ -30,7 +30,7 @@ const DEFAULT_LIMITS: HistoryLimits = {
 export class KvHistory implements ChangeHistory {
   readonly #limits: HistoryLimits;
   /** The ring buffer. It grows to `changesMax` items, then wraps around. */
-  readonly #slots: Change[] = [];
+  readonly #slots: (Change | undefined)[] = [];
   /** `bytesOf` each slot. The oldest changes are no longer in the processor's cache, so to read them takes long. */
   readonly #sizes: number[] = [];
   /** The position of the oldest change. */
@@ -96,6 +96,8 @@ export class KvHistory implements ChangeHistory {
     const oldest = this.#at(0);
     assert(oldest !== undefined && this.#count > 0, 'The history has nothing to drop');
     this.#before = oldest;
+    // Otherwise its value would stay in memory until the buffer wraps around.
+    this.#slots[this.#head] = undefined;
     this.#bytes -= this.#sizes[this.#head] ?? 0;
     this.#head = (this.#head + 1) % this.#limits.changesMax;
     this.#count--;
