@@ -3,6 +3,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { hashText } from '../../lib/hash.ts';
 import { LIST_BYTES_MAX } from '../../lib/limits.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
+import { estimateTextBytes } from '../../lib/text-bytes.ts';
 import type { LogIndex } from '../model/brands.ts';
 import type { Condition } from '../model/transaction.ts';
 import type { BuiltInMachine, ChangeHistory } from '../state-machine.ts';
@@ -36,7 +37,7 @@ class StoredItem implements KvItem {
     this.index = index;
     this.key = key;
     this.value = value;
-    this.#bytes = ITEM_BYTES + Buffer.byteLength(key) + Buffer.byteLength(value);
+    this.#bytes = ITEM_BYTES + estimateTextBytes(key) + estimateTextBytes(value);
     this.#hash = hashText(hashText(index, key), value) | 0;
   }
 

@@ -2,12 +2,17 @@ import { present } from '../../lib/assert.ts';
 import { hashText } from '../../lib/hash.ts';
 import { LEASE_KEYS_MAX } from '../../lib/limits.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
+import { estimateTextBytes } from '../../lib/text-bytes.ts';
 import type { LockHolder, LockState } from '../model/lock.ts';
 import type { KvProblem } from './command-fields.ts';
 
-/** An estimate of the memory for a lease, and for each of its keys, in bytes. */
-const LEASE_BYTES = 400;
-const KEY_BYTES = 80;
+/**
+ * The memory for a lease, for each of its keys, and for a lock, besides their names, in bytes. A lease also has a deadline on
+ * the leader, and a copy while a snapshot is saved.
+ */
+const LEASE_BYTES = 500;
+const KEY_BYTES = 100;
+const LOCK_BYTES = 700;
 
 /** What the nodes agree on about a lease. Only the leader knows how much of its time is left. */
 export interface LeaseRecord {
@@ -59,6 +64,7 @@ export class LeaseTable {
   /** By valid token, the name of its lock. */
   readonly #tokens = new Map<number, string>();
   #hash = 0;
+  #bytes = 0;
 
   constructor(saved: Iterable<SavedLease> = []) {
     for (const { keys, ...lease } of saved) {
@@ -77,8 +83,9 @@ export class LeaseTable {
     return this.#hash;
   }
 
+  /** An estimate of the memory. Only the leader's limit depends on it, so releases may differ in it. */
   get bytes(): number {
-    return LEASE_BYTES * this.#leases.size + KEY_BYTES * this.#leaseOfKey.size;
+    return this.#bytes;
   }
 
   get lockCount(): number {
@@ -123,6 +130,7 @@ export class LeaseTable {
     this.#keys.set(id, (this.#keys.get(id) ?? new Set<string>()).add(key));
     this.#leaseOfKey.set(key, id);
     this.#addToHash(hashText(id, key));
+    this.#bytes += KEY_BYTES + estimateTextBytes(key);
   }
 
   detach(key: string): void {
@@ -130,6 +138,7 @@ export class LeaseTable {
     if (id === undefined) return;
     this.#leaseOfKey.delete(key);
     this.#addToHash(-hashText(id, key));
+    this.#bytes -= KEY_BYTES + estimateTextBytes(key);
     const keys = present(this.#keys.get(id), 'the keys of a lease');
     keys.delete(key);
     if (keys.size > 0) return;
@@ -188,6 +197,7 @@ export class LeaseTable {
     const { id, claim, grant } = lease;
     this.#leases.set(id, lease);
     this.#addToHash(hashOf(lease));
+    this.#bytes += estimateBytes(lease);
     if (claim === undefined) return;
     const lock = this.#locks.get(claim.lock) ?? this.#createLock(claim);
     if (grant === undefined) lock.queue.add(id);
@@ -201,6 +211,7 @@ export class LeaseTable {
     const { id, claim, grant } = lease;
     this.#leases.delete(id);
     this.#addToHash(-hashOf(lease));
+    this.#bytes -= estimateBytes(lease);
     const lock = claim && this.#locks.get(claim.lock);
     if (grant === undefined) lock?.queue.delete(id);
     else {
@@ -213,6 +224,7 @@ export class LeaseTable {
     const lock: Lock = { slots, holders: new Map(), queue: new Set() };
     this.#locks.set(name, lock);
     this.#lockNames.add(name);
+    this.#bytes += LOCK_BYTES;
     return lock;
   }
 
@@ -223,6 +235,7 @@ export class LeaseTable {
     if (next === undefined && holders.size === 0) {
       this.#locks.delete(name);
       this.#lockNames.remove(name);
+      this.#bytes -= LOCK_BYTES;
     }
     if (next === undefined || holders.size === slots) return;
     let slot = 1;
@@ -230,12 +243,18 @@ export class LeaseTable {
     const waiting = present(this.#leases.get(next), 'a waiting lease');
     queue.delete(next);
     this.#addToHash(-hashOf(waiting));
+    this.#bytes -= estimateBytes(waiting);
     this.#add({ ...waiting, grant: { slot, token: index, sinceMs: timeMs } });
   }
 
   #addToHash(part: number): void {
     this.#hash = (this.#hash + part) >>> 0;
   }
+}
+
+/** Each lease has its own copy of the name of its lock. */
+function estimateBytes({ claim }: LeaseRecord): number {
+  return LEASE_BYTES + (claim ? estimateTextBytes(claim.lock) + estimateTextBytes(claim.owner) : 0);
 }
 
 function hashOf({ id, ttlMs, claim, grant }: LeaseRecord): number {

@@ -46,7 +46,7 @@ export function stateFull(stateBytesMax: number): RaftError {
   const heap = largerHeap(stateBytesMax);
   return new RaftError('state-full', `The state has reached its limit of ${limit}. Nothing was written.`, {
     suggestions: [
-      'Delete keys that are no longer needed.',
+      'Delete keys, or release leases and locks, that are no longer needed.',
       ...(heap === undefined ? [] : [`Or start all nodes with more memory: NODE_OPTIONS=${heap}`]),
     ],
   });
