@@ -15,6 +15,9 @@ const PAUSE_MS = 500;
 /** A lease that a client has ended is forgotten within a minute, however long its time was. */
 const FORGET_TICKS = 60_000 / TICK_MS;
 
+/** If more than half of the counted leases have ended, and at least this many, they are forgotten at once. */
+const SWEEP_LEASES_MIN = 1_000;
+
 /** Ends that wait for their commit. If thousands of leases run out at once, clients' commands must still get through. */
 const PROPOSED_MAX = 1_000;
 
@@ -145,6 +148,7 @@ class Countdown {
   #tick(): void {
     this.#cancelTimer = undefined;
     if (!this.isCurrent) return;
+    if (this.#ends.size > 2 * this.#parts.machine.leaseTable.leases.size + SWEEP_LEASES_MIN) this.#sweep();
     for (const now = this.#nowMs() / TICK_MS; this.#nextTick <= now; this.#nextTick++) {
       const due = this.#wheel.get(this.#nextTick) ?? [];
       while (due.length > 0 && this.#proposed < PROPOSED_MAX) this.#endIfDue(due.pop() ?? 0);
@@ -154,13 +158,26 @@ class Countdown {
     if (this.#wheel.size > 0) this.#tickLater();
   }
 
+  /** The limit of the state does not count leases that have ended, so they must not pile up here. */
+  #sweep(): void {
+    for (const id of this.#ends.keys()) if (this.#lease(id) === undefined) this.#forget(id);
+    for (const [tick, ids] of this.#wheel) {
+      const kept = ids.filter((id) => this.#ends.has(id));
+      if (kept.length === 0) this.#wheel.delete(tick);
+      else this.#wheel.set(tick, kept);
+    }
+  }
+
+  #forget(id: number): void {
+    this.#ends.delete(id);
+    this.#ending.delete(id);
+  }
+
   #endIfDue(id: number): void {
     const lease = this.#lease(id);
     const end = this.#ends.get(id) ?? 0;
-    if (lease === undefined) {
-      this.#ends.delete(id);
-      this.#ending.delete(id);
-    } else if (end > this.#nextTick) this.#lookAt(id, end);
+    if (lease === undefined) this.#forget(id);
+    else if (end > this.#nextTick) this.#lookAt(id, end);
     else void this.#end(lease);
   }
 

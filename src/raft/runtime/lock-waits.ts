@@ -1,3 +1,5 @@
+import { RaftError } from '../../lib/errors.ts';
+import { LOCK_WAITS_MAX } from '../../lib/limits.ts';
 import type { SessionMachine } from '../machine/sessions.ts';
 import type { Clock } from '../ports.ts';
 import type { Applier } from './applier.ts';
@@ -17,9 +19,17 @@ export class LockWaits {
     this.#parts = parts;
   }
 
-  /** Resolves when the lease has left the queue of its lock, or after `waitMs`. */
+  /** Resolves when the lease has left the queue of its lock, or after `waitMs`. Errors: `too-many`. */
   async whileQueued(lease: number, waitMs: number): Promise<void> {
     if (waitMs === 0 || !this.#isQueued(lease)) return;
+    if (this.#waits.size >= LOCK_WAITS_MAX)
+      throw new RaftError(
+        'too-many',
+        'Too many requests wait for locks on this node. This one was refused.',
+        {
+          suggestions: ['Ask again later: the lease keeps its place in the queue.'],
+        },
+      );
     await new Promise<void>((resolve) => {
       const end = (): void => {
         cancelTimer();
