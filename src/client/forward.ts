@@ -197,6 +197,7 @@ export class HttpForward implements Forward {
         ...headers,
         [HEADERS.clusterId]: this.#options.clusterId,
         [HEADERS.forwarded]: '1',
+        [HEADERS.roleChecked]: '1',
         'content-type': 'application/octet-stream',
       },
       body,

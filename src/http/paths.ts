@@ -54,6 +54,8 @@ export const HEADERS = {
   forwarded: 'raft-forwarded',
   /** Who sent a request that a node forwards. */
   caller: 'raft-caller',
+  /** The node that forwards a request has checked it against the role of its client. Those of 0.2.0 do not send it. */
+  roleChecked: 'raft-role-checked',
   /** The cluster, id and incarnation of the node that responds. A forwarded request names its cluster, too. */
   clusterId: 'raft-cluster-id',
   nodeId: 'raft-node-id',

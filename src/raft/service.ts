@@ -29,6 +29,8 @@ export interface RequestOptions {
   readonly forwarded?: boolean;
   /** The name of the client, for the log entries of its commands. */
   readonly caller?: string | undefined;
+  /** The client does not have the role admin, so it cannot make, renew or end a reservation: `not-permitted`. */
+  readonly lacksAdmin?: boolean;
 }
 
 export interface CommandOptions extends RequestOptions {

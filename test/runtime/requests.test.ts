@@ -86,6 +86,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
     peerMemory: { recall: unused, remember: unused, retain: unused, save: unused },
     pending,
     clusterLevel: { current: 0, suffices: () => true, require: async () => {} },
+    reservationGuard: { applies: () => false, screen: unused },
     reservedIds: () => [],
     stateBytesMax: 1,
   });

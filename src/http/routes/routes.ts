@@ -5,7 +5,7 @@ import { utf8 } from '../../lib/bytes.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, READY_TIMEOUT_MS, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import type { CommandResult, Consistency, RaftService, RequestOptions } from '../../raft/service.ts';
-import type { Role } from '../../tls/roles.ts';
+import { includesRole, type Role } from '../../tls/roles.ts';
 import type { Validity } from '../../tls/validity.ts';
 import { field, jsonIn } from '../json.ts';
 import { HEADERS, PATHS } from '../paths.ts';
@@ -61,6 +61,7 @@ export function userRoutes(options: UserRoutesOptions): readonly AnyRoute[] {
     commandsRoute(service, (request) => ({
       forwarded: isForwarded(refuseOtherCluster(node.clusterId, request)),
       caller: callerNameOf(request),
+      lacksAdmin: lacksAdmin(request),
     })),
     {
       method: 'POST',
@@ -95,7 +96,12 @@ function itemStore(service: RaftService, clusterId: string): ItemStore {
   return {
     command: async (request, command) => {
       const place = sessionPlaceIn(refuseOtherCluster(clusterId, request).headers);
-      const options = { place, forwarded: false, caller: callerNameOf(request) };
+      const options = {
+        place,
+        forwarded: false,
+        caller: callerNameOf(request),
+        lacksAdmin: lacksAdmin(request),
+      };
       const { index, response } = await service.command(utf8(JSON.stringify(command)), options).catch(fail);
       const answer = jsonIn(response);
       const refusal = field(field(answer, 'error'), 'message');
@@ -130,7 +136,12 @@ function handleCommand(service: RaftService, request: RouteRequest): Promise<Rou
   }
   const place = sessionPlaceIn(request.headers);
   // It is not cancelled when the client leaves: it may be in the log already, and a signal for each takes time.
-  const options = { place, forwarded: isForwarded(request), caller: callerNameOf(request) };
+  const options = {
+    place,
+    forwarded: isForwarded(request),
+    caller: callerNameOf(request),
+    lacksAdmin: lacksAdmin(request),
+  };
   return service.command(request.body, options).then(answerOf, fail);
 }
 
@@ -168,7 +179,7 @@ function refuseOtherCluster<R extends Pick<RouteRequest, 'headers'>>(clusterId: 
 }
 
 function optionsOf(request: RouteRequest): RequestOptions {
-  return { signal: request.signal, forwarded: isForwarded(request) };
+  return { signal: request.signal, forwarded: isForwarded(request), lacksAdmin: lacksAdmin(request) };
 }
 
 function isForwarded(request: Pick<RouteRequest, 'headers'>): boolean {
@@ -181,6 +192,13 @@ function callerNameOf(request: Pick<RouteRequest, 'headers' | 'caller'>): string
   if (caller?.role !== 'peer' || !isForwarded(request)) return caller?.name;
   const name = headers[HEADERS.caller];
   return typeof name === 'string' ? callerInHeader(name) : undefined;
+}
+
+/** Without TLS, there are no roles. The client behind a node that has not checked its role counts as a writer. */
+function lacksAdmin(request: Pick<RouteRequest, 'headers' | 'caller'>): boolean {
+  const { headers, caller } = request;
+  if (caller?.role === 'peer') return isForwarded(request) && headers[HEADERS.roleChecked] === undefined;
+  return caller !== undefined && !includesRole(caller.role, 'admin');
 }
 
 function consistencyOf(request: RouteRequest): Consistency {

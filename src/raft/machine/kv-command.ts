@@ -58,6 +58,13 @@ export function neededLevelOf(bytes: Uint8Array): number {
   return parsed.ok ? (LEVELS[parsed.command.op] ?? 0) : 0;
 }
 
+const TYPED_PUT_HEAD = utf8('put ');
+
+/** True only for commands that are a put or invalid. No operation on leases takes a "key", so a second "op" changes nothing. */
+export function isPut(bytes: Uint8Array): boolean {
+  return startsWith(bytes, PUT_HEAD) || startsWith(bytes, TYPED_PUT_HEAD);
+}
+
 const GET_HEAD = utf8('{"op":"get",');
 
 /** A query about leases or locks; undefined for any other. These are never in the log, so they have no level. */

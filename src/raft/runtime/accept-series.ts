@@ -3,6 +3,7 @@ import type { SessionMachine } from '../machine/sessions.ts';
 import type { ClientCommand, RequestOptions } from '../service.ts';
 import { checkCommand } from './checks.ts';
 import type { ClusterLevel } from './cluster-level.ts';
+import type { ReservationGuard } from './reservation-guard.ts';
 
 export interface AcceptedSeries {
   readonly accepted: readonly ClientCommand[];
@@ -17,17 +18,21 @@ export async function acceptSeries(
   {
     machine,
     clusterLevel,
+    reservationGuard,
   }: {
     readonly machine: Pick<SessionMachine, 'correctCommand'>;
     readonly clusterLevel: Pick<ClusterLevel, 'suffices' | 'require'>;
+    readonly reservationGuard: Pick<ReservationGuard, 'applies' | 'screen'>;
   },
 ): Promise<AcceptedSeries> {
   const accepted: ClientCommand[] = [];
   try {
     for (const { command: given, place } of commands) {
       checkCommand(given, place);
-      const command = machine.correctCommand(given, options.forwarded !== true);
+      let command = machine.correctCommand(given, options.forwarded !== true);
       if (!clusterLevel.suffices(command)) await clusterLevel.require(command, options);
+      if (reservationGuard.applies(command, options))
+        command = await reservationGuard.screen(command, options);
       accepted.push({ command, place, caller: options.caller });
     }
   } catch (error) {

@@ -60,6 +60,12 @@ export function noLeader(hint: LeaderHint | undefined): RaftError {
   });
 }
 
+export function unsupportedSnapshot(): RaftError {
+  return new RaftError('unsupported', 'The state machine of this cluster does not support snapshots.', {
+    suggestions: ['Add snapshot() and restore() to it.'],
+  });
+}
+
 export function notRunning(): RaftError {
   return new RaftError('stopping', 'This node is not running.');
 }

@@ -4,17 +4,19 @@ import type { Consistency, QueryOptions } from '../service.ts';
 import type { LeaseExpiry } from './lease-expiry.ts';
 import type { LockWaits } from './lock-waits.ts';
 import type { Requests } from './requests.ts';
+import type { ReservationGuard } from './reservation-guard.ts';
 
 export interface QueryParts {
   readonly machine: Pick<SessionMachine, 'query' | 'leaseQueryIn'>;
   readonly requests: Pick<Requests, 'read'>;
   readonly leaseExpiry: Pick<LeaseExpiry, 'renew'>;
   readonly lockWaits: Pick<LockWaits, 'whileQueued'>;
+  readonly reservationGuard: Pick<ReservationGuard, 'checkLeases'>;
 }
 
 /** See `RaftService.query`. Two queries of the key-value store need a clock, which a machine must not have. */
 export async function answerQuery(
-  { machine, requests, leaseExpiry, lockWaits }: QueryParts,
+  { machine, requests, leaseExpiry, lockWaits, reservationGuard }: QueryParts,
   query: Uint8Array,
   consistency: Consistency,
   options: QueryOptions,
@@ -24,6 +26,7 @@ export async function answerQuery(
     if (options.isReadOnly === true)
       throw new RaftError('not-permitted', 'To renew a lease needs the role write.');
     if (consistency === 'stale') throw new RaftError('bad-request', 'A stale query cannot renew a lease.');
+    if (options.lacksAdmin === true) await reservationGuard.checkLeases(timed.leases, options);
     return await requests.read(query, options, (term) => leaseExpiry.renew(timed.leases, term));
   }
   if (timed?.op === 'lease' && options.forwarded !== true)

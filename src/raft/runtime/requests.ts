@@ -23,13 +23,14 @@ import type {
 } from '../service.ts';
 import { acceptSeries } from './accept-series.ts';
 import type { Applier } from './applier.ts';
-import { checkCommand, noLeader, stateFull } from './checks.ts';
+import { checkCommand, noLeader, stateFull, unsupportedSnapshot } from './checks.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 import type { CoreDriver } from './core-driver.ts';
 import { leaderHint } from './describe-server.ts';
 import { checkMembership, identifyMembers } from './membership.ts';
 import type { PendingRequests } from './pending-requests.ts';
 import { changeRejection } from './refusals.ts';
+import type { ReservationGuard } from './reservation-guard.ts';
 import { type WaitLimits, waitLimitsOf, withDeadline } from './waiting.ts';
 
 export interface ServingParts {
@@ -43,6 +44,7 @@ export interface ServingParts {
   readonly pending: PendingRequests;
   readonly clock: Clock;
   readonly clusterLevel: Pick<ClusterLevel, 'current' | 'suffices' | 'require'>;
+  readonly reservationGuard: Pick<ReservationGuard, 'applies' | 'screen'>;
   readonly stateBytesMax: number;
   readonly reservedIds: () => readonly string[];
 }
@@ -74,10 +76,14 @@ export class Requests {
   command(given: Uint8Array, options: CommandOptions): Promise<CommandResult> {
     const { place, caller, forwarded } = options;
     checkCommand(given, place);
-    const { clusterLevel, machine } = this.#parts;
+    const { clusterLevel, machine, reservationGuard } = this.#parts;
     const command = machine.correctCommand(given, false);
     if (!clusterLevel.suffices(command))
       return clusterLevel.require(command, options).then(() => this.command(command, options));
+    if (reservationGuard.applies(command, options))
+      return reservationGuard
+        .screen(command, options)
+        .then((screened) => this.command(screened, { ...options, lacksAdmin: false }));
     const request = { command, place, caller };
     if (this.#parts.core.role !== 'leader')
       return this.#sendToLeader([request], options, {}).then(firstResult);
@@ -390,10 +396,4 @@ function firstResult({ results }: SeriesResult): CommandResult {
 /** Whether the next leader may accept the request: this one certainly has not. */
 function isBetweenLeaders({ code }: RaftError): boolean {
   return code === 'not-leader' || code === 'no-leader';
-}
-
-function unsupportedSnapshot(): RaftError {
-  return new RaftError('unsupported', 'The state machine of this cluster does not support snapshots.', {
-    suggestions: ['Add snapshot() and restore() to it.'],
-  });
 }

@@ -26,6 +26,7 @@ import { PeerRequests } from './peer-requests.ts';
 import { PendingRequests } from './pending-requests.ts';
 import type { Recorder } from './recorder.ts';
 import { Requests } from './requests.ts';
+import { ReservationGuard } from './reservation-guard.ts';
 import { Reservations } from './reservations.ts';
 import { Scrubber } from './scrubber.ts';
 import { type ServerOptions, stateBytesMaxIn } from './server-options.ts';
@@ -63,6 +64,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly leaseExpiry: LeaseExpiry;
   readonly lockWaits: LockWaits;
   readonly reservations: Reservations;
+  readonly reservationGuard: ReservationGuard;
   readonly watches: Watches;
   readonly clusterLevel: ClusterLevel;
   readonly #parts: RunningServerParts;
@@ -90,12 +92,14 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const clusterLevel = new ClusterLevel({ ...common, name: options.name, readIndex });
     this.core = core;
     this.clusterLevel = clusterLevel;
+    this.reservationGuard = new ReservationGuard({ ...common, readIndex });
     this.requests = new Requests({
       ...common,
       connection,
       self,
       peerMemory,
       clusterLevel,
+      reservationGuard: this.reservationGuard,
       stateBytesMax: stateBytesMaxIn(options),
       reservedIds: () => this.reservations.ids(),
     });
