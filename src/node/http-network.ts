@@ -153,6 +153,10 @@ export class HttpNetwork implements Network {
       forward,
       setMembers: (members) => transport.setMembers(members),
       identify: (address) => identify(address, credentials),
+      askUptime: async (id) => {
+        const answer = await this.#askPeer(id);
+        return answer?.type === 'report' ? answer.report.stats.uptimeMs : undefined;
+      },
     };
   }
 

@@ -38,6 +38,10 @@ export class LocalHub {
           forward: this.#forward(),
           setMembers: (members) => transport.setMembers(members),
           identify: async (address) => this.#selfOf(address.id),
+          askUptime: async (peer) => {
+            const found = this.#servers.get(peer);
+            return found?.isRunning === true ? found.stats().uptimeMs : undefined;
+          },
         };
       },
       close: async () => {

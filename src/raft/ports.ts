@@ -240,6 +240,8 @@ export interface Connection {
    * `configuration` if it is not a Raft node; `unsupported` if it does not report its cluster.
    */
   identify(address: PeerAddress): Promise<IdentifiedNode>;
+  /** Asks another member how long it has been running, in milliseconds. Undefined if it does not answer. */
+  askUptime(id: NodeId): Promise<number | undefined>;
 }
 
 /** Sends messages between nodes. `send` never throws or waits. Messages may be lost, as on any network. */

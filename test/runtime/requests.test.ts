@@ -81,7 +81,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
       },
       handlers,
     ),
-    connection: { transport, forward, setMembers: unused, identify: unused },
+    connection: { transport, forward, setMembers: unused, identify: unused, askUptime: unused },
     self: { id: nodeId('1'), clusterId: 'cluster', incarnation: 'incarnation' },
     peerMemory: { recall: unused, remember: unused, retain: unused, save: unused },
     pending,

@@ -23,6 +23,12 @@ async function granted(nodes: readonly SimNode[], owner?: string): Promise<numbe
   return (await results).filter(({ index }) => index !== null).length;
 }
 
+async function restart(node: SimNode): Promise<void> {
+  cluster.kill(node);
+  cluster.start(node);
+  await run(3_000);
+}
+
 beforeEach(async () => {
   ({ cluster, leader } = await calmCluster(5));
   await run(1_500);
@@ -60,6 +66,50 @@ it('a reservation lasts until its node has been away and is back', async () => {
   cluster.start(old);
   await run(3_000);
   expect(reservations()).toBe(0);
+});
+
+it.each(['the same', 'the next'])(
+  'a restart before the reservation does not end it under %s leader',
+  async (which) => {
+    const node = follower(0);
+    cluster.isCut = (from, to) => from === node || to === node;
+    await restart(node);
+    expect(await granted([node])).toBe(1);
+    if (which === 'the next') {
+      await outcomeOf(cluster, serverOf(leader).transferLeadership(follower(1).id));
+      leader = await nextLeader(cluster, leader);
+    }
+    cluster.isCut = () => false;
+    await run(5_000);
+    expect(reservations()).toBe(1);
+
+    await restart(node);
+    expect(reservations()).toBe(0);
+  },
+);
+
+it('the reservation of a node that is down ends when it is back', async () => {
+  const node = follower(0);
+  cluster.kill(node);
+  expect(await granted([node])).toBe(1);
+  await run(10);
+  cluster.start(node);
+  await run(3_000);
+  expect(reservations()).toBe(0);
+});
+
+it('a yes for a second stop does not rest on the reservation of the first', async () => {
+  const node = follower(0);
+  await granted([node], 'ann');
+  cluster.isCut = (from, to) => from === node || to === node;
+  await restart(node);
+  expect(await granted([node], 'ann')).toBe(0);
+});
+
+it('a reservation is not repeated if the stop is no longer safe', async () => {
+  await granted([follower(0), follower(1)], 'ann');
+  cluster.kill(follower(2));
+  expect(await granted([follower(0)], 'ann')).toBe(0);
 });
 
 const share = ({ id }: SimNode) =>

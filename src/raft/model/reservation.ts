@@ -4,6 +4,9 @@
  */
 export const RESERVATION_PREFIX = 'raft/stop/';
 
+/** The start count of a node that did not answer the leader. No real count exceeds it, so leaders of 0.2.0 never end it early. */
+export const UNKNOWN_START_COUNT = 999_999_999;
+
 export interface ReservedNode {
   readonly id: string;
   readonly startCount: number;

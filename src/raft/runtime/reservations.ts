@@ -8,8 +8,14 @@ import type { SessionMachine } from '../machine/sessions.ts';
 import type { NodeId } from '../model/brands.ts';
 import { membersOf } from '../model/configuration.ts';
 import type { LockHolder } from '../model/lock.ts';
-import { RESERVATION_PREFIX, type ReservedNode, reservationName, reservedBy } from '../model/reservation.ts';
-import type { Clock, OpenedStore } from '../ports.ts';
+import {
+  RESERVATION_PREFIX,
+  type ReservedNode,
+  reservationName,
+  reservedBy,
+  UNKNOWN_START_COUNT,
+} from '../model/reservation.ts';
+import type { Clock, Connection, OpenedStore } from '../ports.ts';
 import type { RequestOptions, ReservationRequest, ReservationResult } from '../service.ts';
 import type { Applier } from './applier.ts';
 import type { ClusterLevel } from './cluster-level.ts';
@@ -24,10 +30,17 @@ export interface ReservationsParts {
   readonly requests: Pick<Requests, 'commandHere'>;
   readonly clusterLevel: Pick<ClusterLevel, 'require'>;
   readonly opened: Pick<OpenedStore, 'peerMemory' | 'recovered'>;
+  readonly connection: Pick<Connection, 'askUptime'>;
   readonly clock: Clock;
 }
 
 type Reservation = ReservedNode & LockHolder;
+
+/** When this node first saw a reservation, on its monotonic clock, and the start count that it then knew of the reserved node. */
+interface Sighting {
+  readonly atMs: number;
+  readonly startCount: number;
+}
 
 /** The leader grants the right to stop a node, one request at a time, so that two operators cannot both use the last spare. */
 export class Reservations {
@@ -37,6 +50,8 @@ export class Reservations {
   #committedBefore = Number.POSITIVE_INFINITY;
   /** The node whose reservation is proposed, but not yet applied. */
   #proposed: NodeId | undefined;
+  /** By lease. */
+  readonly #sightings = new Map<number, Sighting>();
 
   constructor(parts: ReservationsParts) {
     this.#parts = parts;
@@ -49,13 +64,13 @@ export class Reservations {
     if (core.role !== 'leader') throw rejection('not-leader');
     if (!contains(membersOf(core.configuration), request.id))
       throw new RaftError('usage', `Node ${request.id} is not a member.`);
-    await clusterLevel.require(this.#commandFor(request), options);
+    await clusterLevel.require(this.#commandFor(request, UNKNOWN_START_COUNT), options);
     // A node that died a moment ago still counts as heard, so each has to answer a later message.
     const { commitIndex, nextRequestId } = core;
     const isReady = (id: NodeId) => this.#isComplete(id, commitIndex, nextRequestId);
     await pollUntil(
       clock,
-      () => [...voterIds(core.configuration)].every(isReady),
+      () => [request.id, ...voterIds(core.configuration)].every(isReady),
       core.options.electionTimeoutMsMax,
     );
     const result = this.#queue.then(() => this.#decide(request, isReady, options));
@@ -75,11 +90,13 @@ export class Reservations {
     const { core, requests } = this.#parts;
     const index = this.#committedBefore;
     this.#committedBefore = core.commitIndex;
+    // Followers too, because they may lead when the node is back.
+    this.#recordSightings();
     if (core.role !== 'leader') return;
     for (const reservation of this.#all()) {
-      const id = membersOf(core.configuration).find((member) => member.id === reservation.id)?.id;
+      const id = this.#memberOf(reservation);
       const isBack =
-        id === undefined || (this.#startCountOf(id) > reservation.startCount && this.#isComplete(id, index));
+        id === undefined || (this.#isComplete(id, index) && (await this.#hasRestarted(id, reservation)));
       const release = { op: 'release', lease: reservation.lease, lock: reservationName(reservation) };
       // If it fails, the next look tries again.
       if (isBack) await requests.commandHere(utf8(JSON.stringify(release))).catch(() => {});
@@ -98,8 +115,6 @@ export class Reservations {
     await applier.applied(core.log.lastIndex, waitLimitsOf(options));
     if (core.role !== 'leader' || core.currentTerm !== term) throw rejection('not-leader');
     const all = this.#all();
-    const own = all.find(({ id, owner }) => id === request.id && owner === request.owner);
-    if (own !== undefined) return { index: own.lease, reserved: [], unready: [] };
     const reserved = all.map(({ id }) => id);
     const remains = (id: NodeId) => id !== request.id && !reserved.includes(id) && isReady(id);
     const isTaken = reserved.includes(request.id) && request.isShared !== true;
@@ -107,11 +122,21 @@ export class Reservations {
     const isSafe = () =>
       isQuorum(core.configuration, remains) &&
       (core.change === null || isQuorum(core.change.target, remains));
+    const own = all.find(({ id, owner }) => id === request.id && owner === request.owner);
+    // One that a restart may have fulfilled is about to end, so it does not cover another stop.
+    const isUnused = (reservation: Reservation) =>
+      (isReady(request.id) || reservation.startCount === UNKNOWN_START_COUNT) &&
+      !this.#hasHigherStartCount(request.id, reservation);
+    if (own !== undefined && isUnused(own) && isSafe())
+      return { index: own.lease, reserved: [], unready: [] };
     if (!isTaken && isSafe()) {
+      // A node that does not answer may have started again without the leader's knowledge.
+      const startCount = isReady(request.id) ? this.#startCountOf(request.id) : UNKNOWN_START_COUNT;
       this.#proposed = request.id;
-      const { index } = await requests.commandHere(this.#commandFor(request)).finally(() => {
+      const { index } = await requests.commandHere(this.#commandFor(request, startCount)).finally(() => {
         this.#proposed = undefined;
       });
+      this.#recordSightings();
       // A change may have been on its way to the core.
       if (isSafe()) return { index, reserved: [], unready: [] };
       await requests.commandHere(utf8(JSON.stringify({ op: 'release', lease: index })));
@@ -119,8 +144,8 @@ export class Reservations {
     return { index: null, reserved, unready: [...voterIds(core.configuration)].filter((id) => !isReady(id)) };
   }
 
-  #commandFor({ id, ttlMs, owner }: ReservationRequest): Uint8Array {
-    const lock = reservationName({ id, startCount: this.#startCountOf(id) });
+  #commandFor({ id, ttlMs, owner }: ReservationRequest, startCount: number): Uint8Array {
+    const lock = reservationName({ id, startCount });
     // A shared reservation waits in the queue of the lock, so there is no gap if the first one ends during the stop.
     const command = utf8(JSON.stringify({ op: 'lock', lock, owner, ttlMs, wait: true }));
     const parsed = parseKvCommand(command);
@@ -134,6 +159,39 @@ export class Reservations {
       const node = reservedBy(name);
       return node === undefined ? [] : holders.map((holder) => ({ ...node, ...holder }));
     });
+  }
+
+  #recordSightings(): void {
+    const { machine, clock } = this.#parts;
+    for (const lease of this.#sightings.keys())
+      if (!machine.leaseTable.leases.has(lease)) this.#sightings.delete(lease);
+    for (const reservation of this.#all()) {
+      const id = this.#memberOf(reservation);
+      if (id !== undefined && !this.#sightings.has(reservation.lease))
+        this.#sightings.set(reservation.lease, { atMs: clock.nowMs(), startCount: this.#startCountOf(id) });
+    }
+  }
+
+  /** Whether the process of a node provably started after its reservation. */
+  async #hasRestarted(id: NodeId, reservation: Reservation): Promise<boolean> {
+    const { connection, clock } = this.#parts;
+    if (!this.#hasHigherStartCount(id, reservation)) return false;
+    if (reservation.startCount !== UNKNOWN_START_COUNT) return true;
+    // Both are durations, so the clocks of the two nodes need not agree.
+    const reservedForMs =
+      clock.nowMs() - (this.#sightings.get(reservation.lease)?.atMs ?? Number.POSITIVE_INFINITY);
+    const uptimeMs = await connection.askUptime(id);
+    return uptimeMs !== undefined && uptimeMs < reservedForMs;
+  }
+
+  #hasHigherStartCount(id: NodeId, { lease, startCount }: Reservation): boolean {
+    const known = startCount === UNKNOWN_START_COUNT ? this.#sightings.get(lease)?.startCount : undefined;
+    return this.#startCountOf(id) > (known ?? startCount);
+  }
+
+  /** Undefined if the reserved node is not a member. */
+  #memberOf({ id }: Reservation): NodeId | undefined {
+    return membersOf(this.#parts.core.configuration).find((member) => member.id === id)?.id;
   }
 
   #startCountOf(id: NodeId): number {

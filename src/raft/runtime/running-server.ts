@@ -115,7 +115,13 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       propose: (command) => this.requests.commandHere(command),
     });
     this.lockWaits = new LockWaits(common);
-    this.reservations = new Reservations({ ...common, requests: this.requests, clusterLevel, opened });
+    this.reservations = new Reservations({
+      ...common,
+      requests: this.requests,
+      clusterLevel,
+      opened,
+      connection,
+    });
     this.#parts = parts;
     this.#driver = driver;
     this.#applier = applier;

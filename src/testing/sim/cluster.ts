@@ -276,6 +276,10 @@ export class SimCluster {
             const found = present(this.#at(url), `a node at ${url}`);
             return { ...selfOf(found, this.id), levelMax: found.program };
           },
+          askUptime: async (id) => {
+            const found = this.#at(transport.urlOf(id) ?? undefined)?.server;
+            return found?.isRunning === true ? found.stats().uptimeMs : undefined;
+          },
         };
       },
       close: async () => {},
