@@ -29,6 +29,9 @@ const QUERIES: ReadonlySet<keyof Answers> = new Set(['get', 'renew', 'lease', 'l
 /** With these words, older releases refuse an operation that they do not know. */
 const UNKNOWN_OPERATION = 'expected "put KEY VALUE"';
 
+/** No entry has this index. */
+const INVALID_TOKEN = Number.MAX_SAFE_INTEGER;
+
 /** `Coordination` for any client that can send commands and queries: over HTTP, or in the simulator. */
 export abstract class Coordinator implements Coordination {
   readonly #closed = new AbortController();
@@ -62,7 +65,11 @@ export abstract class Coordinator implements Coordination {
   }
 
   async transaction(transaction: Transaction, options?: StoreOptions): Promise<TransactionResult> {
-    const answer = await this.#send('txn', transaction, options);
+    const { lease } = transaction;
+    if (lease !== undefined && (await this.#keeper.isLeaseGone(lease, options)))
+      throw new RaftError('lease-lost', `Nothing was written: lease ${lease} has ended.`);
+    const conditions = await this.#invalidateLostTokens(transaction.conditions, options);
+    const answer = await this.#send('txn', { ...transaction, conditions }, options);
     if (answer.applied) return { applied: true, index: answer.index };
     return { applied: false, failed: answer.failed.flatMap((at) => transaction.conditions?.[at] ?? []) };
   }
@@ -103,6 +110,22 @@ export abstract class Coordinator implements Coordination {
 
   close(): void {
     this.#closed.abort();
+  }
+
+  /** The token of a lock that this client has lost may be that of another holder in a cluster that was set up again. */
+  async #invalidateLostTokens(
+    conditions: Transaction['conditions'],
+    options?: StoreOptions,
+  ): Promise<Transaction['conditions']> {
+    // The store explains what is wrong with invalid ones.
+    if (!Array.isArray(conditions)) return conditions;
+    return await Promise.all(
+      conditions.map(async (each) =>
+        each?.lock !== undefined && (await this.#keeper.isLockGone(each.lock, each.token, options))
+          ? { ...each, token: INVALID_TOKEN }
+          : each,
+      ),
+    );
   }
 
   async #putLeased(key: string, value: string, options: LeaseOptions): Promise<LeasedKey> {

@@ -58,9 +58,8 @@ export class LockRequest {
     if (lease === undefined) return await this.#join();
     if (!lease.signal.aborted) {
       const waitMs = Math.ceil(Math.min(POLL_MS, this.#leftMs()));
-      const options = { delayMs: waitMs, signal: this.#cancelled };
-      const { found, holder } = await this.#store.send('lease', { lease: lease.id, waitMs }, options);
-      if (found) return holder;
+      const holder = await this.#keeper.awaitTurn(lease.id, waitMs, this.#cancelled);
+      if (!lease.signal.aborted) return holder;
     }
     // Otherwise the old place would hold up the queue until it expires.
     if (!(await lease.release())) throw lease.signal.reason;
@@ -80,7 +79,7 @@ export class LockRequest {
     const isFirstWait = this.#taken === undefined;
     this.#taken = taken ?? this.#taken;
     if (id === undefined) return undefined;
-    this.#lease = await this.#keeper.keep({ id, ttlMs, lock, ageMs });
+    this.#lease = await this.#keeper.keep({ id, ttlMs, lock, owner, holder, ageMs });
     if (taken !== undefined && isFirstWait) onWait?.(taken);
     return holder;
   }

@@ -1,5 +1,5 @@
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
-import type { LockHolder, LockState } from '../../raft/model/lock.ts';
+import type { LeaseTimes, LockHolder, LockState } from '../../raft/model/lock.ts';
 import type { Clock } from '../../raft/ports.ts';
 
 /** The responses of the key-value store, by operation. */
@@ -12,8 +12,9 @@ export interface Answers {
   /** Without `lease`, it has not joined the queue. */
   readonly lock: { readonly lease?: number; readonly holder?: LockHolder; readonly taken?: LockState };
   readonly release: { readonly found: boolean };
-  readonly renew: { readonly ended: readonly number[] };
-  readonly lease: { readonly found: boolean; readonly holder?: LockHolder };
+  /** `times` is in the order of the request. A leader of 0.2.0 does not send it. */
+  readonly renew: { readonly ended: readonly number[]; readonly times?: readonly LeaseTimes[] };
+  readonly lease: { readonly found: boolean; readonly holder?: LockHolder; readonly beganMs?: number };
   readonly locks: { readonly locks: readonly LockState[]; readonly more: boolean };
 }
 

@@ -27,9 +27,20 @@ export function applyLeaseCommand(
 export function answerLeaseQuery(table: LeaseTable, query: LeaseQuery): object {
   switch (query.op) {
     case 'renew':
-      return { ok: true, ended: query.leases.filter((id) => !table.leases.has(id)) };
-    case 'lease':
-      return { ok: true, found: table.leases.has(query.lease), holder: table.holder(query.lease) };
+      return {
+        ok: true,
+        ended: query.leases.filter((id) => !table.leases.has(id)),
+        times: query.leases.map((id) => table.times(id)),
+      };
+    case 'lease': {
+      const { lease: id } = query;
+      return {
+        ok: true,
+        found: table.leases.has(id),
+        holder: table.holder(id),
+        beganMs: table.times(id).beganMs,
+      };
+    }
     case 'locks': {
       const locks = table.locks(LIST_LOCKS_MAX + 1, query.prefix, query.after);
       return { ok: true, locks: locks.slice(0, LIST_LOCKS_MAX), more: locks.length > LIST_LOCKS_MAX };

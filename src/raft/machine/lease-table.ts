@@ -3,7 +3,7 @@ import { hashText } from '../../lib/hash.ts';
 import { LEASE_KEYS_MAX } from '../../lib/limits.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
 import { estimateTextBytes } from '../../lib/text-bytes.ts';
-import type { LockHolder, LockState } from '../model/lock.ts';
+import type { LeaseTimes, LockHolder, LockState } from '../model/lock.ts';
 import type { KvProblem } from './command-fields.ts';
 
 /**
@@ -63,6 +63,8 @@ export class LeaseTable {
   readonly #lockNames = new SortedKeys();
   /** By valid token, the name of its lock. */
   readonly #tokens = new Map<number, string>();
+  /** By id. Snapshots and the hash of level 2 do not have these times, so no command may depend on them. */
+  readonly #beganMs = new Map<number, number>();
   #hash = 0;
   #bytes = 0;
 
@@ -95,6 +97,7 @@ export class LeaseTable {
   /** Begins a lease. It gets the lock that it claims at once if a slot is free. */
   begin(terms: Pick<LeaseRecord, 'ttlMs' | 'isForKeys' | 'claim'>, entry: AppliedEntry): void {
     this.#add({ id: entry.index, ...terms });
+    this.#beganMs.set(entry.index, entry.timeMs);
     if (terms.claim !== undefined) this.#passOn(terms.claim.lock, entry);
   }
 
@@ -151,6 +154,13 @@ export class LeaseTable {
   holder(id: number): LockHolder | undefined {
     const { claim, grant } = this.#leases.get(id) ?? {};
     return claim && grant && { owner: claim.owner, lease: id, ...grant };
+  }
+
+  times(id: number): LeaseTimes {
+    const grant = this.#leases.get(id)?.grant;
+    // A lock that was free is granted by the entry that begins its lease.
+    const beganMs = grant?.token === id ? grant.sinceMs : this.#beganMs.get(id);
+    return { beganMs, sinceMs: grant?.sinceMs };
   }
 
   isHeld(lock: string, token: number): boolean {
@@ -210,6 +220,7 @@ export class LeaseTable {
   #remove(lease: LeaseRecord): void {
     const { id, claim, grant } = lease;
     this.#leases.delete(id);
+    this.#beganMs.delete(id);
     this.#addToHash(-hashOf(lease));
     this.#bytes -= estimateBytes(lease);
     const lock = claim && this.#locks.get(claim.lock);

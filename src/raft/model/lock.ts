@@ -21,6 +21,17 @@ export interface LockHolder {
   readonly sinceMs: number;
 }
 
+/**
+ * What tells a lease from another one with the same id, in a cluster that was set up again or rolled back. Both are times of
+ * entries, in milliseconds since 1970.
+ */
+export interface LeaseTimes {
+  /** When it began. Undefined if the node has the lease from a snapshot, or runs 0.2.0. */
+  readonly beganMs?: number | undefined;
+  /** When it got its lock. Undefined if it holds none. */
+  readonly sinceMs?: number | undefined;
+}
+
 /** The locks of a cluster, for its operator. */
 export interface LockSummary {
   readonly count: number;
