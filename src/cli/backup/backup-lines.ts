@@ -1,5 +1,5 @@
 import { shortText } from '../../inspect/preview.ts';
-import { localTime } from '../../inspect/time-text.ts';
+import { formatZonedTime } from '../../inspect/time-text.ts';
 import { assertNever } from '../../lib/assert.ts';
 import { counted } from '../../lib/counted.ts';
 import { harmlessLine } from '../../lib/terminal-escape.ts';
@@ -37,7 +37,7 @@ export function eventText(event: BackupEvent): string {
     case 'keeping':
       return `Keeping ${formatExactDuration(event.keepMs)} of history. Anything older will be deleted.`;
     case 'deleted':
-      return `Deleted the history before index ${event.index} of ${localTime(event.timeMs)}: ${counted(event.files, 'file')}, ${bytesText(event.bytes)}. Everything later is kept.`;
+      return `Deleted the history before index ${event.index} of ${formatZonedTime(event.timeMs)}: ${counted(event.files, 'file')}, ${bytesText(event.bytes)}. Everything later is kept.`;
     case 'kept':
       return `Keeping the history before index ${event.index} until both clocks call it old: ${timeWords(event.fileAgeMs)} by the file's time, ${timeWords(event.entryAgeMs)} by the cluster's clock.`;
     case 'damaged':
@@ -60,7 +60,7 @@ export function contentsText({
   bytes,
 }: BackupContents): string {
   if (clusterId === null) return 'No snapshot is intact, so nothing can be restored.';
-  const when = ({ time }: Moment) => (time === null ? '?' : localTime(Date.parse(time)));
+  const when = ({ time }: Moment) => (time === null ? '?' : formatZonedTime(Date.parse(time)));
   const rows = ranges.flatMap(({ from, to }, at) => {
     const next = ranges[at + 1]?.from ?? { index: lastIndex + 1, time: null };
     const row = ['restorable', when(from), when(to), String(from.index), String(to.index)];
