@@ -34,7 +34,7 @@ export const timeFlag = (description: string, { isEnd = false } = {}) =>
 export function parseTime(text: string, { nowMs = Date.now(), what = 'a time', isEnd = false } = {}): Date {
   // People leave out the zero of 08:00.
   const given = text.trim().replace(/(?<=^|[ T])\d:(?=\d\d)/, '0$&');
-  const ageMs = given === 'now' ? 0 : durationMs(given.replace(/^-| ago$/, ''));
+  const ageMs = parseAge(given);
   const timeMs =
     ageMs === undefined ? timeMsOf(inIsoOrder(withDate(given, nowMs), nowMs), isEnd) : nowMs - ageMs;
   const time = new Date(timeMs);
@@ -61,6 +61,12 @@ export function describeTimeFlags(flags: Readonly<Record<string, unknown>>): str
       : [],
   );
   return clauses.length === 0 ? undefined : `${clauses.join(', and ')}.`;
+}
+
+function parseAge(text: string): number | undefined {
+  if (text === 'now') return 0;
+  // A month has no fixed length, so it names no moment.
+  return text.includes('mo') ? undefined : durationMs(text.replace(/^-| ago$/, ''));
 }
 
 /** Replaces `today` and `yesterday` by the date, and adds it to a time of day. */
