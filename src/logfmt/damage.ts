@@ -1,6 +1,5 @@
 import { assertNever } from '../lib/assert.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../lib/limits.ts';
-import type { FlippedBit } from './flipped-bit.ts';
 import { FRAME_BYTES_MIN, FRAME_HEADER_BYTES } from './frame.ts';
 import {
   type Expectation,
@@ -77,8 +76,8 @@ export interface Evidence {
   readonly expected: Expectation;
   /** `log` if there are valid frames before. */
   readonly trust: Trust;
-  /** Set if the frame here is intact except for one bit. It is looked for only in the first damage of a file. */
-  readonly flippedBit: FlippedBit | undefined;
+  /** The correct SIZE if the frame here is intact except for one bit. Only the first damage of a file is checked. */
+  readonly sizeIfFlipped: number | undefined;
   /** A sector in this range was written but never reached the disk. */
   readonly lostSector: boolean;
   /** The data from here on fits into one unsynced batch. */
@@ -104,7 +103,7 @@ export function classify(evidence: Evidence): Verdict {
   }
   if (evidence.lostSector && evidence.withinBatch && evidence.segment === 'last' && isLog(evidence)) {
     const detail =
-      evidence.flippedBit === undefined
+      evidence.sizeIfFlipped === undefined
         ? `a sector of the last batch never reached the disk, so ${frame} is incomplete`
         : `${frame} has one wrong bit, from an interrupted write or from later damage`;
     return { kind: 'torn-tail', detail };

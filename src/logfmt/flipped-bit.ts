@@ -6,34 +6,24 @@ import type { Reading, Window } from './window.ts';
 /** The reflected polynomial of CRC-32. */
 const POLYNOMIAL = 0xedb88320;
 
-/** A frame that would be valid if one of its bits were inverted. */
-export interface FlippedBit {
-  /** The correct SIZE of the frame. */
-  readonly size: number;
-  /** Whether the wrong byte reads as zero. Only then can it be part of a sector that was never written. */
-  readonly isInZeroByte: boolean;
-}
-
 /**
- * Checks whether a damaged frame is intact except for one bit. It never misses such a frame. It mistakes other damage for
- * one with a chance of the frame's bits in 2^32, so the result is a reason for caution, and must not be used to repair.
+ * Checks whether a damaged frame is intact except for one bit, and returns its correct SIZE if so. It never misses such a frame.
+ * It mistakes other damage for one with a chance of the frame's bits in 2^32, so the result is a reason for caution, and must
+ * not be used to repair.
  */
-export function* findFlippedBit(
+export function* findSizeIfFlipped(
   window: Window,
   offset: number,
   header: Header,
-): Reading<FlippedBit | undefined> {
-  const frame = yield* copyFrame(window, offset, header.size);
-  const wrongByte = frame && locateWrongByte(frame, header.crc);
-  if (wrongByte !== undefined) return { size: header.size, isInZeroByte: frame?.[wrongByte] === 0 };
-  // A flip in SIZE changes which bytes the checksum covers, so each possible size needs its own check.
+): Reading<number | undefined> {
+  // SIZE comes first. If it is wrong, the search below covers the wrong bytes, and a chance match would hide later frames.
   for (let bit = 0; bit < 32; bit++) {
     const size = (header.size ^ (1 << bit)) >>> 0;
     const resized = yield* copyFrame(window, offset, size);
-    if (resized !== undefined && crc32(resized, FRAME_FIELDS.term) === header.crc)
-      return { size, isInZeroByte: ((header.size >>> (bit & ~7)) & 0xff) === 0 };
+    if (resized !== undefined && crc32(resized, FRAME_FIELDS.term) === header.crc) return size;
   }
-  return undefined;
+  const frame = yield* copyFrame(window, offset, header.size);
+  return frame !== undefined && isOneBitOff(frame, header.crc) ? header.size : undefined;
 }
 
 /** Copies the frame at `offset` as it would be with this SIZE. Undefined if the file cannot have such a frame. */
@@ -48,19 +38,19 @@ function* copyFrame(window: Window, offset: number, size: number): Reading<Uint8
 }
 
 /**
- * Finds the byte in which one flipped bit explains a wrong checksum. A CRC is linear: the difference between the stored and
- * the computed checksum is the CRC of the error alone. So running the register backwards from that difference leaves a
- * single bit exactly at the byte where the error entered.
+ * Whether one flipped bit explains a wrong checksum. A CRC is linear: the difference between the stored and the computed
+ * checksum is the CRC of the error alone. So running the register backwards from that difference leaves a single bit at
+ * the byte where the error entered.
  */
-function locateWrongByte(frame: Uint8Array, storedCrc: number): number | undefined {
+function isOneBitOff(frame: Uint8Array, storedCrc: number): boolean {
   let register = crc32(frame, FRAME_FIELDS.term) ^ storedCrc;
-  if (isSingleBit(register)) return FRAME_FIELDS.crc + ((31 - Math.clz32(register)) >> 3);
+  if (isSingleBit(register)) return true;
   for (let at = frame.length - 1; at >= FRAME_FIELDS.term; at--) {
     for (let bit = 0; bit < 8; bit++)
       register = register < 0 ? ((register ^ POLYNOMIAL) << 1) | 1 : register << 1;
-    if (register >>> 8 === 0 && isSingleBit(register)) return at;
+    if (register >>> 8 === 0 && isSingleBit(register)) return true;
   }
-  return undefined;
+  return false;
 }
 
 function isSingleBit(value: number): boolean {

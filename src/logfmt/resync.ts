@@ -14,7 +14,7 @@ export interface NextFrame {
 /** Where damage begins, and what is known about it. */
 export type ResyncStart = Pick<
   Evidence,
-  'offset' | 'header' | 'expected' | 'dataEnd' | 'trust' | 'flippedBit'
+  'offset' | 'header' | 'expected' | 'dataEnd' | 'trust' | 'sizeIfFlipped'
 >;
 
 /** The next valid frame may be at most this many entries further on. */
@@ -81,8 +81,8 @@ export function* findNextFrame(
   const follower = yield* frameBehind(window, start);
   if (follower !== undefined) return follower;
   let unconfirmed: Candidate | undefined;
-  const { flippedBit } = start;
-  let offset = start.offset + (flippedBit === undefined ? 1 : FRAME_HEADER_BYTES + flippedBit.size);
+  const { sizeIfFlipped } = start;
+  let offset = start.offset + (sizeIfFlipped === undefined ? 1 : FRAME_HEADER_BYTES + sizeIfFlipped);
   while (offset + NONZERO_BYTES_MIN <= start.dataEnd && !budget.isSpent) {
     if (!(yield* window.load(offset, FRAME_HEADER_BYTES))) break;
     const found = findPlausibleHeader(window, offset, start);
@@ -110,10 +110,10 @@ interface Candidate extends NextFrame {
 
 /** The frame to which the SIZE of the damaged frame leads, if its header is exactly as expected. */
 function* frameBehind(window: Window, start: ResyncStart): Reading<NextFrame | undefined> {
-  const { header, expected, flippedBit } = start;
-  const { size } = flippedBit ?? header;
+  const { header, expected, sizeIfFlipped } = start;
+  const size = sizeIfFlipped ?? header.size;
   const offset = start.offset + FRAME_HEADER_BYTES + size;
-  const isFrame = start.trust === 'log' || flippedBit !== undefined;
+  const isFrame = start.trust === 'log' || sizeIfFlipped !== undefined;
   if (!isFrame || expected.index === undefined || !isPlausibleSize(size)) return undefined;
   if (offset + NONZERO_BYTES_MIN > start.dataEnd) return undefined;
   const behind = yield* readHeader(window, offset);

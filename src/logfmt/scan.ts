@@ -1,6 +1,6 @@
 import { BATCH_BYTES_MAX, PROBLEMS_KEPT_MAX, SCAN_CHUNK_BYTES } from '../lib/limits.ts';
 import { classify, describeDisorder, type Evidence, lostMax, type Problem, promisedEnd } from './damage.ts';
-import { findFlippedBit } from './flipped-bit.ts';
+import { findSizeIfFlipped } from './flipped-bit.ts';
 import type { FrameFold } from './fold.ts';
 import { FRAME_FIELDS, FRAME_HEADER_BYTES, type Position } from './frame.ts';
 import { isPlausibleSize, plausibleFields, readHeader } from './header.ts';
@@ -191,8 +191,8 @@ class Scanner {
     const trust = this.#run.entries > 0 || (this.#options.startOffset ?? 0) > 0 ? 'log' : 'unknown';
     // Only the first damage decides what a node cuts, and checking each would make the scan quadratic.
     const isFirst = this.#cut === undefined && !this.#fatal;
-    const flippedBit = isFirst ? yield* findFlippedBit(this.#window, offset, header) : undefined;
-    const start = { offset, header, expected, dataEnd, trust, flippedBit } as const;
+    const sizeIfFlipped = isFirst ? yield* findSizeIfFlipped(this.#window, offset, header) : undefined;
+    const start = { offset, header, expected, dataEnd, trust, sizeIfFlipped } as const;
     const next = yield* findNextFrame(this.#window, start, this.#budget);
     const { fileBytes } = this.#window;
     const end = next?.offset ?? fileBytes;
@@ -203,8 +203,7 @@ class Scanner {
       fileBytes,
       nextIndex: next?.index,
       segment: this.#options.segment,
-      lostSector:
-        flippedBit?.isInZeroByte !== false && (yield* holdsLostSector(this.#window, search, header)),
+      lostSector: yield* holdsLostSector(this.#window, search, header),
       withinBatch: dataEnd - offset <= (this.#options.batchBytesMax ?? BATCH_BYTES_MAX),
       gaveUp: next === undefined && this.#budget.isSpent,
     };
@@ -226,7 +225,7 @@ class Scanner {
       entriesBefore: this.#run.entries,
       lastKept: this.#run.last,
       // Zeros do not prove a torn write here: the command may have had them all along.
-      maybeAcknowledged: evidence.flippedBit !== undefined,
+      maybeAcknowledged: evidence.sizeIfFlipped !== undefined,
     };
     const end = promisedEnd(evidence);
     const search = {

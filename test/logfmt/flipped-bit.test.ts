@@ -49,6 +49,15 @@ describe.each(Object.entries(COMMANDS))('one flipped bit in an entry with %s', (
   });
 });
 
+it('a flip in SIZE hides no later entry, although a bit in the bytes that it now covers would fit by chance', () => {
+  const frames = ['put a 1', 'put k v139', 'put c 3', 'put d 4'].map((text, i) => frame(i + 1, utf8(text)));
+  const bytes = concatBytes([...frames, zeros(700_000)]);
+  const sizeAt = (frames[0]?.length ?? 0) + 20;
+  bytes[sizeAt + 2] = 8;
+
+  expect(recordScan(bytes, { firstIndex: 1n }).result).toMatchObject({ entries: 3, last: { index: 4n } });
+});
+
 it('a write with zeros that really lost a sector is cut without doubt, so that its node can lead', () => {
   const command = concatBytes([zeros(1_100), utf8('x'.repeat(1_000))]);
   const bytes = concatBytes([frame(1, utf8('first')), frame(2, command), zeros(SECTOR_BYTES)]);
