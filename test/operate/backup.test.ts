@@ -288,6 +288,18 @@ describe('retention', () => {
     expect(await verdict()).toMatchObject({ ok: true, ranges: ['5-9'], files: 4 });
   });
 
+  it('keeps recent entries before a snapshot that was taken while the only clock was behind', async () => {
+    await saveThrough(3, { timeMs: NOW_MS - 90 * 60_000 });
+    utimesSync(await saveSnapshot(NOW_MS - 90 * 60_000), 0, new Date(NOW_MS - 90 * 60_000));
+    await saveThrough(5, { timeMs: NOW_MS - 60_000 });
+    await saveThrough(7, { timeMs: HOUR_MS });
+    utimesSync(await saveSnapshot(HOUR_MS), 0, new Date(HOUR_MS));
+
+    await prune({ localMs: NOW_MS, clusterMs: NOW_MS });
+
+    expect(await verdict()).toMatchObject({ ok: true, ranges: ['3-7'] });
+  });
+
   const SKEW_MS = 100 * HOUR_MS;
   it.each([
     ['the files seem old', { fileSkewMs: -SKEW_MS }, {}],

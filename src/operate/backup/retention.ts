@@ -3,7 +3,7 @@ import { syncDirectory } from '../../files/sync-directory.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { type Backup, readBackup, type SnapshotFile, spanFrom, startPath } from './directory.ts';
 import type { Report } from './events.ts';
-import { lossOf, readAnchor, readSnapshotInfo, timeOfEntry, writeMarker } from './files.ts';
+import { lossOf, readAnchor, readHeader, readSnapshotInfo, timeOfEntry, writeMarker } from './files.ts';
 import { findRestoreProblem } from './state-at.ts';
 import { bytesOf, statOf } from './upkeep.ts';
 
@@ -40,6 +40,7 @@ export class Retention {
       if (old.length === 0) return;
       const timeMs = await readTime(backup, base);
       if (timeMs === null || !(await this.#isOld(base, timeMs, clocks))) continue;
+      if (await this.#hasRecentFile(backup, base, clocks)) continue;
       // The entry after it shows whether the snapshot belongs to the entries that are kept.
       const next = Math.min(base.index + 1, spanFrom(base, backup).last);
       if ((await findRestoreProblem(backup, base, next)) !== undefined) continue;
@@ -65,6 +66,20 @@ export class Retention {
     if (higherMs >= this.#keepMs && higherMs - lowerMs > SKEW_MS && index > this.#reportedIndex) {
       this.#reportedIndex = index;
       this.#report({ type: 'kept', index, fileAgeMs, entryAgeMs });
+    }
+    return false;
+  }
+
+  /** If the backup runs on the leader's machine, one clock that was behind for a while makes a snapshot old by both times. */
+  async #hasRecentFile(backup: Backup, base: SnapshotFile, { localMs }: Clocks): Promise<boolean> {
+    const isRecent = (timeMs: number) => localMs - timeMs < this.#keepMs;
+    for (const { path, index } of backup.snapshots)
+      if (index < base.index && isRecent((await statOf(path)).mtimeMs)) return true;
+    for (const file of backup.entries) {
+      if (file.last > base.index || !isRecent((await statOf(file.path)).mtimeMs)) continue;
+      // A merged file is younger than its entries.
+      const header = await readHeader(file).catch(lossOf);
+      if (!(header instanceof RaftError) && isRecent(header.timesMs?.[1] ?? 0)) return true;
     }
     return false;
   }
