@@ -164,7 +164,7 @@ export function damageOf(error: unknown): RaftError {
 }
 
 /** For `catch`: a file that is damaged or gone becomes a value. */
-export function lossOf(error: unknown): RaftError {
+export function catchLoss(error: unknown): RaftError {
   return error instanceof RaftError && error.code === 'no-such-file' ? error : damageOf(error);
 }
 

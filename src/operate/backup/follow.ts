@@ -11,7 +11,7 @@ import { Retention } from './retention.ts';
 import { BackupSource } from './source.ts';
 import { findRestoreProblem } from './state-at.ts';
 import { deleteLeftovers, isSnapshotDue, mergeSmallFiles } from './upkeep.ts';
-import { BackupWriter, outageOf } from './writer.ts';
+import { BackupWriter, catchOutage } from './writer.ts';
 
 /** How often new entries are fetched, in milliseconds. This leaves time to try a second node within a second. */
 const POLL_MS = 400;
@@ -139,10 +139,10 @@ class Follower {
       this.#advance()
         .catch(async (error: unknown) => {
           if (asRaftError(error).code !== 'disk-full') throw error;
-          await this.#makeRoom();
+          await this.#prune();
           return await this.#advance();
         })
-        .catch(outageOf),
+        .catch(catchOutage),
     );
     this.#steps = step;
     return step;
@@ -153,8 +153,8 @@ class Follower {
     // After an outage, or if this process was frozen, the cluster or the directory may be another one.
     const isFresh = beganMs - this.#steppedMs < QUIET_MS;
     this.#steppedMs = Number.NEGATIVE_INFINITY;
-    if (!isFresh) await this.#writer.recognize();
-    if (!this.#hasPruned) await this.#makeRoom();
+    if (!isFresh) await this.#writer.checkCluster();
+    if (!this.#hasPruned) await this.#prune();
     const result = await this.#writer.advance();
     [this.#steppedMs, this.#servedMs] = [beganMs, performance.now()];
     return result;
@@ -165,26 +165,26 @@ class Follower {
     while (this.#state !== 'following' && !stop.aborted) await pause(POLL_MS, stop);
     for (; !stop.aborted; await pause(pauseMs, stop)) {
       const replays = performance.now() - this.#readBackMs >= READ_BACK_MS;
-      const outage = await this.#writer.recognize().catch(outageOf);
+      const outage = await this.#writer.checkCluster().catch(catchOutage);
       if (outage === undefined) await this.#upkeep({ replays });
     }
   }
 
   async #upkeep({ replays }: { readonly replays: boolean }): Promise<void> {
     const { dir, keepMs, isOnce, report } = this.#options;
-    await this.#makeRoom();
+    await this.#prune();
     try {
       await this.#repair({ replays });
       if (await isSnapshotDue(dir, Date.now(), keepMs)) await this.#addSnapshot();
     } catch (error) {
-      const outage = outageOf(error);
+      const outage = catchOutage(error);
       if (isOnce === true) throw outage;
       report({ type: 'snapshot-failed', reason: outage.message });
     }
     await mergeSmallFiles(dir);
   }
 
-  async #makeRoom(): Promise<void> {
+  async #prune(): Promise<void> {
     this.#hasPruned = true;
     await this.#retention?.prune({ clusterMs: await this.#source.readClock(), localMs: Date.now() });
     await deleteLeftovers(this.#options.dir, Date.now());
@@ -197,7 +197,7 @@ class Follower {
   /** Makes sure that the last state can be restored. Unless it `replays` that state, it notices only lost files. */
   async #repair({ replays }: { readonly replays: boolean }): Promise<void> {
     const { dir, report } = this.#options;
-    await this.#writer.refill().catch(outageOf);
+    await this.#writer.refill().catch(catchOutage);
     const problem = await this.#findProblem(replays);
     if (problem !== undefined) {
       report({ type: 'damaged', reason: problem });

@@ -3,7 +3,7 @@ import { syncDirectory } from '../../files/sync-directory.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { type Backup, readBackup, type SnapshotFile, spanFrom, startPath } from './directory.ts';
 import type { Report } from './events.ts';
-import { lossOf, readAnchor, readHeader, readSnapshotInfo, timeOfEntry, writeMarker } from './files.ts';
+import { catchLoss, readAnchor, readHeader, readSnapshotInfo, timeOfEntry, writeMarker } from './files.ts';
 import { findRestoreProblem } from './state-at.ts';
 import { bytesOf, statOf } from './upkeep.ts';
 
@@ -78,7 +78,7 @@ export class Retention {
     for (const file of backup.entries) {
       if (file.last > base.index || !isRecent((await statOf(file.path)).mtimeMs)) continue;
       // A merged file is younger than its entries.
-      const header = await readHeader(file).catch(lossOf);
+      const header = await readHeader(file).catch(catchLoss);
       if (!(header instanceof RaftError) && isRecent(header.timesMs?.[1] ?? 0)) return true;
     }
     return false;
@@ -100,7 +100,7 @@ function findFilesBefore(
 async function readTime({ dir }: Backup, snapshot: SnapshotFile): Promise<number | null> {
   const [timed] = await readAnchor(dir, snapshot.index);
   if (timed !== undefined) return timeOfEntry(timed) ?? null;
-  const info = await readSnapshotInfo(snapshot).catch(lossOf);
+  const info = await readSnapshotInfo(snapshot).catch(catchLoss);
   return info instanceof RaftError ? null : info.timeMs;
 }
 

@@ -22,7 +22,7 @@ const AWAY_MS = 10_000;
 /** How long to wait for the time of a node, in milliseconds. */
 const CLOCK_WAIT_MS = 2_000;
 
-/** The highest index that a node accepts in a request. It answers with headers only. */
+/** A request for this index gets no entries, so it is the cheapest way to read a node's clock from the `Date` header. */
 const BEYOND_ANY_LOG = 10 ** 15 - 1;
 
 interface Wanted {
@@ -119,7 +119,7 @@ export class BackupSource {
         failures.push(failure);
         this.#servers = [...this.#servers.filter((other) => other !== server), server];
       }
-      if (page instanceof RaftError || !isUsable(page, wanted, failure !== undefined)) continue;
+      if (page instanceof RaftError || !acceptPage(page, wanted, failure !== undefined)) continue;
       if (performance.now() - beganMs < SILENCE_MS.min) this.#silenceMs = SILENCE_MS.min;
       return page;
     }
@@ -164,7 +164,7 @@ export class BackupSource {
 }
 
 /** A stale node is good for the new entries that it has. Errors: `configuration` if the cluster has another history. */
-function isUsable(
+function acceptPage(
   { entries, commitIndex }: FetchedLog,
   { through, tail = [] }: Wanted,
   isStale: boolean,

@@ -13,8 +13,8 @@ import {
   without,
 } from './directory.ts';
 import {
+  catchLoss,
   damageOf,
-  lossOf,
   readEntries,
   readHeader,
   readSnapshot,
@@ -37,7 +37,7 @@ export function findRestoreProblem(
   base: SnapshotFile,
   index: number,
 ): Promise<RaftError | undefined> {
-  return replayTo({ ...backup, snapshots: [base] }, index, () => undefined).catch(lossOf);
+  return replayTo({ ...backup, snapshots: [base] }, index, () => undefined).catch(catchLoss);
 }
 
 async function replayTo<T>(backup: Backup, index: number, take: (replay: BackupReplay) => T): Promise<T> {

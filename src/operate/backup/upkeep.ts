@@ -3,7 +3,7 @@ import { concatBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { sum } from '../../lib/sum.ts';
 import { type Backup, type EntriesFile, readBackup, spanFrom, spansOf } from './directory.ts';
-import { type Entries, lossOf, readEntries, writeEntries } from './files.ts';
+import { catchLoss, type Entries, readEntries, writeEntries } from './files.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -69,7 +69,7 @@ async function mergeSmall(dir: string, files: readonly EntriesFile[]): Promise<v
   const run: EntriesFile[] = [];
   const flush = async (): Promise<void> => {
     const small = run.splice(0);
-    if (small.length > 1) await merge(dir, small).catch(lossOf);
+    if (small.length > 1) await merge(dir, small).catch(catchLoss);
   };
   for (const file of files) {
     const isSmall = !file.isMerged && (await statOf(file.path)).size < SMALL_FILE_BYTES;
@@ -98,7 +98,7 @@ async function merge(dir: string, files: readonly EntriesFile[]): Promise<void> 
 }
 
 async function isWhole(reading: Promise<unknown>): Promise<boolean> {
-  return !((await reading.catch(lossOf)) instanceof RaftError);
+  return !((await reading.catch(catchLoss)) instanceof RaftError);
 }
 
 async function isOlder(path: string, timeMs: number): Promise<boolean> {

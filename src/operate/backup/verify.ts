@@ -8,7 +8,7 @@ import {
   type SnapshotFile,
   snapshotPath,
 } from './directory.ts';
-import { damaged, lossOf, readEntries, readSnapshot } from './files.ts';
+import { catchLoss, damaged, readEntries, readSnapshot } from './files.ts';
 import { BackupReplay } from './replay.ts';
 import { bytesOf } from './upkeep.ts';
 
@@ -84,7 +84,7 @@ class Verification {
       await check();
     } catch (error) {
       this.#unusable.add(file);
-      const loss = lossOf(error);
+      const loss = catchLoss(error);
       if (loss.code === 'no-such-file') this.#vanished = loss;
       else this.#problems.push(loss.message);
     }

@@ -9,7 +9,7 @@ import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 import { gapPath, lastIndexOf, readBackup, spanFrom } from './directory.ts';
 import { canPrecede, type End, extendEnd, readEnd } from './end.ts';
 import type { Report } from './events.ts';
-import { lossOf, writeAnchor, writeEntries, writeMarker, writeSnapshot } from './files.ts';
+import { catchLoss, writeAnchor, writeEntries, writeMarker, writeSnapshot } from './files.ts';
 import { isBehind, otherCluster, otherHistory, recognizeNodes } from './identity.ts';
 import type { BackupSource } from './source.ts';
 
@@ -67,13 +67,13 @@ export class BackupWriter {
   }
 
   /** Checks that the cluster is the one of the backup, with the same history, and records its nodes. */
-  async recognize(): Promise<void> {
+  async checkCluster(): Promise<void> {
     await this.#load();
     const end = this.#end;
     const view = await this.#source.findMembers();
     if (end !== undefined && isBehind(view, end))
       throw otherHistory(`it does not have entry ${end.index} of term ${end.term}`);
-    const result = end && (await this.#compare(end).catch(outageOf));
+    const result = end && (await this.#compare(end).catch(catchOutage));
     this.requireDirectory();
     // A new cluster without a leader looks like an outage, so the nodes are checked first.
     this.#marker = await recognizeNodes(this.#dir, view, { isProven: result === true });
@@ -119,7 +119,7 @@ export class BackupWriter {
 
   async #continueWithSnapshot(after: End | undefined): Promise<'more' | 'current'> {
     const { snapshot, tail } = await this.#download(async (info) => {
-      await this.recognize();
+      await this.checkCluster();
       if (after !== undefined && !canFollow(info, after))
         throw otherHistory(`its state after index ${info.index} cannot follow entry ${after.index}`);
     });
@@ -142,7 +142,7 @@ export class BackupWriter {
   async addSnapshot(catchUp: (index: number) => Promise<void>): Promise<void> {
     const { snapshot, tail } = await this.#download(async ({ index }) => {
       await catchUp(index);
-      await this.recognize();
+      await this.checkCluster();
     });
     if (tail.length > 0) await writeAnchor(this.#dir, snapshot.index, tail);
   }
@@ -176,12 +176,12 @@ export class BackupWriter {
       const newest = backup.snapshots.at(-1);
       const reached = newest && spanFrom(newest, backup).last;
       if (reached === undefined || reached >= this.index) return;
-      const after = await readEnd(backup, reached).catch(lossOf);
+      const after = await readEnd(backup, reached).catch(catchLoss);
       if (after instanceof RaftError) return;
       const page = await this.#source.readAfter(after.tail);
       if (page === undefined || page.entries.length === 0) return;
       // The page must also lead to the files after it.
-      await this.recognize();
+      await this.checkCluster();
       await writeEntries(this.#dir, { ...page, after });
     }
   }
@@ -195,7 +195,7 @@ function canFollow(info: SnapshotInfo, { index, term, snapshot }: End): boolean 
 
 async function retryOutages<T>(action: () => Promise<T>): Promise<T> {
   for (let attempts = 1; attempts < ATTEMPTS_MAX; attempts++) {
-    const result = await action().catch(outageOf);
+    const result = await action().catch(catchOutage);
     if (!(result instanceof RaftError)) return result;
     await delay(RETRY_MS);
   }
@@ -207,7 +207,7 @@ function countBytes(entries: readonly Entry[]): number {
 }
 
 /** For `catch`: an outage becomes a value. */
-export function outageOf(error: unknown): RaftError {
+export function catchOutage(error: unknown): RaftError {
   if (isOutage(error)) return error;
   throw error;
 }
