@@ -73,8 +73,10 @@ export class Retention {
   /** If the backup runs on the leader's machine, one clock that was behind for a while makes a snapshot old by both times. */
   async #hasRecentFile(backup: Backup, base: SnapshotFile, { localMs }: Clocks): Promise<boolean> {
     const isRecent = (timeMs: number) => localMs - timeMs < this.#keepMs;
-    for (const { path, index } of backup.snapshots)
-      if (index < base.index && isRecent((await statOf(path)).mtimeMs)) return true;
+    for (const file of backup.snapshots) {
+      if (file.index >= base.index || !isRecent((await statOf(file.path)).mtimeMs)) continue;
+      if (isRecent((await readTime(backup, file)) ?? 0)) return true;
+    }
     for (const file of backup.entries) {
       if (file.last > base.index || !isRecent((await statOf(file.path)).mtimeMs)) continue;
       // A merged file is younger than its entries.
