@@ -1,7 +1,7 @@
 import type { RaftError } from '../lib/errors.ts';
 import type { LoggedConfiguration } from './core/configuration.ts';
 import type { HardState, Persist } from './core/effects.ts';
-import type { Finding } from './core/inputs.ts';
+import type { Finding, FindingBasis } from './core/inputs.ts';
 import type { TermRun } from './core/log.ts';
 import type { Envelope, Request, Response } from './core/messages.ts';
 import type { LogIndex, NodeId, Term } from './model/brands.ts';
@@ -103,7 +103,7 @@ export interface PeerMemory {
   remember(peer: NodeId, remembered: Remembered): void;
   /** Writes changes to disk. */
   save(): void;
-  /** Forgets all peers except these. */
+  /** Keeps these peers, and the most recent others: a removed node that is restored from a copy believes that it is a member. */
   retain(peers: ReadonlySet<NodeId>): void;
 }
 
@@ -179,6 +179,8 @@ export interface Comparison {
   readonly run: string;
   readonly finding: Finding;
   readonly voters: VoterGroups;
+  /** The commit index of the sender when it made the finding. 0.2.0 does not send it. */
+  readonly asOf?: LogIndex;
 }
 
 /** What a node reports about its data. */
@@ -250,6 +252,8 @@ export interface Transport {
   send(to: NodeId, envelope: Envelope<Request>): void;
   /** Which members this node reaches. Undefined if the transport does not know. */
   links?(): readonly LinkStats[];
+  /** The finding of a node that is not a member, but expects another data directory of this one. */
+  findDispute?(node: Pick<Member, 'id' | 'incarnation'>): FindingBasis | undefined;
   /** Resolves when no message is in progress. */
   stop(): Promise<void>;
 }
@@ -266,8 +270,8 @@ export interface TransportHandlers {
   lost(to: NodeId, requestId: number): void;
   /** A member has introduced itself, as it does with each message. */
   progressed(hello: Hello): void;
-  /** A peer compared this node's data with what it remembers. With `complete`, it may name its `voters`. */
-  compared(peer: NodeId, finding: Finding, voters?: VoterGroups): void;
+  /** A peer compared this node's data with what it remembers. */
+  compared(peer: NodeId, finding: Finding, basis?: FindingBasis): void;
   /**
    * The server at a peer's address does not belong to this cluster (`foreign`; `outnumbered` if this node is the one to stop
    * if it is new), or another process uses this node's id (`twin`). `reason` is a clause without a full stop.

@@ -106,6 +106,35 @@ it('a cluster that was restored as a whole continues, until a node that had join
   expect([1, 2].map((id) => statusOf(node(id))?.outdatedBy)).toEqual(['4', '4']);
 });
 
+it('a copy of a removed node does not vote once a member has seen it', async () => {
+  const { cluster, node, setVoters, put, keep } = await withoutNode3();
+  const copy = node(2).disk.files();
+  await setVoters(1, 3, 4);
+  expect(await put('unknown-to-3')).toHaveProperty('index');
+  cluster.replaceDisk(node(2), copy);
+  await keep(1, 2);
+  await keep(2, 3);
+
+  expect(cluster.leader()).toBeUndefined();
+});
+
+it('a copy from before a rejoin does not vote once a member has seen it', async () => {
+  const { cluster, node, setVoters, put, keep } = await withoutNode3();
+  await setVoters(1, 2, 4);
+  const copy = node(4).disk.files();
+  cluster.powerLoss(node(2));
+  await setVoters(1, 2, 5);
+  cluster.replaceDisk(node(4));
+  cluster.start(node(4));
+  await setVoters(1, 2, 4);
+  expect(await put('unknown-to-2')).toHaveProperty('index');
+  cluster.replaceDisk(node(4), copy);
+  await keep(1, 4);
+  await keep(2, 4);
+
+  expect(cluster.leader()).toBeUndefined();
+});
+
 it('an empty disk learns of its loss from a leader that it does not know', async () => {
   const { cluster, node, setVoters, keep } = await withoutNode3();
   cluster.start(node(3));

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { present } from '../../src/lib/assert.ts';
 import { statusOf } from '../../src/testing/sim/node.ts';
-import { calmCluster, runUntil, valueAt } from '../support/sim-scenario.ts';
+import { calmCluster, nextLeader, outcomeOf, runUntil, serverOf, valueAt } from '../support/sim-scenario.ts';
 import { withoutNode3 } from './five-nodes.ts';
 
 const WAIT_MS = 10_000;
@@ -141,6 +141,22 @@ describe('a healthy cluster is not stopped by', () => {
       await expectHealthy(scenario, [1, 2, 3]);
     },
   );
+
+  it('a node of a deleted cluster that somebody tries to add', async () => {
+    const scenario = await withoutNode3();
+    const { cluster, node, setVoters, keep } = scenario;
+    cluster.start(node(3));
+    await setVoters(1, 2, 3, 4);
+    for (const id of [1, 2, 3]) cluster.replaceDisk(node(id));
+    await keep(1, 2, 3, 4);
+    const voters = [1, 2, 3, 4].map(node).map(({ id, address }) => ({ id, url: address }));
+    const request = { voters, learners: [], expectIndex: null, isForced: false };
+
+    const added = serverOf(await nextLeader(cluster)).changeConfiguration(request);
+
+    expect(await outcomeOf(cluster, added)).toBe('configuration');
+    await expectHealthy(scenario, [1, 2, 3]);
+  });
 
   it('an initial member of a deleted cluster that takes the place of its namesake', async () => {
     const scenario = await withoutNode3();

@@ -34,15 +34,16 @@ describe('what a node remembers of its peers', () => {
     expect(again.warning).toBeUndefined();
   });
 
-  it('is forgotten of those who are no members any more', async () => {
+  it('is kept for the members and the last 32 former ones', async () => {
     const disk = new FakeDisk({ seed: 1 });
     const memory = await memoryOn(disk);
-    memory.remember(ONE, FIRST);
+    const former = Array.from({ length: 33 }, (_, i) => nodeId(String(i + 1)));
+    for (const id of former) memory.remember(id, { ...FIRST, commitIndex: logIndex(10 + Number(id)) });
     memory.remember(TWO, SECOND);
     memory.retain(new Set([TWO]));
     await memory.close();
     const again = await memoryOn(disk);
-    expect([again.recall(ONE), again.recall(TWO)]).toEqual([undefined, SECOND]);
+    expect([...former, TWO].filter((id) => again.recall(id) === undefined)).toEqual([ONE]);
   });
 
   it('begins anew where the file is damaged, and says so', async () => {

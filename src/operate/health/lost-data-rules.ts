@@ -4,11 +4,12 @@ import { hasLostData, isMajority } from './reach.ts';
 
 /** So many voters were told of a loss that the rest can never elect a leader, as after a rollback of all nodes. */
 export function outdatedMajority({ leader, nodes, source }: Observation): readonly Finding[] {
-  const outdated = nodes.filter(({ report }) => report?.status.outdatedBy !== undefined);
+  const outdated = nodes.filter(({ report }) => report?.status.isOutdated === true);
   const rest = nodes.filter((node) => !outdated.includes(node));
   if (leader !== null || source === null || outdated.length === 0 || isMajority(rest, source.members))
     return [];
-  const finders = nameFinders(outdated, nodes);
+  // Nodes of 0.2.0 do not say who has told them.
+  const finders = nameFinders(outdated, nodes) || 'another node';
   const [have, them] = outdated.length === 1 ? ['has', 'it'] : ['have', 'them'];
   return [
     {
@@ -20,7 +21,7 @@ export function outdatedMajority({ leader, nodes, source }: Observation): readon
           text: `If the newer data still exists: stop ${names(outdated)}, put it back, and start ${them} again.`,
         },
         {
-          text: `Otherwise stop ${finders} and all other nodes, and continue from the best data that is left:`,
+          text: `Otherwise stop all nodes, including ${finders}, and continue from the best data that is left:`,
         },
         {
           local: 'recover plan',

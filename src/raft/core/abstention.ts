@@ -1,8 +1,8 @@
-import type { NodeId } from '../model/brands.ts';
+import { INDEX_ZERO, type LogIndex, type NodeId } from '../model/brands.ts';
 import { hasMajorities } from '../model/configuration.ts';
 import { contains, isQuorum } from './configuration.ts';
 import type { Draft } from './draft.ts';
-import type { Finding, Input } from './inputs.ts';
+import type { Input } from './inputs.ts';
 import { becomeFollower } from './roles.ts';
 import { type CoreState, hasIncarnation, isMember } from './state.ts';
 
@@ -12,27 +12,37 @@ import { type CoreState, hasIncarnation, isMember } from './state.ts';
  */
 export function receiveComparison(
   draft: Draft,
-  { by, finding, voters }: Extract<Input, { type: 'compared' }>,
+  { by, finding, voters, asOf }: Extract<Input, { type: 'compared' }>,
 ): void {
   const { state } = draft;
   if (finding === 'complete') {
     state.provenBy?.set(by, voters ?? state.provenBy.get(by));
     return;
   }
-  if (state.outdatedBy !== undefined || !concernsThisNode(state, finding)) return;
+  // A node that waits to be added on its first start cannot be an older copy of anything.
+  const canBeCopy = !state.isFirstStart || isMember(state, state.configuration);
+  if (state.outdatedBy !== undefined || !(finding === 'outdated' ? canBeCopy : isReplaced(state, asOf)))
+    return;
   state.outdatedBy = by;
   draft.hardStateChanged = true;
   draft.events.push({ type: 'outdated', by });
   if (state.role !== 'follower') becomeFollower(draft, state.currentTerm, null, 'outdated');
 }
 
-/** A peer that has missed a rejoin takes this node for the earlier one with its id. */
-function concernsThisNode(state: CoreState, finding: Exclude<Finding, 'complete'>): boolean {
-  // A node that waits to be added on its first start cannot be an older copy of anything.
-  if (finding === 'outdated') return !state.isFirstStart || isMember(state, state.configuration);
-  // A directory that a configuration names was added as a new member, and owes nothing for an earlier one.
-  const wasAdded = state.configurations.some(({ configuration }) => hasIncarnation(state, configuration));
-  return !wasAdded && contains(state.options.configuration.voters, state.options.id);
+/**
+ * Whether a peer that expects another data directory under this id is right. It is not if it has missed the change that added
+ * this one, or if this one was never a member. `asOf` is the peer's commit index.
+ */
+export function isReplaced(state: CoreState, asOf: LogIndex = INDEX_ZERO): boolean {
+  const memberAt = findMemberAt(state);
+  return memberAt === undefined
+    ? contains(state.options.configuration.voters, state.options.id)
+    : asOf >= memberAt;
+}
+
+/** The index of the latest configuration that names this data directory. An initial member has none. */
+export function findMemberAt(state: CoreState): LogIndex | undefined {
+  return state.configurations.findLast(({ configuration }) => hasIncarnation(state, configuration))?.index;
 }
 
 /** Whether the node must not vote for a candidate, or for itself, because it may have lost anything. */

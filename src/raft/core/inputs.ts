@@ -31,13 +31,7 @@ export type Input =
       readonly isReachable?: boolean;
     }
   /** Another node compared this node's data with what it remembers. */
-  | {
-      readonly type: 'compared';
-      readonly by: NodeId;
-      readonly finding: Finding;
-      /** The voters in the sender's configuration, if it has named them with `complete`. */
-      readonly voters?: VoterGroups | undefined;
-    }
+  | ({ readonly type: 'compared'; readonly by: NodeId; readonly finding: Finding } & FindingBasis)
   /** Clients propose commands, which are appended as one batch. */
   | { readonly type: 'propose'; readonly proposals: readonly Proposal[] }
   /** Clients request linearizable reads (§8; dissertation 6.4). */
@@ -101,3 +95,11 @@ export interface LogRead {
 
 /** What a node finds of another one's data: all of it, an older copy, or another data directory than it has expected. */
 export type Finding = 'complete' | 'outdated' | 'replaced';
+
+/** What a peer knew of the cluster when it made a finding, as far as it has said so. */
+export interface FindingBasis {
+  /** The voters in its configuration. */
+  readonly voters?: VoterGroups | undefined;
+  /** Its commit index. */
+  readonly asOf?: LogIndex | undefined;
+}

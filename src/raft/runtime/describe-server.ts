@@ -1,11 +1,11 @@
 import type { LeaderHint } from '../../lib/errors.ts';
-import { isProven } from '../core/abstention.ts';
+import { findMemberAt, isProven } from '../core/abstention.ts';
 import { blockingVoters } from '../core/change.ts';
 import { contains } from '../core/configuration.ts';
 import { isConfigurationCommitted, knownMembers, latestConfiguration } from '../core/configuration-log.ts';
 import type { CoreEvent } from '../core/effects.ts';
 import { isHeard } from '../core/peers.ts';
-import { applicableIndex, type CoreState, hasIncarnation } from '../core/state.ts';
+import { applicableIndex, type CoreState } from '../core/state.ts';
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { type Configuration, type Member, membersOf } from '../model/configuration.ts';
 import type { KnownMembers, NodeProgress, PeerMemory, Self } from '../ports.ts';
@@ -110,14 +110,14 @@ function phaseOf(core: CoreState): ConfigurationPhase {
  * it had them.
  */
 export function progressOf(core: CoreState, stateHashes: NodeProgress['stateHashes']): NodeProgress {
-  const { durableTerm, durableIndex, abstainThrough, snapshot, configurations } = core;
+  const { durableTerm, durableIndex, abstainThrough, snapshot } = core;
   return {
     term: durableTerm,
     // While a leader's snapshot replaces the log, durableIndex falls to the commit index, which can be old after a start.
     lastIndex: logIndex(Math.max(durableIndex, abstainThrough, snapshot?.index ?? 0)),
     commitIndex: applicableIndex(core),
     stateHashes,
-    memberAt: configurations.findLast(({ configuration }) => hasIncarnation(core, configuration))?.index,
+    memberAt: findMemberAt(core),
     isUnproven: isProven(core) ? undefined : true,
     isOutdated: core.outdatedBy === undefined ? undefined : true,
   };

@@ -1,6 +1,7 @@
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { refuseWildcard } from '../../lib/peer-url.ts';
+import { isReplaced } from '../core/abstention.ts';
 import type { CoreState } from '../core/state.ts';
 import { type Member, membersOf, type PeerAddress } from '../model/configuration.ts';
 import type { Connection, PeerMemory, Self } from '../ports.ts';
@@ -55,6 +56,9 @@ export async function identifyMembers(
     const found = await context.connection.identify(address);
     const incarnation = member === undefined ? null : knownIncarnation(member, context);
     checkIdentity(address, found, context.self, incarnation);
+    const dispute = context.connection.transport.findDispute?.(found);
+    // As a member, it would stop every node that it has known with another data directory.
+    if (dispute !== undefined && isReplaced(context.core, dispute.asOf)) throw leftOver(address);
     if ((found.levelMax ?? 0) < context.clusterLevel.current) throw tooOld(address);
     return {
       id: address.id,
@@ -66,6 +70,18 @@ export async function identifyMembers(
     voters: await Promise.all(request.voters.map(identify)),
     learners: await Promise.all(request.learners.map(identify)),
   };
+}
+
+function leftOver({ id, url }: PeerAddress): RaftError {
+  return new RaftError(
+    'configuration',
+    `Node ${id} at ${url ?? 'this process'} has the data of an earlier cluster with the same flags. Nothing was changed.`,
+    {
+      suggestions: [
+        `Start it with an empty data directory: raft node run --id ${id} --data-dir DIR --listen HOST:PORT --join URL-OF-A-MEMBER`,
+      ],
+    },
+  );
 }
 
 function tooOld({ id, url }: PeerAddress): RaftError {

@@ -2,11 +2,10 @@ import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Outgoing } from '../core/effects.ts';
-import type { Finding } from '../core/inputs.ts';
+import type { Finding, FindingBasis } from '../core/inputs.ts';
 import { isRequest, type Request, type Response } from '../core/messages.ts';
 import type { CoreState } from '../core/state.ts';
 import type { NodeId } from '../model/brands.ts';
-import type { VoterGroups } from '../model/configuration.ts';
 import type { Hello, Transport, TransportHandlers } from '../ports.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 import type { CoreDriver } from './core-driver.ts';
@@ -78,8 +77,8 @@ export class PeerRequests implements TransportHandlers {
     this.#parts.stateHashes.compare(hello);
   }
 
-  compared(by: NodeId, finding: Finding, voters?: VoterGroups): void {
-    this.#parts.driver.enqueue({ type: 'compared', by, finding, voters });
+  compared(by: NodeId, finding: Finding, basis?: FindingBasis): void {
+    this.#parts.driver.enqueue({ type: 'compared', by, finding, ...basis });
   }
 
   mismatch(peer: NodeId, reason: string, kind: 'foreign' | 'outnumbered' | 'twin'): void {

@@ -7,6 +7,9 @@ import type { Disk } from './disk.ts';
 import { PEERS_FILE } from './layout.ts';
 import { readSmallFile, replaceFile } from './small-file.ts';
 
+/** How many nodes are remembered besides the members. */
+const FORMER_MEMBERS_MAX = 32;
+
 /**
  * The `peers` file: what each peer had on its disk. A peer that returns with less is recognized even after this node
  * was restarted. If the file cannot be read or written, its content is learned again.
@@ -41,13 +44,15 @@ export class DiskPeerMemory implements PeerMemory {
   remember(peer: NodeId, { incarnation, startCount, run, term, commitIndex }: Remembered): void {
     const known = this.#known.get(peer);
     const isKnown = known?.run === run && known.term === term && known.commitIndex === commitIndex;
-    if (isKnown || (known === undefined && this.#known.size >= MEMBERS_MAX)) return;
+    if (isKnown || (known === undefined && this.#known.size >= MEMBERS_MAX + FORMER_MEMBERS_MAX)) return;
     this.#known.set(peer, { incarnation, startCount, run, term, commitIndex });
     this.#isChanged = true;
   }
 
   retain(peers: ReadonlySet<NodeId>): void {
-    for (const peer of this.#known.keys()) if (!peers.has(peer)) this.#isChanged = this.#known.delete(peer);
+    const former = [...this.#known].filter(([peer]) => !peers.has(peer));
+    former.sort(([, a], [, b]) => b.commitIndex - a.commitIndex);
+    for (const [peer] of former.slice(FORMER_MEMBERS_MAX)) this.#isChanged = this.#known.delete(peer);
     this.save();
   }
 

@@ -54,12 +54,13 @@ export function admit(hello: Hello, view: View): Admission {
     return refused('foreign', `${node} runs the machine "${hello.machine}", this node "${own.machine}"`);
   if (hello.id === own.id) return refused('twin', `another process runs as ${node}`);
 
+  // Also for a node that is no longer a member: its copy may be from before the removal.
+  const isRestarted = remembered?.incarnation === hello.incarnation && remembered.run !== hello.run;
+  if (isRestarted && isOlder(hello, remembered))
+    return refused('outdated', `${node} was started with older data`);
   if (member === undefined || hasOtherData(hello, view)) return admitUnknown(hello, view);
-  if (hello.isOutdated === true) return refused('outdated', `${node} was started with older data`);
-  if (remembered?.incarnation === hello.incarnation) {
-    if (remembered.run === hello.run) return { type: 'admitted' };
-    if (isOlder(hello, remembered)) return refused('outdated', `${node} was started with older data`);
-  }
+  if (hello.isOutdated === true) return refused('outdated', `${node} has lost data`);
+  if (remembered?.incarnation === hello.incarnation && !isRestarted) return { type: 'admitted' };
   switch (atItsAddress) {
     case undefined:
       return { type: 'unclear', reason: `${node} was restarted` };

@@ -1,6 +1,6 @@
 import { MEMBERS_MAX } from '../../lib/limits.ts';
-import type { Finding } from '../core/inputs.ts';
-import type { NodeId } from '../model/brands.ts';
+import type { Finding, FindingBasis } from '../core/inputs.ts';
+import type { LogIndex, NodeId } from '../model/brands.ts';
 import type { Member, VoterGroups } from '../model/configuration.ts';
 import type { Comparison, Hello, TransportHandlers } from '../ports.ts';
 import { type Admission, isDataLoss } from './admission.ts';
@@ -22,22 +22,20 @@ export interface FindingsParts {
   isMember(hello: Hello): boolean;
   /** Whether this node is a majority by itself. */
   isAlone(): boolean;
-  /** Whether the configuration names no data directory of this node. Only then can it stand in for an earlier one. */
-  isInitialMember(): boolean;
-  warn(sentence: string): void;
+  /** Called whenever a finding is deferred. */
+  deferred(by: NodeId): void;
 }
 
 /**
  * Passes on what peers find about this node's data (docs/decisions/0017-lost-data.md). A loss counts whoever opened the
  * connection, and whether or not this node admits the peer.
  *
- * `replaced` is the exception, because it is about an earlier directory with this id. A node that is left from a deleted cluster
- * finds that of every node of the new one. So it is deferred until its sender proves to be of this cluster.
+ * `replaced` is the exception: it only says that the peer expects another directory, which a node that is left from a deleted
+ * cluster says of every node of the new one. So it is deferred until its sender proves to belong to this cluster.
  */
 export class Findings {
   readonly #parts: FindingsParts;
-  /** The incarnation of each node whose `replaced` is deferred. */
-  readonly #deferred = new Map<NodeId, string>();
+  readonly #deferred = new Map<NodeId, FindingBasis & { readonly incarnation: string }>();
 
   constructor(parts: FindingsParts) {
     this.#parts = parts;
@@ -48,25 +46,35 @@ export class Findings {
     this.#deferred.delete(by.id);
     // Voters that include the sender of a deferred finding are its cluster, and the vote of this node must not count there.
     const isDisputed = voters?.flat().some((id) => this.#deferred.has(id)) === true;
-    this.#parts.report(by.id, 'complete', isDisputed ? undefined : voters);
+    this.#parts.report(by.id, 'complete', isDisputed ? {} : { voters });
   }
 
-  /** A peer has found that this process lacks data. */
-  reportLoss(by: Hello, finding: Exclude<Finding, 'complete'>): void {
-    const { report, isMember, isAlone, isInitialMember, warn } = this.#parts;
-    if (finding === 'outdated' || isMember(by) || isAlone()) return report(by.id, finding);
-    if (!isInitialMember() || this.#deferred.size >= MEMBERS_MAX) return;
-    this.#deferred.set(by.id, by.incarnation);
-    warn(
-      `A node that this one does not know, with id ${by.id}, has seen another data directory of it. If that node is left from ` +
-        'a deleted cluster, stop it. Otherwise this node has lost its data: raft node rejoin --data-dir DIR',
-    );
+  /** A peer has found that this process lacks data. `asOf` was its commit index then. */
+  reportLoss(by: Hello, finding: Exclude<Finding, 'complete'>, asOf: LogIndex | undefined): void {
+    const { report, isMember, isAlone, deferred } = this.#parts;
+    if (finding === 'outdated' || isMember(by) || isAlone()) return report(by.id, finding, { asOf });
+    if (this.#deferred.size < MEMBERS_MAX) this.#deferred.set(by.id, { incarnation: by.incarnation, asOf });
+    deferred(by.id);
   }
 
-  /** Notes that a data directory belongs to this cluster: it is a member, or leads while this node has no history of its own. */
-  recognize({ id, incarnation }: Pick<Member, 'id' | 'incarnation'>): void {
-    if (this.#deferred.get(id) !== incarnation) return;
-    this.#deferred.delete(id);
-    this.#parts.report(id, 'replaced');
+  findDeferred({ id, incarnation }: Pick<Member, 'id' | 'incarnation'>): FindingBasis | undefined {
+    const deferred = this.#deferred.get(id);
+    return deferred?.incarnation === incarnation ? { asOf: deferred.asOf } : undefined;
   }
+
+  /** Reports the deferred finding of a node that has proved to belong to this cluster, if there is one. */
+  reportDeferred(node: Pick<Member, 'id' | 'incarnation'>): void {
+    const basis = this.findDeferred(node);
+    if (basis === undefined) return;
+    this.#deferred.delete(node.id);
+    this.#parts.report(node.id, 'replaced', basis);
+  }
+}
+
+/** The warning of an initial member about a deferred finding. */
+export function describeDispute(by: NodeId): string {
+  return (
+    `An unknown node with id ${by} has seen another data directory of this node. If it is left from a deleted cluster, stop it. ` +
+    'Otherwise this node has lost its data: raft node rejoin --data-dir DIR'
+  );
 }

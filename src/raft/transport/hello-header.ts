@@ -77,7 +77,8 @@ function isGroup(value: unknown): boolean {
 
 function isComparison(value: unknown): boolean {
   const finding = field(value, 'finding');
-  return (finding === 'complete' || isDataLoss(finding)) && areVoterGroups(field(value, 'voters'));
+  const isFinding = finding === 'complete' || isDataLoss(finding);
+  return isFinding && Number.isInteger(field(value, 'asOf') ?? 0) && areVoterGroups(field(value, 'voters'));
 }
 
 function areVoterGroups(value: unknown): boolean {

@@ -127,9 +127,9 @@ export interface UnreachableNode {
   /** The base URL at which it listens; undefined if it does not. */
   readonly listensAt: string | undefined;
   /** See `PeerTransportOptions`. */
-  readonly dataDir: string | undefined;
+  readonly dataDir?: string | undefined;
   /** See `PeerTransportOptions`. */
-  readonly certificate: readonly string[] | undefined;
+  readonly certificate?: readonly string[] | undefined;
   /** Whether the others are a majority without it, so that a leader can change its address. */
   readonly canBeCorrected: boolean;
 }

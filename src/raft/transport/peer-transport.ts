@@ -15,7 +15,7 @@ import type {
 } from '../ports.ts';
 import type { LinkStats } from '../stats.ts';
 import { type Admission, admit, hasOtherData, hasRejoined, isDataLoss, type View } from './admission.ts';
-import { comparisonIn, Findings, findingFor } from './findings.ts';
+import { comparisonIn, describeDispute, Findings, findingFor } from './findings.ts';
 import { differenceOf, groupOf, isOutnumbered } from './foreign-cluster.ts';
 import { Links } from './links.ts';
 import { type Greet, MemberAddresses, movesOf, unconfirmedMove, wrongAddress } from './member-addresses.ts';
@@ -92,8 +92,7 @@ export class PeerTransport implements Transport {
       report: (...finding) => this.#handlers?.compared(...finding),
       isMember: (hello) => this.#peers.has(hello.id) && !hasOtherData(hello, this.#knownOf(hello)),
       isAlone: () => options.isQuorum((each) => each === self.id),
-      isInitialMember: () => this.#own?.incarnation === null,
-      warn: (sentence) => this.#warnOnce(sentence),
+      deferred: (by) => this.#own?.incarnation === null && this.#warnOnce(describeDispute(by)),
     });
     const greet: Greet = (to, answered) => this.#send(to, this.#parcel(null), ({ hello }) => answered(hello));
     this.#addresses = new MemberAddresses(greet, movesOf(options.members, moved));
@@ -103,7 +102,9 @@ export class PeerTransport implements Transport {
       self: { ...self, run },
       twin: (reason) => this.#handlers?.mismatch(self.id, reason, 'twin'),
       unreachable: (url) => {
-        if (options.isRefused?.(url) !== true) options.logger.warn(this.#wrongAddress(url));
+        const canBeCorrected = options.isQuorum((id) => this.#links.isReachable(id));
+        const node = { ...options, id: self.id, url, listensAt: options.listensAt(), canBeCorrected };
+        if (options.isRefused?.(url) !== true) options.logger.warn(wrongAddress(node));
       },
     });
     this.setMembers(options.members);
@@ -137,7 +138,7 @@ export class PeerTransport implements Transport {
     for (const [id, member] of members) {
       const known = this.#peers.get(id) ?? { admitsThisNode: false, foreignNodes: 0 };
       this.#peers.set(id, { ...known, member });
-      this.#findings.recognize(member);
+      this.#findings.reportDeferred(member);
     }
     wire.retain([...members.values()].map((member) => this.#addresses.addressOf(member)));
     if (hasNewAddress) this.#checkOwnAddresses();
@@ -148,6 +149,8 @@ export class PeerTransport implements Transport {
     const member = this.#peers.get(id)?.member;
     return member && this.#addresses.urlOf(member);
   }
+
+  readonly findDispute: Findings['findDeferred'] = (node) => this.#findings.findDeferred(node);
 
   links(): readonly LinkStats[] {
     return this.#links.report();
@@ -182,7 +185,7 @@ export class PeerTransport implements Transport {
     const isFromLeader = message === null ? parcel.isFromLeader === true : 'leaderId' in message;
     const admission = this.#admit(hello, { isFromLeader, isResponse: false, level: this.#options.level() });
     const told = comparisonIn(hello, own);
-    if (isDataLoss(told?.finding)) this.#findings.reportLoss(hello, told.finding);
+    if (isDataLoss(told?.finding)) this.#findings.reportLoss(hello, told.finding, told.asOf);
     switch (admission.type) {
       case 'unclear':
         this.#lookFor(hello, isFromLeader);
@@ -199,7 +202,7 @@ export class PeerTransport implements Transport {
         return assertNever(admission, 'admission');
     }
     if (told?.finding === 'complete') this.#findings.confirm(hello, told.voters);
-    if (isFromLeader && own.lastIndex === 0) this.#findings.recognize(hello);
+    if (isFromLeader && own.lastIndex === 0) this.#findings.reportDeferred(hello);
     if (message === null) return reply({ type: 'answered', hello: own, response: null });
     if (senderOf(message) !== hello.id || this.#handlers === undefined)
       return reply({ type: 'lost', hello: own });
@@ -283,7 +286,7 @@ export class PeerTransport implements Transport {
   #send(to: PeerAddress, parcel: Parcel, answered: (reply: Reply) => void): void {
     this.#options.wire.send(to, parcel, (reply) => {
       if (reply.type === 'refused' && isDataLoss(reply.problem))
-        this.#findings.reportLoss(reply.hello, reply.problem);
+        this.#findings.reportLoss(reply.hello, reply.problem, reply.hello.commitIndex);
       answered(reply);
     });
   }
@@ -322,7 +325,7 @@ export class PeerTransport implements Transport {
   #noteFinding(peer: Peer, hello: Hello, admission: Admission): void {
     const finding = findingFor(hello, admission);
     const isNewLoss = isDataLoss(finding) && peer.comparison?.run !== hello.run;
-    peer.comparison = finding && { run: hello.run, finding };
+    peer.comparison = finding && { run: hello.run, finding, asOf: this.#ownHello().commitIndex };
     if (isNewLoss) this.#greet(peer);
   }
 
@@ -353,13 +356,6 @@ export class PeerTransport implements Transport {
   #checkOwnAddresses(): void {
     const isStarted = this.#handlers !== undefined;
     this.#ownAddress.check(isStarted && this.#own !== undefined ? [this.#ownUrl(), this.#own.url] : []);
-  }
-
-  #wrongAddress(url: string): string {
-    const { self, dataDir, certificate, isQuorum } = this.#options;
-    const canBeCorrected = isQuorum((id) => this.#links.isReachable(id));
-    const listensAt = this.#options.listensAt();
-    return wrongAddress({ id: self.id, url, listensAt, dataDir, certificate, canBeCorrected });
   }
 
   #ownUrl(): string | null {

@@ -21,7 +21,7 @@ import { FakeDisk } from './disk.ts';
 import { simulatedForward } from './forward.ts';
 import { HelloFilter } from './hello-filter.ts';
 import { type SimNetworkOptions, Uplinks } from './network.ts';
-import { type Applied, type SimNode, statusOf } from './node.ts';
+import { type Applied, nameIncarnation, type SimNode, statusOf } from './node.ts';
 import { SimStreams } from './streams.ts';
 import { type Tap, tapStore, tapTransport } from './taps.ts';
 
@@ -391,6 +391,6 @@ function changedFile(
   );
 }
 
-function selfOf({ id, births }: SimNode, clusterId: string): Self {
-  return { id, clusterId, incarnation: `incarnation-${id}.${births}` };
+function selfOf(node: SimNode, clusterId: string): Self {
+  return { id: node.id, clusterId, incarnation: nameIncarnation(node) };
 }

@@ -66,3 +66,8 @@ export interface SimNode {
 export function statusOf(node: SimNode): ReturnType<Server['status']> | undefined {
   return node.server?.isRunning === true ? node.server.status() : undefined;
 }
+
+/** The incarnation of a node's present data directory. */
+export function nameIncarnation({ id, births }: SimNode): string {
+  return `incarnation-${id}.${births}`;
+}

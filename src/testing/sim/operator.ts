@@ -4,7 +4,7 @@ import { decodePeers } from '../../logfmt/peers-record.ts';
 import type { ServiceStatus } from '../../raft/service.ts';
 import { PEERS_FILE } from '../../raft/storage/layout.ts';
 import type { SimCluster } from './cluster.ts';
-import { type SimNode, statusOf } from './node.ts';
+import { nameIncarnation, type SimNode, statusOf } from './node.ts';
 import { NEXT_RELEASE } from './releases.ts';
 
 /** In simulated milliseconds: how long it takes to notice a node that has stopped or lost data, and to give up a request. */
@@ -20,7 +20,8 @@ export interface Members {
 /** The commit index of `node` that another one has saved: a copy of its data that ends before it is refused. */
 export function rememberedIndex(by: SimNode, node: SimNode): number {
   const decoded = decodePeers(by.disk.files().get(PEERS_FILE) ?? EMPTY_BYTES);
-  return decoded.type === 'value' ? (decoded.value.get(node.id)?.commitIndex ?? 0) : 0;
+  const record = decoded.type === 'value' ? decoded.value.get(node.id) : undefined;
+  return record?.incarnation === nameIncarnation(node) ? record.commitIndex : 0;
 }
 
 /** Restarts nodes that have stopped, changes the members, and brings back nodes that lost data as `raft node rejoin` does. */

@@ -34,6 +34,7 @@ export function tapStore(opened: OpenedStore, taps: () => readonly Tap[]): Opene
 export function tapTransport(transport: Required<Transport>, taps: () => readonly Tap[]): Transport {
   return {
     links: () => transport.links(),
+    findDispute: (node) => transport.findDispute(node),
     stop: () => transport.stop(),
     send(to, envelope) {
       for (const tap of taps()) tap.sent?.(to, envelope);

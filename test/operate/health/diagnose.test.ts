@@ -140,7 +140,7 @@ describe('a node that does not answer', () => {
         'Writes are not possible: node1 and node2 have lost data and cannot vote. Newer data of them was seen by node 4 (not a member).',
       suggestions: [
         expect.stringMatching(/^If the newer data still exists: stop node1 and node2/),
-        expect.stringMatching(/^Otherwise stop node 4/),
+        expect.stringMatching(/^Otherwise stop all nodes, including node 4/),
         'raft recover plan',
       ],
     });
