@@ -243,7 +243,7 @@ export interface Connection {
    */
   identify(address: PeerAddress): Promise<IdentifiedNode>;
   /** Asks another member how long it has been running, in milliseconds. Undefined if it does not answer. */
-  askUptime(id: NodeId): Promise<number | undefined>;
+  askUptime?(id: NodeId): Promise<number | undefined>;
 }
 
 /** Sends messages between nodes. `send` never throws or waits. Messages may be lost, as on any network. */

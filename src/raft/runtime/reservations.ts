@@ -180,7 +180,7 @@ export class Reservations {
     // Both are durations, so the clocks of the two nodes need not agree.
     const reservedForMs =
       clock.nowMs() - (this.#sightings.get(reservation.lease)?.atMs ?? Number.POSITIVE_INFINITY);
-    const uptimeMs = await connection.askUptime(id);
+    const uptimeMs = await connection.askUptime?.(id);
     return uptimeMs !== undefined && uptimeMs < reservedForMs;
   }
 
