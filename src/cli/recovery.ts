@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Survivor } from '../inspect/read-survivor.ts';
-import { isContradictory, planRecovery, type RecoveryPlan } from '../inspect/survivors.ts';
+import { planRecovery, type RecoveryPlan } from '../inspect/survivors.ts';
 import { findNode } from '../lib/find-node.ts';
 import { shellWord } from '../lib/shell-word.ts';
 import { readCluster } from '../operate/local/cluster-file.ts';
@@ -143,7 +143,7 @@ function whyBest({ survivors: [best, ...others], strayed }: RecoveryPlan): reado
 }
 
 function whatIsKept(plan: RecoveryPlan): readonly string[] {
-  const { survivors, safeThrough, committedThrough } = plan;
+  const { survivors, safeThrough, committedThrough, strayed } = plan;
   const [best] = survivors;
   const { name, lastIndex, damage } = best;
   if (damage !== undefined)
@@ -152,9 +152,15 @@ function whatIsKept(plan: RecoveryPlan): readonly string[] {
       ...salvageCommands(best).map((command) => `  ${command}`),
     ];
   return [
-    isContradictory(plan)
+    plan.differences.conflicts > 0
       ? `The logs contradict each other. Only the writes in ${name}'s log are preserved.`
       : `All acknowledged writes up to entry ${safeThrough} are preserved.`,
+    ...(plan.differences.conflicts > 0 && strayed.length > 0
+      ? [
+          `To keep the writes of ${listed(strayed)} instead, as for a cluster that was set up again on purpose:`,
+          `  raft recover plan ${strayed.map((each) => shellWord(each.name)).join(' ')}`,
+        ]
+      : []),
     ...(committedThrough > safeThrough
       ? [
           `${name} ${lastIndex > safeThrough ? 'may lack' : 'lacks'} entries ${safeThrough + 1n} to ${committedThrough}, which were committed.`,
