@@ -15,10 +15,10 @@ export function outdatedMajority({ leader, nodes, source }: Observation): readon
     {
       code: 'no-quorum',
       nodes: outdated,
-      message: `Writes are not possible: ${names(outdated)} ${have} lost data and cannot vote. Newer data of ${them} was seen by ${finders}.`,
+      message: `Writes are not possible: ${names(outdated)} ${have} lost data and cannot vote. The lost data was seen by ${finders}.`,
       next: [
         {
-          text: `If the newer data still exists: stop ${names(outdated)}, put it back, and start ${them} again.`,
+          text: `If the lost data still exists: stop ${names(outdated)}, put it back, and start ${them} again.`,
         },
         {
           text: `Otherwise stop all nodes, including ${finders}, and continue from the best data that is left:`,
@@ -27,6 +27,7 @@ export function outdatedMajority({ leader, nodes, source }: Observation): readon
           local: 'recover plan',
           else: 'raft recover plan DIR DIR   # with copies of all data directories, also those of former members',
         },
+        { text: `If the cluster was set up again on purpose, leave the data of ${finders} out of the plan.` },
       ],
     },
   ];
@@ -42,7 +43,7 @@ export function outdatedNodes(
     .filter((node) => hasLostData(node) && isMember(node) && !explained.has(node))
     .map((node) => {
       const finder = nameFinders([node], nodes);
-      const evidence = finder === '' ? '' : ` Newer data of it was seen by ${finder}.`;
+      const evidence = finder === '' ? '' : ` The lost data was seen by ${finder}.`;
       return {
         code: 'node-outdated',
         nodes: [node],

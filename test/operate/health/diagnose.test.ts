@@ -137,11 +137,12 @@ describe('a node that does not answer', () => {
     expect(problems(threeNodes({ 1: { status }, 2: { status }, 3: null }))[0]).toMatchObject({
       code: 'no-quorum',
       message:
-        'Writes are not possible: node1 and node2 have lost data and cannot vote. Newer data of them was seen by node 4 (not a member).',
+        'Writes are not possible: node1 and node2 have lost data and cannot vote. The lost data was seen by node 4 (not a member).',
       suggestions: [
-        expect.stringMatching(/^If the newer data still exists: stop node1 and node2/),
+        expect.stringMatching(/^If the lost data still exists: stop node1 and node2/),
         expect.stringMatching(/^Otherwise stop all nodes, including node 4/),
         'raft recover plan',
+        expect.stringMatching(/^If the cluster was set up again on purpose, leave the data of node 4/),
       ],
     });
   });
