@@ -51,7 +51,7 @@ export function otherHistory(why: string): RaftError {
     'configuration',
     `The cluster does not continue this backup: ${why}. It was rolled back or set up again.`,
     {
-      suggestions: ['Keep this backup: it has writes that the cluster lacks. Back up into a new directory.'],
+      suggestions: ['Keep this backup: it has entries that the cluster lacks. Back up into a new directory.'],
     },
   );
 }
