@@ -39,9 +39,9 @@ export const DATA_KINDS = {
       maker.impair(node, () => maker.cluster.damageDisk(node, flipAnyBit(node.disk.files(), dice))),
   },
   'last-entry': {
-    words: 'comes back with a wrong bit at the end of its log',
+    words: 'comes back with a wrong bit in its last entry',
     isPossible: isUnharmed,
-    begin: (maker, node, { dice }) => damageTail(maker, node, dice),
+    begin: (maker, node) => damageTail(maker, node, { before: 0, bit: 7 }),
   },
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
@@ -77,7 +77,8 @@ export const DATA_SEQUENCE_KINDS = {
     begin: (maker, node, { forMs, dice }) => {
       maker.client.sendZeros(node);
       maker.after(forMs % 60, () => {
-        if (dice % 2 === 0 && isUnharmed(maker, node)) damageTail(maker, node, dice >>> 1);
+        if (dice % 2 === 0 && isUnharmed(maker, node))
+          damageTail(maker, node, { before: dice & 2 ? 0 : (dice >>> 5) % TAIL_BYTES, bit: dice >>> 2 });
         else maker.restart(node);
       });
     },
@@ -108,7 +109,12 @@ function restoreAfter(
   });
 }
 
-function damageTail(maker: FaultInjector, node: SimNode, dice: number): void {
+/** Flips a bit in the byte that is `before` bytes from the last one of the log that is not zero. */
+function damageTail(
+  maker: FaultInjector,
+  node: SimNode,
+  { before, bit }: Readonly<Record<'before' | 'bit', number>>,
+): void {
   maker.impair(node, () => {
     const files = node.disk.files();
     const segments = [...files.keys()].filter(
@@ -116,9 +122,7 @@ function damageTail(maker: FaultInjector, node: SimNode, dice: number): void {
     );
     const path = segments.sort().at(-1) ?? '';
     const last = files.get(path)?.findLastIndex((byte) => byte !== 0) ?? -1;
-    const before = dice % 2 === 0 ? 0 : (dice >>> 4) % TAIL_BYTES;
-    if (last >= 0)
-      maker.cluster.damageDisk(node, flipBit(files, path, Math.max(0, last - before), dice >>> 1));
+    if (last >= 0) maker.cluster.damageDisk(node, flipBit(files, path, Math.max(0, last - before), bit));
   });
 }
 

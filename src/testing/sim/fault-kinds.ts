@@ -88,10 +88,6 @@ export const KINDS = {
     begin: (maker, node, { forMs, dice }) =>
       maker.cutFor(forMs, (from, to) => (dice % 2 === 0 ? from : to) === node),
   },
-  firewall: {
-    words: 'refuses new connections',
-    begin: (maker, node, { forMs }) => maker.refuseConnectionsFor(forMs, [node]),
-  },
   halves: {
     words: 'is cut off together with others',
     begin: (maker, _, { forMs, dice }) =>
@@ -175,15 +171,6 @@ export const UPGRADE_KINDS = {
     begin: (maker, node, { forMs }) =>
       maker.replaceProgram(node, node.program === OLD_RELEASE ? NEXT_RELEASE : OLD_RELEASE, forMs),
   },
-  'other-rules': {
-    words: 'restarts with the other rules for lost data',
-    // Only the present rules keep a node from voting that knows of its loss.
-    isPossible: (_, node) => !node.hasLostData,
-    begin: (maker, node, { forMs }) => {
-      node.hasOldRules = !node.hasOldRules;
-      maker.replaceProgram(node, node.program, forMs);
-    },
-  },
   'rolling-upgrade': {
     words: 'is the first to be upgraded; the others follow, and shall finish the upgrade',
     begin: (maker, node, { forMs, dice }) => {
@@ -210,7 +197,10 @@ export const UPGRADE_KINDS = {
   },
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
-/** Sequences that single faults hardly ever add up to. A run that has one of them has it many times. */
+/**
+ * Rare faults, and sequences that single faults hardly ever add up to. A run that has one of them has it many times. They are
+ * drawn last, so a new kind here leaves most seeds as they are.
+ */
 export const SEQUENCE_KINDS = {
   flood: {
     words: 'is cut off, and gets many commands that it cannot commit',
@@ -241,6 +231,19 @@ export const SEQUENCE_KINDS = {
     begin: ({ client }, node) => client.renewLate(node),
   },
   ...DATA_SEQUENCE_KINDS,
+  firewall: {
+    words: 'refuses new connections',
+    begin: (maker, node, { forMs }) => maker.refuseConnectionsFor(forMs, [node]),
+  },
+  'other-rules': {
+    words: 'restarts with the other rules for lost data',
+    // Only the present rules keep a node from voting that knows of its loss.
+    isPossible: (_, node) => !node.hasLostData,
+    begin: (maker, node, { forMs }) => {
+      node.hasOldRules = !node.hasOldRules;
+      maker.replaceProgram(node, node.program, forMs);
+    },
+  },
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
 export type FaultKind = keyof typeof KINDS | keyof typeof UPGRADE_KINDS | keyof typeof SEQUENCE_KINDS;
