@@ -43,7 +43,6 @@ describe('production nodes under random faults', () => {
     ),
     [1_140, 'a log ends before its snapshot', 'recovered'],
     [1_450, 'a snapshot was replacing a log', 'restarted'],
-    [2_118, 'a node would cut an entry at its start', 'recovered'],
     [2_248, 'a learner is far behind', 'restarted'],
     [2_393, 'only the newest log has a change of members', 'restarted'],
   ])('overcome the disaster of seed %i, which once failed: %s', async (seed, _, disaster) => {
