@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,12 +7,14 @@ import { planText } from '../../src/cli/recovery.ts';
 import { createServer, KvMachine, LocalHub, localPeer, type Server } from '../../src/index.ts';
 import { planRecovery, type RecoveryPlan } from '../../src/inspect/survivors.ts';
 import { present } from '../../src/lib/assert.ts';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, utf8 } from '../../src/lib/bytes.ts';
 import { createPrng, nextInteger, type Prng } from '../../src/lib/prng.ts';
 import { encodePeers } from '../../src/logfmt/peers-record.ts';
+import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
 import { beginCluster } from '../../src/node/recovery/begin-cluster.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { configurationOf, type Member } from '../../src/raft/model/configuration.ts';
+import { snapshotPath } from '../../src/raft/storage/layout.ts';
 import { eventually } from '../support/eventually.ts';
 import { seeds } from '../support/scale.ts';
 import { createLog } from '../support/survivor-log.ts';
@@ -338,6 +340,22 @@ describe('a directory is read as its node would find it', () => {
     });
 
     expect(plan).toMatchObject({ isMajority: false, voting: [{ name: '2' }, { name: '3' }] });
+  });
+
+  it('with a log that ends before its snapshot, it does not start', async () => {
+    const plan = await planAfter((directory) => {
+      const voters = members('1', '2', '3');
+      const configuration = { index: logIndex(0), configuration: configurationOf({ voters }) };
+      const info = { clusterId: 'any', index: logIndex(61), term: term(3), timeMs: null, configuration };
+      mkdirSync(join(directory, 'snapshots'), { recursive: true });
+      writeFileSync(
+        join(directory, snapshotPath(info.index)),
+        concatBytes([...encodeSnapshot(info, [utf8('state')])]),
+      );
+    });
+
+    expect(plan.survivors[0]).toMatchObject({ name: '1', isShort: true, damage: undefined });
+    expect(plan.voting.map(({ name }) => name)).toEqual(['2', '3']);
   });
 
   it('whole entries after a lost sector are cut, and a new cluster can begin without them', async () => {

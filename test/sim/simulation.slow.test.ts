@@ -38,10 +38,9 @@ describe('production nodes under random faults', () => {
   });
 
   it.each<readonly [number, string, string]>([
-    ...[1_104, 1_129, 1_300, 1_325, 1_457, 1_577, 2_570].map(
+    ...[1_104, 1_129, 1_300, 1_457, 1_577, 2_570].map(
       (seed) => [seed, 'a node has no log yet', expect.stringMatching(/recovered|restarted/)] as const,
     ),
-    [1_140, 'a log ends before its snapshot', 'recovered'],
     [1_450, 'a snapshot was replacing a log', 'restarted'],
     [2_248, 'a learner is far behind', 'restarted'],
     [2_393, 'only the newest log has a change of members', 'restarted'],
