@@ -59,7 +59,8 @@ export const DATA_SEQUENCE_KINDS = {
       if (dice & 0x100) {
         // The copy will then know neither that the others are gone, nor the nodes that have seen its later data.
         const spare = cluster.nodes.filter((each) => !operator.inUse.includes(each));
-        if (spare.length > 1) operator.goals.push({ voters: [node, ...spare], learners });
+        const next = cluster.nodes.filter((each) => each === node || spare.includes(each));
+        if (spare.length > 1) operator.goals.push({ voters: next, learners });
       }
       restoreAfter(maker, node, COPY_AGE_MS, (witnesses) => {
         const isWitness = (each: SimNode) => witnesses.includes(each);
