@@ -24,7 +24,10 @@ export function tlsVariable(): readonly string[] | undefined {
   return RAFT_TLS === '' ? undefined : parseTlsFiles(RAFT_TLS);
 }
 
-/** Commands that ask the nodes. They take every flag that finds a cluster. */
+/**
+ * Commands that ask the nodes. They take every flag that finds a cluster. This list and `LOCAL` are written out so that
+ * start-up need not read the manifest; test/commands/cluster-flags.test.ts checks both against the flags of every command.
+ */
 const ASKING =
   'backup(?! list| verify)|node may-stop|bench|command|config|kv|leader|lock(?!.* -- )|snapshot save|status(?! DIR)|top|upgrade';
 
