@@ -1,3 +1,4 @@
+import type { Denial } from '../lib/denial.ts';
 import type { RaftError } from '../lib/errors.ts';
 import type { NodeReport } from './schema.ts';
 
@@ -7,6 +8,8 @@ export type PeerAnswer = { readonly type: 'report'; readonly report: NodeReport 
 export interface NoReport {
   readonly type: (typeof NO_REPORT)[number];
   readonly reason: string;
+  /** For `forbidden`, if the cause has a code. Releases up to 0.2.0 send none. */
+  readonly denial?: Denial;
   /** For `forbidden`. Nodes do not pass it on. */
   readonly error?: RaftError;
 }

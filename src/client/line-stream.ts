@@ -36,7 +36,7 @@ export function openStream(agents: Agents, call: StreamCall): Promise<StreamResp
   const { server, path, headers, answerMs, silenceMs, signal } = call;
   return new Promise((resolve, reject) => {
     const agent = agents.for(server);
-    if (agent === undefined) throw notTrusted(server, 'it needs a certificate');
+    if (agent === undefined) throw notTrusted(server, { reason: 'it needs a certificate' });
     const request = openRequest(`${server}${path}`, {
       agent,
       method: 'GET',
@@ -45,10 +45,10 @@ export function openStream(agents: Agents, call: StreamCall): Promise<StreamResp
     });
     const timer = setTimeout(() => request.destroy(silence(answerMs)), answerMs);
     // Keep this listener: a destroyed request may still emit an error.
-    request.on('error', (error) => {
+    request.on('error', (error: NodeJS.ErrnoException) => {
       clearTimeout(timer);
       const problem = tlsProblem(error);
-      reject(problem === undefined ? error : notTrusted(server, problem));
+      reject(problem === undefined ? error : notTrusted(server, { reason: problem, code: error.code }));
     });
     request.once('response', (response) => {
       clearTimeout(timer);

@@ -38,7 +38,7 @@ export async function askIdentity(
   agents.destroy();
   if (outcome.type === 'failed') {
     if (outcome.cause === 'too-long') throw noRaftNode(url);
-    if (outcome.cause === 'certificate') throw notTrusted(url, outcome.reason);
+    if (outcome.cause === 'certificate') throw notTrusted(url, outcome);
     throw new RaftError('unreachable', `No node answers at ${url}: ${outcome.reason}.`, {
       suggestions: ['Check the address, and that the node is running.'],
     });

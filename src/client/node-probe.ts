@@ -1,10 +1,11 @@
 import { NO_REPORT, type NoReport, type PeerAnswer } from '../api/peer-answer.ts';
 import type { NodeReport } from '../api/schema.ts';
 import { Agents } from '../http/agents.ts';
-import { errorIn } from '../http/error-body.ts';
+import { errorIn, parseDenial } from '../http/error-body.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { field, jsonIn } from '../http/json.ts';
 import { HEADERS, PATHS } from '../http/paths.ts';
+import { classifyTlsError } from '../http/tls-problem.ts';
 import { withoutScheme } from '../lib/node-url.ts';
 import type { ServiceStats } from '../raft/stats.ts';
 import type { Credentials } from '../tls/credentials.ts';
@@ -42,8 +43,15 @@ export class NodeProbe {
     if (exchange.headers[HEADERS.firstRelease] !== undefined)
       return { type: 'incompatible', reason: 'it runs the first release' };
     const error = errorIn(exchange.body);
-    if (error?.code === 'not-permitted')
-      return { type: 'forbidden', reason: error.message.replace(/\.$/, ''), error };
+    if (error?.code === 'not-permitted') {
+      const denial = parseDenial(field(jsonIn(exchange.body), 'error'));
+      return {
+        type: 'forbidden',
+        reason: error.message.replace(/\.$/, ''),
+        error,
+        ...(denial && { denial }),
+      };
+    }
     if (error !== undefined) return { type: 'starting', reason: 'it is reading its log' };
     const program = await nameProgram((path) =>
       this.#get(url, path, { ...options, timeoutMs: Math.max(1, endMs - performance.now()) }),
@@ -78,7 +86,11 @@ export function failureAt(
   { cause, code, sent, reason, missing }: Extract<Exchange, { type: 'failed' }>,
 ): NoReport {
   const address = withoutScheme(url);
-  if (cause === 'certificate') return { type: 'forbidden', reason, error: notTrusted(url, reason) };
+  if (cause === 'certificate') {
+    const tlsCause = classifyTlsError(code);
+    const error = notTrusted(url, { reason, code });
+    return { type: 'forbidden', reason, error, ...(tlsCause && { denial: { cause: tlsCause } }) };
+  }
   // Its response is not HTTP.
   if (code?.startsWith('HPE_')) return { type: 'stranger', reason: `another program answers at ${address}` };
   const isSilent = sent || (cause === 'time' && missing === 'answer');
@@ -102,7 +114,9 @@ function answerIn(json: unknown): PeerAnswer | undefined {
   if (report !== undefined) return { type: 'report', report };
   const type = NO_REPORT.find((each) => each === field(json, 'type'));
   const reason = field(json, 'reason');
-  return type === undefined || typeof reason !== 'string' ? undefined : { type, reason };
+  if (type === undefined || typeof reason !== 'string') return undefined;
+  const denial = parseDenial(json);
+  return { type, reason, ...(denial && { denial }) };
 }
 
 /** Checks the status field by field, but not the stats, which are only displayed. */

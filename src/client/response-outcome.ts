@@ -3,7 +3,7 @@ import { commandResultIn, outcomeAfter, outcomeUnknown } from '../api/command-he
 import { seriesResultIn } from '../api/command-lines.ts';
 import { errorIn } from '../http/error-body.ts';
 import type { Exchange } from '../http/exchange.ts';
-import { EXPIRED, UNTRUSTED } from '../http/tls-problem.ts';
+import { classifyTlsError } from '../http/tls-problem.ts';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import type { CommandResult, SeriesResult } from '../raft/service.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
@@ -59,7 +59,7 @@ function outcomeOf<T>(
   resultIn: (headers: IncomingHttpHeaders, body: Uint8Array) => T,
 ): CommandOutcome<T> {
   if (exchange.type === 'failed') {
-    if (exchange.cause === 'certificate') throw notTrusted(server, exchange.reason);
+    if (exchange.cause === 'certificate') throw notTrusted(server, exchange);
     if (!exchange.sent) return { type: 'again', error: notReached(server, exchange) };
     const error = outcomeUnknown(`${server} did not answer: ${exchange.reason}.`);
     if (exchange.cause === 'too-long') throw error;
@@ -101,7 +101,7 @@ export function administrationOutcome<T>(
   resultIn: (body: Uint8Array) => T,
 ): Outcome<T> {
   if (exchange.type === 'failed') {
-    if (exchange.cause === 'certificate') throw notTrusted(server, exchange.reason);
+    if (exchange.cause === 'certificate') throw notTrusted(server, exchange);
     if (!exchange.sent) return { type: 'again', error: notReached(server, exchange) };
     throw new RaftError(
       'outcome-unknown',
@@ -121,7 +121,7 @@ export function administrationOutcome<T>(
 /** For queries, which are always safe to repeat. Throws if another try would fail in the same way. */
 export function queryOutcome(server: string, exchange: Exchange): Outcome<Uint8Array> {
   if (exchange.type === 'failed') {
-    if (exchange.cause === 'certificate') throw notTrusted(server, exchange.reason);
+    if (exchange.cause === 'certificate') throw notTrusted(server, exchange);
     if (exchange.cause === 'too-long') throw new RaftError('too-large', `${server}: ${exchange.reason}.`);
     return { type: 'again', error: notReached(server, exchange) };
   }
@@ -157,17 +157,24 @@ export function unreachable(server: string, reason: string): RaftError {
   });
 }
 
-/** The error if a TLS connection could not be made. `reason` is a clause about the server. */
-export function notTrusted(server: string, reason: string): RaftError {
-  const { why, suggestions } = certificateTrouble(reason);
+/** A failed TLS connection. `reason` is a clause about the server, and `code` the code of the error in Node. */
+type TlsFailure = Pick<Extract<Exchange, { type: 'failed' }>, 'reason' | 'code'>;
+
+/** The error if a TLS connection could not be made. */
+export function notTrusted(server: string, failure: TlsFailure): RaftError {
+  const { why, suggestions } = certificateTrouble(failure);
   return new RaftError('not-permitted', `Could not connect to ${server}: ${why}.`, { suggestions });
 }
 
-function certificateTrouble(reason: string) {
+function certificateTrouble({ reason, code }: TlsFailure) {
+  const cause = classifyTlsError(code);
   // It is unknown which of the two certificates is the wrong one.
   const why =
-    reason === UNTRUSTED ? 'its certificate and that of this client are from different authorities' : reason;
-  if (reason !== EXPIRED) return { why, suggestions: ['raft tls --help   # shows and creates certificates'] };
+    cause === 'server-untrusted'
+      ? 'its certificate and that of this client are from different authorities'
+      : reason;
+  if (cause !== 'server-expired')
+    return { why, suggestions: ['raft tls --help   # shows and creates certificates'] };
   const today = new Date().toISOString().slice(0, 10);
   return {
     why: `${reason}, by the clock of this machine (${today})`,

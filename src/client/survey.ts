@@ -203,7 +203,7 @@ export async function askStatus(
     ...(signal === undefined ? {} : { signal }),
   });
   if (exchange.type === 'failed' && exchange.cause === 'certificate')
-    return { server, type: 'no-status', error: notTrusted(server, exchange.reason) };
+    return { server, type: 'no-status', error: notTrusted(server, exchange) };
   if (exchange.type === 'failed' && exchange.cause === 'cluster')
     return { server, type: 'no-status', error: new OtherClusterError(server, exchange.reason) };
   if (exchange.type === 'failed') {

@@ -1,27 +1,26 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { RaftError } from '../lib/errors.ts';
+import type { Denial } from '../lib/denial.ts';
 import type { Identity } from '../tls/credentials.ts';
 import { type Caller, callerIn, includesRole, type Role } from '../tls/roles.ts';
 import { callerInToken, type TokenCaller } from '../tls/token.ts';
 import { validityOf } from '../tls/validity.ts';
+import { DeniedError } from './error-body.ts';
 import type { AnyRoute, Route } from './route.ts';
 import type { TlsOptions } from './tls-connections.ts';
 
 /** More signed tokens than this are verified again. */
 const TOKENS_MAX = 1_000;
 
+const UNTRUSTED: Denial = { cause: 'client-untrusted' };
+
 /** The requested path and the role that it needs; null if no role is needed. */
 export type AccessTarget = Pick<AnyRoute, 'path' | 'role'> &
   Partial<Pick<Route, 'asksForToken'>> & { readonly method: string };
 
 /** The caller of a route with `asksForToken` is not known: it has no certificate or token that is valid here. */
-export class TokenMissingError extends RaftError {
-  constructor(message: string, suggestion: string) {
-    super('not-permitted', message, { suggestions: [suggestion] });
-  }
-}
+export class TokenMissingError extends DeniedError {}
 
 /** Authorizes every request before its route runs. Without TLS, every request is allowed. */
 export class Authorizer {
@@ -56,15 +55,16 @@ export class Authorizer {
     const bearer = signed !== undefined && signed.expiresMs > Date.now() ? signed : undefined;
     const caller = token === undefined ? (certified ?? undefined) : bearer;
     if (role === null || (caller !== undefined && includesRole(caller.role, role))) return caller;
-    const { what, suggestion } =
+    const { what, suggestion, denial }: CallerProblem =
       caller !== undefined
         ? { what: `${caller.name} has the role ${caller.role}`, suggestion: issueFor(role) }
         : token !== undefined
           ? tokenProblem(signed, role)
           : certificateProblem(socket, role);
     const message = `${what}, and ${method} ${path} needs the role ${role}.`;
-    if (caller === undefined && asksForToken === true) throw new TokenMissingError(message, suggestion);
-    throw new RaftError('not-permitted', message, { suggestions: [suggestion] });
+    if (caller === undefined && asksForToken === true)
+      throw new TokenMissingError(message, denial, [suggestion]);
+    throw new DeniedError(message, denial, [suggestion]);
   }
 
   /** The content of a token; undefined if no trusted authority has signed it. It may have expired. */
@@ -83,6 +83,7 @@ export interface CallerProblem {
   /** A clause about the caller. */
   readonly what: string;
   readonly suggestion: string;
+  readonly denial?: Denial;
 }
 
 /** The command that creates a certificate with a role. */
@@ -92,11 +93,10 @@ function issueFor(role: Role): string {
 
 /** `signed` is the content of the token if an authority that this node trusts has signed it. */
 function tokenProblem(signed: TokenCaller | undefined, needed: Role): CallerProblem {
-  const what =
-    signed === undefined
-      ? 'The token is not from an authority that this node trusts'
-      : expired(`The token of ${signed.name}`, signed.expiresMs);
-  return { what, suggestion: `${issueFor(needed)}${needed === 'peer' ? '' : ' --token'}` };
+  const suggestion = `${issueFor(needed)}${needed === 'peer' ? '' : ' --token'}`;
+  if (signed !== undefined)
+    return { ...describeExpiry(`The token of ${signed.name}`, signed.expiresMs), suggestion };
+  return { what: 'The token is not from an authority that this node trusts', suggestion, denial: UNTRUSTED };
 }
 
 /** What is wrong with the certificate of a connection, or that it has none. */
@@ -111,24 +111,28 @@ function certificateProblem(socket: Socket, needed: Role): CallerProblem {
   const nowMs = Date.now();
   if (endsMs < nowMs)
     return {
-      what: expired(whose, endsMs),
+      ...describeExpiry(whose, endsMs),
       suggestion: 'raft tls renew   # if that clock is right; then copy the new file over the old one',
     };
   if (startsMs > nowMs)
     return {
       what: `${whose} is not valid before ${timeOf(startsMs)}`,
       suggestion: `Check the clocks: the clock of the node shows ${timeOf(nowMs)}.`,
+      denial: { cause: 'client-not-yet-valid', limitMs: startsMs },
     };
   if (tls?.authorized === true) return { what: `${whose} does not name a role`, suggestion };
   // The type is wrong: Node has the code here, not an error.
   return String(tls?.authorizationError) === 'INVALID_PURPOSE'
     ? { what: `${whose} is not for clients (clientAuth)`, suggestion }
-    : { what: `${whose} is not from an authority that this node trusts`, suggestion };
+    : { what: `${whose} is not from an authority that this node trusts`, suggestion, denial: UNTRUSTED };
 }
 
-/** The clock of the node can be the one that is wrong. */
-function expired(what: string, endedMs: number): string {
-  return `${what} expired on ${dayOf(endedMs)}, by the clock of the node (${dayOf(Date.now())})`;
+/** Describes an expiry with the date on this node, because the clock of the node can be the one that is wrong. */
+function describeExpiry(what: string, endedMs: number): Omit<CallerProblem, 'suggestion'> {
+  return {
+    what: `${what} expired on ${dayOf(endedMs)}, by the clock of the node (${dayOf(Date.now())})`,
+    denial: { cause: 'client-expired', limitMs: endedMs },
+  };
 }
 
 function dayOf(ms: number): string {

@@ -1,3 +1,4 @@
+import { DENIAL_CAUSES, type Denial } from '../lib/denial.ts';
 import { isRaftErrorCode, type LeaderHint, RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { field, jsonIn } from './json.ts';
 
@@ -8,7 +9,28 @@ export interface ErrorBody {
     readonly message: string;
     readonly suggestions: readonly string[];
     readonly leader?: { readonly id: string; readonly url?: string };
+    readonly denial?: Denial;
   };
+}
+
+/** A `not-permitted` error. Its `denial` is sent with it, so that the caller need not parse the message. */
+export class DeniedError extends RaftError {
+  /** Undefined if the cause has no code, such as a role that is not enough. */
+  readonly denial: Denial | undefined;
+
+  constructor(message: string, denial: Denial | undefined, suggestions: readonly string[] = []) {
+    super('not-permitted', message, { suggestions });
+    this.denial = denial;
+  }
+}
+
+/** Parses the key `denial` of an object. Returns undefined if it is missing, or has a cause of a later release. */
+export function parseDenial(parent: unknown): Denial | undefined {
+  const denial = field(parent, 'denial');
+  const cause = DENIAL_CAUSES.find((each) => each === field(denial, 'cause'));
+  const limitMs = field(denial, 'limitMs');
+  const isTime = typeof limitMs === 'number' && !Number.isNaN(new Date(limitMs).getTime());
+  return cause && { cause, ...(isTime && { limitMs }) };
 }
 
 /** The error in a node's response; undefined if the body is not an `ErrorBody` that this version knows. */

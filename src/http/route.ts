@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { httpStatusOf, type RaftError } from '../lib/errors.ts';
 import type { Caller, Role } from '../tls/roles.ts';
-import type { ErrorBody } from './error-body.ts';
+import { DeniedError, type ErrorBody } from './error-body.ts';
 
 /** One path of a node's HTTP server. */
 export interface Route {
@@ -91,6 +91,8 @@ export function errorResponse(error: RaftError, status: number = httpStatusOf(er
   return jsonResponse(status, errorBody(error));
 }
 
-export function errorBody({ code, message, suggestions, leader }: RaftError): ErrorBody {
-  return { error: { code, message, suggestions, ...(leader === undefined ? {} : { leader }) } };
+export function errorBody(error: RaftError): ErrorBody {
+  const { code, message, suggestions, leader } = error;
+  const denial = error instanceof DeniedError ? error.denial : undefined;
+  return { error: { code, message, suggestions, ...(leader && { leader }), ...(denial && { denial }) } };
 }

@@ -1,9 +1,9 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
-import { RaftError } from '../lib/errors.ts';
 import type { Credentials, Identity } from '../tls/credentials.ts';
 import { refuseConnection } from './client-error.ts';
+import { DeniedError } from './error-body.ts';
 
 /** The first byte of a TLS connection. No HTTP request begins with it. */
 const HANDSHAKE = 0x16;
@@ -101,7 +101,11 @@ export class TlsConnections {
   #servePlain(client: string, socket: Socket): void {
     this.#leave(client, socket);
     if (this.#options.acceptsPlain) this.#options.plain(socket);
-    else refuseConnection(socket, new RaftError('not-permitted', 'This node requires TLS: use https://.'));
+    else
+      refuseConnection(
+        socket,
+        new DeniedError('This node requires TLS: use https://.', { cause: 'client-without-tls' }),
+      );
   }
 }
 

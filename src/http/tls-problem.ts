@@ -1,26 +1,43 @@
-export const EXPIRED = 'its certificate has expired';
-export const UNTRUSTED = 'its certificate is from an authority that is not trusted here';
+import type { DenialCause } from '../lib/denial.ts';
 
-/** Errors of TLS by their codes, as clauses about the server. */
-const PROBLEMS: Readonly<Record<string, string>> = {
-  CERT_HAS_EXPIRED: EXPIRED,
-  CERT_NOT_YET_VALID: 'its certificate is not valid yet: check the clocks',
-  DEPTH_ZERO_SELF_SIGNED_CERT: UNTRUSTED,
-  EPROTO: 'it does not use TLS: use http://',
-  ERR_SSL_WRONG_VERSION_NUMBER: 'it does not use TLS: use http://',
-  ERR_TLS_CERT_ALTNAME_INVALID: 'its certificate is not that of a node',
-  SELF_SIGNED_CERT_IN_CHAIN: UNTRUSTED,
-  UNABLE_TO_GET_ISSUER_CERT: UNTRUSTED,
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNTRUSTED,
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNTRUSTED,
+/** Why a client gave up a TLS handshake. */
+export type TlsCause = Extract<DenialCause, `server-${string}`>;
+
+/** Errors of TLS, by their codes in Node. */
+const CAUSES: Readonly<Record<string, TlsCause>> = {
+  CERT_HAS_EXPIRED: 'server-expired',
+  CERT_NOT_YET_VALID: 'server-not-yet-valid',
+  DEPTH_ZERO_SELF_SIGNED_CERT: 'server-untrusted',
+  EPROTO: 'server-without-tls',
+  ERR_SSL_WRONG_VERSION_NUMBER: 'server-without-tls',
+  ERR_TLS_CERT_ALTNAME_INVALID: 'server-wrong-name',
+  SELF_SIGNED_CERT_IN_CHAIN: 'server-untrusted',
+  UNABLE_TO_GET_ISSUER_CERT: 'server-untrusted',
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'server-untrusted',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'server-untrusted',
 };
+
+/** Clauses about the server. */
+const PROBLEMS: Readonly<Record<TlsCause, string>> = {
+  'server-expired': 'its certificate has expired',
+  'server-not-yet-valid': 'its certificate is not valid yet: check the clocks',
+  'server-untrusted': 'its certificate is from an authority that is not trusted here',
+  'server-without-tls': 'it does not use TLS: use http://',
+  'server-wrong-name': 'its certificate is not that of a node',
+};
+
+/** Classifies the `code` of a connection error. Returns undefined if the error is not about TLS. */
+export function classifyTlsError(code: string | undefined): TlsCause | undefined {
+  return CAUSES[code ?? ''];
+}
 
 /** Why a TLS connection to a server could not be made, as a clause; undefined if the reason is another one. */
 export function tlsProblem(error: NodeJS.ErrnoException): string | undefined {
-  return PROBLEMS[error.code ?? ''];
+  const cause = classifyTlsError(error.code);
+  return cause && PROBLEMS[cause];
 }
 
 /** Whether the server uses TLS, but its certificate was refused. */
-export function isAboutCertificate(problem: string): boolean {
-  return problem.startsWith('its certificate ');
+export function isAboutCertificate(cause: DenialCause | undefined): boolean {
+  return cause !== undefined && cause in PROBLEMS && cause !== 'server-without-tls';
 }

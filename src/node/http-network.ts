@@ -96,10 +96,10 @@ export class HttpNetwork implements Network {
       throw new RaftError('unsupported', 'TLS needs streams between nodes, not the protocol "http".');
     const warnings = new RateLimitedLog(logger);
     const refused = new Set<string>();
-    const sockets = socketDial(tls, (url, problem) => {
+    const sockets = socketDial(tls, (url, problem, cause) => {
       // Unknown senders name their own addresses.
       if (refused.size >= MEMBERS_MAX) refused.clear();
-      if (isAboutCertificate(problem)) refused.add(url);
+      if (isAboutCertificate(cause)) refused.add(url);
       warnings.warn(`Could not connect to ${url}: ${problem}.`);
     });
     const dial = links === undefined ? sockets : links.dial(sockets, () => this.#listensAt ?? '');

@@ -235,7 +235,7 @@ class ClusterWatcher implements Watcher {
       return { url, answer: { type: 'stopped', ...((await lastErrorOf(node)) ?? { reason: '' }) } };
     if (found.waits !== undefined) {
       const suggestions = [`raft log repair ${shellWord(node.name)}   # shows what can be done`];
-      return { url, answer: { type: 'starting', reason: found.waits, suggestions } };
+      return { url, answer: { type: 'starting', reason: found.waits, suggestions, isDamaged: true } };
     }
     if (found.url === url) return { url, answer: { type: 'starting', reason: 'it does not listen yet' } };
     // It has moved. The node itself reports which members know its new address.

@@ -1,3 +1,4 @@
+import { parseStopReason } from '../lib/legacy-messages.ts';
 import { nameOf, roleWord } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../operate/health/overview.ts';
 import { phaseSince } from '../operate/timeline/phase.ts';
@@ -74,10 +75,9 @@ function goneLines(
 /** Why a process has ended, by its output. One that was killed had no time to say anything. */
 function endingIn(output: readonly string[]): string {
   if (output.length === 0) return '';
-  const stopping = output.findLast((text) => text.includes(' stopping: '));
-  if (stopping === undefined || !output.at(-1)?.endsWith(' has stopped'))
-    return 'it ended without a word: it was killed, or its machine went down';
-  return `it was stopped: ${stopping.split(' stopping: ')[1]}`;
+  const reason = parseStopReason(output);
+  if (reason === undefined) return 'it ended without a word: it was killed, or its machine went down';
+  return `it was stopped: ${reason}`;
 }
 
 function fieldLines(node: NodeOverview, columns: number): readonly Line[] {

@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { copyFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -7,14 +8,17 @@ import { join } from 'node:path';
 import { connect as connectSecurely } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { httpCall } from '../../src/client/http-call.ts';
+import { NodeProbe } from '../../src/client/node-probe.ts';
 import { Agents } from '../../src/http/agents.ts';
 import { errorIn } from '../../src/http/error-body.ts';
 import { HttpServer } from '../../src/http/http-server.ts';
+import { PATHS } from '../../src/http/paths.ts';
 import { type AnyRoute, TEXT } from '../../src/http/route.ts';
 import { textOf, utf8 } from '../../src/lib/bytes.ts';
 import { Authority } from '../../src/tls/authority.ts';
 import { Credentials } from '../../src/tls/credentials.ts';
 import { ROLES, type Role } from '../../src/tls/roles.ts';
+import { validityOf } from '../../src/tls/validity.ts';
 import { eventually } from '../support/eventually.ts';
 
 const DAYS = 90;
@@ -69,8 +73,15 @@ async function start({ acceptsPlain = false, credentials = credentialsOf('peer')
     bodyBytesMax: 0,
     handle: () => ({ status: 200, contentType: TEXT, body: '' }),
   };
+  const stats: AnyRoute = {
+    method: 'GET',
+    path: PATHS.stats,
+    role: 'read',
+    bodyBytesMax: 0,
+    handle: item.handle,
+  };
   const server = new HttpServer({
-    routes: [...routes, item],
+    routes: [...routes, item, stats],
     headers: {},
     tls: { credentials, acceptsPlain },
   });
@@ -186,6 +197,35 @@ describe('a server with TLS', () => {
         /^The token is not from an authority that this node trusts,/,
       ].map((pattern) => expect.stringMatching(pattern)),
     );
+  });
+
+  it('gives a probe the cause of a rejection as a code', async () => {
+    const url = await start();
+    const anna = { name: 'anna', role: 'read', hosts: [] } as const;
+    const expired = await authority.issueFile('anna', { ...anna, days: -0.01 });
+    const untrusted = await other.issueFile('anna', { ...anna, days: DAYS });
+    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 2 * DAY_MS });
+    const early = await authority
+      .issueFile('soon', { ...anna, days: DAYS })
+      .finally(() => vi.useRealTimers());
+    const probe = async (address: string, ...pems: string[]) => {
+      const prober = new NodeProbe(new Credentials(pems));
+      const answer = await prober.ask(address, { timeoutMs: 10_000 }).finally(() => prober.close());
+      return answer.type === 'forbidden' ? answer.denial : answer;
+    };
+    const readValidity = (file: string) => validityOf(new X509Certificate(readFileSync(file)));
+
+    expect(await probe(url, expired)).toEqual({
+      cause: 'client-expired',
+      limitMs: readValidity(expired).endsMs,
+    });
+    expect(await probe(url, early)).toEqual({
+      cause: 'client-not-yet-valid',
+      limitMs: readValidity(early).startsMs,
+    });
+    expect(await probe(url, untrusted, join(directory, 'ca.crt'))).toEqual({ cause: 'client-untrusted' });
+    expect(await probe(url, untrusted)).toEqual({ cause: 'server-untrusted' });
+    expect(await probe(url.replace('https', 'http'), expired)).toEqual({ cause: 'client-without-tls' });
   });
 
   it('asks a web client for a token, unless it is known', async () => {

@@ -3,6 +3,7 @@ import { field, jsonIn } from '../../http/json.ts';
 import { assert } from '../../lib/assert.ts';
 import { utf8 } from '../../lib/bytes.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { isUnknownOperationMessage } from '../../lib/legacy-messages.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 import type { LockState } from '../../raft/model/lock.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
@@ -25,9 +26,6 @@ import type {
 } from './types.ts';
 
 const QUERIES: ReadonlySet<keyof Answers> = new Set(['get', 'renew', 'lease', 'locks']);
-
-/** With these words, older releases refuse an operation that they do not know. */
-const UNKNOWN_OPERATION = 'expected "put KEY VALUE"';
 
 /** No entry has this index. */
 const INVALID_TOKEN = Number.MAX_SAFE_INTEGER;
@@ -154,7 +152,7 @@ export abstract class Coordinator implements Coordination {
         throw new RaftError('lease-lost', `Nothing was written: ${refusalIn(response)}.`);
       return answerIn(response) as Answers[Op];
     } catch (error) {
-      throw asRaftError(error).message.includes(UNKNOWN_OPERATION) ? await this.upgradeNeeded() : error;
+      throw isUnknownOperationMessage(asRaftError(error).message) ? await this.upgradeNeeded() : error;
     }
   }
 }

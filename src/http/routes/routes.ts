@@ -234,7 +234,8 @@ async function peerAnswer(options: UserRoutesOptions, { query }: RouteRequest): 
   const isSelf = report.status.id === id;
   const answer = isSelf ? { type: 'report' as const, report } : await options.askPeer?.(id);
   if (answer === undefined) throw new RaftError('bad-request', `There is no member with the id "${id}".`);
-  return jsonResponse(200, answer.type === 'report' ? answer : { type: answer.type, reason: answer.reason });
+  if (answer.type === 'report') return jsonResponse(200, answer);
+  return jsonResponse(200, { type: answer.type, reason: answer.reason, denial: answer.denial });
 }
 
 function statusOf({ service, node }: UserRoutesOptions): NodeStatus {

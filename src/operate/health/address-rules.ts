@@ -1,7 +1,8 @@
 import type { NodeReport } from '../../api/schema.ts';
+import type { DenialCause } from '../../lib/denial.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
 import { isCutOff } from './availability-rules.ts';
-import { type Finding, names, type Suggestion } from './finding.ts';
+import { type Finding, findDenial, names, type Suggestion } from './finding.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 
 /**
@@ -165,7 +166,7 @@ export function refusedCertificates(
     .filter((node) => !explained.has(node))
     .map((node) => {
       const refusals = peerProbes.flatMap(({ from, to, answer }) =>
-        to === node.id && answer.type === 'forbidden' ? [{ from, reason: answer.reason }] : [],
+        to === node.id && answer.type === 'forbidden' ? [{ from, answer }] : [],
       );
       const refusing = nodes.filter(({ id }) => refusals.some(({ from }) => from === id));
       // What a majority accepts is right. Without a leader, a single node can be the one that is wrong.
@@ -174,26 +175,31 @@ export function refusedCertificates(
       const others = nodes.filter((other) => other !== node && other.report !== null);
       const areAll = isRight && refusing.length >= others.length;
       const who = refusing.length === 0 ? 'this machine' : areAll ? 'the other nodes' : names(refusing);
-      const reason = (refusals[0]?.reason ?? node.probeFailure?.reason ?? '').replace(/\.$/, '');
+      const failure = refusals[0]?.answer ?? node.probeFailure;
+      const reason = (failure?.reason ?? '').replace(/\.$/, '');
       const name = `${node.name}${node === silentLeader ? ', the leader,' : ''}`;
       return {
         code: 'certificate-refused',
         nodes: [node],
         message: `${name} runs, but ${who} cannot connect to it: ${reason}.`,
-        next: [certificateSuggestion(node, reason, isRight ? undefined : who)],
+        next: [certificateSuggestion(node, findDenial(failure)?.cause, isRight ? undefined : who)],
       };
     });
 }
 
 /** `other` has refused the certificate, and may itself have the wrong one. */
-function certificateSuggestion(node: ObservedNode, reason: string, other: string | undefined): Suggestion {
-  if (reason.includes('does not use TLS'))
+function certificateSuggestion(
+  node: ObservedNode,
+  cause: DenialCause | undefined,
+  other: string | undefined,
+): Suggestion {
+  if (cause === 'server-without-tls')
     return { text: `Restart it with --tls FILE, on the machine of ${node.name}.` };
-  if (reason.includes('requires TLS'))
+  if (cause === 'client-without-tls')
     return {
       text: `Restart ${node.name} with --accept-plain, until all nodes and clients use TLS.`,
     };
-  if (other !== undefined && reason.includes('from an authority'))
+  if (other !== undefined && (cause === 'server-untrusted' || cause === 'client-untrusted'))
     return {
       text: `raft tls show FILE   # for the file of ${node.name} and that of ${other}: they need the same authority`,
     };

@@ -1,5 +1,5 @@
 import { type ClockReading, leastDifferenceMs } from './clock-reading.ts';
-import { type Finding, names, type Suggestion } from './finding.ts';
+import { type Finding, findDenial, names, type Suggestion } from './finding.ts';
 import { timeWords } from './format-amounts.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 
@@ -21,33 +21,23 @@ export function differentClocks({ nodes }: Pick<Observation, 'nodes'>): readonly
   return [{ code: 'clock-differs', nodes: affected, message, next: [look(affected)] }];
 }
 
-/** What a node says about a certificate that it refuses, with the day and perhaps the time in UTC. */
-const REFUSED = /(expired on|not valid before) ((\d{4})-(\d\d)-(\d\d))(?: (\d\d):(\d\d))?/;
+const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
 
 /** Nodes that refuse a certificate by its dates, although it is valid by the clock of this machine. */
 export function clocksFarOff({ atMs, nodes }: Observation): readonly Finding[] {
   return nodes.flatMap((node): readonly Finding[] => {
-    const [, verb, day, year, month, date, hour = 0, minute = 0] =
-      REFUSED.exec(node.probeFailure?.reason ?? '') ?? [];
-    if (day === undefined) return [];
-    const dateMs = daysFrom1970(Number(year), Number(month), Number(date)) * DAY_MS;
-    const timeMs = dateMs + (Number(hour) * 60 + Number(minute)) * 60_000;
-    const isAhead = verb === 'expired on';
-    // Of an end, only the day is known.
-    if (isAhead ? atMs > timeMs - DAY_MS : atMs < timeMs) return [];
+    const { cause, limitMs } = findDenial(node.probeFailure) ?? {};
+    const isAhead = cause === 'client-expired';
+    if (limitMs === undefined || (!isAhead && cause !== 'client-not-yet-valid')) return [];
+    // Older releases report only the day of an end and the minute of a start. All nodes are judged with that precision.
+    const roundedMs = limitMs - (limitMs % (isAhead ? DAY_MS : MINUTE_MS));
+    if (isAhead ? atMs > roundedMs - DAY_MS : atMs < roundedMs) return [];
+    const day = new Date(limitMs).toISOString().slice(0, 10);
     const [where, valid] = isAhead ? ['ahead', 'until'] : ['behind', 'since'];
     const message = `The clock of ${node.name} is far ${where}: it refuses a certificate that is valid ${valid} ${day}.`;
     return [{ code: 'clock-differs', nodes: [node], message, next: [look([node])] }];
   });
-}
-
-/** Years begin in March here, so that a leap day is the last one. */
-function daysFrom1970(year: number, month: number, date: number): number {
-  const years = month > 2 ? year : year - 1;
-  const leapDays = Math.floor(years / 4) - Math.floor(years / 100) + Math.floor(years / 400);
-  const daysBefore = Math.floor((153 * ((month + 9) % 12) + 2) / 5);
-  return 365 * years + leapDays + daysBefore + date - 1 - 719_468;
 }
 
 function agree(a: Timed, b: Timed): boolean {

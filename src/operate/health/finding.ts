@@ -1,5 +1,7 @@
+import type { Denial } from '../../lib/denial.ts';
+import { parseLegacyDenial } from '../../lib/legacy-messages.ts';
 import { shellWord } from '../../lib/shell-word.ts';
-import type { Observation, ObservedNode } from './observation.ts';
+import type { Observation, ObservedNode, ProbeFailure } from './observation.ts';
 import type { Problem } from './overview.ts';
 
 /** Finds problems in an observation. Nodes in `explained` already have a problem, which may be the cause of others. */
@@ -21,9 +23,14 @@ export type Suggestion =
   | { readonly authority: string; readonly else: string }
   | { readonly text: string };
 
-/** Whether a node has reported that its data is damaged or gone. Its error then suggests a repair or a rejoin. */
+/** Whether a node has reported that its data is damaged or gone. */
 export function isDamaged({ probeFailure }: ObservedNode): boolean {
-  return probeFailure?.suggestions?.some((text) => /\braft (log repair|node rejoin)\b/.test(text)) === true;
+  return probeFailure?.isDamaged === true;
+}
+
+/** Returns why a probe was rejected: the code that came with the failure, else what the text of an older release shows. */
+export function findDenial(failure: ProbeFailure | undefined): Denial | undefined {
+  return failure && (failure.denial ?? parseLegacyDenial(failure.reason));
 }
 
 /** Suggestions that bring back nodes that do not answer, the most useful first. */

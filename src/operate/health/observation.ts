@@ -1,6 +1,7 @@
 import { followedLeader, namedLeader, newestConfiguration } from '../../api/leadership.ts';
 import type { NoReport, PeerAnswer } from '../../api/peer-answer.ts';
 import type { MemberStatus, NodeReport, NodeStatus } from '../../api/schema.ts';
+import type { Denial } from '../../lib/denial.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
 import type { Cut } from '../../lib/link-faults.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
@@ -27,6 +28,10 @@ export interface ProbeFailure {
   readonly type: NoReport['type'] | 'stopped' | 'foreign';
   /** A clause about the node. */
   readonly reason: string;
+  /** The cause of `forbidden`. Releases up to 0.2.0 send none, so rules read it with `findDenial`. */
+  readonly denial?: Denial;
+  /** Whether the node has reported that its data is damaged or gone. */
+  readonly isDamaged?: boolean;
   /** The id of the node that answers in its place, if the type is `foreign`. */
   readonly foreignId?: string;
   /** That node has never had a leader. */

@@ -1,3 +1,4 @@
+import { hasRepairSuggestion } from '../../lib/legacy-messages.ts';
 import type { ClusterNode } from './cluster-format.ts';
 import { lastLines } from './output.ts';
 
@@ -9,6 +10,8 @@ export interface LastError {
   readonly reason: string;
   /** What the node itself has suggested, one line each. */
   readonly suggestions: readonly string[];
+  /** Whether the error is about damaged or missing data. */
+  readonly isDamaged: boolean;
 }
 
 /** The error with which a node that has stopped ended; undefined if it was killed or stopped by somebody. */
@@ -19,5 +22,6 @@ export async function lastErrorOf({ output }: Pick<ClusterNode, 'output'>): Prom
   // Suggestions are indented. Any other line is of a later run.
   if (at === -1 || !after.every((line) => line.startsWith('  '))) return undefined;
   const [reason = ''] = (lines[at] ?? '').slice('Error: '.length).split(/\.(?: |$)/);
-  return { reason, suggestions: after.map((line) => line.trim()) };
+  const suggestions = after.map((line) => line.trim());
+  return { reason, suggestions, isDamaged: hasRepairSuggestion(suggestions) };
 }

@@ -4,7 +4,7 @@ import { TLSSocket } from 'node:tls';
 import { Agents } from '../../http/agents.ts';
 import { STREAM_TARGET } from '../../http/paths.ts';
 import { isTooOpen, type TlsOptions } from '../../http/tls-connections.ts';
-import { tlsProblem } from '../../http/tls-problem.ts';
+import { classifyTlsError, type TlsCause, tlsProblem } from '../../http/tls-problem.ts';
 import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import { callerIn } from '../../tls/roles.ts';
 import type { Accept, Dial, Stream, StreamEvents } from './stream.ts';
@@ -20,7 +20,7 @@ const KEEP_ALIVE_MS = 10_000;
  */
 export function socketDial(
   tls: TlsOptions | undefined,
-  failed: (url: string, problem: string) => void = () => {},
+  failed: (url: string, problem: string, cause?: TlsCause) => void = () => {},
 ): Dial {
   const agents = new Agents({}, tls?.credentials);
   return (url, events) => {
@@ -38,9 +38,9 @@ export function socketDial(
     }
     const connecting = request(new URL(url), { method: 'CONNECT', path: STREAM_TARGET, agent });
     connecting.setTimeout(PEER_TIMEOUT_MS, () => connecting.destroy());
-    connecting.once('error', (error) => {
+    connecting.once('error', (error: NodeJS.ErrnoException) => {
       const problem = tlsProblem(error);
-      if (problem !== undefined) failed(url, problem);
+      if (problem !== undefined) failed(url, problem, classifyTlsError(error.code));
       events.closed();
     });
     connecting.once('connect', (response, socket, head) => {

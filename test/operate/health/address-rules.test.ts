@@ -406,3 +406,10 @@ it.each([
     suggestions: [suggestion],
   });
 });
+
+it('the code of a rejection decides the suggestion, whatever the message says', () => {
+  const denial = { cause: 'server-without-tls' } as const;
+  const answer: ProbeFailure = { type: 'forbidden', reason: 'it requires TLS', denial };
+  const [problem] = diagnose(observe(answersWith({ 3: answer }), { known: KNOWN }, 0), { isLocal: false });
+  expect(problem?.suggestions).toEqual(['Restart it with --tls FILE, on the machine of node3.']);
+});

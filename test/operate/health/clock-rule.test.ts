@@ -93,3 +93,15 @@ it('a clock that is years behind is named, not the certificate that it takes for
   // The clock of the authority may have been ahead.
   expect(problemsAt(issuedMs - 60_000).join()).toContain('is not valid before');
 });
+
+it('a clock that is far off is found by the code of the rejection, without its message', () => {
+  const denial = { cause: 'client-expired', limitMs: Date.UTC(2036, 11, 21, 15, 30) } as const;
+  const answer = { type: 'forbidden', reason: 'it says no', denial } as const;
+  const answers = threeNodes().with(1, { url: 'http://node-2', answer });
+  const diagnoseAt = (atMs: number) => diagnose(observe(answers, { known: [] }, atMs), { isLocal: false });
+
+  expect(diagnoseAt(Date.UTC(2036, 11, 20))).toMatchObject([
+    { message: 'The clock of node-2 is far ahead: it refuses a certificate that is valid until 2036-12-21.' },
+  ]);
+  expect(diagnoseAt(Date.UTC(2036, 11, 20, 1))).toMatchObject([{ code: 'certificate-refused' }]);
+});

@@ -91,7 +91,7 @@ describe('a node that does not answer', () => {
 
   it('is one of several with a damaged log: each is named with its error', () => {
     const stopped = (reason: string) =>
-      ({ type: 'stopped', reason, suggestions: ['raft log repair DIR'] }) as const;
+      ({ type: 'stopped', reason, suggestions: ['raft log repair DIR'], isDamaged: true }) as const;
     const [up, two, three] = threeNodes({
       1: { status: { role: 'follower', leaderId: null } },
       2: null,
@@ -119,7 +119,12 @@ describe('a node that does not answer', () => {
       3: { status: alone },
     });
     const suggestions = ['raft log repair node1   # shows what can be done'];
-    const answer = { type: 'starting', reason: 'its log is damaged, so it waits', suggestions } as const;
+    const answer = {
+      type: 'starting',
+      reason: 'its log is damaged, so it waits',
+      suggestions,
+      isDamaged: true,
+    } as const;
 
     expect(problems([{ url: one?.url ?? '', answer }, ...others])).toMatchObject([
       {

@@ -9,7 +9,14 @@ it('the last error of a node is that of its last run, with what the node suggest
   expect(await lastErrorOf({ output })).toBeUndefined();
 
   writeFileSync(output, 'Error: The port is in use.\nError: The disk is full. It stopped.\n  df -h\n');
-  expect(await lastErrorOf({ output })).toEqual({ reason: 'The disk is full', suggestions: ['df -h'] });
+  expect(await lastErrorOf({ output })).toEqual({
+    reason: 'The disk is full',
+    suggestions: ['df -h'],
+    isDamaged: false,
+  });
+
+  writeFileSync(output, 'Error: a.log is damaged.\n  raft log repair node1\n', { flag: 'a' });
+  expect(await lastErrorOf({ output })).toMatchObject({ reason: 'a.log is damaged', isDamaged: true });
 
   writeFileSync(output, '2026-12-24T08:01:00Z info node1 listens\n', { flag: 'a' });
   expect(await lastErrorOf({ output })).toBeUndefined();

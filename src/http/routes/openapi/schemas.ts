@@ -1,5 +1,6 @@
 import type { NoReport, PeerAnswer } from '../../../api/peer-answer.ts';
 import type { CommandLine, MemberStatus, NodeReport, NodeStatus, WatchLine } from '../../../api/schema.ts';
+import type { Denial } from '../../../lib/denial.ts';
 import type { LockState } from '../../../raft/model/lock.ts';
 import type {
   ReservationRequest,
@@ -28,11 +29,20 @@ const lockState = object<LockState>({
   waiting: integer,
 });
 
+const denial = about(
+  'Why TLS, a certificate or a token was not accepted.',
+  object<Denial>({
+    cause: about('Later versions may have other causes.', string),
+    limitMs: optional(about('When the validity ends or begins, in milliseconds since 1970.', integer)),
+  }),
+);
+
 const error = object<ErrorBody['error']>({
   code: about('Stable, unlike the message. Later versions may have other codes.', string),
   message: string,
   suggestions: about('What to do next, one line each.', list(string)),
   leader: optional(about('Missing if no leader is known.', object({ id, url: optional(string) }))),
+  denial: optional(denial),
 });
 
 export const errorBody = object<ErrorBody>({ error });
@@ -181,6 +191,7 @@ export const peerAnswer = object<SentAnswer>({
   type: about('`report`, or the kind of failure.', string),
   report: optional(nodeReport),
   reason: optional(string),
+  denial: optional(denial),
 });
 
 /** A line of the answer to `POST /raft/commands`. */

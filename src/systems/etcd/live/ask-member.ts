@@ -137,8 +137,8 @@ function failureOf(url: string, exchange: Extract<Exchange, { type: 'failed' }>)
     const hint = url.startsWith('http:') ? ', so it may need https://' : '';
     return { type: 'forbidden', reason: `it closes the connection${hint}` };
   }
-  const { type, reason } = failureAt(url, exchange);
-  return { type, reason };
+  const { error: _, ...failure } = failureAt(url, exchange);
+  return failure;
 }
 
 /** Why a member that answers does not tell its status. `/metrics` may still have it. */

@@ -125,7 +125,7 @@ function outOfReach(member: Member, isLeader: boolean): Finding {
   const who = isLeader ? `the leader ${member.name}` : member.name;
   const message = `This machine gets no response from ${who} (${member.probeFailure?.reason}), but the other members do.`;
   const text =
-    serverCertificateAdvice(member.probeFailure?.reason ?? '', member.name) ??
+    serverCertificateAdvice(member.probeFailure, member.name) ??
     `Give an address of ${member.name} that works from this machine, with --endpoints or --server.`;
   const next = [{ text }];
   return { code: 'out-of-reach', nodes: [member], message, next };
@@ -157,7 +157,7 @@ function bringBack(missing: readonly Member[]): readonly Suggestion[] {
     ],
   ];
   const certificates = missing.flatMap(
-    ({ name, probeFailure }) => serverCertificateAdvice(probeFailure?.reason ?? '', name) ?? [],
+    ({ name, probeFailure }) => serverCertificateAdvice(probeFailure, name) ?? [],
   );
   const texts = kinds.flatMap(([members, textsFor]) =>
     members.length === 0 ? [] : textsFor(names(members)),

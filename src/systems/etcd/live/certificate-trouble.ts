@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
-import { EXPIRED, isAboutCertificate } from '../../../http/tls-problem.ts';
+import { isAboutCertificate } from '../../../http/tls-problem.ts';
+import type { ProbeFailure } from '../../../operate/health/observation.ts';
 import type { MemberTls } from './member-client.ts';
 
 const FOR_CLIENTS = '1.3.6.1.5.5.7.3.2';
@@ -20,8 +21,9 @@ export function clientCertificateTrouble({ cert, ca }: MemberTls): string | unde
 }
 
 /** What helps if this machine does not accept the certificate of a member. Undefined for another reason. */
-export function serverCertificateAdvice(reason: string, name: string): string | undefined {
-  if (reason === EXPIRED) return `Renew the certificate of ${name}, which is in its --cert-file.`;
-  if (!isAboutCertificate(reason)) return undefined;
+export function serverCertificateAdvice(failure: ProbeFailure | undefined, name: string): string | undefined {
+  const cause = failure?.denial?.cause;
+  if (cause === 'server-expired') return `Renew the certificate of ${name}, which is in its --cert-file.`;
+  if (!isAboutCertificate(cause)) return undefined;
   return `Compare the certificate in the --cert-file of ${name} with its address, and with the authority in --cacert here.`;
 }

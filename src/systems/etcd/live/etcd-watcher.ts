@@ -206,7 +206,7 @@ export class EtcdWatcher {
         : `${reason} (${etcdctl.flags.cert ?? 'that of ETCDCTL_CERT'}): ${trouble}`;
     const advice =
       (reason === NO_LOGIN_YET ? 'Start the members that are down, then try again.' : undefined) ??
-      serverCertificateAdvice(reason, withoutScheme(refused.url)) ??
+      serverCertificateAdvice(refused.failure, withoutScheme(refused.url)) ??
       (trouble === undefined
         ? 'Give the same as to etcdctl: --cacert FILE, --cert FILE and --key FILE, or --user NAME.'
         : 'Give another one: --cert FILE --key FILE');

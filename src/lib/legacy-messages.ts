@@ -1,0 +1,36 @@
+/**
+ * Matchers for the messages that arrive without a code: responses of releases up to 0.2.0, and the output file of a node.
+ * No other code may depend on the wording of a message. test/lib/legacy-messages.test.ts ties each matcher to its sentence.
+ */
+import type { Denial } from './denial.ts';
+
+/** The limit of a certificate's validity in a rejection: the day, and for a start also the time, in UTC. */
+const VALIDITY_LIMIT = /(expired on|not valid before) (\d{4}-\d\d-\d\d)(?: (\d\d:\d\d))?/;
+
+/** Parses why a connection or a request was rejected, from a message without `denial`. */
+export function parseLegacyDenial(message: string): Denial | undefined {
+  if (message.includes('does not use TLS')) return { cause: 'server-without-tls' };
+  if (message.includes('requires TLS')) return { cause: 'client-without-tls' };
+  if (message.includes('is not from an authority')) return { cause: 'client-untrusted' };
+  if (message.includes('is from an authority')) return { cause: 'server-untrusted' };
+  const [, verb, day, time = '00:00'] = VALIDITY_LIMIT.exec(message) ?? [];
+  const limitMs = new Date(`${day}T${time}Z`).getTime();
+  if (Number.isNaN(limitMs)) return undefined;
+  return { cause: verb === 'expired on' ? 'client-expired' : 'client-not-yet-valid', limitMs };
+}
+
+/** Whether the key-value store rejected an operation because its release does not know it. */
+export function isUnknownOperationMessage(message: string): boolean {
+  return message.includes('expected "put KEY VALUE"');
+}
+
+/** Whether a node exited because its data is damaged or gone: its error then suggests a repair or a rejoin. */
+export function hasRepairSuggestion(suggestions: readonly string[]): boolean {
+  return suggestions.some((text) => /\braft (log repair|node rejoin)\b/.test(text));
+}
+
+/** Parses why a node was asked to stop, from its last lines of output. Returns undefined if it did not shut down in order. */
+export function parseStopReason(output: readonly string[]): string | undefined {
+  if (!output.at(-1)?.endsWith(' has stopped')) return undefined;
+  return output.findLast((text) => text.includes(' stopping: '))?.split(' stopping: ')[1];
+}
