@@ -146,8 +146,10 @@ function tooOld(server: string, cause: RaftError): RaftError {
   });
 }
 
-/** The error if a request certainly had no effect. */
-function notReached(server: string, { cause, reason }: Extract<Exchange, { type: 'failed' }>): RaftError {
+/** Returns the error for a request that certainly had no effect, by the cause of its failure. */
+export function notReached(server: string, failure: Extract<Exchange, { type: 'failed' }>): RaftError {
+  const { cause, reason } = failure;
+  if (cause === 'certificate') return notTrusted(server, failure);
   return cause === 'cluster' ? new OtherClusterError(server, reason) : unreachable(server, reason);
 }
 

@@ -9,7 +9,7 @@ import { RESPONSE_BYTES_MAX } from '../lib/limits.ts';
 import type { Turnout } from './deadline.ts';
 import { httpCall } from './http-call.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
-import { allDown, noNode, notTrusted, unreachable } from './response-outcome.ts';
+import { allDown, noNode, notReached } from './response-outcome.ts';
 
 /** The response of one server to a status request. */
 export type ServerReport =
@@ -202,12 +202,9 @@ export async function askStatus(
     responseBytesMax: RESPONSE_BYTES_MAX,
     ...(signal === undefined ? {} : { signal }),
   });
-  if (exchange.type === 'failed' && exchange.cause === 'certificate')
-    return { server, type: 'no-status', error: notTrusted(server, exchange) };
-  if (exchange.type === 'failed' && exchange.cause === 'cluster')
-    return { server, type: 'no-status', error: new OtherClusterError(server, exchange.reason) };
   if (exchange.type === 'failed') {
-    const error = unreachable(server, exchange.reason);
+    const error = notReached(server, exchange);
+    if (error.code !== 'unreachable') return { server, type: 'no-status', error };
     const isRefused = !exchange.sent && exchange.cause === 'connection';
     return { server, type: 'silent', isRefused, error };
   }

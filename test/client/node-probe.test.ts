@@ -1,5 +1,6 @@
 import { once } from 'node:events';
-import { createServer } from 'node:net';
+import { createServer as createHttpServer } from 'node:http';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { NodeProbe } from '../../src/client/node-probe.ts';
@@ -21,6 +22,35 @@ it('a node that takes connections and does not answer is silent, with TLS as wel
         type: 'silent',
         reason: `it accepts connections at 127.0.0.1:${port}, but does not answer`,
       });
+  } finally {
+    probe.close();
+    server.close();
+  }
+});
+
+it('the code of a rejection is taken from another node, unless it is unknown', async () => {
+  const denials = [
+    { cause: 'client-expired', limitMs: 1_000 },
+    { cause: 'client-expired', limitMs: 1e30 },
+    { cause: 'of-a-later-release' },
+    undefined,
+  ];
+  const server = createHttpServer((request, response) => {
+    const denial = denials[Number(request.url?.at(-1))];
+    response.end(JSON.stringify({ type: 'forbidden', reason: 'it says no', denial }));
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const probe = new NodeProbe(undefined);
+  try {
+    const answers = denials.map((_, i) => probe.askThrough(url, String(i), { timeoutMs: 10_000 }));
+    expect(await Promise.all(answers)).toEqual(
+      [denials[0], { cause: 'client-expired' }, undefined, undefined].map((denial) => ({
+        type: 'forbidden',
+        reason: 'it says no',
+        denial,
+      })),
+    );
   } finally {
     probe.close();
     server.close();
