@@ -1,48 +1,81 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** The last answer to a request that is repeated, and the request in progress. */
-export interface CachedAnswer<T> {
+interface PollTarget<T> {
   last: T;
-  /** By the monotonic clock. */
+  /** When the last response arrived, by the monotonic clock. */
   answeredMs: number;
-  asking: Promise<void> | undefined;
+  /** The request in progress. */
+  pending: Promise<void> | undefined;
 }
 
-/**
- * Sends a request, unless one is in progress or was answered since `sinceMs`. Until there is a new answer, the last
- * one is used.
- */
-export async function askOnce<T>(
-  watched: Map<string, CachedAnswer<T>>,
-  key: string,
-  { start, sinceMs, ask }: { readonly start: T; readonly sinceMs: number; ask(): Promise<T> },
-): Promise<void> {
-  const question = watched.get(key) ?? {
-    last: start,
-    answeredMs: Number.NEGATIVE_INFINITY,
-    asking: undefined,
-  };
-  watched.set(key, question);
-  if (question.answeredMs >= sinceMs) return;
-  question.asking ??= ask()
-    .then((answer) => {
-      question.last = answer;
-      question.answeredMs = performance.now();
-    })
-    .finally(() => {
-      question.asking = undefined;
-    });
-  await question.asking;
+export interface PollRequest<T> {
+  readonly key: string;
+  /** The result that counts until the first response arrives. */
+  readonly initial: T;
+  send(): Promise<T>;
 }
 
-/** Waits until all are answered, but no longer than that. */
-export async function withTimeout(asking: readonly Promise<void>[], waitMs: number): Promise<void> {
-  if (asking.length === 0) return;
-  const waiting = new AbortController();
-  const timeUp = delay(waitMs, undefined, { signal: waiting.signal }).catch(() => {});
-  try {
-    await Promise.race([Promise.all(asking), timeUp]);
-  } finally {
-    waiting.abort();
+export interface PollOptions {
+  /** The longest wait for responses. A slower request continues, and its response counts once it arrives. */
+  readonly waitMs: number;
+  /** A response that arrived at or after this time, by the monotonic clock, is not requested again. */
+  readonly sinceMs: number;
+}
+
+/** Repeats requests, at most one at a time for each key, and keeps the last response to each. The base of both watchers. */
+export class Poller<T> {
+  readonly #targets = new Map<string, PollTarget<T>>();
+
+  /** Sends the requests that are due, and waits until all are answered or `waitMs` has passed. */
+  async poll(requests: readonly PollRequest<T>[], { waitMs, sinceMs }: PollOptions): Promise<void> {
+    if (requests.length === 0) return;
+    const responses = requests.map((request) => this.#sendIfDue(request, sinceMs));
+    const waiting = new AbortController();
+    const timeUp = delay(waitMs, undefined, { signal: waiting.signal }).catch(() => {});
+    try {
+      await Promise.race([Promise.all(responses), timeUp]);
+    } finally {
+      waiting.abort();
+    }
+  }
+
+  getLast(key: string): T | undefined {
+    return this.#targets.get(key)?.last;
+  }
+
+  listLast(): readonly T[] {
+    return [...this.#targets.values()].map(({ last }) => last);
+  }
+
+  /** Lists the last responses. `isLate` marks those whose next request is still unanswered. */
+  listWithLateness(): readonly (T & { readonly isLate: boolean })[] {
+    return [...this.#targets.values()].map(({ last, pending }) => ({
+      ...last,
+      isLate: pending !== undefined,
+    }));
+  }
+
+  /** Forgets the responses for all other keys. */
+  retain(keys: readonly string[]): void {
+    for (const key of this.#targets.keys()) if (!keys.includes(key)) this.#targets.delete(key);
+  }
+
+  async #sendIfDue({ key, initial, send }: PollRequest<T>, sinceMs: number): Promise<void> {
+    const target = this.#targets.get(key) ?? {
+      last: initial,
+      answeredMs: Number.NEGATIVE_INFINITY,
+      pending: undefined,
+    };
+    this.#targets.set(key, target);
+    if (target.answeredMs >= sinceMs) return;
+    target.pending ??= send()
+      .then((response) => {
+        target.last = response;
+        target.answeredMs = performance.now();
+      })
+      .finally(() => {
+        target.pending = undefined;
+      });
+    await target.pending;
   }
 }

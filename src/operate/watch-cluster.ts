@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { NodeProbe } from '../client/node-probe.ts';
-import { askOnce, type CachedAnswer, withTimeout } from '../client/repeated-request.ts';
+import { Poller } from '../client/repeated-request.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import type { KnownNode } from '../lib/find-node.ts';
 import { shellWord } from '../lib/shell-word.ts';
@@ -96,9 +96,9 @@ class ClusterWatcher implements Watcher {
   readonly #options: FoundCluster;
   readonly #probe: NodeProbe;
   /** By address. */
-  readonly #answers = new Map<string, CachedAnswer<AddressAnswer>>();
+  readonly #answers = new Poller<AddressAnswer>();
   /** Results of probes between nodes, by their ids. Undefined if a node does not support them. */
-  readonly #peerProbes = new Map<string, CachedAnswer<PeerProbe | undefined>>();
+  readonly #peerProbes = new Poller<PeerProbe | undefined>();
   readonly #healing = new HealingLinks();
   /** When the current look began. */
   #lookMs = 0;
@@ -147,8 +147,7 @@ class ClusterWatcher implements Watcher {
       waitMs,
     );
     // If no node lists an address any more, its node was removed.
-    const urls = new Set([...servers, ...members]);
-    for (const url of this.#answers.keys()) if (!urls.has(url)) this.#answers.delete(url);
+    this.#answers.retain([...servers, ...members]);
     return this.#combine();
   }
 
@@ -169,10 +168,7 @@ class ClusterWatcher implements Watcher {
   async #combine(): Promise<DirectView> {
     const { cluster, clusterId } = this.#options;
     // A node that has just been paused or cut off has not taken back what it reported before.
-    const late = [...this.#answers.values()].map(({ last, asking }) => ({
-      ...last,
-      isLate: asking !== undefined,
-    }));
+    const late = this.#answers.listWithLateness();
     const userCuts = cluster === undefined ? [] : (await readLinkFaults(cluster)).cuts;
     const answers = this.#healing.without(late, userCuts, performance.now());
     // A node that has moved has left its address in the directory.
@@ -198,11 +194,13 @@ class ClusterWatcher implements Watcher {
 
   /** Asks nodes that have not answered since then. */
   #askAll(urls: readonly string[], waitMs: number, sinceMs = this.#lookMs): Promise<void> {
-    const asking = urls.map((url) => {
-      const start = { url, answer: { type: 'silent', reason: 'there was no answer yet' } } as const;
-      return askOnce(this.#answers, url, { start, sinceMs, ask: () => this.#askAndDate(url) });
-    });
-    return withTimeout(asking, waitMs);
+    const answer = { type: 'silent', reason: 'there was no answer yet' } as const;
+    const requests = urls.map((url) => ({
+      key: url,
+      initial: { url, answer },
+      send: () => this.#askAndDate(url),
+    }));
+    return this.#answers.poll(requests, { waitMs, sinceMs });
   }
 
   async #askAndDate(url: string): Promise<AddressAnswer> {
@@ -247,22 +245,17 @@ class ClusterWatcher implements Watcher {
 
   /** Lets nodes probe each other, and drops the results of earlier probes that are no longer needed. */
   async #probePeers(questions: readonly PeerProbeRequest[], waitMs: number): Promise<readonly PeerProbe[]> {
-    const keyOf = ({ from, to }: PeerProbeRequest): string => `${from} ${to}`;
-    const keys = new Set(questions.map(keyOf));
-    for (const key of this.#peerProbes.keys()) if (!keys.has(key)) this.#peerProbes.delete(key);
-    const asking = questions.map((question) =>
-      askOnce(this.#peerProbes, keyOf(question), {
-        start: undefined,
-        sinceMs: this.#lookMs,
-        ask: async () => {
-          const { url, from, to } = question;
-          const answer = await this.#probe.askThrough(url, to, { timeoutMs: ANSWER_TIMEOUT_MS });
-          return answer === undefined ? undefined : { from, to, answer };
-        },
-      }),
-    );
-    await withTimeout(asking, waitMs);
-    return [...this.#peerProbes.values()].flatMap(({ last }) => last ?? []);
+    const requests = questions.map(({ url, from, to }) => ({
+      key: `${from} ${to}`,
+      initial: undefined,
+      send: async () => {
+        const answer = await this.#probe.askThrough(url, to, { timeoutMs: ANSWER_TIMEOUT_MS });
+        return answer === undefined ? undefined : { from, to, answer };
+      },
+    }));
+    this.#peerProbes.retain(requests.map(({ key }) => key));
+    await this.#peerProbes.poll(requests, { waitMs, sinceMs: this.#lookMs });
+    return this.#peerProbes.listLast().filter((probe) => probe !== undefined);
   }
 
   /** Why nodes of a local cluster restart again and again. */
@@ -278,9 +271,9 @@ class ClusterWatcher implements Watcher {
   }
 
   #members(): readonly string[] {
-    const reports = [...this.#answers.values()].flatMap(({ last }) =>
-      last.answer.type === 'report' ? last.answer.report : [],
-    );
+    const reports = this.#answers
+      .listLast()
+      .flatMap(({ answer }) => (answer.type === 'report' ? answer.report : []));
     const members = reports.flatMap(({ status }) => status.members);
     return [...new Set(members.flatMap(({ url }) => url ?? []))];
   }

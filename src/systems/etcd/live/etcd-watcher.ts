@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { askOnce, type CachedAnswer, withTimeout } from '../../../client/repeated-request.ts';
+import { Poller, type PollOptions } from '../../../client/repeated-request.ts';
 import { counted } from '../../../lib/counted.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { withoutScheme } from '../../../lib/node-url.ts';
@@ -44,7 +44,7 @@ export class EtcdWatcher {
   readonly #target: EtcdTarget;
   readonly #client: MemberClient;
   /** By address. */
-  readonly #answers = new Map<string, CachedAnswer<MemberAnswer>>();
+  readonly #answers = new Poller<MemberAnswer>();
   readonly #login: Login | undefined;
   #hashRound = 0;
   #last: Observation | undefined;
@@ -135,8 +135,7 @@ export class EtcdWatcher {
       answer === undefined || !urls.includes(answer.url) ? clientUrls : [],
     );
     await this.#ask(others, { waitMs, sinceMs, metricsAfterMs });
-    for (const url of this.#answers.keys())
-      if (!urls.includes(url) && !others.includes(url)) this.#answers.delete(url);
+    this.#answers.retain([...urls, ...others]);
   }
 
   /** Asks only those that have answered: the others would take their time again. */
@@ -145,53 +144,51 @@ export class EtcdWatcher {
     await this.#ask(urls, { waitMs: ANSWER_TIMEOUT_MS, sinceMs: performance.now(), metricsAfterMs });
   }
 
-  async #ask(
-    urls: readonly string[],
-    { waitMs, sinceMs, metricsAfterMs }: Readonly<Record<'waitMs' | 'sinceMs' | 'metricsAfterMs', number>>,
-  ): Promise<void> {
-    const asking = urls.map((url) => {
-      const failure = { type: 'silent', reason: 'there was no answer yet' } as const;
-      const ask = async (): Promise<MemberAnswer> => {
-        const before = this.#answers.get(url)?.last;
-        const askWith = (token: string | undefined, afterMs: number): Promise<MemberAnswer> => {
-          const hashRound = this.#hashRound;
-          const options = { timeoutMs: ANSWER_TIMEOUT_MS, token, metricsAfterMs: afterMs, hashRound };
-          return askMember(this.#client, url, before, options);
-        };
-        const token = this.#login?.token;
-        let answer = await askWith(token, metricsAfterMs);
-        if (needsLogin(answer, token)) {
-          await this.#login?.renew(token);
-          // Only now does it tell who the other members are.
-          if (this.#login?.token !== token) answer = await askWith(this.#login?.token, 0);
-        }
-        const isWaiting = this.#login !== undefined && this.#login.token === undefined;
-        const refusal = isWaiting && answer.refusal === ONLY_ROOT ? NO_LOGIN_YET : answer.refusal;
-        return {
-          ...answer,
-          refusal,
-          answeredAtMs: answer.failure === undefined ? Date.now() : before?.answeredAtMs,
-        };
-      };
-      return askOnce(this.#answers, url, { start: { url, failure, readings: [] }, sinceMs, ask });
-    });
-    await withTimeout(asking, waitMs);
+  #ask(urls: readonly string[], options: PollOptions & { readonly metricsAfterMs: number }): Promise<void> {
+    const failure = { type: 'silent', reason: 'there was no answer yet' } as const;
+    const requests = urls.map((url) => ({
+      key: url,
+      initial: { url, failure, readings: [] },
+      send: () => this.#queryMember(url, options.metricsAfterMs),
+    }));
+    return this.#answers.poll(requests, options);
+  }
+
+  /** Queries one address, and logs in if the member requires it. */
+  async #queryMember(url: string, metricsAfterMs: number): Promise<MemberAnswer> {
+    const before = this.#answers.getLast(url);
+    const askWith = (token: string | undefined, afterMs: number): Promise<MemberAnswer> => {
+      const hashRound = this.#hashRound;
+      const options = { timeoutMs: ANSWER_TIMEOUT_MS, token, metricsAfterMs: afterMs, hashRound };
+      return askMember(this.#client, url, before, options);
+    };
+    const token = this.#login?.token;
+    let answer = await askWith(token, metricsAfterMs);
+    if (needsLogin(answer, token)) {
+      await this.#login?.renew(token);
+      // A member lists the other members only after the login.
+      if (this.#login?.token !== token) answer = await askWith(this.#login?.token, 0);
+    }
+    const isWaiting = this.#login !== undefined && this.#login.token === undefined;
+    const refusal = isWaiting && answer.refusal === ONLY_ROOT ? NO_LOGIN_YET : answer.refusal;
+    return {
+      ...answer,
+      refusal,
+      answeredAtMs: answer.failure === undefined ? Date.now() : before?.answeredAtMs,
+    };
   }
 
   #answering(): readonly MemberAnswer[] {
-    return [...this.#answers.values()].flatMap(({ last }) => (last.failure === undefined ? last : []));
+    return this.#answers.listLast().filter(({ failure }) => failure === undefined);
   }
 
   #observe(): Observation {
-    return observe(
-      [...this.#answers.values()].map(({ last, asking }) => ({ ...last, isLate: asking !== undefined })),
-      Date.now(),
-    );
+    return observe(this.#answers.listWithLateness(), Date.now());
   }
 
   /** If no member accepts this client, the state of the cluster is unknown. */
   #throwIfForbidden(): void {
-    const answers = [...this.#answers.values()].map(({ last }) => last);
+    const answers = this.#answers.listLast();
     const isBlind = answers.every(({ status, readings }) => status === undefined && readings.length === 0);
     const refused = answers.find(
       ({ refusal, failure }) => refusal !== undefined || failure?.type === 'forbidden',
