@@ -1,6 +1,6 @@
 import { tooManyLeaders } from './availability-rules.ts';
 import { clusterEvents } from './cluster-events.ts';
-import { diagnose, type SuggestionContext } from './diagnose.ts';
+import { diagnose } from './diagnose.ts';
 import { isStateFull } from './full-state-rule.ts';
 import { lastMinute } from './last-minute.ts';
 import { cutLinks } from './links.ts';
@@ -8,6 +8,7 @@ import { withoutLostLogs } from './lost-log-rule.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import type { ClusterOverview, NodeOverview } from './overview.ts';
 import { isMajority, largestGroup } from './reach.ts';
+import type { SuggestionContext } from './run-rules.ts';
 import { longestWay } from './slow-network-rule.ts';
 import { toleratedFailures } from './tolerance.ts';
 import { unreachableMajority } from './unreachable-majority-rule.ts';

@@ -1,4 +1,3 @@
-import { shellWord } from '../../lib/shell-word.ts';
 import {
   copiedNodes,
   movedNodes,
@@ -20,14 +19,14 @@ import {
 import { expiringCertificates } from './certificate-rule.ts';
 import { clocksFarOff, differentClocks } from './clock-rule.ts';
 import { differentStates } from './difference-rule.ts';
-import type { Finding, Rule, Suggestion } from './finding.ts';
+import type { Rule } from './finding.ts';
 import { fullState } from './full-state-rule.ts';
 import { largeWrites } from './large-writes-rule.ts';
 import { brokenLinks } from './link-rule.ts';
 import { outdatedMajority, outdatedNodes } from './lost-data-rules.ts';
 import { lostLogs } from './lost-log-rule.ts';
 import { notAdded } from './not-added-rule.ts';
-import type { Observation, ObservedNode } from './observation.ts';
+import type { Observation } from './observation.ts';
 import type { Problem } from './overview.ts';
 import {
   failingDisks,
@@ -38,6 +37,7 @@ import {
   starvedProcesses,
 } from './performance-rules.ts';
 import { restartingNodesDown, restartingNodesUp } from './restart-rule.ts';
+import { runRules, type SuggestionContext } from './run-rules.ts';
 import { silentLeader } from './silent-leader-rule.ts';
 import { slowNetwork } from './slow-network-rule.ts';
 import { majorityOutOfReach } from './unreachable-majority-rule.ts';
@@ -84,34 +84,7 @@ const RULES: readonly Rule[] = [
   outOfReach,
 ];
 
-export interface SuggestionContext {
-  /** Whether `raft cluster` can start and stop its nodes. */
-  readonly isLocal: boolean;
-  /** The directory with the certificates of a local cluster. */
-  readonly tlsDirectory?: string | undefined;
-}
-
 /** The problems of a cluster, the root cause first. Suggested commands do not name the cluster yet. */
-export function diagnose(observation: Observation, place: SuggestionContext): readonly Problem[] {
-  const explained = new Set<ObservedNode>();
-  const findings: Finding[] = [];
-  for (const rule of RULES) {
-    const found = rule(observation, explained);
-    findings.push(...found);
-    for (const node of found.flatMap(({ nodes }) => nodes)) explained.add(node);
-  }
-  return findings.map(({ code, nodes, message, next }) => ({
-    code,
-    message,
-    nodes: nodes.map(({ name }) => name),
-    suggestions: next.map((each) => textOf(each, place)),
-  }));
-}
-
-function textOf(next: Suggestion, { isLocal, tlsDirectory }: SuggestionContext): string {
-  if ('text' in next) return next.text;
-  if ('raft' in next) return `raft ${next.raft}`;
-  if ('authority' in next)
-    return tlsDirectory === undefined ? next.else : `raft ${next.authority} ${shellWord(tlsDirectory)}`;
-  return isLocal ? `raft ${next.local}` : next.else;
+export function diagnose(observation: Observation, context: SuggestionContext): readonly Problem[] {
+  return runRules(RULES, observation.nodes, (rule, explained) => rule(observation, explained), context);
 }

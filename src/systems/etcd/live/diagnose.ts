@@ -2,6 +2,7 @@ import { counted } from '../../../lib/counted.ts';
 import { differentClocks } from '../../../operate/health/clock-rule.ts';
 import { type Finding, names } from '../../../operate/health/finding.ts';
 import type { Problem } from '../../../operate/health/overview.ts';
+import { runRules } from '../../../operate/health/run-rules.ts';
 import { expiresSoon, type Validity } from '../../../tls/validity.ts';
 import {
   cutOff,
@@ -87,18 +88,6 @@ const RULES: readonly Rule[] = [
 
 /** The problems of a cluster, the root cause first. */
 export function diagnose(observation: Observation, etcdctl: RuleContext['etcdctl']): readonly Problem[] {
-  const explained = new Set<Member>();
-  const problems: Problem[] = [];
-  for (const rule of RULES) {
-    const found = rule(observation, { explained, etcdctl });
-    for (const { code, nodes, message, next } of found) {
-      const suggestions = next.flatMap((each) =>
-        'text' in each ? each.text : 'raft' in each ? `raft ${each.raft}` : [],
-      );
-      problems.push({ code, message, nodes: nodes.map(({ name }) => name), suggestions });
-    }
-    const affected = found.flatMap(({ nodes }) => nodes);
-    for (const member of observation.members) if (affected.includes(member)) explained.add(member);
-  }
-  return problems;
+  const apply = (rule: Rule, explained: ReadonlySet<Member>) => rule(observation, { explained, etcdctl });
+  return runRules(RULES, observation.members, apply, { isLocal: false });
 }
