@@ -1,19 +1,17 @@
-import { counted } from '../lib/counted.ts';
 import { LEASE_TTL_MS_MAX } from '../lib/limits.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../lib/time.ts';
 import { usage } from './values.ts';
 
-const DAY_MS = 86_400_000;
-
-/** Each unit as it can be written, its milliseconds, and its name in output if it is used there. */
-const UNITS: readonly (readonly [pattern: string, milliseconds: number, name?: string])[] = [
+/** Each unit as it can be written, and its length in milliseconds. */
+const UNITS: readonly (readonly [pattern: string, milliseconds: number])[] = [
   // The longest month, so that `--keep 6mo` never keeps less than six calendar months.
   ['(?:mo|months?)', 31 * DAY_MS],
   ['(?:w|weeks?)', 7 * DAY_MS],
-  ['(?:d|days?)', DAY_MS, 'day'],
-  ['(?:h|hr|hrs|hours?)', 3_600_000, 'hour'],
-  ['(?:m|mins?|minutes?)', 60_000, 'minute'],
-  ['(?:s|secs?|seconds?)', 1_000, 'second'],
-  ['(?:ms|milliseconds?)', 1, 'millisecond'],
+  ['(?:d|days?)', DAY_MS],
+  ['(?:h|hr|hrs|hours?)', HOUR_MS],
+  ['(?:m|mins?|minutes?)', MINUTE_MS],
+  ['(?:s|secs?|seconds?)', SECOND_MS],
+  ['(?:ms|milliseconds?)', 1],
 ];
 
 /** `1h30m`: each unit at most once, the largest first. */
@@ -32,18 +30,6 @@ export function durationMs(text: string): number | undefined {
   const [, ...counts] = given === '' ? [] : (DURATION.exec(given) ?? []);
   if (counts.length === 0) return undefined;
   return Math.round(counts.reduce((sum, count = '0', at) => sum + Number(count) * (UNITS[at]?.[1] ?? 0), 0));
-}
-
-/** Spells a duration out without rounding it: `1 hour 30 minutes`. */
-export function formatExactDuration(milliseconds: number): string {
-  const parts: string[] = [];
-  let restMs = milliseconds;
-  for (const [, unitMs, name] of UNITS) {
-    if (name === undefined || restMs < unitMs) continue;
-    parts.push(counted(Math.floor(restMs / unitMs), name));
-    restMs %= unitMs;
-  }
-  return parts.join(' ');
 }
 
 /** A duration above 0 in milliseconds. A number without a unit is in seconds. */

@@ -3,9 +3,9 @@ import { localZone } from '../files/time-zone.ts';
 import { jsonIn } from '../http/json.ts';
 import { counted } from '../lib/counted.ts';
 import { RaftError } from '../lib/errors.ts';
+import { formatDuration } from '../lib/format.ts';
 import { shellWord } from '../lib/shell-word.ts';
 import { VERSION } from '../node/version.ts';
-import { timeWords } from '../operate/health/format-amounts.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import type { RecordingHeader } from '../operate/recording/format.ts';
 import { OverviewDecoder, OverviewEncoder } from '../operate/recording/format.ts';
@@ -95,7 +95,7 @@ export class Recorder {
   /** What to do with the files. */
   summary(): string {
     const { record, html } = this.#files;
-    const seen = `${counted(this.#count, 'overview')} in ${timeWords(this.#lastMs - (this.#firstMs ?? 0))}`;
+    const seen = `${counted(this.#count, 'overview')} in ${formatDuration(this.#lastMs - (this.#firstMs ?? 0))}`;
     return [
       ...(record === undefined ? [] : [`Recorded ${seen}: raft top --replay ${shellWord(record)}`]),
       ...(html === undefined ? [] : [`Wrote ${html}. Open it in a browser.`]),

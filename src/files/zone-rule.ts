@@ -1,8 +1,7 @@
+import { DAY_MS, HOUR_MS } from '../lib/time.ts';
+
 /** How far local time is ahead of UTC at a time since 1970. Both are in milliseconds. */
 export type OffsetAt = (timeMs: number) => number;
-
-const DAY_MS = 86_400_000;
-const HOUR_MS = 3_600_000;
 
 const NAME = '(?:[A-Za-z]{3,}|<[A-Za-z0-9+-]{3,}>)';
 const HOURS = String.raw`\d{1,3}(?::[0-5]?\d){0,2}`;

@@ -1,4 +1,5 @@
 import { localZone } from '../files/time-zone.ts';
+import { DAY_MS } from '../lib/time.ts';
 
 /** A time for programs: `2026-12-21T14:05:00.000Z`. */
 export function utcTime(timeMs: number): string {
@@ -15,6 +16,11 @@ export function localTime(timeMs: number): string {
 /** The local time of day: `14:05:00`. */
 export function localClock(timeMs: number): string {
   return formatClock(toWallClock(timeMs));
+}
+
+/** Formats the local time of day, `14:03:12`, or `2026-05-09 14:03` if `atMs` is a day or more before `nowMs`. */
+export function formatRecentTime(atMs: number, nowMs: number): string {
+  return nowMs - atMs < DAY_MS ? localClock(atMs) : localTime(atMs).slice(0, -':00'.length);
 }
 
 /** A local time with its zone, in a form that `--at` accepts: `2026-12-21 14:05:00 +01:00` or `2026-12-21 13:05:00 UTC`. */

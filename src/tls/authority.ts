@@ -7,6 +7,7 @@ import { assert } from '../lib/assert.ts';
 import { RaftError } from '../lib/errors.ts';
 import { isMissing, unwritable } from '../lib/fs-errors.ts';
 import { shellWord } from '../lib/shell-word.ts';
+import { DAY_MS } from '../lib/time.ts';
 import type { CertificateContent, Issuer } from './certificate.ts';
 import { certificatesIn, hostsOf, isRoot, pemOf, privateKeyIn } from './pem.ts';
 import { isProtected } from './pem-mistake.ts';
@@ -19,7 +20,6 @@ const KEY_FILE = 'ca.key';
 const ISSUED_FILE = /\.pem$/;
 
 const AUTHORITY_DAYS = 3_650;
-const DAY_MS = 86_400_000;
 
 /** Every node has these names on its own machine. */
 const LOCAL_HOSTS: readonly string[] = ['localhost', '127.0.0.1', '::1'];

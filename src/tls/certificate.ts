@@ -14,9 +14,9 @@ import {
   X509Certificate,
   X509CertificateGenerator,
 } from '@peculiar/x509';
+import { DAY_MS } from '../lib/time.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
-const DAY_MS = 86_400_000;
 
 /** The clocks of two machines may differ by this much. */
 const CLOCK_DIFFERENCE_MS = 3_600_000;

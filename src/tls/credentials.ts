@@ -11,6 +11,7 @@ import {
 } from 'node:tls';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { shellWord } from '../lib/shell-word.ts';
+import { DAY_MS } from '../lib/time.ts';
 import { certificatesIn, isRoot, privateKeyIn, readPem } from './pem.ts';
 import { mistakeIn } from './pem-mistake.ts';
 import { type Caller, callerIn } from './roles.ts';
@@ -27,8 +28,6 @@ const FAST = {
   ecdhCurve: 'X25519:P-256',
   ciphers: ['TLS_AES_128_GCM_SHA256', ...DEFAULT_CIPHERS.split(':')].join(':'),
 };
-
-const DAY_MS = 86_400_000;
 
 export interface CredentialsOptions {
   /** Throws if the content cannot be used. It is called again for new files. */

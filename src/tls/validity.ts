@@ -1,7 +1,8 @@
 import type { X509Certificate } from 'node:crypto';
+import { DAY_MS } from '../lib/time.ts';
 
 /** For a certificate of a year. One that lives for less than three months is reported in its last third. */
-const WARNING_MS_MAX = 30 * 86_400_000;
+const WARNING_MS_MAX = 30 * DAY_MS;
 
 /** From when until when a certificate is valid, in milliseconds since 1970. */
 export interface Validity {

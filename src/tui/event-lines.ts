@@ -1,6 +1,6 @@
+import { formatRecentTime } from '../inspect/time-text.ts';
 import type { ClusterEvent, ClusterOverview } from '../operate/health/overview.ts';
 import { type Line, span } from './line.ts';
-import { clock } from './units.ts';
 import { textWidth } from './width.ts';
 
 /** The events, the newest first: time, node and message. */
@@ -8,7 +8,7 @@ export function eventLines(
   events: readonly ClusterEvent[],
   { atMs }: Pick<ClusterOverview, 'atMs'>,
 ): readonly Line[] {
-  const times = events.map((event) => clock(event.atMs, atMs));
+  const times = events.map((event) => formatRecentTime(event.atMs, atMs));
   const timeWidth = Math.max(0, ...times.map(({ length }) => length));
   const nameWidth = Math.max(0, ...events.map(({ node }) => textWidth(node)));
   return events.map(({ node, message }, i) => [

@@ -1,4 +1,6 @@
+import { formatRecentTime } from '../inspect/time-text.ts';
 import { counted, nounFor } from '../lib/counted.ts';
+import { formatDuration } from '../lib/format.ts';
 import {
   isVoter,
   nameOf,
@@ -9,7 +11,6 @@ import {
 import type { ClusterOverview, Problem } from '../operate/health/overview.ts';
 import { isUpgrading, upgradeWords } from '../operate/health/upgrade.ts';
 import { type Line, line, span, wrapPieces } from './line.ts';
-import { clock, duration } from './units.ts';
 import { wrapCommand, wrapWords } from './width.ts';
 
 const INDENT = '  ';
@@ -52,7 +53,7 @@ function leaderWords(overview: ClusterOverview, length: 'short' | 'long' = 'long
   const { leader, leaderForMs, atMs } = overview;
   const name = leader === null ? 'none' : nameOfId(overview, leader);
   if (leaderForMs === null || length === 'short') return `Leader: ${name}`;
-  return `Leader: ${name} for ${duration(leaderForMs)}, since ${clock(atMs - leaderForMs, atMs)}`;
+  return `Leader: ${name} for ${formatDuration(leaderForMs, 'compact')}, since ${formatRecentTime(atMs - leaderForMs, atMs)}`;
 }
 
 /** Whether there are enough voters for an election. */

@@ -1,3 +1,5 @@
+import { formatRecentTime } from '../inspect/time-text.ts';
+import { formatCount, formatDuration } from '../lib/format.ts';
 import { nameOf } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../operate/health/overview.ts';
 import { type Grid, phaseCells, stepCells } from '../operate/timeline/cells.ts';
@@ -5,7 +7,6 @@ import type { Phase } from '../operate/timeline/phase.ts';
 import type { Timeline } from '../operate/timeline/timeline.ts';
 import { cutLine, fittedLine, type Line, type Span, type Style, selected, span } from './line.ts';
 import { sparkline } from './sparkline.ts';
-import { clock, count, duration } from './units.ts';
 import { textWidth } from './width.ts';
 
 /** How a phase looks. The signs differ, so that the lanes can be read without colours. */
@@ -84,14 +85,14 @@ export function laneLines(view: LanesView, { columns, rows, barRows }: LanesRoom
       ? []
       : chart(
           'writes/s',
-          count(writesPerSecond.at(-1) ?? null),
+          formatCount(writesPerSecond.at(-1) ?? null),
           steps.map((step) => step.writesPerSecond),
         )),
     ...(left < 2 * barRows
       ? []
       : chart(
           'commit p99',
-          duration(commitP99Ms.at(-1) ?? null),
+          formatDuration(commitP99Ms.at(-1) ?? null, 'compact'),
           steps.map((step) => step.commitP99Ms),
         )),
     axis(grid, overview, {
@@ -181,11 +182,14 @@ function axis(
   { atMs }: ClusterOverview,
   { headWidth, head }: { readonly headWidth: number; readonly head: string | undefined },
 ): Line {
-  const first = clock(toMs - cells * cellMs, atMs);
-  const last = clock(atMs, atMs);
+  const first = formatRecentTime(toMs - cells * cellMs, atMs);
+  const last = formatRecentTime(atMs, atMs);
   const times =
     first.length + last.length < cells ? first.padEnd(cells - last.length) + last : last.padStart(cells);
-  return [span(`  ${head ?? `${duration(cellMs)} a column`}`.padEnd(headWidth), 'dim'), span(times, 'dim')];
+  return [
+    span(`  ${head ?? `${formatDuration(cellMs, 'compact')} a column`}`.padEnd(headWidth), 'dim'),
+    span(times, 'dim'),
+  ];
 }
 
 /** The signs on the screen. */

@@ -1,16 +1,16 @@
+import { formatRecentTime } from '../inspect/time-text.ts';
 import { counted } from '../lib/counted.ts';
 import { nameOfId } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { heldWords, type LockHolder } from '../raft/model/lock.ts';
 import { reservedBy } from '../raft/model/reservation.ts';
 import { type Line, line, span } from './line.ts';
-import { clock } from './units.ts';
 
 /** Who holds which lock since when, in at most `rows` lines. */
 export function lockLines({ locks, atMs, nodes }: ClusterOverview, rows: number): readonly Line[] {
   if (locks === undefined || rows < 1) return [];
   const holder = ({ owner, sinceMs, token }: LockHolder) =>
-    `${owner} since ${clock(sinceMs, atMs)} (token ${token})`;
+    `${owner} since ${formatRecentTime(sinceMs, atMs)} (token ${token})`;
   const titleOf = (name: string) => {
     const reserved = reservedBy(name);
     return reserved === undefined ? name : `to stop ${nameOfId({ nodes }, reserved.id)}`;

@@ -1,3 +1,5 @@
+import { formatRecentTime } from '../inspect/time-text.ts';
+import { formatBytes, formatCount, formatDuration, formatPercent, UNKNOWN } from '../lib/format.ts';
 import { parseStopReason } from '../lib/legacy-messages.ts';
 import { nameOf, roleWord } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../operate/health/overview.ts';
@@ -5,7 +7,6 @@ import { phaseSince } from '../operate/timeline/phase.ts';
 import { eventLines } from './event-lines.ts';
 import { allProblemLines } from './health-lines.ts';
 import { EMPTY_LINE, fittedLine, type Line, line, span } from './line.ts';
-import { byteSize, clock, count, duration, percentage, UNKNOWN } from './units.ts';
 import { wrapWords } from './width.ts';
 
 type Field = readonly [label: string, value: string];
@@ -60,7 +61,7 @@ function goneLines(
   const time =
     sinceMs === null
       ? 'It has not answered since this command began.'
-      : `Last sign of life at ${clock(sinceMs, atMs)}, ${duration(atMs - sinceMs)} ago.`;
+      : `Last sign of life at ${formatRecentTime(sinceMs, atMs)}, ${formatDuration(atMs - sinceMs, 'compact')} ago.`;
   const why = node.reason || (node.state === 'stopped' ? endingIn(output) : '');
   const sentence = why === '' ? [] : wrapWords(`${why[0]?.toUpperCase()}${why.slice(1)}.`, columns);
   const last = output.slice(-OUTPUT_LINES).flatMap((text) => wrapWords(text, columns - 2));
@@ -98,17 +99,17 @@ function fieldLine([label, value]: Field): Line {
 
 function measuresOf(node: NodeOverview): readonly Field[] {
   return [
-    ['lag', duration(node.lagMs)],
-    ['entries behind', count(node.lagEntries)],
-    ['disk write, median', duration(node.diskP50Ms)],
-    ['disk write, p99', duration(node.diskP99Ms)],
-    ['round trip', duration(node.roundTripMs)],
-    ['event loop delay', duration(node.loopDelayMs)],
-    ['last contact', duration(node.lastContactMs)],
-    ['cpu', percentage(node.cpu)],
-    ['memory', byteSize(node.memoryBytes)],
-    ['log size', byteSize(node.logBytes)],
-    ['disk free', byteSize(node.diskFreeBytes)],
+    ['lag', formatDuration(node.lagMs, 'compact')],
+    ['entries behind', formatCount(node.lagEntries)],
+    ['disk write, median', formatDuration(node.diskP50Ms, 'compact')],
+    ['disk write, p99', formatDuration(node.diskP99Ms, 'compact')],
+    ['round trip', formatDuration(node.roundTripMs, 'compact')],
+    ['event loop delay', formatDuration(node.loopDelayMs, 'compact')],
+    ['last contact', formatDuration(node.lastContactMs, 'compact')],
+    ['cpu', formatPercent(node.cpu)],
+    ['memory', formatBytes(node.memoryBytes, 'compact')],
+    ['log size', formatBytes(node.logBytes, 'compact')],
+    ['disk free', formatBytes(node.diskFreeBytes, 'compact')],
   ];
 }
 

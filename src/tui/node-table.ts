@@ -1,7 +1,7 @@
+import { formatBytes, formatCount, formatDuration, formatPercent, UNKNOWN } from '../lib/format.ts';
 import { nameOf, roleWord } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../operate/health/overview.ts';
 import { fittedLine, type Line, type Span, type Style, selected, span } from './line.ts';
-import { byteSize, count, duration, percentage, UNKNOWN } from './units.ts';
 import { textWidth } from './width.ts';
 
 interface Column {
@@ -17,37 +17,48 @@ interface Column {
 
 /** The columns after name and role, in their order on the screen. */
 const COLUMNS: readonly Column[] = [
-  { rank: 1, title: 'lag', widthMin: 6, text: ({ lagMs }) => duration(lagMs), shows: ['node-behind'] },
-  { rank: 5, title: 'entries', widthMin: 7, text: ({ lagEntries }) => count(lagEntries) },
+  {
+    rank: 1,
+    title: 'lag',
+    widthMin: 6,
+    text: ({ lagMs }) => formatDuration(lagMs, 'compact'),
+    shows: ['node-behind'],
+  },
+  { rank: 5, title: 'entries', widthMin: 7, text: ({ lagEntries }) => formatCount(lagEntries) },
   {
     rank: 2,
     title: 'disk p99',
     widthMin: 6,
-    text: ({ diskP99Ms }) => duration(diskP99Ms),
+    text: ({ diskP99Ms }) => formatDuration(diskP99Ms, 'compact'),
     shows: ['slow-disk'],
   },
   {
     rank: 3,
     title: 'rtt',
     widthMin: 6,
-    text: ({ roundTripMs }) => duration(roundTripMs),
+    text: ({ roundTripMs }) => formatDuration(roundTripMs, 'compact'),
     shows: ['slow-network'],
   },
   {
     rank: 4,
     title: 'event loop',
     widthMin: 6,
-    text: ({ loopDelayMs }) => duration(loopDelayMs),
+    text: ({ loopDelayMs }) => formatDuration(loopDelayMs, 'compact'),
     shows: ['starved'],
   },
-  { rank: 6, title: 'cpu', widthMin: 4, text: ({ cpu }) => percentage(cpu), shows: ['overload'] },
-  { rank: 7, title: 'memory', widthMin: 6, text: ({ memoryBytes }) => byteSize(memoryBytes) },
-  { rank: 8, title: 'last contact', widthMin: 6, text: ({ lastContactMs }) => duration(lastContactMs) },
+  { rank: 6, title: 'cpu', widthMin: 4, text: ({ cpu }) => formatPercent(cpu), shows: ['overload'] },
+  { rank: 7, title: 'memory', widthMin: 6, text: ({ memoryBytes }) => formatBytes(memoryBytes, 'compact') },
+  {
+    rank: 8,
+    title: 'last contact',
+    widthMin: 6,
+    text: ({ lastContactMs }) => formatDuration(lastContactMs, 'compact'),
+  },
   { rank: 9, title: 'term', widthMin: 4, text: ({ term }) => exact(term) },
   { rank: 10, title: 'last index', widthMin: 9, text: ({ lastIndex }) => exact(lastIndex) },
   { rank: 11, title: 'committed', widthMin: 9, text: ({ commitIndex }) => exact(commitIndex) },
   { rank: 12, title: 'applied', widthMin: 9, text: ({ lastApplied }) => exact(lastApplied) },
-  { rank: 13, title: 'log size', widthMin: 6, text: ({ logBytes }) => byteSize(logBytes) },
+  { rank: 13, title: 'log size', widthMin: 6, text: ({ logBytes }) => formatBytes(logBytes, 'compact') },
   { rank: 14, title: 'version', widthMin: 6, text: ({ version }) => version ?? UNKNOWN },
 ];
 

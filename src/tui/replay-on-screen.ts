@@ -1,3 +1,5 @@
+import { formatRecentTime } from '../inspect/time-text.ts';
+import { formatDuration } from '../lib/format.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { watched } from '../operate/recording/lanes.ts';
 import type { Recording } from '../operate/recording/read-recording.ts';
@@ -11,7 +13,6 @@ import type { TopEnd } from './top-on-screen.ts';
 import { reduceTop } from './top-reducer.ts';
 import { initialTopState, type TopState } from './top-state.ts';
 import { topFrame } from './top-view.ts';
-import { clock, duration } from './units.ts';
 
 const SPEEDS = [1, 2, 5, 10, 30, 60, 300] as const;
 
@@ -155,9 +156,12 @@ class Replay {
 
   #status(): Line {
     const [first, last] = [this.#overviews[0], this.#overviews.at(-1)].map((overview) => overview?.atMs ?? 0);
-    const spent = `${duration(this.#atMs - (first ?? 0))} of ${duration((last ?? 0) - (first ?? 0))}`;
+    const spent = `${formatDuration(this.#atMs - (first ?? 0), 'compact')} of ${formatDuration((last ?? 0) - (first ?? 0), 'compact')}`;
     const state = this.#isPlaying ? `${this.#times}x` : 'stopped';
     const keys = 'Space plays and stops, ← → step, n N next event, < > speed, q quits';
-    return [span(`${clock(this.#atMs, this.#atMs)}  ${spent}  ${state}  `, 'bold'), ...line(keys, 'dim')];
+    return [
+      span(`${formatRecentTime(this.#atMs, this.#atMs)}  ${spent}  ${state}  `, 'bold'),
+      ...line(keys, 'dim'),
+    ];
   }
 }

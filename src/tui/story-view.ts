@@ -3,11 +3,11 @@ import type { KeyStory } from '../inspect/key-story.ts';
 import { valueLines } from '../inspect/value-lines.ts';
 import { assertNever } from '../lib/assert.ts';
 import { type ComparedLine, compareLines } from '../lib/difference.ts';
+import { formatDuration } from '../lib/format.ts';
 import { quotedValue } from '../lib/quoted-value.ts';
 import { harmlessLine } from '../lib/terminal-escape.ts';
 import { EMPTY_LINE, type Line, line, type Style, span, wrapPieces } from './line.ts';
 import type { EntryStory } from './story-loader.ts';
-import { duration } from './units.ts';
 import { cutText, textWidth, wrapWords } from './width.ts';
 
 const READING = 'reading the log…';
@@ -112,8 +112,8 @@ function timeBetween(one: KeyChange, other: KeyChange): string | undefined {
   const hints = [one, other].map((each) => ('timeIs' in each ? each.timeIs : 'exact'));
   if (one.time === null || other.time === null || hints.includes('after')) return undefined;
   const apartMs = Math.abs(Date.parse(one.time) - Date.parse(other.time));
-  if (!hints.includes('about')) return duration(apartMs);
-  return apartMs < 1_000 ? '<1 s' : `~${duration(apartMs)}`;
+  if (!hints.includes('about')) return formatDuration(apartMs, 'compact');
+  return apartMs < 1_000 ? '<1 s' : `~${formatDuration(apartMs, 'compact')}`;
 }
 
 /** Long values take long to compare, and a change is drawn again with every key. */

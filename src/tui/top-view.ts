@@ -1,3 +1,4 @@
+import { formatRecentTime } from '../inspect/time-text.ts';
 import { counted } from '../lib/counted.ts';
 import { harmlessLine } from '../lib/terminal-escape.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
@@ -31,7 +32,6 @@ import { pageFrame } from './page-view.ts';
 import { SIZE_MIN } from './size.ts';
 import { openPage, selectedNode } from './top-pages.ts';
 import type { ActionRequest, TopState } from './top-state.ts';
-import { clock } from './units.ts';
 
 /** On lower screens, the part above the table is as short as possible. */
 const HIGH_ROWS_MIN = 20;
@@ -158,7 +158,7 @@ function withTime(
   { atMs }: ClusterOverview,
   columns: number,
 ): readonly Line[] {
-  const time = clock(atMs, atMs);
+  const time = formatRecentTime(atMs, atMs);
   const hasRoom = textOfLine(first).length + 2 + time.length <= columns;
   return [hasRoom ? justified(first, time, columns) : first, ...others];
 }
@@ -213,7 +213,7 @@ function noticeOf(state: TopState, atMs: number): Line | undefined {
     return request.phase === 'asked' ? line(`${asked} y/n`, 'bold') : line(running, 'note');
   }
   if (message !== undefined) return line(message.text, message.isFailure ? 'fatal' : 'note');
-  const frozen = isPaused ? `Frozen at ${clock(atMs, atMs)}: p goes on` : '';
+  const frozen = isPaused ? `Frozen at ${formatRecentTime(atMs, atMs)}: p goes on` : '';
   const filtered = filter === '' ? '' : `Only ${JSON.stringify(filter)}: Esc shows all`;
   const text = [frozen, filtered].filter((part) => part !== '').join('   ');
   return text === '' ? undefined : line(text, 'note');

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
+import { formatRecentTime } from '../../src/inspect/time-text.ts';
+import { formatBytes, formatCount, formatDuration } from '../../src/lib/format.ts';
 import { sparkline } from '../../src/tui/sparkline.ts';
-import { byteSize, clock, count, duration } from '../../src/tui/units.ts';
 
 it.each([
   [null, '-'],
@@ -15,7 +16,7 @@ it.each([
   [90_000_000, '25 h'],
   [400 * 86_400_000, '400 d'],
 ])('%d milliseconds are %s', (ms, words) => {
-  expect(duration(ms)).toBe(words);
+  expect(formatDuration(ms, 'compact')).toBe(words);
 });
 
 it.each([
@@ -25,17 +26,17 @@ it.each([
   [82_400_000, '82 MB'],
   [1_230_000_000, '1.2 GB'],
 ])('%d bytes are %s', (bytes, words) => {
-  expect(byteSize(bytes)).toBe(words);
+  expect(formatBytes(bytes, 'compact')).toBe(words);
 });
 
 it('shortens long counts', () => {
-  expect([1_204, 230_400, 12_000_000].map(count)).toEqual(['1,204', '230k', '12M']);
+  expect([1_204, 230_400, 12_000_000].map(formatCount)).toEqual(['1,204', '230k', '12M']);
 });
 
 it('gives the date of what was more than a day ago', () => {
   const now = new Date(2026, 4, 12, 14, 3, 12).getTime();
-  expect(clock(now - 1_000, now)).toBe('14:03:11');
-  expect(clock(now - 3 * 86_400_000, now)).toBe('2026-05-09 14:03');
+  expect(formatRecentTime(now - 1_000, now)).toBe('14:03:11');
+  expect(formatRecentTime(now - 3 * 86_400_000, now)).toBe('2026-05-09 14:03');
 });
 
 it('draws only 0 with the lowest bar, and nothing for an unknown value', () => {

@@ -2,15 +2,13 @@ import { shortText } from '../../inspect/preview.ts';
 import { formatZonedTime } from '../../inspect/time-text.ts';
 import { assertNever } from '../../lib/assert.ts';
 import { counted } from '../../lib/counted.ts';
+import { formatBytes, formatDuration } from '../../lib/format.ts';
 import { harmlessLine } from '../../lib/terminal-escape.ts';
 import type { BackupContents, Moment } from '../../operate/backup/contents.ts';
 import type { BackupEvent } from '../../operate/backup/events.ts';
 import type { KeyDifference } from '../../operate/backup/restore-keys.ts';
 import type { BackupVerdict } from '../../operate/backup/verify.ts';
-import { timeWords } from '../../operate/health/format-amounts.ts';
-import { formatExactDuration } from '../duration.ts';
 import { valueText } from '../log/change-lines.ts';
-import { bytesText } from '../log/stats-lines.ts';
 import { type Column, renderTable } from '../table.ts';
 
 const COLUMNS: readonly Column[] = [
@@ -35,11 +33,11 @@ export function eventText(event: BackupEvent): string {
     case 'gap':
       return `Indexes ${event.from} to ${event.to} are missing: the backup could not be continued entry by entry.`;
     case 'keeping':
-      return `Keeping ${formatExactDuration(event.keepMs)} of history. Anything older will be deleted.`;
+      return `Keeping ${formatDuration(event.keepMs, 'exact')} of history. Anything older will be deleted.`;
     case 'deleted':
-      return `Deleted the history before index ${event.index} of ${formatZonedTime(event.timeMs)}: ${counted(event.files, 'file')}, ${bytesText(event.bytes)}. Everything later is kept.`;
+      return `Deleted the history before index ${event.index} of ${formatZonedTime(event.timeMs)}: ${counted(event.files, 'file')}, ${formatBytes(event.bytes, 'binary')}. Everything later is kept.`;
     case 'kept':
-      return `Keeping the history before index ${event.index} until both clocks call it old: ${timeWords(event.fileAgeMs)} by the file's time, ${timeWords(event.entryAgeMs)} by the cluster's clock.`;
+      return `Keeping the history before index ${event.index} until both clocks call it old: ${formatDuration(event.fileAgeMs)} by the file's time, ${formatDuration(event.entryAgeMs)} by the cluster's clock.`;
     case 'damaged':
       return `The last state cannot be restored, so a new snapshot is needed: ${harmlessLine(event.reason)}`;
     case 'snapshot-failed':
@@ -68,7 +66,7 @@ export function contentsText({
       ? [row, ['MISSING', when(to), when(next), String(to.index + 1), String(next.index - 1)]]
       : [row];
   });
-  const summary = `Cluster ${harmlessLine(clusterId)}: ${counted(files, 'file')} with ${counted(snapshots.length, 'snapshot')}, ${bytesText(bytes)}.`;
+  const summary = `Cluster ${harmlessLine(clusterId)}: ${counted(files, 'file')} with ${counted(snapshots.length, 'snapshot')}, ${formatBytes(bytes, 'binary')}.`;
   return `${renderTable(COLUMNS, rows)}\n${summary}`;
 }
 

@@ -3,6 +3,7 @@ import { PREVIEW_CHARACTERS_MAX, shortText } from '../../inspect/preview.ts';
 import type { GroupStats, KeyStats, LogStats, PrefixStats } from '../../inspect/stats.ts';
 import type { Tally } from '../../inspect/tally.ts';
 import { counted, nounFor } from '../../lib/counted.ts';
+import { formatBytes } from '../../lib/format.ts';
 import { shellWord } from '../../lib/shell-word.ts';
 import { sum } from '../../lib/sum.ts';
 import { harmlessLine } from '../../lib/terminal-escape.ts';
@@ -33,7 +34,7 @@ export function statsLines(stats: LogStats, columns?: number): string {
       ? ''
       : `\n${counted(problems, 'damaged range')}: ${withProgramName(`raft log verify ${shellWord(log)}`)}`;
   return [
-    `${log}: ${counted(entries, 'entry', 'entries')}, ${bytesText(bytes)} in ${files}${range}${damage}`,
+    `${log}: ${counted(entries, 'entry', 'entries')}, ${formatBytes(bytes, 'binary')} in ${files}${range}${damage}`,
     chart(
       'by kind',
       stats.kinds.map((kind) => ({ label: kind.kind, ...kind })),
@@ -94,15 +95,15 @@ function keysLines(
   const limit =
     keyBytesMissedMax === 0
       ? ''
-      : ` (at least: up to ${bytesText(keyBytesMissedMax)} of each are not counted)`;
+      : ` (at least: up to ${formatBytes(keyBytesMissedMax, 'binary')} of each are not counted)`;
   const shown = keys.slice(0, SHOWN_KEYS_MAX).map((key) => ({ ...key, label: harmlessLine(key.key) }));
   const width = Math.max(...shown.map(({ label }) => label.length));
   const counts = Math.max(...shown.map(({ entries }) => String(entries).length));
   const lines = shown.map(({ label, entries, bytes, firstValueBytes, lastValueBytes }) => {
     const writes = `${String(entries).padStart(counts)} ${nounFor(entries, 'write').padEnd('writes'.length)}`;
-    const [first, last] = [firstValueBytes, lastValueBytes].map((value) => bytesText(value ?? 0));
+    const [first, last] = [firstValueBytes, lastValueBytes].map((value) => formatBytes(value ?? 0, 'binary'));
     const value = firstValueBytes === null ? '' : `  value ${first === last ? first : `${first} -> ${last}`}`;
-    return `  ${label.padEnd(width)}  ${writes}  ${bytesText(bytes).padStart(9)}${value}`;
+    return `  ${label.padEnd(width)}  ${writes}  ${formatBytes(bytes, 'binary').padStart(9)}${value}`;
   });
   return [`${title}${limit}`, ...lines].join('\n');
 }
@@ -112,7 +113,7 @@ export function spaceLines({ file, isExact, parts }: SpaceReport): string {
   const shown = parts.filter(({ bytes }) => bytes > 0);
   const width = Math.max(...shown.map(({ name }) => factName(name).length));
   const lines = shown.map(({ name, bytes, freedBy = '' }) =>
-    `  ${factName(name).padEnd(width)}  ${bytesText(bytes).padStart(9)}  ${freedBy}`.trimEnd(),
+    `  ${factName(name).padEnd(width)}  ${formatBytes(bytes, 'binary').padStart(9)}  ${freedBy}`.trimEnd(),
   );
   return [`space of ${file}${isExact ? '' : ', about: it is being written to, or damaged'}`, ...lines].join(
     '\n',
@@ -131,7 +132,7 @@ function chart(title: string, bars: readonly Bar[]): string {
   const lines = shown.map(({ label, entries, bytes, note }) => {
     const share = `${Math.round((100 * bytes) / total)}%`.padStart(4);
     const noun = nounFor(entries, 'entry', 'entries').padEnd(nounWidth);
-    const numbers = `${String(entries).padStart(counts)} ${noun}  ${bytesText(bytes).padStart(9)} ${share}`;
+    const numbers = `${String(entries).padStart(counts)} ${noun}  ${formatBytes(bytes, 'binary').padStart(9)} ${share}`;
     return `  ${label.padEnd(width)}  ${numbers}  ${bar(bytes / largest)}${note === undefined ? '' : `  ${note}`}`.trimEnd();
   });
   const left = bars.length - shown.length;
@@ -154,17 +155,4 @@ function largestLines({ largest }: LogStats, columns: number | undefined): strin
 function bar(share: number): string {
   const eighths = Math.max(1, Math.round(share * BAR_CHARACTERS * 8));
   return ('█'.repeat(Math.floor(eighths / 8)) + (EIGHTHS[eighths % 8] ?? '')).padEnd(BAR_CHARACTERS);
-}
-
-/** A number of bytes in the largest unit that leaves it at 1 or more. */
-export function bytesText(bytes: number): string {
-  const units = ['KiB', 'MiB', 'GiB', 'TiB'];
-  let value = bytes;
-  let unit = 'B';
-  for (const next of units) {
-    if (value < 1024) break;
-    value /= 1024;
-    unit = next;
-  }
-  return unit === 'B' ? `${bytes} B` : `${value.toFixed(1)} ${unit}`;
 }

@@ -1,6 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { localZone } from '../../files/time-zone.ts';
 import { formatZonedTime, localTime, utcTime } from '../../inspect/time-text.ts';
+import { DAY_MS } from '../../lib/time.ts';
 import { durationMs } from '../duration.ts';
 import { usage } from '../values.ts';
 import { inIsoOrder } from './written-date.ts';
@@ -14,8 +15,6 @@ const UNIX_TIME = /^@?(\d{10})(?:\.(\d+)|(\d{3}|\d{6}|\d{9}))?$/;
 
 /** The name of a time zone other than UTC. CST is one in America, in China and in Cuba. */
 const ZONE_NAME = /:\d\d(?:[.,]\d+)? (?!UTC|GMT|AM|PM)([A-Z]{2,5})(?: \d{4})?$/;
-
-const DAY_MS = 86_400_000;
 
 const USE_OFFSET = 'Use an offset, such as +01:00, or UTC.';
 

@@ -1,8 +1,8 @@
 import { localTime } from '../../inspect/time-text.ts';
+import { DAY_MS } from '../../lib/time.ts';
 import { usage } from '../values.ts';
 
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
-const DAY_MS = 86_400_000;
 
 /** `21/Dec/2026:08:00:12 +0000` in logs of web servers, `Mon, 21 Dec 2026 08:00:12 GMT` in mail and HTTP. */
 const DAY_FIRST = /^\[?(?:[A-Z][a-z]{2}, )?(\d{1,2})([ /-])([A-Z][a-z]{2})\2(\d{4})(?:[ :]([^\]]+))?\]?$/;

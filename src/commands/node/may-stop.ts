@@ -5,7 +5,7 @@ import { findCluster } from '../../cli/find-cluster.ts';
 import { leaseTime, longTime, serverFlags } from '../../cli/flags.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
-import { timeWords } from '../../operate/health/format-amounts.ts';
+import { formatDuration } from '../../lib/format.ts';
 import { mayStop, releaseStop } from '../../operate/may-stop.ts';
 
 export class NodeMayStop extends BaseCommand {
@@ -66,7 +66,7 @@ A reservation ends when the node has started again and caught up, or its time is
     const reserved =
       flags.reserve === undefined
         ? ''
-        : ` It is reserved for ${timeWords(flags.reserve)}, or until it is back.`;
+        : ` It is reserved for ${formatDuration(flags.reserve)}, or until it is back.`;
     this.printResult(permit, () => lineFor(`${permit.name} may stop: the others are a majority.${reserved}`));
   }
 }

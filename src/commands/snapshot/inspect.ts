@@ -1,9 +1,9 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { bytesText } from '../../cli/log/stats-lines.ts';
 import { momentFlags, requireState, snapshotArgument } from '../../cli/snapshot-argument.ts';
 import { renderTable } from '../../cli/table.ts';
 import { type SnapshotStats, snapshotStats } from '../../inspect/snapshot-stats.ts';
 import { counted } from '../../lib/counted.ts';
+import { formatBytes } from '../../lib/format.ts';
 
 export class SnapshotInspect extends BaseCommand {
   static override summary = 'Check a snapshot and show its content.';
@@ -32,10 +32,10 @@ function statsText(
   const groups = prefixes.map(({ name, entries, bytes: ofGroup }) => [
     name === null ? '(others)' : name || '(none)',
     String(entries),
-    bytesText(ofGroup),
+    formatBytes(ofGroup, 'binary'),
   ]);
   return [
-    `${file}: ok, ${state} in ${bytesText(bytes)}`,
+    `${file}: ok, ${state} in ${formatBytes(bytes, 'binary')}`,
     `The state after index ${index} (term ${term}) of cluster ${clusterId}`,
     ...(time === null ? [] : [`Latest time in its log: ${time}`]),
     `Members: ${members.map(({ id, url }) => (url === null ? id : `${id}=${url}`)).join(', ')}`,

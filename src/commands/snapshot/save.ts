@@ -3,7 +3,6 @@ import * as Args from '@oclif/core/args';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags.ts';
-import { bytesText } from '../../cli/log/stats-lines.ts';
 import { writeNewFile } from '../../cli/new-file.ts';
 import { prose } from '../../cli/prose.ts';
 import { refuseTerminal } from '../../cli/standard-streams.ts';
@@ -12,6 +11,7 @@ import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
 import { inspectSnapshot } from '../../inspect/snapshot-file.ts';
 import { present } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { formatBytes } from '../../lib/format.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { readerOf } from '../../logfmt/read-stream.ts';
 import { checkSnapshot } from '../../logfmt/snapshot.ts';
@@ -56,7 +56,7 @@ writes continue meanwhile. The command checks the file before it reports success
     const { clusterId, index, term } = present(info, 'what was checked');
     this.printResult(
       { file: args.file, clusterId, index, term, bytes },
-      () => `${args.file} has the state after index ${index}: ${bytesText(bytes)}.`,
+      () => `${args.file} has the state after index ${index}: ${formatBytes(bytes, 'binary')}.`,
     );
   }
 

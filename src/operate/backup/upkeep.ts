@@ -2,10 +2,9 @@ import { rm, stat } from 'node:fs/promises';
 import { concatBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { sum } from '../../lib/sum.ts';
+import { HOUR_MS } from '../../lib/time.ts';
 import { type Backup, type EntriesFile, readBackup, spanFrom, spansOf } from './directory.ts';
 import { catchLoss, type Entries, readEntries, writeEntries } from './files.ts';
-
-const HOUR_MS = 3_600_000;
 
 /** A file that another one replaces stays this long. So a copy of the directory that takes less time has one of them. */
 const REPLACED_MS = HOUR_MS;

@@ -1,5 +1,6 @@
 import { voterSets } from '../../api/leadership.ts';
 import type { MemberStatus, NodeReport } from '../../api/schema.ts';
+import { MINUTE_MS } from '../../lib/time.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
 import {
   describeFailure,
@@ -20,7 +21,6 @@ import { hasJustBegun } from './write-quorum.ts';
 
 /** This many leaders in a minute are reported as a problem. */
 const ELECTIONS_A_MINUTE = 5;
-const MINUTE_MS = 60_000;
 
 /** A node that gets entries of a leader can confirm them within this time. */
 const UNHEARD_MS = 3_000;

@@ -1,9 +1,8 @@
 import { counted } from '../../lib/counted.ts';
+import { DAY_MS } from '../../lib/time.ts';
 import { expiresSoon } from '../../tls/validity.ts';
 import { type Finding, names } from './finding.ts';
 import { isRunning, type Observation } from './observation.ts';
-
-const DAY_MS = 86_400_000;
 
 /** Certificates of nodes that expire soon. They are one problem, because one command renews them all. */
 export function expiringCertificates({ nodes }: Observation): readonly Finding[] {

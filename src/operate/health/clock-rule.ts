@@ -1,6 +1,7 @@
+import { formatDuration } from '../../lib/format.ts';
+import { DAY_MS, MINUTE_MS } from '../../lib/time.ts';
 import { type ClockReading, leastDifferenceMs } from './clock-reading.ts';
 import { type Finding, findDenial, names, type Suggestion } from './finding.ts';
-import { timeWords } from './format-amounts.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 
 /** Clocks that are synchronized differ by a few milliseconds. */
@@ -20,9 +21,6 @@ export function differentClocks({ nodes }: Pick<Observation, 'nodes'>): readonly
   const message = `${isClear ? fromTheOthers(odd, most) : fromEachOther(timed)}. Certificates, tokens and the times in logs depend on it.`;
   return [{ code: 'clock-differs', nodes: affected, message, next: [look(affected)] }];
 }
-
-const MINUTE_MS = 60_000;
-const DAY_MS = 86_400_000;
 
 /** Nodes that refuse a certificate by its dates, although it is valid by the clock of this machine. */
 export function clocksFarOff({ atMs, nodes }: Observation): readonly Finding[] {
@@ -49,13 +47,13 @@ function fromTheOthers(odd: readonly Timed[], [right]: readonly Timed[]): string
   const [first = 0] = aheadMs;
   if (aheadMs.length > 1) return `The clocks of ${names(odd)} differ from those of the other nodes`;
   const where = first > 0 ? 'ahead of' : 'behind';
-  return `The clock of ${names(odd)} is ${timeWords(Math.abs(first))} ${where} those of the other nodes`;
+  return `The clock of ${names(odd)} is ${formatDuration(Math.abs(first))} ${where} those of the other nodes`;
 }
 
 function fromEachOther(timed: readonly Timed[]): string {
   const aheadMs = timed.map(({ clock }) => clock.aheadMs);
   const upTo = timed.length > 2 ? 'up to ' : '';
-  return `The clocks of ${names(timed)} differ by ${upTo}${timeWords(Math.max(...aheadMs) - Math.min(...aheadMs))}`;
+  return `The clocks of ${names(timed)} differ by ${upTo}${formatDuration(Math.max(...aheadMs) - Math.min(...aheadMs))}`;
 }
 
 function look(nodes: readonly ObservedNode[]): Suggestion {

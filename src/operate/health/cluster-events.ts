@@ -1,5 +1,5 @@
+import { formatDuration } from '../../lib/format.ts';
 import type { ServiceEvent } from '../../raft/stats.ts';
-import { exactTime } from './format-amounts.ts';
 import type { ObservedNode } from './observation.ts';
 import type { ClusterEvent } from './overview.ts';
 
@@ -108,7 +108,7 @@ function describe(event: ServiceEvent, nameOf: (id: string) => string): string |
       return 'was removed from the cluster';
     case 'slow':
       return event.what === 'disk'
-        ? `a write to disk took ${exactTime(event.tookMs)}`
-        : `the process did not run for ${exactTime(event.tookMs)}`;
+        ? `a write to disk took ${formatDuration(event.tookMs, 'precise')}`
+        : `the process did not run for ${formatDuration(event.tookMs, 'precise')}`;
   }
 }

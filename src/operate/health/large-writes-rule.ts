@@ -1,5 +1,5 @@
+import { formatBytes } from '../../lib/format.ts';
 import { type Finding, names, type Suggestion } from './finding.ts';
-import { sizeWords } from './format-amounts.ts';
 import { isRunning, type Observation } from './observation.ts';
 import { slowWrites } from './slow-writes.ts';
 
@@ -13,8 +13,8 @@ export function largeWrites({ nodes }: Observation): readonly Finding[] {
   if (first === undefined) return [];
   const all = affected.map(({ node }) => node);
   const message =
-    `Large commands slow down writes: they average ${sizeWords(first.commandBytes)}, and ${names(all)} ` +
-    `${all.length === 1 ? 'writes' : 'write'} ${sizeWords(first.writeBytes)} at a time, which takes ${first.tookMs} ms.`;
+    `Large commands slow down writes: they average ${formatBytes(first.commandBytes)}, and ${names(all)} ` +
+    `${all.length === 1 ? 'writes' : 'write'} ${formatBytes(first.writeBytes)} at a time, which takes ${first.tookMs} ms.`;
   const next: Suggestion = {
     local: `log stats ${first.node.name}   # lists the largest commands`,
     else: `raft log stats DIR   # on the machine of ${first.node.name}: lists the largest commands`,

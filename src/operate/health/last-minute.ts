@@ -1,9 +1,8 @@
+import { SECOND_MS } from '../../lib/time.ts';
 import type { History } from '../../raft/stats.ts';
 import { leaderships } from './leaderships.ts';
 import { isRunning, type ObservedNode } from './observation.ts';
 import type { ClusterOverview } from './overview.ts';
-
-const SECOND_MS = 1_000;
 
 /**
  * What the nodes remember of the last minute. Several may have led. One that has ended since then has taken its numbers with

@@ -1,7 +1,7 @@
 import { counted } from '../../lib/counted.ts';
+import { formatDuration } from '../../lib/format.ts';
 import { tryConnection } from './availability-rules.ts';
 import { type Finding, names } from './finding.ts';
-import { timeWords } from './format-amounts.ts';
 import { isRunning, type Observation, type ObservedNode } from './observation.ts';
 import { isBusy, isLate, MANY_PROPOSALS } from './process-load.ts';
 import { STARTED_MS, STUCK_WRITE_MS, slowWrites } from './slow-writes.ts';
@@ -54,7 +54,7 @@ export function slowDisks(observation: Observation): readonly Finding[] {
     const isLate = (stats.latencies.loopDelay.recent.p99Ms ?? 0) >= LATE_MS;
     const isWaiting = stats.writingForMs >= STUCK_WRITE_MS;
     const how = isWaiting
-      ? `has not finished a write for ${timeWords(stats.writingForMs)}: it is very slow, or hangs`
+      ? `has not finished a write for ${formatDuration(stats.writingForMs)}: it is very slow, or hangs`
       : `is slow: a write takes ${slow.tookMs} ms`;
     const message = isLate
       ? `A write of ${whose} takes ${slow.tookMs} ms: its disk is slow, or it gets too little processor time.`

@@ -1,6 +1,6 @@
+import { formatDuration } from '../../lib/format.ts';
 import type { Restarts } from '../../raft/stats.ts';
 import { describeFailure, type Finding, restartSuggestions, type Suggestion } from './finding.ts';
-import { timeWords } from './format-amounts.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 
 /** An operator may restart a node twice. */
@@ -61,7 +61,7 @@ function findingsFor(
   const unsteady = nodesRestartingOften(observation).filter(({ node }) => isWanted(node));
   return unsteady.map(({ node, count, withinMs }) => {
     const error = observation.lastErrors.get(node.id ?? '');
-    const often = `has restarted ${count} times in the last ${timeWords(withinMs)}`;
+    const often = `has restarted ${count} times in the last ${formatDuration(withinMs)}`;
     const message =
       node.report === null
         ? `${node.name} ${describeFailure([node])}. It ${often}.`

@@ -1,4 +1,4 @@
-import { timeWords } from '../health/format-amounts.ts';
+import { formatDuration } from '../../lib/format.ts';
 import type { Failure } from './failures.ts';
 import { type Interruptions, overlaps, type Span } from './interruptions.ts';
 import { type Reign, SHORT_MS } from './reigns.ts';
@@ -78,5 +78,5 @@ export function listed(names: readonly string[]): string {
 
 /** A time in a sentence, with one decimal below ten seconds. */
 export function exactWords(ms: number): string {
-  return ms < 9_950 ? `${(ms / 1_000).toFixed(1)} s` : timeWords(ms);
+  return ms < 9_950 ? `${(ms / 1_000).toFixed(1)} s` : formatDuration(ms);
 }

@@ -1,5 +1,6 @@
 import { field } from '../../http/json.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { SECOND_MS } from '../../lib/time.ts';
 import { EVENTS_MAX } from '../health/cluster-events.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { changed, changeOf, type Json } from './change.ts';
@@ -16,8 +17,6 @@ export interface RecordingHeader {
 
 const FORMAT = 'raft-recording';
 const FORMAT_VERSION = 1;
-
-const SECOND_MS = 1_000;
 
 const HISTORY_SECONDS = 60;
 

@@ -1,5 +1,5 @@
 import { counted } from '../../lib/counted.ts';
-import { timeWords } from '../health/format-amounts.ts';
+import { formatDuration } from '../../lib/format.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import type { Lane } from '../timeline/timeline.ts';
 import { exactWords } from './failure-words.ts';
@@ -10,7 +10,7 @@ import { reignsIn } from './reigns.ts';
 export function headlineOf(lanes: readonly Lane[], overviews: readonly ClusterOverview[]): string {
   const { refused, unknown } = interruptionsIn(lanes, overviews);
   const endMs = overviews.at(-1)?.atMs ?? 0;
-  const span = timeWords(endMs - (overviews[0]?.atMs ?? 0));
+  const span = formatDuration(endMs - (overviews[0]?.atMs ?? 0));
   const lengths = refused.map(lengthOf);
   const longest = Math.max(0, ...lengths);
   const total = sum(lengths);

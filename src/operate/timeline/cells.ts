@@ -1,3 +1,4 @@
+import { SECOND_MS } from '../../lib/time.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import type { Phase } from './phase.ts';
 import type { Step } from './steps.ts';
@@ -65,7 +66,6 @@ export function phaseCells(periods: readonly Period[], grid: Grid): readonly (Ph
   return cells;
 }
 
-const SECOND_MS = 1_000;
 const SECONDS = 60;
 
 /** One value for each of the last 60 seconds. */

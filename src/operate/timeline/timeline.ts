@@ -1,3 +1,4 @@
+import { SECOND_MS } from '../../lib/time.ts';
 import type { ClusterOverview, NodeOverview } from '../health/overview.ts';
 import { isAnswering, type Period, phaseOf, phaseSince } from './phase.ts';
 import { recalled } from './recalled.ts';
@@ -23,7 +24,6 @@ const PERIODS_MAX = 5_000;
 /** A node that is down after a shorter silence was down from its beginning. */
 export const SILENT_END_MS = 3_000;
 
-const SECOND_MS = 1_000;
 const RESTORED_MS = 10_000;
 
 /** A commit index, and when a node told it. */

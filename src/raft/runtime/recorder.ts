@@ -1,3 +1,4 @@
+import { SECOND_MS } from '../../lib/time.ts';
 import type { CoreEvent, Persist } from '../core/effects.ts';
 import type { CoreState, PeerProgress } from '../core/state.ts';
 import type { LogIndex, NodeId } from '../model/brands.ts';
@@ -13,8 +14,6 @@ import type {
 import { EventHistory } from './event-history.ts';
 import { HISTORY_SECONDS, Histogram, RECENT_SECONDS } from './histogram.ts';
 import { PeerStarts } from './peer-starts.ts';
-
-const SECOND_MS = 1_000;
 
 /** The number of log positions that are kept to date the entries that a peer lacks: one for each second with writes. */
 const LOG_ENDS_MAX = 3_600;

@@ -1,6 +1,5 @@
 import { strictTextOf } from '../../lib/bytes.ts';
 import { counted } from '../../lib/counted.ts';
-import { isoTime } from '../../lib/wall-time.ts';
 import { Message } from '../../logfmt/protobuf.ts';
 
 /**
@@ -166,7 +165,7 @@ function addBytes(leaves: Map<string, string>, bytes: Uint8Array, { type, path, 
   const text = printable(bytes);
   if (type === 'Time') {
     const time = timeIn(message);
-    if (time !== undefined) leaves.set(path, isoTime(time));
+    if (time !== undefined) leaves.set(path, new Date(time).toISOString());
   } else if (type === 'Map' || type === 'Quantities') {
     const value = type === 'Map' ? message?.bytes(2) : message?.message(2)?.bytes(1);
     leaves.set(

@@ -1,3 +1,4 @@
+import { SECOND_MS } from '../../../lib/time.ts';
 import type { ClusterOverview } from '../../health/overview.ts';
 import type { Phase } from '../../timeline/phase.ts';
 import type { Step } from '../../timeline/steps.ts';
@@ -93,7 +94,6 @@ export function pageDataOf(header: RecordingHeader, overviews: readonly ClusterO
   };
 }
 
-const SECOND_MS = 1_000;
 const PROBLEMS_MAX = 3;
 
 /** The first problems. */

@@ -1,4 +1,5 @@
 import { counted } from '../../../lib/counted.ts';
+import { DAY_MS } from '../../../lib/time.ts';
 import { differentClocks } from '../../../operate/health/clock-rule.ts';
 import { type Finding, names } from '../../../operate/health/finding.ts';
 import type { Problem } from '../../../operate/health/overview.ts';
@@ -27,8 +28,6 @@ import {
   slowDisks,
   slowNetwork,
 } from './speed-rules.ts';
-
-const DAY_MS = 86_400_000;
 
 const WARNING_MS = 30 * DAY_MS;
 

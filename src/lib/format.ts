@@ -1,0 +1,110 @@
+/** Formats durations, sizes and counts for people. A null amount is unknown, and is shown as `UNKNOWN`. */
+import { counted } from './counted.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from './time.ts';
+
+/** The placeholder for an unknown value. */
+export const UNKNOWN = '-';
+
+const DURATION_STYLES = {
+  sentence: formatSentenceDuration,
+  precise: formatPreciseDuration,
+  exact: formatExactDuration,
+  compact: formatCompactDuration,
+};
+
+/**
+ * Formats a duration in one of these styles:
+ * - `sentence`: in the largest unit that fits twice: `90 s`, `5 minutes`, `36 hours`.
+ * - `precise`: like `sentence`, but short durations are precise enough to compare: `740 ms`, `1.4 s`, `14 s`.
+ * - `exact`: spelled out without rounding: `1 hour 30 minutes`.
+ * - `compact`: at most six characters, for tables: `0.8 ms`, `340 ms`, `1.2 s`, `4 min`.
+ */
+export function formatDuration(ms: number | null, style: keyof typeof DURATION_STYLES = 'sentence'): string {
+  return ms === null ? UNKNOWN : DURATION_STYLES[style](ms);
+}
+
+const BYTES_STYLES = {
+  sentence: formatSentenceBytes,
+  binary: formatBinaryBytes,
+  compact: formatCompactBytes,
+};
+
+/**
+ * Formats a size in one of these styles:
+ * - `sentence`: in kB or MB: `500 kB`, `1.5 MB`.
+ * - `binary`: in the largest power of 1024 that fits: `512 B`, `1.5 MiB`.
+ * - `compact`: at most six characters, for tables: `812 kB`, `1.2 GB`.
+ */
+export function formatBytes(bytes: number | null, style: keyof typeof BYTES_STYLES = 'sentence'): string {
+  return bytes === null ? UNKNOWN : BYTES_STYLES[style](bytes);
+}
+
+/** Formats a share, where 1 is `100%`. */
+export function formatPercent(share: number | null): string {
+  return share === null ? UNKNOWN : `${Math.round(share * 100)}%`;
+}
+
+/** Formats a count with thousands separators, or a large count in thousands or millions: `1,204`, `230k`. */
+export function formatCount(count: number | null): string {
+  if (count === null) return UNKNOWN;
+  const rounded = Math.round(count);
+  if (rounded < 100_000) return rounded.toLocaleString('en');
+  return rounded < 10_000_000 ? `${Math.floor(rounded / 1_000)}k` : `${Math.floor(rounded / 1_000_000)}M`;
+}
+
+const LONG_UNITS = [
+  ['day', DAY_MS],
+  ['hour', HOUR_MS],
+  ['minute', MINUTE_MS],
+] as const;
+
+function formatSentenceDuration(ms: number): string {
+  for (const [name, unitMs] of LONG_UNITS)
+    if (ms >= 2 * unitMs) return counted(Math.round(ms / unitMs), name);
+  return `${Math.round(ms / SECOND_MS)} s`;
+}
+
+function formatPreciseDuration(ms: number): string {
+  if (ms < SECOND_MS) return `${Math.round(ms)} ms`;
+  return ms < 9_950 ? `${(ms / SECOND_MS).toFixed(1)} s` : formatSentenceDuration(ms);
+}
+
+function formatExactDuration(ms: number): string {
+  const parts: string[] = [];
+  let restMs = ms;
+  for (const [name, unitMs] of [...LONG_UNITS, ['second', SECOND_MS], ['millisecond', 1]] as const) {
+    if (restMs < unitMs) continue;
+    parts.push(counted(Math.floor(restMs / unitMs), name));
+    restMs %= unitMs;
+  }
+  return parts.join(' ');
+}
+
+function formatCompactDuration(ms: number): string {
+  if (Math.round(ms) < SECOND_MS) return `${formatShortNumber(ms)} ms`;
+  if (ms < MINUTE_MS) return `${formatShortNumber(ms / SECOND_MS)} s`;
+  if (ms < HOUR_MS) return `${Math.floor(ms / MINUTE_MS)} min`;
+  return ms < 2 * DAY_MS ? `${Math.floor(ms / HOUR_MS)} h` : `${Math.floor(ms / DAY_MS)} d`;
+}
+
+function formatSentenceBytes(bytes: number): string {
+  return bytes < 1e6 ? `${Math.round(bytes / 1e3)} kB` : `${(bytes / 1e6).toFixed(1)} MB`;
+}
+
+function formatBinaryBytes(bytes: number): string {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+  const power = units.findLastIndex((_, exponent) => bytes >= 1024 ** exponent);
+  return power < 1 ? `${bytes} B` : `${(bytes / 1024 ** power).toFixed(1)} ${units[power]}`;
+}
+
+function formatCompactBytes(bytes: number): string {
+  const units = ['B', 'kB', 'MB', 'GB', 'TB'];
+  const power = Math.min(units.length - 1, Math.floor(Math.log10(Math.max(1, bytes) * 1.0005) / 3));
+  return `${formatShortNumber(bytes / 1000 ** power)} ${units[power]}`;
+}
+
+/** Keeps one decimal for a number below 10, unless that decimal is 0. */
+function formatShortNumber(value: number): string {
+  const short = value < 9.95 ? value.toFixed(1) : value.toFixed(0);
+  return short.replace(/\.0$/, '');
+}
