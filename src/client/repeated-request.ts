@@ -1,4 +1,4 @@
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep } from '../lib/sys/sleep.ts';
 
 interface PollTarget<T> {
   last: T;
@@ -31,7 +31,7 @@ export class Poller<T> {
     if (requests.length === 0) return;
     const responses = requests.map((request) => this.#sendIfDue(request, sinceMs));
     const waiting = new AbortController();
-    const timeUp = delay(waitMs, undefined, { signal: waiting.signal }).catch(() => {});
+    const timeUp = sleep(waitMs, waiting.signal);
     try {
       await Promise.race([Promise.all(responses), timeUp]);
     } finally {

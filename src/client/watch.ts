@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { WatchEvent, WatchLine } from '../api/schema.ts';
 import type { Agents } from '../http/agents.ts';
 import { errorIn } from '../http/error-body.ts';
@@ -8,6 +7,7 @@ import { present } from '../lib/assert.ts';
 import { utf8 } from '../lib/bytes.ts';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { WATCH_HEARTBEAT_MS, WATCH_SILENCE_MS, WATCH_STALE_MS } from '../lib/limits.ts';
+import { sleep } from '../lib/sys/sleep.ts';
 import { giveUpError } from './deadline.ts';
 import { openStream, type StreamResponse } from './line-stream.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
@@ -256,7 +256,7 @@ class ClusterWatch {
     this.#throwIfFinal(pauseMs);
     this.#failures.length = 0;
     // An abort ends the pause, and the caller sees it.
-    await sleep(pauseMs, undefined, { signal: this.#signal }).catch(() => {});
+    await sleep(pauseMs, this.#signal);
   }
 
   /** The leader that the error names, if the watch needs one and has not tried it in this round. */

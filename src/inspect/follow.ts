@@ -1,4 +1,4 @@
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep } from '../lib/sys/sleep.ts';
 import type { LogLocation } from './locate.ts';
 import type { FollowEvent } from './own-follower.ts';
 import { sourceOf } from './source-of.ts';
@@ -29,12 +29,6 @@ export async function* followLog(
       if (isOver()) return;
       yield event;
     }
-    await pause(pollMs, signal);
+    await sleep(pollMs, signal);
   }
-}
-
-/** Waits for some milliseconds, or until the signal. */
-export async function pause(delayMs: number, signal?: AbortSignal): Promise<void> {
-  // A timer fails only if it is aborted.
-  await delay(delayMs, undefined, signal === undefined ? {} : { signal }).catch(() => {});
 }

@@ -6,6 +6,7 @@ import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import type { Logger } from '../lib/logger.ts';
 import { shellWord, writtenTlsFlag } from '../lib/shell-word.ts';
+import { sleep } from '../lib/sys/sleep.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { MembershipRequest, MembershipResult } from '../raft/service.ts';
 import type { Credentials } from '../tls/credentials.ts';
@@ -58,7 +59,7 @@ export async function findClusterId(
             suggestions: ['Check the addresses, and that the nodes are running.'],
           })
         );
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+      await sleep(RETRY_MS);
     }
   } finally {
     client.close();
@@ -102,7 +103,7 @@ async function untilDecided(attempts: JoinAttempts, context: JoinContext): Promi
         context.logger.warn(`${error.message} This node keeps trying to join.`);
         isTold = true;
       }
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+      await sleep(RETRY_MS);
       // The node may have learnt of its removal meanwhile, and stopped.
       if (context.isOver()) throw error;
     }

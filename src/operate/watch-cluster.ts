@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { NodeProbe } from '../client/node-probe.ts';
 import { Poller } from '../client/repeated-request.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import type { KnownNode } from '../lib/find-node.ts';
 import { shellWord } from '../lib/shell-word.ts';
+import { sleep } from '../lib/sys/sleep.ts';
 import type { FoundCluster, Watcher } from './cluster-view.ts';
 import { buildOverview } from './health/build-overview.ts';
 import { clockReading } from './health/clock-reading.ts';
@@ -85,7 +85,7 @@ export async function* watchCluster(options: WatchClusterOptions): AsyncGenerato
       // Nodes take what they remember with them when they die.
       yield { ...overview, problems, history: lastMinuteOf(timeline, overview) };
       const restMs = Math.max(0, intervalMs - (performance.now() - beganMs));
-      await delay(restMs, undefined, { signal }).catch(() => {});
+      await sleep(restMs, signal);
     }
   } finally {
     watcher.close();

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type FoundTime, findTime } from '../inspect/find-time.ts';
-import { pause } from '../inspect/follow.ts';
 import type { LogLocation } from '../inspect/locate.ts';
 import type { Indexer, IndexOptions } from '../inspect/log-indexer.ts';
 import { findRow } from '../inspect/search.ts';
 import type { SelectionWords } from '../inspect/selection.ts';
 import { sourceOf } from '../inspect/source-of.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
+import { sleep } from '../lib/sys/sleep.ts';
 import { copiedFrom, copiedWords } from './copied.ts';
 import { copyToClipboard, terminalSize } from './full-screen.ts';
 import { reduce } from './inspector-reducer.ts';
@@ -247,7 +247,7 @@ class Inspector {
       const areKnown = areRowsKnown(this.#state);
       const found = await findTime(location, this.#filter.rows, { timeMs, fromRow }, signal);
       if (found !== undefined || areKnown || signal.aborted) return found;
-      await pause(SEARCH_PROGRESS_MS, signal);
+      await sleep(SEARCH_PROGRESS_MS, signal);
     }
   }
 }

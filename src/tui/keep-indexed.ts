@@ -1,6 +1,7 @@
-import { FOLLOW_POLL_MS, pause } from '../inspect/follow.ts';
+import { FOLLOW_POLL_MS } from '../inspect/follow.ts';
 import type { Indexer, IndexProgress } from '../inspect/log-indexer.ts';
 import { RaftError } from '../lib/errors.ts';
+import { sleep } from '../lib/sys/sleep.ts';
 import type { InspectorEvent } from './inspector-state.ts';
 
 /** The first rows are shown after this time, in milliseconds, even if the log is long. */
@@ -31,6 +32,6 @@ export async function keepIndexed(
       hasFailed = true;
       await onEvent({ type: 'failed', reason: error.message });
     }
-    await pause(pollMs, signal);
+    await sleep(pollMs, signal);
   }
 }

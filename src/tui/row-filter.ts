@@ -1,7 +1,7 @@
 import { FilteredLog } from '../inspect/filtered-log.ts';
-import { pause } from '../inspect/follow.ts';
 import type { LogIndex, LogLookup } from '../inspect/log-index.ts';
 import { RaftError } from '../lib/errors.ts';
+import { sleep } from '../lib/sys/sleep.ts';
 import type { InspectorEvent, InspectorState } from './inspector-state.ts';
 
 /** Time between two reports of what was found, in milliseconds. */
@@ -87,7 +87,7 @@ export class RowFilter {
     try {
       do {
         const found = await log.find(REPORT_MS);
-        while (isHeld() && !signal.aborted) await pause(REPORT_MS, signal);
+        while (isHeld() && !signal.aborted) await sleep(REPORT_MS, signal);
         if (signal.aborted) return;
         const above = log.add(found);
         tell({ type: 'filtered', number, above, done: log.isWhole ? undefined : log.done });

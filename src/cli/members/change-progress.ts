@@ -1,7 +1,7 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Membership } from '../../api/membership-plan.ts';
 import type { NodeStatus } from '../../api/schema.ts';
 import type { RaftClient } from '../../client/client-types.ts';
+import { sleep } from '../../lib/sys/sleep.ts';
 import { type ClusterView, nameIn } from '../../operate/cluster-view.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
 import type { LiveArea } from '../live-area.ts';
@@ -29,8 +29,7 @@ export async function followChange(
   area: LiveArea,
   signal: AbortSignal,
 ): Promise<void> {
-  const pause = () => delay(POLL_MS, undefined, { signal }).catch(() => {});
-  for (await pause(); !signal.aborted; await pause()) {
+  for (await sleep(POLL_MS, signal); !signal.aborted; await sleep(POLL_MS, signal)) {
     const options = { signal, timeoutMs: ASK_TIMEOUT_MS };
     const lines = await client
       .leader(options)

@@ -1,8 +1,9 @@
 import { RaftError } from '../../lib/errors.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
+import { sleepOnClock } from '../../lib/time.ts';
 import { heldWords, type LockHolder, type LockState } from '../../raft/model/lock.ts';
 import { type LeaseKeeper, stopwatch } from './lease-keeper.ts';
-import { isOutage, pause, RETRY_MS, type Store } from './store.ts';
+import { isOutage, RETRY_MS, type Store } from './store.ts';
 import type { Lease, Lock, LockOptions } from './types.ts';
 
 /** How long one request waits for its turn, in milliseconds. A node that hangs is not noticed before. */
@@ -88,7 +89,7 @@ export class LockRequest {
     this.#throwIfCancelled();
     const isPatient = this.#options.isPatient || this.#taken !== undefined;
     if (!isPatient || !isOutage(error) || this.#leftMs() === 0) throw error;
-    await pause(this.#store.clock, RETRY_MS, this.#cancelled);
+    await sleepOnClock(this.#store.clock, RETRY_MS, this.#cancelled);
     if (this.#leftMs() === 0) throw error;
   }
 

@@ -1,5 +1,6 @@
 import { asRaftError, RaftError } from '../../lib/errors.ts';
-import { isOutage, pause, RETRY_MS, type Store } from './store.ts';
+import { sleepOnClock } from '../../lib/time.ts';
+import { isOutage, RETRY_MS, type Store } from './store.ts';
 import type { Lease, RegisterOptions, Registration } from './types.ts';
 
 /** The pause after a refusal that somebody has to correct, in milliseconds. */
@@ -35,7 +36,7 @@ export async function keepWritten(
         return onChange?.('written');
       }
       reason = next;
-      await pause(store.clock, isOutage(next) ? RETRY_MS : REFUSED_MS, ended);
+      await sleepOnClock(store.clock, isOutage(next) ? RETRY_MS : REFUSED_MS, ended);
     }
   };
   const keeping = (async () => {
@@ -55,7 +56,7 @@ export async function keepWritten(
 async function lossOf(store: Store, key: string, lease: Lease, ended: AbortSignal): Promise<RaftError> {
   const signal = AbortSignal.any([lease.signal, ended]);
   for (;;) {
-    await pause(store.clock, lease.ttlMs / 2, signal);
+    await sleepOnClock(store.clock, lease.ttlMs / 2, signal);
     if (signal.aborted) return asRaftError(signal.reason);
     // An outage shows in the lease.
     const answer = await store.send('get', { key }, { signal }).catch(() => undefined);

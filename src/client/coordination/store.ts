@@ -51,16 +51,3 @@ export function isOutage(error: unknown): error is RaftError {
 
 /** The pause before another attempt, in milliseconds. */
 export const RETRY_MS = 200;
-
-/** Resolves after a time, or with the signal. */
-export function pause(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      cancelTimer();
-      signal.removeEventListener('abort', end);
-      resolve();
-    };
-    const cancelTimer = clock.after(signal.aborted ? 0 : ms, end);
-    signal.addEventListener('abort', end);
-  });
-}

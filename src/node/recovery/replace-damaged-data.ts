@@ -1,9 +1,9 @@
 import { readdir } from 'node:fs/promises';
-import { setTimeout as delay } from 'node:timers/promises';
 import { locateLog } from '../../inspect/locate.ts';
 import { readLog } from '../../inspect/read-log.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { sleep } from '../../lib/sys/sleep.ts';
 import type { NodeIdentity } from '../../logfmt/identity.ts';
 import { type FoundCluster, requireLeader, viewCluster } from '../../operate/cluster-view.ts';
 import { type Member, membersOf } from '../../raft/model/configuration.ts';
@@ -86,7 +86,7 @@ async function rejoin(
       if (!isTold) logger.info(`waiting for the other nodes: ${message}`);
       isTold = true;
     }
-    await delay(RETRY_MS, undefined, { signal }).catch(() => {});
+    await sleep(RETRY_MS, signal);
   }
   return null;
 }

@@ -1,9 +1,9 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { makeDirectories } from '../../files/owner.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { unwritable } from '../../lib/fs-errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { shellWord } from '../../lib/shell-word.ts';
+import { sleep } from '../../lib/sys/sleep.ts';
 import { type FoundCluster, requireLeader, viewCluster } from '../cluster-view.ts';
 import { lastIndexOf, readBackup, requireBackupOrEmpty, spanFrom } from './directory.ts';
 import type { Report } from './events.ts';
@@ -114,7 +114,7 @@ class Follower {
         report({ type: 'waiting', reason: result.message });
         this.#state = 'waiting';
       }
-      await pause(beganMs + POLL_MS - performance.now(), stop);
+      await sleep(beganMs + POLL_MS - performance.now(), stop);
     }
   }
 
@@ -129,7 +129,7 @@ class Follower {
         throw result instanceof RaftError
           ? result
           : new RaftError('unreachable', `No node has entry ${index}.`);
-      await delay(POLL_MS);
+      await sleep(POLL_MS);
     }
   }
 
@@ -162,8 +162,8 @@ class Follower {
 
   async #maintain(stop: AbortSignal): Promise<void> {
     const pauseMs = Math.min(UPKEEP_MS, (this.#options.keepMs ?? Number.POSITIVE_INFINITY) / 2);
-    while (this.#state !== 'following' && !stop.aborted) await pause(POLL_MS, stop);
-    for (; !stop.aborted; await pause(pauseMs, stop)) {
+    while (this.#state !== 'following' && !stop.aborted) await sleep(POLL_MS, stop);
+    for (; !stop.aborted; await sleep(pauseMs, stop)) {
       const replays = performance.now() - this.#readBackMs >= READ_BACK_MS;
       const outage = await this.#writer.checkCluster().catch(catchOutage);
       if (outage === undefined) await this.#upkeep({ replays });
@@ -221,8 +221,4 @@ class Follower {
     if (last < Math.max(saved, lastIndexOf(backup))) return `The file with entry ${last + 1} is missing.`;
     return replays ? (await findRestoreProblem(backup, newest, last))?.message : undefined;
   }
-}
-
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return delay(Math.max(0, ms), undefined, { signal }).catch(() => {});
 }

@@ -1,6 +1,6 @@
 import { copyFileSync, fstatSync, truncateSync } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep } from '../../lib/sys/sleep.ts';
 
 /** The size limit of a node's output file. One older file of the same size is kept beside it. */
 const OUTPUT_BYTES_MAX = 4 * 1024 * 1024;
@@ -126,6 +126,6 @@ export async function* followOutputs(
       for (const line of await reader.read()) news.push({ node, line });
     }
     yield* byTime(news);
-    if (!ended) await delay(FOLLOW_POLL_MS, undefined, { signal }).catch(() => {});
+    if (!ended) await sleep(FOLLOW_POLL_MS, signal);
   }
 }

@@ -1,4 +1,4 @@
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep } from '../../lib/sys/sleep.ts';
 import { readLock } from '../../raft/storage/lock.ts';
 import { readCluster } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
@@ -44,7 +44,7 @@ export async function supervise(
       const running = nodes.filter((_, position) => processes[position]?.state !== 'stopped');
       if (running.length === 0) return await wereStopped(last, children);
       last = running;
-      await delay(POLL_MS, undefined, { signal: stop }).catch(() => {});
+      await sleep(POLL_MS, stop);
     }
     return true;
   } finally {

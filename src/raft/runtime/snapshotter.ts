@@ -1,6 +1,7 @@
 import { asRaftError } from '../../lib/errors.ts';
 import { DISK_RESERVE_BYTES } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { sleepOnClock } from '../../lib/time.ts';
 import { isSendingSnapshot } from '../core/install-snapshot.ts';
 import type { CoreState } from '../core/state.ts';
 import type { SessionMachine } from '../machine/sessions.ts';
@@ -153,7 +154,7 @@ function pacer(clock: Clock): () => Promise<void> {
   let resumedMs = clock.nowMs();
   return async () => {
     const pauseMs = Math.min(PAUSE_RATIO * (clock.nowMs() - resumedMs), PAUSE_MS_MAX);
-    await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+    await sleepOnClock(clock, pauseMs);
     resumedMs = clock.nowMs();
   };
 }

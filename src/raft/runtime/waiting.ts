@@ -1,5 +1,6 @@
 import { RaftError } from '../../lib/errors.ts';
 import { REQUEST_TIMEOUT_MS } from '../../lib/limits.ts';
+import { sleepOnClock } from '../../lib/time.ts';
 import type { Clock } from '../ports.ts';
 import type { RequestOptions } from '../service.ts';
 
@@ -29,8 +30,7 @@ const POLL_MS = 50;
 /** Waits for a condition, but not longer than this. */
 export async function pollUntil(clock: Clock, isMet: () => boolean, timeoutMs: number): Promise<void> {
   const endMs = clock.nowMs() + timeoutMs;
-  while (!isMet() && clock.nowMs() < endMs)
-    await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
+  while (!isMet() && clock.nowMs() < endMs) await sleepOnClock(clock, POLL_MS);
 }
 
 /** The limits of a client's request, by default `timeoutMs`. */

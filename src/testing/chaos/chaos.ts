@@ -1,5 +1,4 @@
 import { randomUUID } from 'node:crypto';
-import { setTimeout as delay } from 'node:timers/promises';
 import { agreedLeader } from '../../api/leadership.ts';
 import { type Membership, membershipOf } from '../../api/membership-plan.ts';
 import { askStatuses } from '../../client/ask-statuses.ts';
@@ -8,6 +7,7 @@ import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { createPrng, nextInteger } from '../../lib/prng.ts';
+import { sleep } from '../../lib/sys/sleep.ts';
 import { changeMembers } from '../../operate/change-members.ts';
 import { foundIn, requireLeader, viewCluster } from '../../operate/cluster-view.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
@@ -156,7 +156,7 @@ export class Chaos {
   async #cause(noFaults: AbortSignal): Promise<void> {
     const { cluster, actions, note } = this.#options;
     const wait = ([min, max]: readonly [number, number]) =>
-      delay(nextInteger(this.#prng, min, max), undefined, { signal: noFaults }).catch(() => {});
+      sleep(nextInteger(this.#prng, min, max), noFaults);
     for (;;) {
       await wait(PAUSE_MS);
       if (noFaults.aborted) return;

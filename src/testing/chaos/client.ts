@@ -1,9 +1,9 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { createClient } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { listItems } from '../../client/kv-list.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { nextInteger, type Prng } from '../../lib/prng.ts';
+import { sleep } from '../../lib/sys/sleep.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import type { Action, History, Outcome } from '../check/history.ts';
 
@@ -59,7 +59,7 @@ export class ChaosClient {
         await this.#perform(shared, { type: 'cas', expect: this.#seen.get(shared) ?? null, value });
       // No other client writes this key, so it must exist in the end.
       else await this.#perform(`${prefix}own/${value}`, { type: 'put', value });
-      await delay(nextInteger(prng, 1, 20), undefined, { signal }).catch(() => {});
+      await sleep(nextInteger(prng, 1, 20), signal);
     }
     this.#raft.close();
   }

@@ -2,6 +2,7 @@ import type { Coordination, Lock } from '../../client/coordination/types.ts';
 import { textOf, utf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { nextChance, nextInteger, type Prng } from '../../lib/prng.ts';
+import { sleepOnClock } from '../../lib/time.ts';
 import type { Condition } from '../../raft/model/transaction.ts';
 import type { Clock } from '../../raft/ports.ts';
 import type { History } from './history.ts';
@@ -144,7 +145,7 @@ export class LockWorkload {
 
   #pause(msMax: number): Promise<void> {
     const { clock, prng } = this.#options;
-    return new Promise((resolve) => clock.after(nextInteger(prng, 1, msMax), resolve));
+    return sleepOnClock(clock, nextInteger(prng, 1, msMax));
   }
 }
 

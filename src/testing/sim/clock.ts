@@ -1,4 +1,5 @@
 import { present } from '../../lib/assert.ts';
+import { sleepOnClock } from '../../lib/time.ts';
 import type { Clock } from '../../raft/ports.ts';
 
 interface Event {
@@ -38,7 +39,7 @@ export class SimClock implements Clock {
   }
 
   sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.after(ms, resolve));
+    return sleepOnClock(this, ms);
   }
 
   soon(callback: () => void): void {

@@ -341,7 +341,7 @@ export class SimCluster {
     const diskMsMax = node.diskMsMax ?? this.#options.diskMsMax;
     if (diskMsMax === 0) return undefined;
     const delayMs = nextInteger(this.#prng, 0, diskMsMax);
-    return new Promise((resolve) => this.clock.after(delayMs, resolve));
+    return this.clock.sleep(delayMs);
   }
 
   #observed(node: SimNode): BuiltInMachine {

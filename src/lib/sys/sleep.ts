@@ -1,0 +1,7 @@
+import { setTimeout as delay } from 'node:timers/promises';
+
+/** Waits for `ms` of real time, or until `signal` aborts. Never rejects. A negative `ms` counts as 0. */
+export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
+  // The timer rejects only if it is aborted.
+  return delay(Math.max(0, ms), undefined, { signal }).catch(() => {});
+}
