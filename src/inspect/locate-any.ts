@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
+import { maxBigInt } from '../lib/bigint.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { isMissing } from '../lib/fs-errors.ts';
 import { BOLT_HEAD_BYTES } from '../logfmt/bbolt-pages.ts';
@@ -73,9 +74,7 @@ async function locateFiles(
     const [first, ...rest] = await filesIn(join(path, place));
     if (first === undefined) continue;
     const snapshots = await namesIn(join(path, place, names.snapshots)).catch(() => []);
-    const snapshotIndex = snapshots
-      .map((name) => names.snapshotIndex(name) ?? 0n)
-      .reduce((highest, index) => (index > highest ? index : highest), 0n);
+    const snapshotIndex = snapshots.map((name) => names.snapshotIndex(name) ?? 0n).reduce(maxBigInt, 0n);
     return { kind: 'directory', path, segments: [first, ...rest], end: 'last', snapshotIndex };
   }
   const file = fileAt(path);

@@ -1,5 +1,5 @@
 import { type Context, createContext, Script } from 'node:vm';
-import { RaftError } from '../lib/errors.ts';
+import { getErrorMessage, RaftError } from '../lib/errors.ts';
 
 /** Where a match begins in a text, and where it ends. */
 export type MatchRange = readonly [from: number, to: number];
@@ -24,7 +24,7 @@ export class Pattern {
         everywhere: new RegExp(source, 'gu'),
       });
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = getErrorMessage(error);
       throw new RaftError('usage', reason, { cause: error });
     }
   }

@@ -1,4 +1,4 @@
-import { RaftError } from '../lib/errors.ts';
+import { getErrorMessage, RaftError } from '../lib/errors.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { TimeHint } from '../systems/foreign-replay.ts';
 import { EntryClock } from './entry-clock.ts';
@@ -192,7 +192,7 @@ function regularExpression(pattern: string): RegExp {
   try {
     return new RegExp(pattern, 'u');
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = getErrorMessage(error);
     throw new RaftError('usage', `--grep needs a regular expression: ${reason}.`, {
       suggestions: ['To match a special character itself, put a backslash before it: --grep "a\\.b"'],
       cause: error,

@@ -1,3 +1,4 @@
+import { compareBigInts, maxBigInt, minBigInt } from '../lib/bigint.ts';
 import { RaftError } from '../lib/errors.ts';
 import { canBeCompleted, canVote, canWin, isOutdated, mayHaveRunAlone } from './can-vote.ts';
 import { type DiffSummary, diffLogs } from './diff.ts';
@@ -90,14 +91,14 @@ function ranked(survivors: readonly Survivor[]): readonly Survivor[] {
     (a, b) =>
       Number(a.damage !== undefined) - Number(b.damage !== undefined) ||
       Number(lacksCommitted(a, knower)) - Number(lacksCommitted(b, knower)) ||
-      compareNumbers(b.lastTerm, a.lastTerm) ||
-      compareNumbers(b.lastIndex, a.lastIndex),
+      compareBigInts(b.lastTerm, a.lastTerm) ||
+      compareBigInts(b.lastIndex, a.lastIndex),
   );
 }
 
 /** Whether a survivor certainly lacks an entry that `knower` knows to be committed. */
 function lacksCommitted(survivor: Survivor, knower: Survivor): boolean {
-  const index = least(knower.committedThrough, knower.lastIndex);
+  const index = minBigInt(knower.committedThrough, knower.lastIndex);
   const [own, known] = [termAt(survivor, index), termAt(knower, index)];
   const differs = own !== undefined && known !== undefined && own.term !== known.term;
   return survivor.lastIndex < knower.committedThrough || differs;
@@ -105,7 +106,7 @@ function lacksCommitted(survivor: Survivor, knower: Survivor): boolean {
 
 /** Up to where a survivor certainly has the committed entries. */
 function provenThrough(survivor: Survivor, all: readonly Survivor[]): bigint {
-  return all.map((knower) => agreeThrough(survivor, knower)).reduce((a, b) => (a > b ? a : b));
+  return all.map((knower) => agreeThrough(survivor, knower)).reduce(maxBigInt);
 }
 
 /**
@@ -113,7 +114,7 @@ function provenThrough(survivor: Survivor, all: readonly Survivor[]): bigint {
  * Matching).
  */
 function agreeThrough(survivor: Survivor, knower: Survivor): bigint {
-  const possible = least(survivor.lastIndex, knower.committedThrough);
+  const possible = minBigInt(survivor.lastIndex, knower.committedThrough);
   // A leader has all that was committed until its term (§5.4.3), so this needs no log of `knower`.
   if (
     knower.state !== undefined &&
@@ -121,25 +122,17 @@ function agreeThrough(survivor: Survivor, knower: Survivor): bigint {
     survivor.lastTerm >= knower.lastTerm
   )
     return possible;
-  for (let index = least(possible, knower.lastIndex); ; ) {
+  for (let index = minBigInt(possible, knower.lastIndex); ; ) {
     const own = termAt(survivor, index);
     const known = termAt(knower, index);
     if (own === undefined || known === undefined) return 0n;
     if (own.term === known.term) return index;
-    index = (own.from > known.from ? own.from : known.from) - 1n;
+    index = maxBigInt(own.from, known.from) - 1n;
   }
-}
-
-function least(a: bigint, b: bigint): bigint {
-  return a < b ? a : b;
 }
 
 function termAt({ terms }: Survivor, index: bigint): Survivor['terms'][number] | undefined {
   return terms.findLast(({ from }) => from <= index);
-}
-
-function compareNumbers(a: bigint, b: bigint): number {
-  return a === b ? 0 : a < b ? -1 : 1;
 }
 
 async function compare(survivors: readonly Survivor[]): Promise<DiffSummary> {

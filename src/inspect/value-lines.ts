@@ -1,3 +1,4 @@
+import { isObject, tryParseJson } from '../lib/json.ts';
 import { DETAIL_TEXT_CHARACTERS_MAX } from '../lib/limits.ts';
 import { harmlessLine } from '../lib/terminal-escape.ts';
 
@@ -16,10 +17,6 @@ export function indented(value: unknown): readonly string[] {
 export function jsonIn(text: string): object | undefined {
   // Long numbers would be rounded.
   if (!/^\s*[[{]/.test(text) || /\d{16}/.test(text)) return undefined;
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = tryParseJson(text);
+  return isObject(value) ? value : undefined;
 }

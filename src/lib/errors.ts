@@ -120,11 +120,15 @@ export function isRaftErrorCode(text: string): text is RaftErrorCode {
   return Object.hasOwn(MEANINGS, text);
 }
 
+/** Returns the message of an `Error`, or any other thrown value as text. */
+export function getErrorMessage(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
 /** Converts any thrown value. One that is not a `RaftError` becomes `unexpected`, and is kept as its cause. */
 export function asRaftError(error: unknown): RaftError {
   if (error instanceof RaftError) return error;
-  const message = error instanceof Error ? error.message : String(error);
-  return new RaftError('unexpected', message, { cause: error });
+  return new RaftError('unexpected', getErrorMessage(error), { cause: error });
 }
 
 /**

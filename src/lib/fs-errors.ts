@@ -1,4 +1,4 @@
-import { RaftError } from './errors.ts';
+import { getErrorMessage, RaftError } from './errors.ts';
 
 /** The code of a system error, such as `ENOENT`; undefined for other errors. */
 export function systemCodeOf(error: unknown): string | undefined {
@@ -8,7 +8,7 @@ export function systemCodeOf(error: unknown): string | undefined {
 
 /** Why the system refused something, as a clause with its code. Node also names the call and the path, which users know. */
 export function reasonOf(error: unknown): string {
-  const message = error instanceof Error ? error.message : String(error);
+  const message = getErrorMessage(error);
   const [, code, words] = /^(E[A-Z0-9]+): (.+?)(?:, \w+(?: '.*')?)?$/s.exec(message) ?? [];
   return words === undefined ? message : `${words}, ${code}`;
 }

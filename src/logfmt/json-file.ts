@@ -1,9 +1,9 @@
 import { strictTextOf, utf8 } from '../lib/bytes.ts';
+import { getErrorMessage } from '../lib/errors.ts';
+import { isRecord, type JsonObject } from '../lib/json.ts';
 import { SMALL_BODY_BYTES_MAX } from '../lib/limits.ts';
 import { crc32 } from './crc.ts';
 import { type Decoded, damaged } from './records.ts';
-
-export type JsonObject = Readonly<Record<string, unknown>>;
 
 /** Indented JSON with a line feed, so that people can read the file. */
 export function encodeJsonFile(content: JsonObject): Uint8Array {
@@ -19,7 +19,7 @@ export function decodeJsonFile(bytes: Uint8Array): Decoded<JsonObject> {
     const value: unknown = JSON.parse(text);
     return isRecord(value) ? { type: 'value', value } : damaged('it is not a JSON object');
   } catch (error) {
-    return damaged(`it is not JSON: ${error instanceof Error ? error.message : String(error)}`);
+    return damaged(`it is not JSON: ${getErrorMessage(error)}`);
   }
 }
 
@@ -28,8 +28,4 @@ export function jsonChecksum(content: object): string {
   return crc32(utf8(JSON.stringify(content)))
     .toString(16)
     .padStart(8, '0');
-}
-
-export function isRecord(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -1,3 +1,4 @@
+import { isRecord } from '../lib/json.ts';
 import {
   INDEX_ZERO,
   type LogIndex,
@@ -6,7 +7,7 @@ import {
   TERM_ZERO,
   type Term,
 } from '../raft/model/brands.ts';
-import { decodeJsonFile, encodeJsonFile, isRecord, jsonChecksum } from './json-file.ts';
+import { decodeJsonFile, encodeJsonFile, jsonChecksum } from './json-file.ts';
 import { type Decoded, damaged } from './records.ts';
 
 /** What a node remembers of a peer. */

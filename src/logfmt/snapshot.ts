@@ -1,11 +1,11 @@
 import { concatBytes, equalBytes, textOf, utf8 } from '../lib/bytes.ts';
+import { isRecord, type JsonObject } from '../lib/json.ts';
 import { otherVersion } from '../lib/other-version.ts';
 import { isWallTime } from '../lib/wall-time.ts';
 import { logIndex, term } from '../raft/model/brands.ts';
 import { decodeConfiguration } from '../raft/model/configuration.ts';
 import type { Snapshot, SnapshotInfo } from '../raft/model/snapshot.ts';
 import { crc32 } from './crc.ts';
-import { isRecord, type JsonObject } from './json-file.ts';
 
 /**
  * A snapshot file is this mark and a sequence of blocks: CRC-32 of the rest of the block (4), number of the block (4),

@@ -1,4 +1,5 @@
 import type { DiffEntry, DiffLogSummary, DiffRange, DiffSummary } from '../../inspect/diff.ts';
+import { maxBigInt } from '../../lib/bigint.ts';
 import { counted } from '../../lib/counted.ts';
 import { verdictLines } from './verdict-lines.ts';
 
@@ -99,5 +100,5 @@ function committedLine(logs: readonly DiffLogSummary[]): string {
 }
 
 function highest(indexes: readonly (string | null)[]): bigint {
-  return indexes.map((index) => BigInt(index ?? 0)).reduce((a, b) => (a > b ? a : b), 0n);
+  return indexes.map((index) => BigInt(index ?? 0)).reduce(maxBigInt, 0n);
 }

@@ -2,6 +2,7 @@ import { dirname, resolve } from 'node:path';
 import { readCommitHint } from '../../inspect/commit-hint.ts';
 import { locateLog } from '../../inspect/locate.ts';
 import { present } from '../../lib/assert.ts';
+import { maxBigInt } from '../../lib/bigint.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
 import type { ClusterNode } from '../../operate/local/cluster-format.ts';
 import { requireCluster } from '../find-cluster.ts';
@@ -29,6 +30,6 @@ async function mostCommitted(nodes: readonly ClusterNode[]): Promise<ClusterNode
         .catch(() => 0n),
     ),
   );
-  const most = hints.reduce((a, b) => (a > b ? a : b), 0n);
+  const most = hints.reduce(maxBigInt, 0n);
   return nodes[hints.indexOf(most)];
 }

@@ -1,3 +1,4 @@
+import { maxBigInt } from '../../lib/bigint.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { shellWord } from '../../lib/shell-word.ts';
 import { FRAME_BYTES_MIN } from '../../logfmt/frame.ts';
@@ -220,8 +221,8 @@ class Planner {
     const { parts } = this.#survey;
     let lastLost = lastLostIndex(hole, this.#lastIndex + 1n);
     for (const part of parts.slice(parts.indexOf(hole) + 1)) {
-      if (part.type === 'keep') lastLost = max(lastLost, part.lastIndex);
-      if (part.type === 'hole') lastLost = max(lastLost, lastLostIndex(part, lastLost + 1n));
+      if (part.type === 'keep') lastLost = maxBigInt(lastLost, part.lastIndex);
+      if (part.type === 'hole') lastLost = maxBigInt(lastLost, lastLostIndex(part, lastLost + 1n));
     }
     this.#abstainThrough = lastLost;
   }
@@ -231,13 +232,9 @@ class Planner {
  * The highest index that a hole can have had. If it is unknown, assume as many entries as fit into the damaged bytes.
  */
 function lastLostIndex({ firstIndex, lastIndex, damagedBytes, highestIndex }: Hole, from: bigint): bigint {
-  if (lastIndex !== undefined) return max(lastIndex, highestIndex);
+  if (lastIndex !== undefined) return maxBigInt(lastIndex, highestIndex);
   const fitting = BigInt(Math.max(1, Math.floor(damagedBytes / FRAME_BYTES_MIN)));
-  return max((firstIndex ?? from) + fitting - 1n, highestIndex);
-}
-
-function max(one: bigint, other: bigint): bigint {
-  return one > other ? one : other;
+  return maxBigInt((firstIndex ?? from) + fitting - 1n, highestIndex);
 }
 
 function sides(left: EntryMark | undefined, right: EntryMark): string {

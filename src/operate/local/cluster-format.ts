@@ -1,5 +1,6 @@
 import { join, relative, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
+import { isObject } from '../../lib/json.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { savedTextOf } from '../../lib/saved-text.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
@@ -117,7 +118,7 @@ function parseCluster(text: string, dir: string): StoredCluster {
 }
 
 function isStoredCluster(value: unknown): value is StoredCluster {
-  if (!isRecord(value)) return false;
+  if (!isObject(value)) return false;
   const { formatVersion, clusterId, machine, initialPeers, nodes, removed = [] } = value;
   return (
     formatVersion === FORMAT_VERSION &&
@@ -130,12 +131,12 @@ function isStoredCluster(value: unknown): value is StoredCluster {
     nodes.length <= MEMBERS_MAX &&
     nodes.every(isStoredNode) &&
     Array.isArray(removed) &&
-    removed.every((node) => isRecord(node) && typeof node.id === 'string' && typeof node.name === 'string')
+    removed.every((node) => isObject(node) && typeof node.id === 'string' && typeof node.name === 'string')
   );
 }
 
 function isStoredNode(value: unknown): value is StoredNode {
-  if (!isRecord(value)) return false;
+  if (!isObject(value)) return false;
   const { name, dataDir, established, joins = null } = value;
   return (
     isPeer(value) &&
@@ -148,13 +149,9 @@ function isStoredNode(value: unknown): value is StoredNode {
 }
 
 function isPeer(value: unknown): value is ClusterPeer {
-  if (!isRecord(value)) return false;
+  if (!isObject(value)) return false;
   const { id, url } = value;
   return (
     typeof id === 'string' && parseNodeId(id) !== undefined && typeof url === 'string' && URL.canParse(url)
   );
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null;
 }

@@ -1,5 +1,6 @@
 import { counted } from '../../lib/counted.ts';
 import { formatDuration } from '../../lib/format.ts';
+import { sum } from '../../lib/sum.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import type { Lane } from '../timeline/timeline.ts';
 import { exactWords } from './failure-words.ts';
@@ -35,8 +36,4 @@ export function headlineOf(lanes: readonly Lane[], overviews: readonly ClusterOv
 
 function lengthOf({ fromMs, toMs }: Span): number {
   return toMs - fromMs;
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }

@@ -1,4 +1,5 @@
 import { strictTextOf, utf8 } from '../../lib/bytes.ts';
+import { isRecord, tryParseJson } from '../../lib/json.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { compareNodeIds, type NodeId, parseNodeId } from './brands.ts';
 
@@ -82,7 +83,7 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
 
 /** Reads the output of `encodeConfiguration`; undefined for anything else. */
 export function decodeConfiguration(bytes: Uint8Array): Configuration | undefined {
-  const json = jsonOf(bytes);
+  const json = tryParseJson(strictTextOf(bytes));
   if (!isRecord(json) || Object.keys(json).length !== 3) return undefined;
   const voters = parseMembers(json.voters);
   const oldVoters = json.oldVoters === null ? null : parseMembers(json.oldVoters);
@@ -97,17 +98,6 @@ function memberJson({ id, url, incarnation }: Member): Member {
 
 function inOrder(members: readonly Member[]): readonly Member[] {
   return members.toSorted((a, b) => compareNodeIds(a.id, b.id));
-}
-
-function jsonOf(bytes: Uint8Array): unknown {
-  const text = strictTextOf(bytes);
-  if (text === undefined) return undefined;
-  try {
-    return JSON.parse(text);
-  } catch {
-    // Callers expect undefined for anything but a configuration.
-    return undefined;
-  }
 }
 
 /** Accepts only members sorted by id, each once, so that each configuration has a single encoding. */
@@ -134,10 +124,6 @@ function parseMember(json: unknown): Member | undefined {
 
 function isTextOrNull(value: unknown): value is string | null {
   return value === null || (typeof value === 'string' && value.length > 0);
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** The size of a majority. */

@@ -1,3 +1,4 @@
+import { sum } from '../../lib/sum.ts';
 import { LATENCY_BOUNDS_MS, type Latency, type RecentLatency } from '../stats.ts';
 
 /** The time spans of `recent` and of the history, in seconds. */
@@ -84,10 +85,4 @@ function bucketOf(durationMs: number): number {
     else low = middle + 1;
   }
   return low;
-}
-
-function sum(counts: Iterable<number>): number {
-  let total = 0;
-  for (const count of counts) total += count;
-  return total;
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { createForOwner } from '../../files/owner.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { systemCodeOf } from '../../lib/fs-errors.ts';
+import { tryParseJson } from '../../lib/json.ts';
 import { LOCK_HEARTBEAT_MS, LOCK_SILENCE_MS, LOCK_TRUST_MS } from '../../lib/limits.ts';
 import { shellWord } from '../../lib/shell-word.ts';
 import type { ProcessTable } from '../ports.ts';
@@ -305,12 +306,8 @@ async function touch(path: string): Promise<void> {
 
 /** Undefined if the lock is missing or invalid. */
 function parseLock(bytes: Buffer | undefined): LockContent | undefined {
-  try {
-    const value: unknown = JSON.parse(bytes?.toString('utf8') ?? '');
-    return isLockContent(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = tryParseJson(bytes?.toString('utf8'));
+  return isLockContent(value) ? value : undefined;
 }
 
 function isLockContent(value: unknown): value is LockContent {

@@ -1,4 +1,5 @@
 import { assertNever } from '../../lib/assert.ts';
+import { isObject } from '../../lib/json.ts';
 import { FRAME_COMMAND_BYTES_MAX, INDEX_MAX } from '../../lib/limits.ts';
 import type { AppendEntriesResponse, Conflict, Request, Response } from '../core/messages.ts';
 import {
@@ -267,10 +268,6 @@ function acknowledgementIn(fields: Fields): Omit<AppendEntriesResponse, 'type' |
 function fieldsOf(value: unknown): Fields {
   if (isObject(value)) return value;
   throw new MalformedMessage('not an object');
-}
-
-function isObject(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null;
 }
 
 function termIn(fields: Fields, name: string): Term {

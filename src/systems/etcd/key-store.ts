@@ -1,3 +1,4 @@
+import { compareBigInts } from '../../lib/bigint.ts';
 import { compareBytes } from '../../lib/bytes.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
 import { keptValue } from '../kept-value.ts';
@@ -94,7 +95,7 @@ export class KeyStore {
       return found.length > 0 && found.every((item) => isOrdered(compareBytes(item.value, expected), result));
     }
     return (found.length === 0 ? [MISSING] : found).every((item) =>
-      isOrdered(compareNumbers(BigInt.asIntN(64, BigInt(item[target])), value), result),
+      isOrdered(compareBigInts(BigInt.asIntN(64, BigInt(item[target])), value), result),
     );
   }
 
@@ -195,8 +196,4 @@ function isOrdered(order: number, expected: Compare['result']): boolean {
   if (expected === '=') return order === 0;
   if (expected === '!=') return order !== 0;
   return expected === '>' ? order > 0 : order < 0;
-}
-
-function compareNumbers(a: bigint, b: bigint): number {
-  return a === b ? 0 : a < b ? -1 : 1;
 }

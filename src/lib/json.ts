@@ -1,0 +1,22 @@
+export type JsonObject = Readonly<Record<string, unknown>>;
+
+/** Whether a value is an object or an array, so that its properties can be read. */
+export function isObject(value: unknown): value is JsonObject {
+  return typeof value === 'object' && value !== null;
+}
+
+/** Whether a value is an object, but not an array. */
+export function isRecord(value: unknown): value is JsonObject {
+  return isObject(value) && !Array.isArray(value);
+}
+
+/** Parses JSON. Returns undefined if the text is missing or is not JSON. */
+export function tryParseJson(text: string | undefined): unknown {
+  if (text === undefined) return undefined;
+  try {
+    return JSON.parse(text);
+  } catch {
+    // Invalid JSON is an ordinary result: the text may be damaged, or come from another program.
+    return undefined;
+  }
+}
