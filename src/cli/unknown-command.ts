@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import type { Command } from '@oclif/core/command';
+import { distance as editDistance } from 'fastest-levenshtein';
 import { field, jsonIn } from '../http/json.ts';
 import { RaftError } from '../lib/errors.ts';
 import { shellWord } from '../lib/shell-word.ts';
@@ -120,23 +121,9 @@ function similarFlag(typed: string, flags: readonly string[]): string | undefine
 function similar(typed: string, names: readonly string[]): string | undefined {
   if (typed.length <= DISTANCE_MAX || typed.length > NAME_LENGTH_MAX) return undefined;
   const near = names
-    .map((name) => ({ name, distance: lettersChanged(typed, name) }))
+    .map((name) => ({ name, distance: editDistance(typed, name) }))
     .filter(({ distance }) => distance > 0 && distance <= DISTANCE_MAX);
   return near.toSorted((a, b) => a.distance - b.distance)[0]?.name;
-}
-
-/** How many letters to insert, remove or replace to turn one text into the other (Levenshtein distance). */
-function lettersChanged(from: string, to: string): number {
-  let row = Array.from({ length: to.length + 1 }, (_, column) => column);
-  for (const [above, letter] of [...from].entries()) {
-    const next = [above + 1];
-    for (const [column, other] of [...to].entries()) {
-      const replaced = (row[column] ?? 0) + (letter === other ? 0 : 1);
-      next.push(Math.min(replaced, (row[column + 1] ?? 0) + 1, (next[column] ?? 0) + 1));
-    }
-    row = next;
-  }
-  return row.at(-1) ?? 0;
 }
 
 function shortened(text: string): string {

@@ -25,7 +25,10 @@ function marked(is: ComparedLine['is'], texts: readonly string[]): readonly Comp
   return texts.map((text) => ({ is, text }));
 }
 
-/** By their longest common subsequence. */
+/**
+ * Compares lines by their longest common subsequence. Of several equally long ones, it takes the one that removes lines
+ * first. The `diff` package breaks such ties differently.
+ */
 function compareMiddle(before: readonly string[], after: readonly string[]): readonly ComparedLine[] {
   const [rows, columns] = [before.length, after.length];
   if (rows * columns > COMPARISONS_MAX) return [...marked('removed', before), ...marked('added', after)];

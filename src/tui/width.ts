@@ -1,30 +1,10 @@
+import { eastAsianWidth } from 'get-east-asian-width';
+
 /** Most text has only characters that are one column wide. */
 const PLAIN = /^[\x20-\x7e\u2500-\u259f…]*$/;
 
 /** Combining characters take no column. */
 const COMBINING = /^\p{M}$/u;
-
-/**
- * Characters that are two columns wide: East Asian scripts and emoji (Unicode's East_Asian_Width W and F, simplified).
- */
-const WIDE_RANGES: readonly (readonly [first: number, last: number])[] = [
-  [0x1100, 0x115f],
-  [0x231a, 0x231b],
-  [0x2e80, 0x303e],
-  [0x3041, 0xa4cf],
-  [0xa960, 0xa97f],
-  [0xac00, 0xd7a3],
-  [0xf900, 0xfaff],
-  [0xfe30, 0xfe6f],
-  [0xff01, 0xff60],
-  [0xffe0, 0xffe6],
-  [0x16fe0, 0x18cff],
-  [0x1b000, 0x1b2ff],
-  [0x1f300, 0x1f64f],
-  [0x1f680, 0x1f6ff],
-  [0x1f900, 0x1faff],
-  [0x20000, 0x3fffd],
-];
 
 /** The width of a text in terminal columns. */
 export function textWidth(text: string): number {
@@ -93,5 +73,5 @@ function characterWidth(character: string): number {
   const code = character.codePointAt(0) ?? 0;
   if (code < 0x300) return 1;
   if (COMBINING.test(character)) return 0;
-  return WIDE_RANGES.some(([first, last]) => code >= first && code <= last) ? 2 : 1;
+  return eastAsianWidth(code);
 }
