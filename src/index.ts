@@ -23,7 +23,7 @@ export type { Logger } from './lib/logger.ts';
 export { type ApplyFunction, type CreateServerOptions, createServer } from './node/create-server.ts';
 export { type HttpTransportOptions, httpPeer, httpTransport, localPeer } from './node/http-transport.ts';
 export { LocalHub } from './node/local-hub.ts';
-export { KvMachine } from './raft/machine/kv.ts';
+export { KvMachine } from './raft/kv/kv.ts';
 export { EchoMachine } from './raft/machine/machines.ts';
 export {
   type LogIndex,

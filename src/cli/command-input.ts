@@ -3,7 +3,7 @@ import type { RaftClient } from '../client/client-types.ts';
 import { refusalAmong } from '../client/survey.ts';
 import { RaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
-import { readTyped } from '../raft/machine/typed-command.ts';
+import { readTyped } from '../raft/kv/typed-command.ts';
 
 const POLL_MS = 100;
 

@@ -6,7 +6,7 @@ import { strictTextOf, utf8 } from '../lib/bytes.ts';
 import { nounFor } from '../lib/counted.ts';
 import { RaftError } from '../lib/errors.ts';
 import { encodingOf } from '../lib/saved-text.ts';
-import { SAVE_AS_UTF8 } from '../raft/machine/typed-command.ts';
+import { SAVE_AS_UTF8 } from '../raft/kv/typed-command.ts';
 import { conditionWords, type Transaction } from '../raft/model/transaction.ts';
 import type { Consistency } from '../raft/service.ts';
 import { readStandardInput } from './standard-input.ts';

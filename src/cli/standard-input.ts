@@ -16,7 +16,7 @@ import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { linesIn } from '../lib/lines.ts';
 import { encodingOf } from '../lib/saved-text.ts';
 import { shellWord } from '../lib/shell-word.ts';
-import { SAVE_AS_UTF8 } from '../raft/machine/typed-command.ts';
+import { SAVE_AS_UTF8 } from '../raft/kv/typed-command.ts';
 import { STREAM, usage } from './values.ts';
 
 const CARRIAGE_RETURN = 0x0d;

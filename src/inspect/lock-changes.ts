@@ -1,4 +1,4 @@
-import type { LeaseTable } from '../raft/machine/lease-table.ts';
+import type { LeaseTable } from '../raft/kv/lease-table.ts';
 import type { LockHolder } from '../raft/model/lock.ts';
 import { localTime } from './time-text.ts';
 

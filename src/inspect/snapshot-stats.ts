@@ -1,5 +1,5 @@
 import { STATS_GROUPS_MAX } from '../lib/limits.ts';
-import { KvMachine } from '../raft/machine/kv.ts';
+import { KvMachine } from '../raft/kv/kv.ts';
 import { SessionMachine } from '../raft/machine/sessions.ts';
 import { membersOf } from '../raft/model/configuration.ts';
 import type { Snapshot } from '../raft/model/snapshot.ts';

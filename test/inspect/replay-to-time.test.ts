@@ -4,7 +4,7 @@ import { beginReplayToTime } from '../../src/inspect/replay-to-time.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
-import { KvMachine } from '../../src/raft/machine/kv.ts';
+import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 import { configurationOf } from '../../src/raft/model/configuration.ts';

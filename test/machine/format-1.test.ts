@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { concatBytes, textOf, utf8 } from '../../src/lib/bytes.ts';
-import { KvMachine } from '../../src/raft/machine/kv.ts';
+import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SESSION_LIMITS, type SessionLimits } from '../../src/raft/machine/session-table.ts';
 import { type ApplyResult, SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { logIndex, type SessionId, term } from '../../src/raft/model/brands.ts';

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { utf8 } from '../../src/lib/bytes.ts';
 import { KEY_BYTES_MAX } from '../../src/lib/limits.ts';
-import { parseKvCommand } from '../../src/raft/machine/kv-command.ts';
+import { parseKvCommand } from '../../src/raft/kv/kv-command.ts';
 import { scaled } from '../support/scale.ts';
 
 const RUNS = scaled(4_000, 20_000);

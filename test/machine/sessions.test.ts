@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { utf8 } from '../../src/lib/bytes.ts';
 import { RaftError } from '../../src/lib/errors.ts';
-import { KvMachine } from '../../src/raft/machine/kv.ts';
+import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { EchoMachine } from '../../src/raft/machine/machines.ts';
 import { refusalError, SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { textOf, utf8 } from '../../src/lib/bytes.ts';
-import { KvMachine } from '../../src/raft/machine/kv.ts';
-import { readTyped } from '../../src/raft/machine/typed-command.ts';
+import { KvMachine } from '../../src/raft/kv/kv.ts';
+import { readTyped } from '../../src/raft/kv/typed-command.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 
 describe('a typed command', () => {

@@ -8,7 +8,7 @@ import { HEADERS, PATHS } from '../../src/http/paths.ts';
 import { createClient, createServer, httpTransport } from '../../src/index.ts';
 import { present } from '../../src/lib/assert.ts';
 import { bytesOf, textOf } from '../../src/lib/bytes.ts';
-import { KvMachine } from '../../src/raft/machine/kv.ts';
+import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import type { Server } from '../../src/raft/server.ts';
 import { Authority } from '../../src/tls/authority.ts';

@@ -25,7 +25,7 @@ import { type Clocks, Retention } from '../../src/operate/backup/retention.ts';
 import { indexAt, stateAt } from '../../src/operate/backup/state-at.ts';
 import { deleteLeftovers, isSnapshotDue, mergeSmallFiles } from '../../src/operate/backup/upkeep.ts';
 import { verifyBackup } from '../../src/operate/backup/verify.ts';
-import { KvMachine } from '../../src/raft/machine/kv.ts';
+import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { restoredState } from '../../src/raft/machine/restored-state.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../src/raft/model/brands.ts';

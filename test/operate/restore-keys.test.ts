@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { concatBytes, utf8 } from '../../src/lib/bytes.ts';
 import { compareKeys } from '../../src/operate/backup/restore-keys.ts';
-import { KvMachine } from '../../src/raft/machine/kv.ts';
+import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { INDEX_ZERO, logIndex, term } from '../../src/raft/model/brands.ts';
 import { configurationOf } from '../../src/raft/model/configuration.ts';

@@ -10,7 +10,7 @@ import { asRaftError, RaftError } from '../../src/lib/errors.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
 import { restoreNode } from '../../src/node/recovery/restore-node.ts';
 import { freePorts } from '../../src/operate/local/free-ports.ts';
-import { KvMachine } from '../../src/raft/machine/kv.ts';
+import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { configurationOf } from '../../src/raft/model/configuration.ts';

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { present } from '../../src/lib/assert.ts';
 import { LOCK_WAITS_MAX } from '../../src/lib/limits.ts';
-import { LeaseTable } from '../../src/raft/machine/lease-table.ts';
+import { LeaseExpiry } from '../../src/raft/kv/lease-expiry.ts';
+import { LeaseTable } from '../../src/raft/kv/lease-table.ts';
+import { LockWaits } from '../../src/raft/kv/lock-waits.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
-import { LeaseExpiry } from '../../src/raft/runtime/lease-expiry.ts';
-import { LockWaits } from '../../src/raft/runtime/lock-waits.ts';
 import { SimClock } from '../../src/testing/sim/clock.ts';
 import { measureHeap } from '../support/heap.ts';
 import { unused } from '../support/unused-store.ts';

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { textOf, utf8 } from '../../src/lib/bytes.ts';
 import { createPrng, nextInteger } from '../../src/lib/prng.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
-import { KvMachine } from '../../src/raft/machine/kv.ts';
+import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 import { type Entry, encodePayload } from '../../src/raft/model/entry.ts';
 import { parseSnapshotName, SNAPSHOT_DIRECTORY, segmentPath } from '../../src/raft/storage/layout.ts';

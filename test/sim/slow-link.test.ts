@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { present } from '../../src/lib/assert.ts';
 import { createPrng, nextInteger } from '../../src/lib/prng.ts';
-import { KvMachine } from '../../src/raft/machine/kv.ts';
+import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SimCluster } from '../../src/testing/sim/cluster.ts';
 import { statusOf } from '../../src/testing/sim/node.ts';
 import { nextLeader, outcomeOf, serverOf } from '../support/sim-scenario.ts';

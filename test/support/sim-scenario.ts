@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { present } from '../../src/lib/assert.ts';
 import { asRaftError, type RaftErrorCode } from '../../src/lib/errors.ts';
 import { nextInteger, type Prng } from '../../src/lib/prng.ts';
-import { KvMachine } from '../../src/raft/machine/kv.ts';
+import { KvMachine } from '../../src/raft/kv/kv.ts';
 import type { Server } from '../../src/raft/server.ts';
 import { SimCluster, type SimClusterOptions } from '../../src/testing/sim/cluster.ts';
 import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';

@@ -1,7 +1,7 @@
 import { Replay } from '../../inspect/replay.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { otherVersion } from '../../lib/other-version.ts';
-import { isKvSnapshot } from '../../raft/machine/kv-snapshot.ts';
+import { isKvSnapshot } from '../../raft/kv/kv-snapshot.ts';
 import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import { configurationIn } from '../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';

@@ -6,7 +6,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
 import { readerOf } from '../../logfmt/read-stream.ts';
 import { readSnapshot } from '../../logfmt/snapshot.ts';
-import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../raft/machine/kv-snapshot.ts';
+import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../raft/kv/kv-snapshot.ts';
 import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';

@@ -1,7 +1,7 @@
 import { RaftError } from '../../lib/errors.ts';
+import { KvMachine } from '../kv/kv.ts';
 import type { LogIndex } from '../model/brands.ts';
 import type { BuiltInMachine, StateMachine } from '../state-machine.ts';
-import { KvMachine } from './kv.ts';
 
 /** The built-in machines, by the names that `--machine` accepts. The first is the default. */
 export const MACHINE_NAMES = ['kv', 'echo'] as const;

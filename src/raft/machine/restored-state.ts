@@ -1,7 +1,7 @@
 import { concatBytes } from '../../lib/bytes.ts';
+import { decodeKvSnapshot, encodeKvSnapshot, hasLeases } from '../kv/kv-snapshot.ts';
+import type { SavedLease } from '../kv/lease-table.ts';
 import type { LogIndex } from '../model/brands.ts';
-import { decodeKvSnapshot, encodeKvSnapshot, hasLeases } from './kv-snapshot.ts';
-import type { SavedLease } from './lease-table.ts';
 import { decodeSessionSnapshot, encodeSessions } from './session-snapshot.ts';
 
 /**

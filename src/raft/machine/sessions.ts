@@ -1,15 +1,15 @@
 import { present } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { HASH_START, hashBytes } from '../../lib/hash.ts';
+import { leaseQueryIn } from '../kv/kv-command.ts';
+import type { LeaseQuery } from '../kv/lease-command.ts';
+import { LeaseTable } from '../kv/lease-table.ts';
 import type { LogIndex, Term } from '../model/brands.ts';
 import { FORMAT_1_LEVEL, type Format1Place } from '../model/format-1.ts';
 import type { SessionPlace } from '../model/session-command.ts';
 import type { BuiltInMachine } from '../state-machine.ts';
 import { ApplyError, returned, thrown } from './apply-error.ts';
 import { Format1Sessions } from './format-1-sessions.ts';
-import { leaseQueryIn } from './kv-command.ts';
-import type { LeaseQuery } from './lease-command.ts';
-import { LeaseTable } from './lease-table.ts';
 import { decodeSessionSnapshot, encodeSessions } from './session-snapshot.ts';
 import {
   SESSION_LIMITS,

@@ -1,6 +1,6 @@
 import { utf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { isPut, parseKvCommand } from '../machine/kv-command.ts';
+import { isPut, parseKvCommand } from '../kv/kv-command.ts';
 import type { SessionMachine } from '../machine/sessions.ts';
 import type { LogIndex } from '../model/brands.ts';
 import { RESERVATION_PREFIX } from '../model/reservation.ts';

@@ -1,8 +1,8 @@
 import { startsWith, utf8 } from '../../lib/bytes.ts';
 import { nextChance, nextInteger, type Prng } from '../../lib/prng.ts';
-import { KvMachine } from '../../raft/machine/kv.ts';
-import { neededLevelOf } from '../../raft/machine/kv-command.ts';
-import { type HistoryLimits, KvHistory } from '../../raft/machine/kv-history.ts';
+import { KvMachine } from '../../raft/kv/kv.ts';
+import { neededLevelOf } from '../../raft/kv/kv-command.ts';
+import { type HistoryLimits, KvHistory } from '../../raft/kv/kv-history.ts';
 import type { LogIndex } from '../../raft/model/brands.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { BuiltInMachine } from '../../raft/state-machine.ts';

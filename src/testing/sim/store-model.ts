@@ -1,6 +1,6 @@
 import { textOf } from '../../lib/bytes.ts';
-import type { KvCommand } from '../../raft/machine/kv-command.ts';
-import type { TxnCommand } from '../../raft/machine/txn-command.ts';
+import type { KvCommand } from '../../raft/kv/kv-command.ts';
+import type { TxnCommand } from '../../raft/kv/txn-command.ts';
 import type { Condition } from '../../raft/model/transaction.ts';
 import type { Applied } from './node.ts';
 import { levelOfCommand } from './releases.ts';

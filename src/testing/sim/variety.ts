@@ -1,6 +1,6 @@
 import { createPrng, nextChance, nextInteger, nextOf, type Prng } from '../../lib/prng.ts';
 import type { CoreLimits } from '../../raft/core/state.ts';
-import type { HistoryLimits } from '../../raft/machine/kv-history.ts';
+import type { HistoryLimits } from '../../raft/kv/kv-history.ts';
 import type { Timing } from '../../raft/timing.ts';
 import type { SimClusterOptions } from './cluster.ts';
 

@@ -2,7 +2,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { LOCK_WAITS_MAX } from '../../lib/limits.ts';
 import type { SessionMachine } from '../machine/sessions.ts';
 import type { Clock } from '../ports.ts';
-import type { Applier } from './applier.ts';
+import type { Applier } from '../runtime/applier.ts';
 
 export interface LockWaitsParts {
   readonly machine: Pick<SessionMachine, 'leaseTable'>;

@@ -1,10 +1,10 @@
 import { utf8 } from '../../lib/bytes.ts';
 import type { CoreState } from '../core/state.ts';
-import type { LeaseRecord } from '../machine/lease-table.ts';
 import type { SessionMachine } from '../machine/sessions.ts';
 import type { LogIndex, Term } from '../model/brands.ts';
 import type { Clock } from '../ports.ts';
-import { rejection } from './refusals.ts';
+import { rejection } from '../runtime/refusals.ts';
+import type { LeaseRecord } from './lease-table.ts';
 
 /** How often the leader looks for leases that have run out, in milliseconds. */
 const TICK_MS = 50;

@@ -1,10 +1,10 @@
 import { RaftError } from '../../lib/errors.ts';
 import type { SessionMachine } from '../machine/sessions.ts';
+import type { Requests } from '../runtime/requests.ts';
+import type { ReservationGuard } from '../runtime/reservation-guard.ts';
 import type { Consistency, QueryOptions } from '../service.ts';
 import type { LeaseExpiry } from './lease-expiry.ts';
 import type { LockWaits } from './lock-waits.ts';
-import type { Requests } from './requests.ts';
-import type { ReservationGuard } from './reservation-guard.ts';
 
 export interface QueryParts {
   readonly machine: Pick<SessionMachine, 'query' | 'leaseQueryIn'>;

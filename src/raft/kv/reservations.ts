@@ -3,7 +3,6 @@ import { RaftError } from '../../lib/errors.ts';
 import { contains, isQuorum, voterIds } from '../core/configuration.ts';
 import { isHeard } from '../core/peers.ts';
 import type { CoreState } from '../core/state.ts';
-import { parseKvCommand } from '../machine/kv-command.ts';
 import type { SessionMachine } from '../machine/sessions.ts';
 import type { NodeId } from '../model/brands.ts';
 import { membersOf } from '../model/configuration.ts';
@@ -16,12 +15,13 @@ import {
   UNKNOWN_START_COUNT,
 } from '../model/reservation.ts';
 import type { Clock, Connection, OpenedStore } from '../ports.ts';
+import type { Applier } from '../runtime/applier.ts';
+import type { ClusterLevel } from '../runtime/cluster-level.ts';
+import { rejection } from '../runtime/refusals.ts';
+import type { Requests } from '../runtime/requests.ts';
+import { pollUntil, waitLimitsOf } from '../runtime/waiting.ts';
 import type { RequestOptions, ReservationRequest, ReservationResult } from '../service.ts';
-import type { Applier } from './applier.ts';
-import type { ClusterLevel } from './cluster-level.ts';
-import { rejection } from './refusals.ts';
-import type { Requests } from './requests.ts';
-import { pollUntil, waitLimitsOf } from './waiting.ts';
+import { parseKvCommand } from './kv-command.ts';
 
 export interface ReservationsParts {
   readonly core: CoreState;
