@@ -2,7 +2,7 @@ import { present } from '../lib/assert.ts';
 import type { RaftError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { systemClock } from '../raft/clock.ts';
-import { createMachine } from '../raft/machine/machines.ts';
+import { createMachine } from '../raft/create-machine.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { OpenedStore } from '../raft/ports.ts';

@@ -3,7 +3,6 @@ import { asRaftError, RaftError } from '../lib/errors.ts';
 import { unfailing } from '../lib/logger.ts';
 import { isQuorum } from './core/configuration.ts';
 import { lastTerm } from './core/log.ts';
-import { answerQuery } from './kv/queries.ts';
 import { SessionMachine } from './machine/sessions.ts';
 import { INDEX_ZERO, type LogIndex, type NodeId, TERM_ZERO, type Term } from './model/brands.ts';
 import { type PeerAddress, voterGroupsOf } from './model/configuration.ts';
@@ -148,7 +147,7 @@ export class Server implements RaftService {
   }
 
   async query(query: Uint8Array, consistency: Consistency, options: QueryOptions = {}): Promise<Uint8Array> {
-    return await answerQuery(this.#requireRunning(), query, consistency, options);
+    return await this.#requireRunning().machineService.query(query, consistency, options);
   }
 
   async readIndex(options: RequestOptions = {}): Promise<LogIndex> {
@@ -183,7 +182,7 @@ export class Server implements RaftService {
   }
 
   async reserveStop(request: ReservationRequest, options: RequestOptions = {}): Promise<ReservationResult> {
-    return await this.#requireRunning().reservations.reserve(request, options);
+    return await this.#requireRunning().machineService.reserveStop(request, options);
   }
 
   async watch(selector: ChangeSelector, options: OpenWatchOptions = {}): Promise<Watch> {

@@ -34,23 +34,6 @@ export interface StateMachine {
   hash?(): number;
 }
 
-/** A machine of this package, whose commands can change from one release to the next. */
-export interface BuiltInMachine extends StateMachine {
-  /**
-   * Applies a command by the rules of a level (see `LEVEL_MAX`): -1 in data of the first release. The rules for a level never
-   * change. `timeMs` is the time in its entry.
-   */
-  apply(index: LogIndex, command: Uint8Array, level?: number, timeMs?: number): Uint8Array;
-  /**
-   * Called before a command enters the log. Returns the command that was meant, as another program may write it. Throws a
-   * `RaftError` (`bad-request`) if `apply` would misread it: how that reads stored commands cannot change. `isLine`: it was a
-   * line of a text, and a CR at its end belongs to the line break.
-   */
-  correctCommand?(command: Uint8Array, isLine: boolean): Uint8Array;
-  /** The level that a command needs; 0 by default. Until the cluster has it, the command is refused with `unsupported`. */
-  neededLevel?(command: Uint8Array): number;
-}
-
 /** A change that one command made to a key. */
 export type Change =
   | { readonly index: LogIndex; readonly type: 'put'; readonly key: string; readonly value: string }

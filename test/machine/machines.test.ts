@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { utf8 } from '../../src/lib/bytes.ts';
-import { createMachine, MACHINE_NAMES } from '../../src/raft/machine/machines.ts';
+import { createMachine, MACHINE_NAMES } from '../../src/raft/create-machine.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 import { stateOf } from '../support/state-of.ts';
 

@@ -26,7 +26,7 @@ import { indexAt, stateAt } from '../../src/operate/backup/state-at.ts';
 import { deleteLeftovers, isSnapshotDue, mergeSmallFiles } from '../../src/operate/backup/upkeep.ts';
 import { verifyBackup } from '../../src/operate/backup/verify.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
-import { restoredState } from '../../src/raft/machine/restored-state.ts';
+import { restoredState } from '../../src/raft/kv/kv-snapshot.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { configurationOf } from '../../src/raft/model/configuration.ts';
@@ -39,6 +39,7 @@ const HOUR_MS = 3_600_000;
 const voters = [{ id: nodeId('1'), url: null, incarnation: null }];
 
 /** A cluster whose entry N sets the key `n` to N, by default at second N. */
+let store: KvMachine;
 let machine: SessionMachine;
 let position: { clusterId: string; index: number; term: number };
 let dir: string;
@@ -107,7 +108,8 @@ function flipByte(path: string): void {
 
 beforeEach(async () => {
   dir = temporaryDirectory();
-  machine = new SessionMachine(new KvMachine());
+  store = new KvMachine();
+  machine = new SessionMachine(store);
   position = { clusterId: 'ours', index: 0, term: 1 };
   write();
   await saveSnapshot();
@@ -413,7 +415,7 @@ describe('a restore', () => {
       logIndex(100),
     );
 
-    expect(machine.leaseTable.save()).toEqual([{ id: 99, ttlMs: 5_000, isForKeys: true, keys: ['alive'] }]);
+    expect(store.leaseTable.save()).toEqual([{ id: 99, ttlMs: 5_000, isForKeys: true, keys: ['alive'] }]);
     const place = {
       session: sessionIdOfBytes(new Uint8Array(16)),
       sequence: 1,

@@ -32,8 +32,8 @@ it('a node lets only so many requests wait for a lock, but still answers its hol
   const leaseTable = new LeaseTable();
   const claim = { lock: 'job', owner: 'ann', slots: 1 };
   for (const index of [1, 2]) leaseTable.begin({ ttlMs: 60_000, claim }, { index, timeMs: 0 });
-  const applier = { lastApplied: logIndex(2) };
-  const waits = new LockWaits({ clock: new SimClock(), machine: { leaseTable }, applier });
+  const getLastApplied = () => logIndex(2);
+  const waits = new LockWaits({ clock: new SimClock(), machine: { leaseTable }, getLastApplied });
   for (let count = 0; count < LOCK_WAITS_MAX; count++) void waits.whileQueued(2, 1_000);
 
   const [waiter, holder] = [waits.whileQueued(2, 1_000), waits.whileQueued(1, 1_000)];

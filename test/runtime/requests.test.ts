@@ -86,8 +86,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
     peerMemory: { recall: unused, remember: unused, retain: unused, save: unused },
     pending,
     clusterLevel: { current: 0, suffices: () => true, require: async () => {} },
-    reservationGuard: { applies: () => false, screen: unused },
-    reservedIds: () => [],
+    machineService: { needsScreening: () => false, screen: unused, listReservedIds: () => [] },
     stateBytesMax: 1,
   });
   /** Makes another node the leader, after a while. */

@@ -5,7 +5,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { isWildcardUrl } from '../../lib/peer-url.ts';
 import type { NodeOptions } from '../../node/start-node.ts';
 import type { Startup } from '../../node/startup.ts';
-import { MACHINE_NAMES } from '../../raft/machine/machines.ts';
+import { MACHINE_NAMES } from '../../raft/create-machine.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';

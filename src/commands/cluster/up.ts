@@ -28,7 +28,7 @@ import { NodeNames } from '../../operate/local/node-names.ts';
 import { CLUSTER_DEFAULTS, prepareCluster } from '../../operate/local/prepare.ts';
 import { type Ready, waitForLeader } from '../../operate/local/readiness.ts';
 import { supervise } from '../../operate/local/supervise.ts';
-import { MACHINE_NAMES } from '../../raft/machine/machines.ts';
+import { MACHINE_NAMES } from '../../raft/create-machine.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 

@@ -27,7 +27,7 @@ import type { JoinOptions } from '../../node/join-cluster.ts';
 import type { NodeOptions } from '../../node/start-node.ts';
 import { readStartup } from '../../node/startup.ts';
 import { limitOutput } from '../../operate/local/output.ts';
-import { MACHINE_NAMES } from '../../raft/machine/machines.ts';
+import { MACHINE_NAMES } from '../../raft/create-machine.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { DEFAULT_TIMING } from '../../raft/timing.ts';

@@ -1,7 +1,8 @@
-import { startsWith, textOf, utf8 } from '../../lib/bytes.ts';
+import { concatBytes, startsWith, textOf, utf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { otherVersion } from '../../lib/other-version.ts';
-import { logIndex } from '../model/brands.ts';
+import { decodeSessionSnapshot, encodeSessions } from '../machine/session-snapshot.ts';
+import { type LogIndex, logIndex } from '../model/brands.ts';
 import type { Change } from '../state-machine.ts';
 import type { SavedLease } from './lease-table.ts';
 
@@ -73,8 +74,26 @@ export function isKvSnapshot(snapshot: Uint8Array): boolean {
   return startsWith(snapshot, utf8(`["${FORMAT}",`));
 }
 
+/**
+ * The state of a snapshot for a new cluster that continues after `index`, far behind the old one. Nothing that a client had
+ * with the old cluster is valid any more: no session, no lease and no lock.
+ */
+export function restoredState(snapshot: Uint8Array, index: LogIndex): Uint8Array {
+  const { machine } = decodeSessionSnapshot(snapshot);
+  const sessions = encodeSessions({ forgotten: index, sessions: [] });
+  if (!hasLeases(machine)) return concatBytes([sessions, machine]);
+  const { leases, items } = decodeKvSnapshot(machine);
+  // Their keys must not become permanent. They get their time once more, under ids that no client knows.
+  const forKeys = leases
+    .filter(({ keys }) => keys.length > 0)
+    .map(
+      ({ ttlMs, keys }, at): SavedLease => ({ id: index - leases.length + at, ttlMs, isForKeys: true, keys }),
+    );
+  return concatBytes([sessions, ...encodeKvSnapshot([...items], forKeys)]);
+}
+
 /** False for the snapshots of other machines, too. */
-export function hasLeases(snapshot: Uint8Array): boolean {
+function hasLeases(snapshot: Uint8Array): boolean {
   return startsWith(snapshot, utf8(`["${FORMAT}",${LEASES_VERSION},`));
 }
 

@@ -4,13 +4,15 @@ import { hashText } from '../../lib/hash.ts';
 import { LIST_BYTES_MAX } from '../../lib/limits.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
 import { estimateTextBytes } from '../../lib/text-bytes.ts';
+import { ATTACH, type BuiltInMachine, type MachineHost, type MachineService } from '../built-in-machine.ts';
 import type { LogIndex } from '../model/brands.ts';
 import type { Condition } from '../model/transaction.ts';
-import type { BuiltInMachine, ChangeHistory } from '../state-machine.ts';
+import type { ChangeHistory } from '../state-machine.ts';
 import { type KvProblem, refusal } from './command-fields.ts';
 import { parseAtLevel } from './format-1-command.ts';
 import { type KvCommand, leaseQueryIn, neededLevelOf, parseKvCommand } from './kv-command.ts';
 import { KvHistory } from './kv-history.ts';
+import { createKvService } from './kv-service.ts';
 import { decodeKvSnapshot, encodeKvSnapshot, type KvItem } from './kv-snapshot.ts';
 import { answerLeaseQuery, applyLeaseCommand } from './lease-requests.ts';
 import { LeaseTable } from './lease-table.ts';
@@ -90,6 +92,11 @@ export class KvMachine implements BuiltInMachine {
 
   get changes(): ChangeHistory {
     return this.#history;
+  }
+
+  /** Called by the server, not by programs. It is optional so that the public type does not require it. */
+  [ATTACH]?(host: MachineHost): MachineService {
+    return createKvService(this, host);
   }
 
   correctCommand(command: Uint8Array, isLine: boolean): Uint8Array {

@@ -1,10 +1,9 @@
 import { utf8 } from '../../lib/bytes.ts';
+import type { MachineHost } from '../built-in-machine.ts';
 import type { CoreState } from '../core/state.ts';
-import type { SessionMachine } from '../machine/sessions.ts';
 import type { LogIndex, Term } from '../model/brands.ts';
-import type { Clock } from '../ports.ts';
 import { rejection } from '../runtime/refusals.ts';
-import type { LeaseRecord } from './lease-table.ts';
+import type { LeaseRecord, LeaseStore } from './lease-table.ts';
 
 /** How often the leader looks for leases that have run out, in milliseconds. */
 const TICK_MS = 50;
@@ -21,12 +20,9 @@ const SWEEP_LEASES_MIN = 1_000;
 /** Ends that wait for their commit. If thousands of leases run out at once, clients' commands must still get through. */
 const PROPOSED_MAX = 1_000;
 
-export interface LeaseExpiryParts {
+export interface LeaseExpiryParts extends Pick<MachineHost, 'clock' | 'propose'> {
   readonly core: Pick<CoreState, 'role' | 'currentTerm'>;
-  readonly machine: Pick<SessionMachine, 'leaseTable'>;
-  readonly clock: Clock;
-  /** Appends a command in this term, or not at all. Resolves when it is applied. */
-  propose(command: Uint8Array): Promise<unknown>;
+  readonly machine: LeaseStore;
 }
 
 /**

@@ -37,6 +37,11 @@ export interface SavedLease extends LeaseRecord {
   readonly keys: readonly string[];
 }
 
+/** The owner of a lease table. A restore replaces the table, so read it from here each time. */
+export interface LeaseStore {
+  readonly leaseTable: LeaseTable;
+}
+
 /** The entry that is being applied. */
 export interface AppliedEntry {
   readonly index: number;

@@ -1,13 +1,10 @@
 import { RaftError } from '../../lib/errors.ts';
 import { LOCK_WAITS_MAX } from '../../lib/limits.ts';
-import type { SessionMachine } from '../machine/sessions.ts';
-import type { Clock } from '../ports.ts';
-import type { Applier } from '../runtime/applier.ts';
+import type { MachineHost } from '../built-in-machine.ts';
+import type { LeaseStore } from './lease-table.ts';
 
-export interface LockWaitsParts {
-  readonly machine: Pick<SessionMachine, 'leaseTable'>;
-  readonly applier: Pick<Applier, 'lastApplied'>;
-  readonly clock: Clock;
+export interface LockWaitsParts extends Pick<MachineHost, 'clock' | 'getLastApplied'> {
+  readonly machine: LeaseStore;
 }
 
 /** Clients that wait on this node for their turn at a lock. Any node can tell them, so no connection to the leader is held. */
@@ -52,7 +49,7 @@ export class LockWaits {
   }
 
   #isQueued(lease: number): boolean {
-    const { applier, machine } = this.#parts;
-    return applier.lastApplied < lease || machine.leaseTable.isWaiting(lease);
+    const { getLastApplied, machine } = this.#parts;
+    return getLastApplied() < lease || machine.leaseTable.isWaiting(lease);
   }
 }

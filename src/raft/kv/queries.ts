@@ -1,14 +1,14 @@
 import { RaftError } from '../../lib/errors.ts';
-import type { SessionMachine } from '../machine/sessions.ts';
-import type { Requests } from '../runtime/requests.ts';
-import type { ReservationGuard } from '../runtime/reservation-guard.ts';
+import type { MachineHost } from '../built-in-machine.ts';
 import type { Consistency, QueryOptions } from '../service.ts';
+import type { StateMachine } from '../state-machine.ts';
+import { leaseQueryIn } from './kv-command.ts';
 import type { LeaseExpiry } from './lease-expiry.ts';
 import type { LockWaits } from './lock-waits.ts';
+import type { ReservationGuard } from './reservations.ts';
 
-export interface QueryParts {
-  readonly machine: Pick<SessionMachine, 'query' | 'leaseQueryIn'>;
-  readonly requests: Pick<Requests, 'read'>;
+export interface QueryParts extends Pick<MachineHost, 'read'> {
+  readonly machine: Pick<StateMachine, 'query'>;
   readonly leaseExpiry: Pick<LeaseExpiry, 'renew'>;
   readonly lockWaits: Pick<LockWaits, 'whileQueued'>;
   readonly reservationGuard: Pick<ReservationGuard, 'checkLeases'>;
@@ -16,20 +16,21 @@ export interface QueryParts {
 
 /** See `RaftService.query`. Two queries of the key-value store need a clock, which a machine must not have. */
 export async function answerQuery(
-  { machine, requests, leaseExpiry, lockWaits, reservationGuard }: QueryParts,
+  { machine, read, leaseExpiry, lockWaits, reservationGuard }: QueryParts,
   query: Uint8Array,
   consistency: Consistency,
   options: QueryOptions,
 ): Promise<Uint8Array> {
-  const timed = machine.leaseQueryIn(query);
+  const parsed = leaseQueryIn(query);
+  const timed = parsed?.ok === true ? parsed.command : undefined;
   if (timed?.op === 'renew') {
     if (options.isReadOnly === true)
       throw new RaftError('not-permitted', 'To renew a lease needs the role write.');
     if (consistency === 'stale') throw new RaftError('bad-request', 'A stale query cannot renew a lease.');
     if (options.lacksAdmin === true) await reservationGuard.checkLeases(timed.leases, options);
-    return await requests.read(query, options, (term) => leaseExpiry.renew(timed.leases, term));
+    return await read(query, options, (term) => leaseExpiry.renew(timed.leases, term));
   }
   if (timed?.op === 'lease' && options.forwarded !== true)
     await lockWaits.whileQueued(timed.lease, timed.waitMs);
-  return consistency === 'stale' ? machine.query(query) : await requests.read(query, options);
+  return consistency === 'stale' ? machine.query(query) : await read(query, options);
 }

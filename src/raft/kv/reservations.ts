@@ -1,9 +1,8 @@
 import { utf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
+import type { MachineHost } from '../built-in-machine.ts';
 import { contains, isQuorum, voterIds } from '../core/configuration.ts';
 import { isHeard } from '../core/peers.ts';
-import type { CoreState } from '../core/state.ts';
-import type { SessionMachine } from '../machine/sessions.ts';
 import type { NodeId } from '../model/brands.ts';
 import { membersOf } from '../model/configuration.ts';
 import type { LockHolder } from '../model/lock.ts';
@@ -14,24 +13,17 @@ import {
   reservedBy,
   UNKNOWN_START_COUNT,
 } from '../model/reservation.ts';
-import type { Clock, Connection, OpenedStore } from '../ports.ts';
-import type { Applier } from '../runtime/applier.ts';
-import type { ClusterLevel } from '../runtime/cluster-level.ts';
 import { rejection } from '../runtime/refusals.ts';
-import type { Requests } from '../runtime/requests.ts';
-import { pollUntil, waitLimitsOf } from '../runtime/waiting.ts';
+import { pollUntil } from '../runtime/waiting.ts';
 import type { RequestOptions, ReservationRequest, ReservationResult } from '../service.ts';
 import { parseKvCommand } from './kv-command.ts';
+import type { LeaseStore } from './lease-table.ts';
 
-export interface ReservationsParts {
-  readonly core: CoreState;
-  readonly machine: Pick<SessionMachine, 'leaseTable' | 'hasLeases'>;
-  readonly applier: Pick<Applier, 'applied'>;
-  readonly requests: Pick<Requests, 'commandHere'>;
-  readonly clusterLevel: Pick<ClusterLevel, 'require'>;
-  readonly opened: Pick<OpenedStore, 'peerMemory' | 'recovered'>;
-  readonly connection: Pick<Connection, 'askUptime'>;
-  readonly clock: Clock;
+/** A release that names a lock ends only a lease of that lock. */
+const NO_RESERVATION = 'raft/none';
+
+export interface ReservationsParts extends MachineHost {
+  readonly machine: LeaseStore;
 }
 
 type Reservation = ReservedNode & LockHolder;
@@ -59,12 +51,11 @@ export class Reservations {
 
   /** See `RaftService.reserveStop`. */
   async reserve(request: ReservationRequest, options: RequestOptions): Promise<ReservationResult> {
-    const { core, machine, clusterLevel, clock } = this.#parts;
-    if (!machine.hasLeases) throw new RaftError('unsupported', 'Reservations need the key-value store.');
+    const { core, clock, requireLevel } = this.#parts;
     if (core.role !== 'leader') throw rejection('not-leader');
     if (!contains(membersOf(core.configuration), request.id))
       throw new RaftError('usage', `Node ${request.id} is not a member.`);
-    await clusterLevel.require(this.#commandFor(request, UNKNOWN_START_COUNT), options);
+    await requireLevel(this.#commandFor(request, UNKNOWN_START_COUNT), options);
     // A node that died a moment ago still counts as heard, so each has to answer a later message.
     const { commitIndex, nextRequestId } = core;
     const isReady = (id: NodeId) => this.#isComplete(id, commitIndex, nextRequestId);
@@ -87,7 +78,7 @@ export class Reservations {
 
   /** Called now and then: ends the reservations of nodes that have started again and caught up, or are no members any more. */
   async endFulfilled(): Promise<void> {
-    const { core, requests } = this.#parts;
+    const { core, propose } = this.#parts;
     const index = this.#committedBefore;
     this.#committedBefore = core.commitIndex;
     // Followers too, because they may lead when the node is back.
@@ -99,7 +90,7 @@ export class Reservations {
         id === undefined || (this.#isComplete(id, index) && (await this.#hasRestarted(id, reservation)));
       const release = { op: 'release', lease: reservation.lease, lock: reservationName(reservation) };
       // If it fails, the next look tries again.
-      if (isBack) await requests.commandHere(utf8(JSON.stringify(release))).catch(() => {});
+      if (isBack) await propose(utf8(JSON.stringify(release))).catch(() => {});
     }
   }
 
@@ -108,11 +99,11 @@ export class Reservations {
     isReady: (id: NodeId) => boolean,
     options: RequestOptions,
   ): Promise<ReservationResult> {
-    const { core, applier, requests } = this.#parts;
+    const { core, getStartCount, propose, waitUntilApplied } = this.#parts;
     const term = core.currentTerm;
     if (core.role !== 'leader') throw rejection('not-leader');
     // Also reservations whose clients have given up, and those of earlier leaders.
-    await applier.applied(core.log.lastIndex, waitLimitsOf(options));
+    await waitUntilApplied(core.log.lastIndex, options);
     if (core.role !== 'leader' || core.currentTerm !== term) throw rejection('not-leader');
     const all = this.#all();
     const reserved = all.map(({ id }) => id);
@@ -131,15 +122,15 @@ export class Reservations {
       return { index: own.lease, reserved: [], unready: [] };
     if (!isTaken && isSafe()) {
       // A node that does not answer may have started again without the leader's knowledge.
-      const startCount = isReady(request.id) ? this.#startCountOf(request.id) : UNKNOWN_START_COUNT;
+      const startCount = isReady(request.id) ? getStartCount(request.id) : UNKNOWN_START_COUNT;
       this.#proposed = request.id;
-      const { index } = await requests.commandHere(this.#commandFor(request, startCount)).finally(() => {
+      const { index } = await propose(this.#commandFor(request, startCount)).finally(() => {
         this.#proposed = undefined;
       });
       this.#recordSightings();
       // A change may have been on its way to the core.
       if (isSafe()) return { index, reserved: [], unready: [] };
-      await requests.commandHere(utf8(JSON.stringify({ op: 'release', lease: index })));
+      await propose(utf8(JSON.stringify({ op: 'release', lease: index })));
     }
     return { index: null, reserved, unready: [...voterIds(core.configuration)].filter((id) => !isReady(id)) };
   }
@@ -162,43 +153,36 @@ export class Reservations {
   }
 
   #recordSightings(): void {
-    const { machine, clock } = this.#parts;
+    const { machine, clock, getStartCount } = this.#parts;
     for (const lease of this.#sightings.keys())
       if (!machine.leaseTable.leases.has(lease)) this.#sightings.delete(lease);
     for (const reservation of this.#all()) {
       const id = this.#memberOf(reservation);
       if (id !== undefined && !this.#sightings.has(reservation.lease))
-        this.#sightings.set(reservation.lease, { atMs: clock.nowMs(), startCount: this.#startCountOf(id) });
+        this.#sightings.set(reservation.lease, { atMs: clock.nowMs(), startCount: getStartCount(id) });
     }
   }
 
   /** Whether the process of a node provably started after its reservation. */
   async #hasRestarted(id: NodeId, reservation: Reservation): Promise<boolean> {
-    const { connection, clock } = this.#parts;
+    const { clock, fetchUptimeMs } = this.#parts;
     if (!this.#hasHigherStartCount(id, reservation)) return false;
     if (reservation.startCount !== UNKNOWN_START_COUNT) return true;
     // Both are durations, so the clocks of the two nodes need not agree.
     const reservedForMs =
       clock.nowMs() - (this.#sightings.get(reservation.lease)?.atMs ?? Number.POSITIVE_INFINITY);
-    const uptimeMs = await connection.askUptime?.(id);
+    const uptimeMs = await fetchUptimeMs(id);
     return uptimeMs !== undefined && uptimeMs < reservedForMs;
   }
 
   #hasHigherStartCount(id: NodeId, { lease, startCount }: Reservation): boolean {
     const known = startCount === UNKNOWN_START_COUNT ? this.#sightings.get(lease)?.startCount : undefined;
-    return this.#startCountOf(id) > (known ?? startCount);
+    return this.#parts.getStartCount(id) > (known ?? startCount);
   }
 
   /** Undefined if the reserved node is not a member. */
   #memberOf({ id }: Reservation): NodeId | undefined {
     return membersOf(this.#parts.core.configuration).find((member) => member.id === id)?.id;
-  }
-
-  #startCountOf(id: NodeId): number {
-    const { core, opened } = this.#parts;
-    return id === core.options.id
-      ? opened.recovered.startCount
-      : (opened.peerMemory.recall(id)?.startCount ?? 0);
   }
 
   /** Whether a node has the log up to an index and room for more, and has answered this request of the leader or a later one. */
@@ -209,4 +193,54 @@ export class Reservations {
     if (peer === undefined || !isHeard(core, id)) return false;
     return peer.matchIndex >= index && peer.confirmedRequestId >= requestId && peer.spareBytes >= 0;
   }
+}
+
+/**
+ * Keeps clients without the role admin away from reservations, which are ordinary locks to the store. The node that a client
+ * asks does this before it forwards, because only that node knows the role. Errors: `not-permitted`, and those of a read.
+ */
+export class ReservationGuard {
+  readonly #parts: ReservationsParts;
+
+  constructor(parts: ReservationsParts) {
+    this.#parts = parts;
+  }
+
+  /** Takes a command as it would enter the log. Returns the one to append. */
+  async screen(bytes: Uint8Array, options: RequestOptions): Promise<Uint8Array> {
+    const parsed = parseKvCommand(bytes);
+    if (!parsed.ok) return bytes;
+    const { command } = parsed;
+    if ('lock' in command && command.lock !== undefined) refuseReservation(command.lock);
+    else if ('lease' in command && command.lease !== undefined) {
+      const areKnown = await this.checkLeases([command.lease], options);
+      // A reservation may still get this id before the release is applied.
+      if (!areKnown && command.op !== 'txn')
+        return utf8(JSON.stringify({ ...command, lock: NO_RESERVATION }));
+    }
+    return bytes;
+  }
+
+  /** Throws if a lease is a reservation. Returns false if an id is that of a future entry. */
+  async checkLeases(ids: readonly number[], options: RequestOptions): Promise<boolean> {
+    const { machine, getLastApplied, readIndex, waitUntilApplied } = this.#parts;
+    const areKnown = () => ids.every((id) => id <= getLastApplied());
+    if (!areKnown()) await waitUntilApplied(await readIndex(options), options);
+    for (const id of ids) refuseReservation(machine.leaseTable.leases.get(id)?.claim?.lock);
+    return areKnown();
+  }
+}
+
+function refuseReservation(lock: string | undefined): void {
+  if (lock?.startsWith(RESERVATION_PREFIX) !== true) return;
+  throw new RaftError(
+    'not-permitted',
+    `The lock ${JSON.stringify(lock)} reserves the stop of a node, which needs the role admin. Nothing was changed.`,
+    {
+      suggestions: [
+        'raft tls issue NAME --role admin',
+        'If you have this role, send the request to the leader: older nodes do not forward roles.',
+      ],
+    },
+  );
 }

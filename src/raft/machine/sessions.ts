@@ -1,13 +1,10 @@
 import { present } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { HASH_START, hashBytes } from '../../lib/hash.ts';
-import { leaseQueryIn } from '../kv/kv-command.ts';
-import type { LeaseQuery } from '../kv/lease-command.ts';
-import { LeaseTable } from '../kv/lease-table.ts';
+import type { BuiltInMachine } from '../built-in-machine.ts';
 import type { LogIndex, Term } from '../model/brands.ts';
 import { FORMAT_1_LEVEL, type Format1Place } from '../model/format-1.ts';
 import type { SessionPlace } from '../model/session-command.ts';
-import type { BuiltInMachine } from '../state-machine.ts';
 import { ApplyError, returned, thrown } from './apply-error.ts';
 import { Format1Sessions } from './format-1-sessions.ts';
 import { decodeSessionSnapshot, encodeSessions } from './session-snapshot.ts';
@@ -21,8 +18,6 @@ import {
 
 /** To hash a snapshot of this size takes a few milliseconds. */
 const HASHED_BYTES_MAX = 1024 * 1024;
-
-const NO_LEASES = new LeaseTable();
 
 /**
  * The result of a committed command: the machine's response and the entry that it belongs to, or why it was not
@@ -57,24 +52,6 @@ export class SessionMachine {
   /** See `StateMachine`. */
   get stateBytes(): number | undefined {
     return this.#machine.stateBytes;
-  }
-
-  /** Empty, unless the machine is the key-value store. A restore replaces it. */
-  get leaseTable(): LeaseTable {
-    const machine = this.#machine;
-    return 'leaseTable' in machine && machine.leaseTable instanceof LeaseTable
-      ? machine.leaseTable
-      : NO_LEASES;
-  }
-
-  get hasLeases(): boolean {
-    return this.leaseTable !== NO_LEASES;
-  }
-
-  /** The query, if it is about leases or locks of the key-value store. */
-  leaseQueryIn(query: Uint8Array): LeaseQuery | undefined {
-    const parsed = this.hasLeases ? leaseQueryIn(query) : undefined;
-    return parsed?.ok === true ? parsed.command : undefined;
   }
 
   /** Whether a snapshot can be taken now, from which the machine can be restored. */

@@ -1,9 +1,9 @@
 import { asRaftError, type RaftError } from '../../lib/errors.ts';
+import type { MachineService } from '../built-in-machine.ts';
 import type { SessionMachine } from '../machine/sessions.ts';
 import type { ClientCommand, RequestOptions } from '../service.ts';
 import { checkCommand } from './checks.ts';
 import type { ClusterLevel } from './cluster-level.ts';
-import type { ReservationGuard } from './reservation-guard.ts';
 
 export interface AcceptedSeries {
   readonly accepted: readonly ClientCommand[];
@@ -18,11 +18,11 @@ export async function acceptSeries(
   {
     machine,
     clusterLevel,
-    reservationGuard,
+    machineService,
   }: {
     readonly machine: Pick<SessionMachine, 'correctCommand'>;
     readonly clusterLevel: Pick<ClusterLevel, 'suffices' | 'require'>;
-    readonly reservationGuard: Pick<ReservationGuard, 'applies' | 'screen'>;
+    readonly machineService: Pick<MachineService, 'needsScreening' | 'screen'>;
   },
 ): Promise<AcceptedSeries> {
   const accepted: ClientCommand[] = [];
@@ -31,8 +31,8 @@ export async function acceptSeries(
       checkCommand(given, place);
       let command = machine.correctCommand(given, options.forwarded !== true);
       if (!clusterLevel.suffices(command)) await clusterLevel.require(command, options);
-      if (reservationGuard.applies(command, options))
-        command = await reservationGuard.screen(command, options);
+      if (options.lacksAdmin === true && machineService.needsScreening(command))
+        command = await machineService.screen(command, options);
       accepted.push({ command, place, caller: options.caller });
     }
   } catch (error) {

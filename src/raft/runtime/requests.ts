@@ -1,6 +1,7 @@
 import { present } from '../../lib/assert.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { CHANGE_WAIT_MS_MAX } from '../../lib/limits.ts';
+import type { MachineService } from '../built-in-machine.ts';
 import { previewChange } from '../core/change.ts';
 import { voterIds } from '../core/configuration.ts';
 import { latestConfiguration } from '../core/configuration-log.ts';
@@ -30,7 +31,6 @@ import { leaderHint } from './describe-server.ts';
 import { checkMembership, identifyMembers } from './membership.ts';
 import type { PendingRequests } from './pending-requests.ts';
 import { changeRejection } from './refusals.ts';
-import type { ReservationGuard } from './reservation-guard.ts';
 import { type WaitLimits, waitLimitsOf, withDeadline } from './waiting.ts';
 
 export interface ServingParts {
@@ -44,9 +44,8 @@ export interface ServingParts {
   readonly pending: PendingRequests;
   readonly clock: Clock;
   readonly clusterLevel: Pick<ClusterLevel, 'current' | 'suffices' | 'require'>;
-  readonly reservationGuard: Pick<ReservationGuard, 'applies' | 'screen'>;
+  readonly machineService: Pick<MachineService, 'needsScreening' | 'screen' | 'listReservedIds'>;
   readonly stateBytesMax: number;
-  readonly reservedIds: () => readonly string[];
 }
 
 /** While leadership changes, a request waits for the next leader for at most this many election timeouts. */
@@ -76,12 +75,12 @@ export class Requests {
   command(given: Uint8Array, options: CommandOptions): Promise<CommandResult> {
     const { place, caller, forwarded } = options;
     checkCommand(given, place);
-    const { clusterLevel, machine, reservationGuard } = this.#parts;
+    const { clusterLevel, machine, machineService } = this.#parts;
     const command = machine.correctCommand(given, false);
     if (!clusterLevel.suffices(command))
       return clusterLevel.require(command, options).then(() => this.command(command, options));
-    if (reservationGuard.applies(command, options))
-      return reservationGuard
+    if (options.lacksAdmin === true && machineService.needsScreening(command))
+      return machineService
         .screen(command, options)
         .then((screened) => this.command(screened, { ...options, lacksAdmin: false }));
     const request = { command, place, caller };
@@ -269,10 +268,10 @@ export class Requests {
   }
 
   async #change(request: MembershipRequest, limits: WaitLimits): Promise<MembershipResult> {
-    const { core, pending, driver } = this.#parts;
+    const { core, pending, driver, machineService } = this.#parts;
     const { expectIndex, isForced } = request;
     const members = await identifyMembers(request, this.#parts);
-    const change = { ...members, expectIndex, isForced, reserved: this.#parts.reservedIds() };
+    const change = { ...members, expectIndex, isForced, reserved: machineService.listReservedIds() };
     if (request.isDryRun === true) {
       const refusal = previewChange(core, { changeId: 0, ...change });
       if (refusal !== null) throw changeRejection(refusal);

@@ -1,11 +1,9 @@
 import { assertNever } from '../../lib/assert.ts';
 import { asRaftError, type RaftError } from '../../lib/errors.ts';
-import { SNAPSHOT_LOG_BYTES_MIN, STATS_LOCKS_MAX } from '../../lib/limits.ts';
+import { SNAPSHOT_LOG_BYTES_MIN } from '../../lib/limits.ts';
+import { ATTACH, type MachineHost, type MachineService } from '../built-in-machine.ts';
 import type { Committed, CoreEvent, Outcome, Outgoing } from '../core/effects.ts';
 import type { CoreState } from '../core/state.ts';
-import { LeaseExpiry } from '../kv/lease-expiry.ts';
-import { LockWaits } from '../kv/lock-waits.ts';
-import { Reservations } from '../kv/reservations.ts';
 import { ApplyError } from '../machine/apply-error.ts';
 import type { ApplyResult, SessionMachine } from '../machine/sessions.ts';
 import type { LogIndex } from '../model/brands.ts';
@@ -19,6 +17,7 @@ import { removed } from './checks.ts';
 import { ClusterLevel } from './cluster-level.ts';
 import { readCommitted } from './committed-entries.ts';
 import { CoreDriver, type DriverHandlers } from './core-driver.ts';
+import { createDefaultService } from './default-service.ts';
 import { describeEvent, describeServer, leaderHint, OUTDATED } from './describe-server.ts';
 import { DiskCheck } from './disk-check.ts';
 import { FreeSpace } from './free-space.ts';
@@ -27,12 +26,12 @@ import { PeerRequests } from './peer-requests.ts';
 import { PendingRequests } from './pending-requests.ts';
 import type { Recorder } from './recorder.ts';
 import { Requests } from './requests.ts';
-import { ReservationGuard } from './reservation-guard.ts';
 import { Scrubber } from './scrubber.ts';
 import { type ServerOptions, stateBytesMaxIn } from './server-options.ts';
 import { SnapshotTransfer } from './snapshot-transfer.ts';
 import { Snapshotter } from './snapshotter.ts';
 import type { StateHashes } from './state-hashes.ts';
+import { waitLimitsOf } from './waiting.ts';
 import { Watches } from './watches.ts';
 
 /** How long `stop` waits for a disk write in progress, in milliseconds. */
@@ -60,11 +59,7 @@ export interface RunningServerParts {
 export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly core: CoreState;
   readonly requests: Requests;
-  readonly machine: SessionMachine;
-  readonly leaseExpiry: LeaseExpiry;
-  readonly lockWaits: LockWaits;
-  readonly reservations: Reservations;
-  readonly reservationGuard: ReservationGuard;
+  readonly machineService: MachineService;
   readonly watches: Watches;
   readonly clusterLevel: ClusterLevel;
   readonly #parts: RunningServerParts;
@@ -92,35 +87,22 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const clusterLevel = new ClusterLevel({ ...common, name: options.name, readIndex });
     this.core = core;
     this.clusterLevel = clusterLevel;
-    this.reservationGuard = new ReservationGuard({ ...common, readIndex });
+    const host = this.#createHost(parts, applier);
+    this.machineService = options.machine[ATTACH]?.(host) ?? createDefaultService(machine, host);
     this.requests = new Requests({
       ...common,
       connection,
       self,
       peerMemory,
       clusterLevel,
-      reservationGuard: this.reservationGuard,
+      machineService: this.machineService,
       stateBytesMax: stateBytesMaxIn(options),
-      reservedIds: () => this.reservations.ids(),
     });
     this.watches = new Watches({
       ...common,
       machine: options.machine,
       readIndex,
       leader: () => leaderHint(core),
-    });
-    this.machine = machine;
-    this.leaseExpiry = new LeaseExpiry({
-      ...common,
-      propose: (command) => this.requests.commandHere(command),
-    });
-    this.lockWaits = new LockWaits(common);
-    this.reservations = new Reservations({
-      ...common,
-      requests: this.requests,
-      clusterLevel,
-      opened,
-      connection,
     });
     this.#parts = parts;
     this.#driver = driver;
@@ -160,7 +142,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       () => this.#snapshotter.checkSpace(),
       () => this.clusterLevel.raiseIfNew(),
       () => this.#logUpkeep.checkFiles(),
-      () => this.reservations.endFulfilled(),
+      () => this.machineService.maintain(),
     ];
     this.#stopChecks = checks.map((check) => repeat(options.clock, CHECK_INTERVAL_MS, check));
     void this.#scrubber.start();
@@ -174,8 +156,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#pending.stop();
     this.#applier.stop();
     this.watches.stop();
-    this.leaseExpiry.stop();
-    this.lockWaits.stop();
+    this.machineService.stop();
     const writes = await this.#driver.stop(WRITE_WAIT_MS);
     await connection.transport.stop();
     // If a write hangs, the files and the lock stay open until the process ends.
@@ -208,7 +189,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       ...(failure === undefined ? {} : { failure }),
     };
     const links = connection.transport.links?.();
-    const { stateBytes: bytes, leaseTable } = machine;
+    const bytes = machine.stateBytes;
     const report = recorder.report(core, this.#applier.lastApplied, disk);
     return {
       ...report,
@@ -216,8 +197,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       electionTimeoutMs: core.options.electionTimeoutMsMin,
       differences: stateHashes.differences,
       watches: this.watches.count,
-      leases: leaseTable.leases.size,
-      locks: { count: leaseTable.lockCount, first: leaseTable.locks(STATS_LOCKS_MAX) },
+      ...this.machineService.getStats(),
       ...(links === undefined ? {} : { links }),
       ...(bytes === undefined ? {} : { state: { bytes, bytesMax: stateBytesMaxIn(options) } }),
     };
@@ -267,21 +247,19 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
 
   applied(entry: Entry, answer: ApplyResult): void {
     this.#parts.recorder.applied(entry.command.length);
-    this.leaseExpiry.applied(entry.index);
+    this.machineService.applied(entry.index);
     this.#pending.applied(entry.index, answer);
   }
 
   progressed(): void {
     this.watches.wake();
-    this.lockWaits.wake();
-    this.leaseExpiry.followLeadership();
+    this.machineService.progressed();
     this.#snapshotter.takeIfDue();
   }
 
   replaced(bytes: number): void {
     this.#snapshotter.replaced(bytes);
-    // The state has other leases now.
-    this.leaseExpiry.stop();
+    this.machineService.replaced();
   }
 
   /** The disk or the machine has failed, or the core cannot continue safely. */
@@ -291,6 +269,25 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       this.#pending.applyFailed(reason);
     }
     this.#parts.ended(reason);
+  }
+
+  /** Creates the host of the machine's service. It looks up `requests` late, because `Requests` needs the service. */
+  #createHost({ core, options, opened, connection }: RunningServerParts, applier: Applier): MachineHost {
+    return {
+      core,
+      clock: options.clock,
+      getLastApplied: () => applier.lastApplied,
+      waitUntilApplied: (index, request) => applier.applied(index, waitLimitsOf(request)),
+      readIndex: (request) => this.requests.readIndex(request),
+      read: (query, request, onConfirmed) => this.requests.read(query, request, onConfirmed),
+      propose: (command) => this.requests.commandHere(command),
+      requireLevel: (command, request) => this.clusterLevel.require(command, request),
+      getStartCount: (id) =>
+        id === core.options.id
+          ? opened.recovered.startCount
+          : (opened.peerMemory.recall(id)?.startCount ?? 0),
+      fetchUptimeMs: (id) => connection.askUptime?.(id),
+    };
   }
 
   /** After a clean stop, saves the commit hint and trims the log. After a failure, nothing more may be written. */

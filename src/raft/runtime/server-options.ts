@@ -1,10 +1,10 @@
 import { MACHINE_STATE_BYTES_MAX } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
+import type { BuiltInMachine } from '../built-in-machine.ts';
 import type { CoreLimits } from '../core/state.ts';
 import type { NodeId } from '../model/brands.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import type { Clock, OpenedStore } from '../ports.ts';
-import type { BuiltInMachine } from '../state-machine.ts';
 import type { ProcessUsage } from '../stats.ts';
 import type { Timing } from '../timing.ts';
 

@@ -1,11 +1,11 @@
 import { startsWith, utf8 } from '../../lib/bytes.ts';
 import { nextChance, nextInteger, type Prng } from '../../lib/prng.ts';
+import type { BuiltInMachine } from '../../raft/built-in-machine.ts';
 import { KvMachine } from '../../raft/kv/kv.ts';
 import { neededLevelOf } from '../../raft/kv/kv-command.ts';
 import { type HistoryLimits, KvHistory } from '../../raft/kv/kv-history.ts';
 import type { LogIndex } from '../../raft/model/brands.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
-import type { BuiltInMachine } from '../../raft/state-machine.ts';
 
 /** The releases of a simulated upgrade, by the highest level that they know. */
 export const OLD_RELEASE = 0;

@@ -1,0 +1,99 @@
+/**
+ * The contract between the runtime and the state machines of this package. A state machine is deterministic, so whatever
+ * needs a clock, a timer or the leader's view lives in its `MachineService`, which uses the node through a `MachineHost`.
+ */
+
+import type { CoreState } from './core/state.ts';
+import type { LogIndex, NodeId, Term } from './model/brands.ts';
+import type { Clock } from './ports.ts';
+import type {
+  CommandResult,
+  Consistency,
+  QueryOptions,
+  RequestOptions,
+  ReservationRequest,
+  ReservationResult,
+} from './service.ts';
+import type { StateMachine } from './state-machine.ts';
+import type { ServiceStats } from './stats.ts';
+
+/** The key of the method that creates a `MachineService`. A symbol, because a user's machine may have its own `attach`. */
+export const ATTACH = Symbol('attach');
+
+/** A machine of this package, whose commands can change from one release to the next. */
+export interface BuiltInMachine extends StateMachine {
+  /**
+   * Applies a command by the rules of a level (see `LEVEL_MAX`): -1 in data of the first release. The rules for a level never
+   * change. `timeMs` is the time in its entry.
+   */
+  apply(index: LogIndex, command: Uint8Array, level?: number, timeMs?: number): Uint8Array;
+  /**
+   * Called before a command enters the log. Returns the command that was meant, as another program may write it. Throws a
+   * `RaftError` (`bad-request`) if `apply` would misread it: how that reads stored commands cannot change. `isLine`: it was a
+   * line of a text, and a CR at its end belongs to the line break.
+   */
+  correctCommand?(command: Uint8Array, isLine: boolean): Uint8Array;
+  /** The level that a command needs; 0 by default. Until the cluster has it, the command is refused with `unsupported`. */
+  neededLevel?(command: Uint8Array): number;
+  /**
+   * Creates the machine's service. A server calls it once, after it has restored the machine and before it applies an entry.
+   * It must not send requests through `host` yet.
+   */
+  [ATTACH]?(host: MachineHost): MachineService;
+}
+
+/** What a running node offers to the service of its state machine. */
+export interface MachineHost {
+  /** The live state of the Raft core. A service must not change it. */
+  readonly core: CoreState;
+  readonly clock: Clock;
+  getLastApplied(): LogIndex;
+  /** Resolves when the entry at `index` is applied. Errors: `stopping`, `too-many`, `unreachable`. */
+  waitUntilApplied(index: LogIndex, options: RequestOptions): Promise<void>;
+  /** Returns an index that covers everything that was committed before the call. */
+  readIndex(options: RequestOptions): Promise<LogIndex>;
+  /**
+   * Runs a linearizable query. The leader awaits `onConfirmed` after a majority has confirmed it, and before it queries the
+   * machine. `term` is the term in which the query arrived.
+   */
+  read(
+    query: Uint8Array,
+    options: RequestOptions,
+    onConfirmed?: (term: Term) => Promise<void>,
+  ): Promise<Uint8Array>;
+  /**
+   * Appends a command of the leader itself, in this term or not at all, and resolves when it is applied. The command is never
+   * forwarded, and may use reserved space.
+   */
+  propose(command: Uint8Array): Promise<CommandResult>;
+  /** Throws `unsupported` if the cluster does not have the level that the command needs. */
+  requireLevel(command: Uint8Array, options: RequestOptions): Promise<void>;
+  /** Returns how often a member has started, as far as this node knows; 0 if it does not know. */
+  getStartCount(id: NodeId): number;
+  /** Requests the uptime of another member. Undefined if the member does not respond, or the network cannot request it. */
+  fetchUptimeMs(id: NodeId): Promise<number | undefined> | undefined;
+}
+
+/** The part of a state machine that is not replicated. It runs on every node, for as long as the server runs. */
+export interface MachineService {
+  /** Called after each applied command, before its client gets the response. It is on the write path. */
+  applied(index: LogIndex): void;
+  /** Called after each batch of applied entries. */
+  progressed(): void;
+  /** Called after a leader's snapshot has replaced the state. */
+  replaced(): void;
+  /** Does periodic work. Called at the start, and then about once a second. Calls never overlap, and must not reject. */
+  maintain(): Promise<void>;
+  /** See `RaftService.query`. */
+  query(query: Uint8Array, consistency: Consistency, options: QueryOptions): Promise<Uint8Array>;
+  /** Whether `screen` must check this command of a client without the role admin. It is on the write path. */
+  needsScreening(command: Uint8Array): boolean;
+  /** Returns the command to append for a client without the role admin. Errors: `not-permitted`, and those of a read. */
+  screen(command: Uint8Array, options: RequestOptions): Promise<Uint8Array>;
+  /** See `RaftService.reserveStop`. */
+  reserveStop(request: ReservationRequest, options: RequestOptions): Promise<ReservationResult>;
+  /** Returns the ids of the nodes whose stop is reserved, or about to be. */
+  listReservedIds(): readonly string[];
+  getStats(): Required<Pick<ServiceStats, 'leases' | 'locks'>>;
+  stop(): void;
+}

@@ -1,0 +1,21 @@
+import { RaftError } from '../lib/errors.ts';
+import type { BuiltInMachine } from './built-in-machine.ts';
+import { KvMachine } from './kv/kv.ts';
+import { EchoMachine } from './machine/machines.ts';
+
+/** The built-in machines, by the names that `--machine` accepts. The first is the default. */
+export const MACHINE_NAMES = ['kv', 'echo'] as const;
+
+/** Creates a machine in its initial state. Throws a `RaftError` (`usage`) for an unknown name. */
+export function createMachine(name: string): BuiltInMachine {
+  switch (name) {
+    case 'kv':
+      return new KvMachine();
+    case 'echo':
+      return new EchoMachine();
+    default:
+      throw new RaftError('usage', `Unknown state machine "${name}".`, {
+        suggestions: MACHINE_NAMES.map((known) => `--machine ${known}`),
+      });
+  }
+}
