@@ -2,10 +2,11 @@ import * as Args from '@oclif/core/args';
 import type { RaftClient } from '../client/client-types.ts';
 import { answerIn, otherMachine } from '../client/kv-answer.ts';
 import { field } from '../http/json.ts';
-import { strictTextOf, utf8 } from '../lib/bytes.ts';
+import { strictTextOf } from '../lib/bytes.ts';
 import { nounFor } from '../lib/counted.ts';
 import { RaftError } from '../lib/errors.ts';
 import { encodingOf } from '../lib/saved-text.ts';
+import { encodeKvRequest, type KvAnswer, type KvRequest } from '../raft/kv/protocol.ts';
 import { SAVE_AS_UTF8 } from '../raft/kv/typed-command.ts';
 import { conditionWords, type Transaction } from '../raft/model/transaction.ts';
 import type { Consistency } from '../raft/service.ts';
@@ -15,12 +16,12 @@ import { STREAM, usage } from './values.ts';
 export const keyArgument = Args.string({ description: 'The key.', required: true, ignoreStdin: true });
 
 /** Sends a key-value command. Throws `machine-error` if the state machine refuses it. */
-export async function sendKv(
+export async function sendKv<Command extends KvRequest>(
   client: RaftClient,
-  command: object,
-): Promise<{ readonly answer: unknown; readonly index: number }> {
-  const { index, response } = await client.command(utf8(JSON.stringify(command)));
-  return { answer: answerIn(response), index };
+  command: Command,
+): Promise<{ readonly answer: KvAnswer<Command['op']>; readonly index: number }> {
+  const { index, response } = await client.command(encodeKvRequest(command));
+  return { answer: answerIn(response) as KvAnswer<Command['op']>, index };
 }
 
 /** Applies a transaction. Throws `answered-no` if a condition does not hold. */
@@ -38,8 +39,12 @@ export async function transact(
 }
 
 /** Queries the key-value store without a log entry. */
-export async function askKv(client: RaftClient, query: object, consistency: Consistency): Promise<unknown> {
-  return answerIn(await client.query(utf8(JSON.stringify(query)), { consistency }));
+export async function askKv<Query extends KvRequest>(
+  client: RaftClient,
+  query: Query,
+  consistency: Consistency,
+): Promise<KvAnswer<Query['op']>> {
+  return answerIn(await client.query(encodeKvRequest(query), { consistency })) as KvAnswer<Query['op']>;
 }
 
 /** A value from the command line, or all of standard input if it is `-`. */

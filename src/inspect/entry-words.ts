@@ -3,7 +3,7 @@ import { strictTextOf } from '../lib/bytes.ts';
 import { counted, nounFor } from '../lib/counted.ts';
 import { SEARCH_TEXT_CHARACTERS_MAX } from '../lib/limits.ts';
 import { quotedValue } from '../lib/quoted-value.ts';
-import type { KvCommand } from '../raft/kv/kv-command.ts';
+import type { KvCommand } from '../raft/kv/protocol.ts';
 import type { Configuration, Member } from '../raft/model/configuration.ts';
 import { conditionWords, type Transaction } from '../raft/model/transaction.ts';
 import { kvCommandOf } from './expression/entry-values.ts';

@@ -1,4 +1,4 @@
-import type { KvCommand } from '../raft/kv/kv-command.ts';
+import type { KvCommand } from '../raft/kv/protocol.ts';
 import type { KeyChange } from '../systems/foreign-entry.ts';
 
 /** What a transaction changes if its conditions hold. Nothing for other commands, which have at most one key. */

@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { strictTextOf } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, LIST_ITEMS_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import { field } from '../json.ts';
+import type { KvAnswer, KvRequest } from '../../raft/kv/protocol.ts';
 import { PATHS } from '../paths.ts';
 import {
   errorResponse,
@@ -17,10 +17,13 @@ import {
 export interface ItemStore {
   command(
     request: RouteRequest,
-    command: object,
+    command: KvRequest,
   ): Promise<{ readonly index: number; readonly answer: unknown }>;
-  query(request: RouteRequest, query: object): Promise<unknown>;
+  query(request: RouteRequest, query: KvRequest): Promise<unknown>;
 }
+
+/** The response to an operation. Fields may be missing, because the leader may run another state machine. */
+type Answer<Op extends KvRequest['op']> = Partial<KvAnswer<Op>> | undefined;
 
 const NOT_FOUND = 404;
 const PRECONDITION_FAILED = 412;
@@ -68,11 +71,11 @@ export function itemRoutes(store: ItemStore): readonly Route[] {
 async function read(store: ItemStore, request: RouteRequest): Promise<RouteResponse> {
   const { headers } = request;
   const key = keyIn(request);
-  const item = await store.query(request, { op: 'get', key });
-  const index = numberIn(item, 'index');
+  const answer = (await store.query(request, { op: 'get', key })) as Answer<'get'>;
+  const { index, value } = answer?.found === true ? answer : {};
   if (!allowsReading(headers, index)) return otherVersion(key, index);
   if (index === undefined) return missing(key);
-  const body = Buffer.from(String(field(item, 'value')));
+  const body = Buffer.from(String(value));
   // A cache may keep it, but has to ask each time.
   const common = { etag: tagOf(index), 'cache-control': 'no-cache' };
   if (hasVersion(headers, index))
@@ -89,11 +92,12 @@ async function list(store: ItemStore, request: RouteRequest): Promise<RouteRespo
   const { query } = request;
   const prefix = query.get('prefix') ?? '';
   const after = query.get('after');
-  const page = await store.query(request, { op: 'list', prefix, limit: limitIn(query), after });
-  const items = field(page, 'items');
-  const last = Array.isArray(items) ? field(items.at(-1), 'key') : undefined;
+  const limit = limitIn(query);
+  const page = (await store.query(request, { op: 'list', prefix, limit, after })) as Answer<'list'>;
+  const items = page?.items;
+  const last = items?.at(-1)?.key;
   const next = new URLSearchParams({ ...Object.fromEntries(query), prefix, after: String(last) });
-  return jsonResponse(200, { items, next: field(page, 'more') === true ? `${PATHS.items}?${next}` : null });
+  return jsonResponse(200, { items, next: page?.more === true ? `${PATHS.items}?${next}` : null });
 }
 
 /** Writes an item, or deletes it if the value is null. */
@@ -102,13 +106,28 @@ async function write(store: ItemStore, request: RouteRequest, value: string | nu
   refuseUnsupportedParameters(request.query);
   const condition = conditionIn(request.headers);
   if (condition.type === 'never') return otherVersion(key, undefined);
-  const { index, answer } = await store.command(request, commandFor(key, value, condition));
-  const isUnconditional = condition.type === 'none';
-  if (isUnconditional && value === null && field(answer, 'found') !== true) return missing(key);
-  const isDone = isUnconditional || field(answer, 'swapped') === true || field(answer, 'replaced') === true;
-  if (!isDone) return otherVersion(key, numberIn(answer, 'index'));
+  const command = commandFor(key, value, condition);
+  const { index, answer } = await store.command(request, command);
+  const rejection = findRejection(key, command.op, answer);
+  if (rejection !== undefined) return rejection;
   const written = jsonResponse(200, { index });
   return value === null ? written : { ...written, headers: { etag: tagOf(index) } };
+}
+
+/** Returns the error response if the store has not made the change. */
+function findRejection(key: string, op: KvRequest['op'], answer: unknown): RouteResponse | undefined {
+  switch (op) {
+    case 'delete':
+      return (answer as Answer<'delete'>)?.found === true ? undefined : missing(key);
+    case 'cas':
+      return (answer as Answer<'cas'>)?.swapped === true ? undefined : otherVersion(key, undefined);
+    case 'replace': {
+      const result = answer as Answer<'replace'>;
+      return result?.replaced === true ? undefined : otherVersion(key, result?.index);
+    }
+    default:
+      return undefined;
+  }
 }
 
 function refuseUnsupportedParameters(query: URLSearchParams): void {
@@ -124,7 +143,7 @@ function refuseUnsupportedParameters(query: URLSearchParams): void {
   }
 }
 
-function commandFor(key: string, value: string | null, condition: Condition): object {
+function commandFor(key: string, value: string | null, condition: Condition): KvRequest {
   if (condition.type === 'index') return { op: 'replace', key, index: condition.index, value };
   if (condition.type !== 'absent') return value === null ? { op: 'delete', key } : { op: 'put', key, value };
   if (value !== null) return { op: 'cas', key, expect: null, value };
@@ -154,11 +173,6 @@ function limitIn(query: URLSearchParams): number {
   const text = query.get('limit') ?? String(LIST_ITEMS_MAX);
   if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
   throw new RaftError('bad-request', `"limit" must be a positive integer, not "${text}".`);
-}
-
-function numberIn(answer: unknown, name: string): number | undefined {
-  const value = field(answer, name);
-  return typeof value === 'number' ? value : undefined;
 }
 
 function missing(key: string): RouteResponse {

@@ -1,5 +1,5 @@
 import { parseAtLevel } from '../../raft/kv/format-1-command.ts';
-import type { KvCommand } from '../../raft/kv/kv-command.ts';
+import type { KvCommand } from '../../raft/kv/protocol.ts';
 import { levelOf } from '../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { KeyChange, LogEntry } from '../../systems/foreign-entry.ts';

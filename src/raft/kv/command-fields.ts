@@ -1,14 +1,9 @@
 import { utf8 } from '../../lib/bytes.ts';
 import { KEY_BYTES_MAX } from '../../lib/limits.ts';
+import type { KvProblem, KvRefusal } from './protocol.ts';
 
 /** The fields of a command in JSON. */
 export type Fields = Readonly<Record<string, unknown>>;
-
-/** Why the store refuses a command. */
-export interface KvProblem {
-  readonly code: 'bad-command' | 'bad-key' | 'no-lease' | 'lease-full' | 'other-slots';
-  readonly message: string;
-}
 
 export type Parsed<Command> =
   | { readonly ok: true; readonly command: Command }
@@ -19,7 +14,7 @@ export function bad(message: string): Parsed<never> {
 }
 
 /** The response to a command that changes nothing. */
-export function refusal(error: KvProblem): object {
+export function refusal(error: KvProblem): KvRefusal {
   return { ok: false, error };
 }
 

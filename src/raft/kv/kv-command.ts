@@ -2,30 +2,9 @@ import { startsWith, strictTextOf, utf8 } from '../../lib/bytes.ts';
 import { LIST_ITEMS_MAX } from '../../lib/limits.ts';
 import { LEASE_LEVEL, LEVEL_MAX } from '../model/level.ts';
 import { bad, badKey, type Fields, hasOnly, type Parsed } from './command-fields.ts';
-import { type LeaseCommand, type LeaseQuery, parseLeaseCommand, parseLeaseQuery } from './lease-command.ts';
-import { parseTxn, type TxnCommand } from './txn-command.ts';
-
-/** A command or query of the key-value machine. */
-export type KvCommand =
-  | { readonly op: 'put'; readonly key: string; readonly value: string }
-  | { readonly op: 'get'; readonly key: string }
-  | { readonly op: 'delete'; readonly key: string }
-  /** Writes `value` if the current value is `expect`, or, if `expect` is null, if the key does not exist. */
-  | { readonly op: 'cas'; readonly key: string; readonly expect: string | null; readonly value: string }
-  /**
-   * Replaces an item that was written at this index; with null, any item. The value null deletes it. Needs level 1: see
-   * `neededLevelOf`.
-   */
-  | {
-      readonly op: 'replace';
-      readonly key: string;
-      readonly index: number | null;
-      readonly value: string | null;
-    }
-  /** Lists keys that begin with `prefix`. For the next page, `after` is the last key of the previous one. */
-  | { readonly op: 'list'; readonly prefix: string; readonly limit: number; readonly after: string | null }
-  | TxnCommand
-  | LeaseCommand;
+import { parseLeaseCommand, parseLeaseQuery } from './lease-command.ts';
+import type { KvCommand, LeaseQuery } from './protocol.ts';
+import { parseTxn } from './txn-command.ts';
 
 export type ParsedKvCommand = Parsed<KvCommand>;
 

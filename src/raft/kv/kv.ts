@@ -8,15 +8,15 @@ import { ATTACH, type BuiltInMachine, type MachineHost, type MachineService } fr
 import type { LogIndex } from '../model/brands.ts';
 import type { Condition } from '../model/transaction.ts';
 import type { ChangeHistory } from '../state-machine.ts';
-import { type KvProblem, refusal } from './command-fields.ts';
+import { refusal } from './command-fields.ts';
 import { parseAtLevel } from './format-1-command.ts';
-import { type KvCommand, leaseQueryIn, neededLevelOf, parseKvCommand } from './kv-command.ts';
+import { leaseQueryIn, neededLevelOf, parseKvCommand } from './kv-command.ts';
 import { KvHistory } from './kv-history.ts';
 import { createKvService } from './kv-service.ts';
 import { decodeKvSnapshot, encodeKvSnapshot, type KvItem } from './kv-snapshot.ts';
 import { answerLeaseQuery, applyLeaseCommand } from './lease-requests.ts';
 import { LeaseTable } from './lease-table.ts';
-import type { TxnCommand } from './txn-command.ts';
+import type { KvAnswer, KvCommand, KvListItem, KvProblem, KvRefusal, TxnCommand } from './protocol.ts';
 import { asMeant, type TypedProblem } from './typed-command.ts';
 
 /** The memory for an item besides its key and value, in bytes, as measured with a million items. */
@@ -170,7 +170,11 @@ export class KvMachine implements BuiltInMachine {
     this.#history.beginAfter(index);
   }
 
-  #execute(index: LogIndex, command: Exclude<KvCommand, { op: 'put' }>, timeMs: number): object {
+  #execute(
+    index: LogIndex,
+    command: Exclude<KvCommand, { op: 'put' }>,
+    timeMs: number,
+  ): KvAnswer | KvRefusal {
     switch (command.op) {
       case 'get':
       case 'list':
@@ -190,7 +194,7 @@ export class KvMachine implements BuiltInMachine {
     }
   }
 
-  #read(query: KvQuery): object {
+  #read(query: KvQuery): KvAnswer<KvQuery['op']> {
     if (query.op === 'list') return this.#list(query);
     const item = this.#items.get(query.key);
     return item === undefined
@@ -236,7 +240,7 @@ export class KvMachine implements BuiltInMachine {
     this.#hash = (this.#hash - hash) >>> 0;
   }
 
-  #compareAndSet(index: LogIndex, command: Extract<KvCommand, { op: 'cas' }>): object {
+  #compareAndSet(index: LogIndex, command: Extract<KvCommand, { op: 'cas' }>): KvAnswer<'cas'> {
     const item = this.#items.get(command.key);
     if ((item?.value ?? null) === command.expect) {
       this.#write(command.key, command.value, index);
@@ -246,7 +250,10 @@ export class KvMachine implements BuiltInMachine {
     return { ok: true, swapped: false, found: true, value: item.value };
   }
 
-  #replace(index: LogIndex, { key, value, ...wanted }: Extract<KvCommand, { op: 'replace' }>): object {
+  #replace(
+    index: LogIndex,
+    { key, value, ...wanted }: Extract<KvCommand, { op: 'replace' }>,
+  ): KvAnswer<'replace'> {
     const item = this.#items.get(key);
     if (item === undefined) return { ok: true, replaced: false, found: false };
     if (wanted.index !== null && wanted.index !== item.index)
@@ -256,7 +263,11 @@ export class KvMachine implements BuiltInMachine {
     return { ok: true, replaced: true, index };
   }
 
-  #transact(index: LogIndex, { conditions, changes, ttlMs, lease }: TxnCommand, timeMs: number): object {
+  #transact(
+    index: LogIndex,
+    { conditions, changes, ttlMs, lease }: TxnCommand,
+    timeMs: number,
+  ): KvAnswer<'txn'> | KvRefusal {
     const putKeys = changes.filter(addsToState).map(({ key }) => key);
     const problem = lease === undefined ? undefined : this.#leaseTable.whyNotAttach(putKeys, lease);
     if (problem !== undefined) return refusal(problem);
@@ -278,8 +289,8 @@ export class KvMachine implements BuiltInMachine {
     return 'index' in condition ? item?.index === condition.index : item?.value === condition.value;
   }
 
-  #list({ prefix, limit, after }: Extract<KvCommand, { op: 'list' }>): object {
-    const items: object[] = [];
+  #list({ prefix, limit, after }: Extract<KvCommand, { op: 'list' }>): KvAnswer<'list'> {
+    const items: KvListItem[] = [];
     let length = 0;
     for (const key of this.#keys.from(after !== null && after > prefix ? after : prefix)) {
       if (key === after) continue;
@@ -319,6 +330,6 @@ function written(index: LogIndex): Uint8Array {
   return bytes;
 }
 
-function json(value: object): Uint8Array {
+function json(value: KvAnswer | KvRefusal): Uint8Array {
   return utf8(JSON.stringify(value));
 }

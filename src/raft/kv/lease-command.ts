@@ -7,31 +7,7 @@ import {
   LOCK_SLOTS_MAX,
 } from '../../lib/limits.ts';
 import { bad, type Fields, hasOnly, isInteger, type Parsed } from './command-fields.ts';
-
-/** A command that begins or ends a lease. The id of a lease is the index of the entry that began it. */
-export type LeaseCommand =
-  | { readonly op: 'grant'; readonly ttlMs: number }
-  | LockCommand
-  /** A client releases a lease, and the leader lets it expire. `lock` tells readers of the log what it was for. */
-  | { readonly op: 'release' | 'expire'; readonly lease: number; readonly lock: string | undefined };
-
-/** Begins a lease that holds a lock. If all slots are taken, it joins the queue, or fails without `wait`. */
-export interface LockCommand {
-  readonly op: 'lock';
-  readonly lock: string;
-  readonly owner: string;
-  readonly ttlMs: number;
-  readonly slots: number;
-  readonly wait: boolean;
-}
-
-export type LeaseQuery =
-  /** Which of the leases have ended. The leader gives the others their full time again: see `LeaseExpiry`. */
-  | { readonly op: 'renew'; readonly leases: readonly number[] }
-  /** Whether a lease holds its lock. While it is in the queue, a node delays the response for up to `waitMs`. */
-  | { readonly op: 'lease'; readonly lease: number; readonly waitMs: number }
-  /** The locks whose names begin with `prefix`. For the next page, `after` is the last name of the previous one. */
-  | { readonly op: 'locks'; readonly prefix: string; readonly after: string };
+import type { LeaseCommand, LeaseQuery, LockCommand } from './protocol.ts';
 
 export const TTL_FORM = `"ttlMs" from ${LEASE_TTL_MS_MIN} to ${LEASE_TTL_MS_MAX}`;
 

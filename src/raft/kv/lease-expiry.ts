@@ -1,9 +1,9 @@
-import { utf8 } from '../../lib/bytes.ts';
 import type { MachineHost } from '../built-in-machine.ts';
 import type { CoreState } from '../core/state.ts';
 import type { LogIndex, Term } from '../model/brands.ts';
 import { rejection } from '../runtime/refusals.ts';
 import type { LeaseRecord, LeaseStore } from './lease-table.ts';
+import { encodeKvRequest } from './protocol.ts';
 
 /** How often the leader looks for leases that have run out, in milliseconds. */
 const TICK_MS = 50;
@@ -178,7 +178,7 @@ class Countdown {
   }
 
   async #end({ id, claim }: LeaseRecord): Promise<void> {
-    const attempt = this.#parts.propose(utf8(JSON.stringify({ op: 'expire', lease: id, lock: claim?.lock })));
+    const attempt = this.#parts.propose(encodeKvRequest({ op: 'expire', lease: id, lock: claim?.lock }));
     this.#ending.set(id, attempt);
     this.#proposed++;
     await Promise.allSettled([attempt]);

@@ -2,8 +2,8 @@ import { assertNever } from '../../lib/assert.ts';
 import { counted } from '../../lib/counted.ts';
 import { LIST_LOCKS_MAX } from '../../lib/limits.ts';
 import { refusal } from './command-fields.ts';
-import type { LeaseCommand, LeaseQuery, LockCommand } from './lease-command.ts';
 import type { AppliedEntry, LeaseTable } from './lease-table.ts';
+import type { KvAnswer, KvRefusal, LeaseCommand, LeaseQuery, LockCommand } from './protocol.ts';
 
 /** Applies a command and returns its response. Calls `deleteKey` for each key of a lease that ends. */
 export function applyLeaseCommand(
@@ -11,7 +11,7 @@ export function applyLeaseCommand(
   command: LeaseCommand,
   entry: AppliedEntry,
   deleteKey: (key: string) => void,
-): object {
+): KvAnswer<LeaseCommand['op']> | KvRefusal {
   if (command.op === 'lock') return claim(table, command, entry);
   if (command.op === 'grant') {
     table.begin({ ttlMs: command.ttlMs }, entry);
@@ -24,7 +24,7 @@ export function applyLeaseCommand(
   return { ok: true, found: true };
 }
 
-export function answerLeaseQuery(table: LeaseTable, query: LeaseQuery): object {
+export function answerLeaseQuery(table: LeaseTable, query: LeaseQuery): KvAnswer<LeaseQuery['op']> {
   switch (query.op) {
     case 'renew':
       return {
@@ -54,7 +54,7 @@ function claim(
   table: LeaseTable,
   { lock, owner, slots, ttlMs, wait }: LockCommand,
   entry: AppliedEntry,
-): object {
+): KvAnswer<'lock'> | KvRefusal {
   const before = table.lock(lock);
   // Its holders rely on the number that they asked for.
   if (before !== undefined && before.slots !== slots) {

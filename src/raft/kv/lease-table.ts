@@ -4,7 +4,7 @@ import { LEASE_KEYS_MAX } from '../../lib/limits.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
 import { estimateTextBytes } from '../../lib/text-bytes.ts';
 import type { LeaseTimes, LockHolder, LockState } from '../model/lock.ts';
-import type { KvProblem } from './command-fields.ts';
+import type { KvProblem } from './protocol.ts';
 
 /**
  * The memory for a lease, for each of its keys, and for a lock, besides their names, in bytes. A lease also has a deadline on

@@ -1,4 +1,3 @@
-import { utf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import type { MachineHost } from '../built-in-machine.ts';
 import { contains, isQuorum, voterIds } from '../core/configuration.ts';
@@ -18,6 +17,7 @@ import { pollUntil } from '../runtime/waiting.ts';
 import type { RequestOptions, ReservationRequest, ReservationResult } from '../service.ts';
 import { parseKvCommand } from './kv-command.ts';
 import type { LeaseStore } from './lease-table.ts';
+import { encodeKvRequest } from './protocol.ts';
 
 /** A release that names a lock ends only a lease of that lock. */
 const NO_RESERVATION = 'raft/none';
@@ -88,9 +88,13 @@ export class Reservations {
       const id = this.#memberOf(reservation);
       const isBack =
         id === undefined || (this.#isComplete(id, index) && (await this.#hasRestarted(id, reservation)));
-      const release = { op: 'release', lease: reservation.lease, lock: reservationName(reservation) };
+      const release = {
+        op: 'release',
+        lease: reservation.lease,
+        lock: reservationName(reservation),
+      } as const;
       // If it fails, the next look tries again.
-      if (isBack) await propose(utf8(JSON.stringify(release))).catch(() => {});
+      if (isBack) await propose(encodeKvRequest(release)).catch(() => {});
     }
   }
 
@@ -130,7 +134,7 @@ export class Reservations {
       this.#recordSightings();
       // A change may have been on its way to the core.
       if (isSafe()) return { index, reserved: [], unready: [] };
-      await propose(utf8(JSON.stringify({ op: 'release', lease: index })));
+      await propose(encodeKvRequest({ op: 'release', lease: index }));
     }
     return { index: null, reserved, unready: [...voterIds(core.configuration)].filter((id) => !isReady(id)) };
   }
@@ -138,7 +142,7 @@ export class Reservations {
   #commandFor({ id, ttlMs, owner }: ReservationRequest, startCount: number): Uint8Array {
     const lock = reservationName({ id, startCount });
     // A shared reservation waits in the queue of the lock, so there is no gap if the first one ends during the stop.
-    const command = utf8(JSON.stringify({ op: 'lock', lock, owner, ttlMs, wait: true }));
+    const command = encodeKvRequest({ op: 'lock', lock, owner, ttlMs, wait: true });
     const parsed = parseKvCommand(command);
     if (parsed.ok) return command;
     throw new RaftError('bad-request', `Invalid reservation: ${parsed.problem.message}.`);
@@ -215,8 +219,7 @@ export class ReservationGuard {
     else if ('lease' in command && command.lease !== undefined) {
       const areKnown = await this.checkLeases([command.lease], options);
       // A reservation may still get this id before the release is applied.
-      if (!areKnown && command.op !== 'txn')
-        return utf8(JSON.stringify({ ...command, lock: NO_RESERVATION }));
+      if (!areKnown && command.op !== 'txn') return encodeKvRequest({ ...command, lock: NO_RESERVATION });
     }
     return bytes;
   }

@@ -1,12 +1,8 @@
 import { TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
-import type { Condition, Transaction, Write } from '../model/transaction.ts';
+import type { Condition, Write } from '../model/transaction.ts';
 import { bad, badKey, type Fields, hasOnly, isInteger, type Parsed } from './command-fields.ts';
 import { isTtl, TTL_FORM } from './lease-command.ts';
-
-export interface TxnCommand extends Transaction {
-  readonly op: 'txn';
-  readonly conditions: readonly Condition[];
-}
+import type { TxnCommand } from './protocol.ts';
 
 export function parseTxn(fields: Fields): Parsed<TxnCommand> {
   const { conditions = [], changes, ttlMs, lease } = fields;

@@ -1,6 +1,5 @@
 import { textOf } from '../../lib/bytes.ts';
-import type { KvCommand } from '../../raft/kv/kv-command.ts';
-import type { TxnCommand } from '../../raft/kv/txn-command.ts';
+import type { KvCommand, TxnCommand } from '../../raft/kv/protocol.ts';
 import type { Condition } from '../../raft/model/transaction.ts';
 import type { Applied } from './node.ts';
 import { levelOfCommand } from './releases.ts';

@@ -1,0 +1,127 @@
+/**
+ * The JSON protocol of the key-value store: its commands, queries and responses. Commands are stored in the log, and sessions
+ * store responses in snapshots, so both are stored formats.
+ */
+
+import { utf8 } from '../../lib/bytes.ts';
+import type { LeaseTimes, LockHolder, LockState } from '../model/lock.ts';
+import type { Condition, Transaction } from '../model/transaction.ts';
+
+/** A command or query of the key-value machine. */
+export type KvCommand =
+  | { readonly op: 'put'; readonly key: string; readonly value: string }
+  | { readonly op: 'get'; readonly key: string }
+  | { readonly op: 'delete'; readonly key: string }
+  /** Writes `value` if the current value is `expect`, or, if `expect` is null, if the key does not exist. */
+  | { readonly op: 'cas'; readonly key: string; readonly expect: string | null; readonly value: string }
+  /**
+   * Replaces an item that was written at this index; with null, any item. The value null deletes it. Needs level 1: see
+   * `neededLevelOf`.
+   */
+  | {
+      readonly op: 'replace';
+      readonly key: string;
+      readonly index: number | null;
+      readonly value: string | null;
+    }
+  /** Lists keys that begin with `prefix`. For the next page, `after` is the last key of the previous one. */
+  | { readonly op: 'list'; readonly prefix: string; readonly limit: number; readonly after: string | null }
+  | TxnCommand
+  | LeaseCommand;
+
+export interface TxnCommand extends Transaction {
+  readonly op: 'txn';
+  readonly conditions: readonly Condition[];
+}
+
+/** A command that begins or ends a lease. The id of a lease is the index of the entry that began it. */
+export type LeaseCommand =
+  | { readonly op: 'grant'; readonly ttlMs: number }
+  | LockCommand
+  /** A client releases a lease, and the leader lets it expire. `lock` tells readers of the log what it was for. */
+  | { readonly op: 'release' | 'expire'; readonly lease: number; readonly lock?: string | undefined };
+
+/** Begins a lease that holds a lock. If all slots are taken, it joins the queue, or fails without `wait`. */
+export interface LockCommand {
+  readonly op: 'lock';
+  readonly lock: string;
+  readonly owner: string;
+  readonly ttlMs: number;
+  readonly slots: number;
+  readonly wait: boolean;
+}
+
+export type LeaseQuery =
+  /** Which of the leases have ended. The leader gives the others their full time again: see `LeaseExpiry`. */
+  | { readonly op: 'renew'; readonly leases: readonly number[] }
+  /** Whether a lease holds its lock. While it is in the queue, a node delays the response for up to `waitMs`. */
+  | { readonly op: 'lease'; readonly lease: number; readonly waitMs: number }
+  /** The locks whose names begin with `prefix`. For the next page, `after` is the last name of the previous one. */
+  | { readonly op: 'locks'; readonly prefix: string; readonly after: string };
+
+/** A command or query as its sender writes it. A lock has one slot unless the sender says otherwise. */
+export type KvRequest = KvCommand | LeaseQuery | Omit<LockCommand, 'slots'>;
+
+/** Encodes a request with its fields in the given order. Fields that are undefined are left out. */
+export function encodeKvRequest(request: KvRequest): Uint8Array {
+  return utf8(JSON.stringify(request));
+}
+
+/** The store's response to an operation that it has accepted. */
+export type KvAnswer<Op extends KvRequest['op'] = KvRequest['op']> = { readonly ok: true } & AnswerFields[Op];
+
+interface AnswerFields {
+  readonly put: { readonly index: number };
+  readonly get: { readonly found: false } | ({ readonly found: true } & Omit<KvListItem, 'key'>);
+  readonly delete: { readonly found: boolean };
+  /** After a mismatch, `value` is the current one, if the key exists. */
+  readonly cas:
+    | { readonly swapped: true; readonly index: number }
+    | { readonly swapped: false; readonly found: boolean; readonly value?: string };
+  /** After a mismatch, `value` and `index` are those of the current item, if the key exists. */
+  readonly replace:
+    | { readonly replaced: true; readonly index: number }
+    | { readonly replaced: false; readonly found: boolean; readonly value?: string; readonly index?: number };
+  readonly list: { readonly items: readonly KvListItem[]; readonly more: boolean };
+  /** `failed` contains the positions of the conditions that do not hold. */
+  readonly txn:
+    | { readonly applied: true; readonly index: number }
+    | { readonly applied: false; readonly failed: readonly number[] };
+  readonly grant: { readonly lease: number };
+  /** Without `lease`, the command has not joined the queue. */
+  readonly lock: {
+    readonly lease?: number;
+    readonly holder?: LockHolder | undefined;
+    readonly taken?: LockState;
+  };
+  readonly release: { readonly found: boolean };
+  readonly expire: { readonly found: boolean };
+  /** `times` is in the order of the request. A leader of 0.2.0 does not send it. */
+  readonly renew: { readonly ended: readonly number[]; readonly times?: readonly LeaseTimes[] };
+  readonly lease: {
+    readonly found: boolean;
+    readonly holder?: LockHolder | undefined;
+    readonly beganMs?: number | undefined;
+  };
+  readonly locks: { readonly locks: readonly LockState[]; readonly more: boolean };
+}
+
+export interface KvListItem {
+  readonly key: string;
+  readonly value: string;
+  /** The index of the entry that wrote the value. */
+  readonly index: number;
+  readonly lease?: number | undefined;
+}
+
+/** The store's response to a command that it refuses. Such a command changes nothing. */
+export interface KvRefusal {
+  readonly ok: false;
+  readonly error: KvProblem;
+}
+
+/** Why the store refuses a command. */
+export interface KvProblem {
+  readonly code: 'bad-command' | 'bad-key' | 'no-lease' | 'lease-full' | 'other-slots';
+  readonly message: string;
+}
