@@ -4,7 +4,7 @@ import type { RaftClient } from '../client/client-types.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import { type Scheme, schemeWith } from '../lib/node-url.ts';
-import { type FoundCluster, foundIn } from '../operate/cluster-view.ts';
+import { type FoundCluster, foundIn } from '../operate/found-cluster.ts';
 import { readCluster } from '../operate/local/cluster-file.ts';
 import type { Cluster } from '../operate/local/cluster-format.ts';
 import { DEFAULT_CLUSTER_DIR } from '../operate/local/names.ts';

@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { schemeWith } from '../lib/node-url.ts';
-import type { FoundCluster } from '../operate/cluster-view.ts';
+import type { FoundCluster } from '../operate/found-cluster.ts';
 import { readCluster } from '../operate/local/cluster-file.ts';
 import { DEFAULT_CLUSTER_DIR } from '../operate/local/names.ts';
 import type { MemberTls } from '../systems/etcd/live/member-client.ts';

@@ -12,7 +12,7 @@ import { VIOLATION_EXIT_CODE } from '../cli/trials/violation-exit-code.ts';
 import { STREAM, usage } from '../cli/values.ts';
 import { present } from '../lib/assert.ts';
 import { asRaftError } from '../lib/errors.ts';
-import { foundIn } from '../operate/cluster-view.ts';
+import { foundIn } from '../operate/found-cluster.ts';
 import { type Fault, withFaults } from '../operate/recording/with-faults.ts';
 import { watchCluster } from '../operate/watch-cluster.ts';
 import { Chaos, type ChaosReport } from '../testing/chaos/chaos.ts';

@@ -10,7 +10,7 @@ import { linesFor } from '../cli/terminal.ts';
 import { usage } from '../cli/values.ts';
 import { exitCodeOf } from '../lib/errors.ts';
 import { shellWord } from '../lib/shell-word.ts';
-import type { FoundCluster } from '../operate/cluster-view.ts';
+import type { FoundCluster } from '../operate/found-cluster.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { readLinkFaults } from '../operate/local/link-faults.ts';
 import { lookAtCluster } from '../operate/watch-cluster.ts';

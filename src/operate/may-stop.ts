@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
+import { accessIn, requireKnown, requireLeader, viewCluster } from '../client/admin/cluster-view.ts';
 import { createClient } from '../client/client.ts';
 import type { RaftClient } from '../client/client-types.ts';
 import { isOutage } from '../client/coordination/store.ts';
@@ -10,7 +11,7 @@ import { shellWord } from '../lib/shell-word.ts';
 import { nodeId } from '../raft/model/brands.ts';
 import type { LockHolder } from '../raft/model/lock.ts';
 import { RESERVATION_PREFIX, reservedBy } from '../raft/model/reservation.ts';
-import { accessIn, type FoundCluster, requireKnown, requireLeader, viewCluster } from './cluster-view.ts';
+import type { FoundCluster } from './found-cluster.ts';
 import { whyNotStop } from './health/may-stop.ts';
 import { observeCluster } from './watch-cluster.ts';
 

@@ -1,19 +1,19 @@
 import type { NodeStatus } from '../api/schema.ts';
+import {
+  accessIn,
+  type ClusterView,
+  nameIn,
+  requireKnown,
+  requireLeader,
+  viewCluster,
+} from '../client/admin/cluster-view.ts';
 import { createClient } from '../client/client.ts';
 import type { Leader } from '../client/client-types.ts';
 import { RaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import { shellWord } from '../lib/shell-word.ts';
 import { nodeId } from '../raft/model/brands.ts';
-import {
-  accessIn,
-  type ClusterView,
-  type FoundCluster,
-  nameIn,
-  requireKnown,
-  requireLeader,
-  viewCluster,
-} from './cluster-view.ts';
+import type { FoundCluster } from './found-cluster.ts';
 
 /**
  * Transfers leadership to the named voter, or to the one with the most complete log, and returns the new leader.

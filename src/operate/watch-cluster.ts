@@ -5,7 +5,7 @@ import { asRaftError, RaftError } from '../lib/errors.ts';
 import type { KnownNode } from '../lib/find-node.ts';
 import { shellWord } from '../lib/shell-word.ts';
 import { sleep } from '../lib/sys/sleep.ts';
-import type { FoundCluster, Watcher } from './cluster-view.ts';
+import type { FoundCluster, Watcher } from './found-cluster.ts';
 import { buildOverview } from './health/build-overview.ts';
 import { clockReading } from './health/clock-reading.ts';
 import { HealingLinks } from './health/healing-links.ts';

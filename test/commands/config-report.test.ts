@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { LiveArea } from '../../src/cli/live-area.ts';
 import { progressLines } from '../../src/cli/members/change-progress.ts';
 import { configReport, configText } from '../../src/cli/members/config-report.ts';
+import { nameIn, requireKnown, requireLeader, viewOf } from '../../src/client/admin/cluster-view.ts';
 import { present } from '../../src/lib/assert.ts';
-import { nameIn, requireKnown, requireLeader, viewOf } from '../../src/operate/cluster-view.ts';
 import { member, statusOf } from './statuses.ts';
 
 const MEMBERS = [

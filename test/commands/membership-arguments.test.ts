@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { membersFrom, refuseRepeated, resolveIds } from '../../src/cli/members/arguments.ts';
 import { namesFrom } from '../../src/cli/node/arguments.ts';
-import type { ClusterView } from '../../src/operate/cluster-view.ts';
+import type { ClusterView } from '../../src/client/admin/cluster-view.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 
 const view: ClusterView = {

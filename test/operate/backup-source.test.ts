@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { viewOf } from '../../src/client/admin/cluster-view.ts';
 import { HEADERS } from '../../src/http/paths.ts';
 import { utf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { BackupSource } from '../../src/operate/backup/source.ts';
-import { viewOf } from '../../src/operate/cluster-view.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 
 async function sourceOf(...listeners: RequestListener[]): Promise<BackupSource> {

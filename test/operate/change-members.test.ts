@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { hasMembers } from '../../src/operate/change-members.ts';
+import { hasMembers } from '../../src/client/admin/change-members.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { member, statusOf } from '../commands/statuses.ts';
 

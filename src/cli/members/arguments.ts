@@ -1,10 +1,10 @@
 import type { Membership } from '../../api/membership-plan.ts';
+import { type ClusterView, nameIn, requireKnown } from '../../client/admin/cluster-view.ts';
 import { askStatuses } from '../../client/ask-statuses.ts';
 import { askIdentity } from '../../client/node-identity.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
 import { schemeWith } from '../../lib/node-url.ts';
-import { type ClusterView, nameIn, requireKnown } from '../../operate/cluster-view.ts';
 import { type NodeId, nodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { namesFrom } from '../node/arguments.ts';

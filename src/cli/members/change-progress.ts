@@ -1,8 +1,8 @@
 import type { Membership } from '../../api/membership-plan.ts';
 import type { NodeStatus } from '../../api/schema.ts';
+import { type ClusterView, nameIn } from '../../client/admin/cluster-view.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { type ClusterView, nameIn } from '../../operate/cluster-view.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
 import type { LiveArea } from '../live-area.ts';
 import { PHASES } from './config-report.ts';

@@ -1,17 +1,17 @@
 import * as Flags from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
 import type { Membership } from '../../api/membership-plan.ts';
-import { field } from '../../http/json.ts';
-import { counted } from '../../lib/counted.ts';
-import { CHANGE_TIMEOUT_MS, INDEX_MAX } from '../../lib/limits.ts';
 import {
   changeMembers,
   type MembershipChange,
   type PlanMembers,
   silentVoters,
   type WithProgress,
-} from '../../operate/change-members.ts';
-import { type ClusterView, nameIn } from '../../operate/cluster-view.ts';
+} from '../../client/admin/change-members.ts';
+import { type ClusterView, nameIn } from '../../client/admin/cluster-view.ts';
+import { field } from '../../http/json.ts';
+import { counted } from '../../lib/counted.ts';
+import { CHANGE_TIMEOUT_MS, INDEX_MAX } from '../../lib/limits.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
 import { BaseCommand } from '../base-command.ts';
 import { findCluster } from '../find-cluster.ts';

@@ -1,8 +1,9 @@
 import { rm } from 'node:fs/promises';
+import type { WithProgress } from '../../client/admin/change-members.ts';
+import { requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
 import { createClient } from '../../client/client.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
-import type { WithProgress } from '../../operate/change-members.ts';
-import { foundIn, requireLeader, viewCluster } from '../../operate/cluster-view.ts';
+import { foundIn } from '../../operate/found-cluster.ts';
 import { markEstablished } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { type Child, launchNodes } from '../../operate/local/launch.ts';

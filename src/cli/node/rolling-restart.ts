@@ -1,8 +1,9 @@
+import { requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
 import { askStatuses } from '../../client/ask-statuses.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { shellWord } from '../../lib/shell-word.ts';
-import { foundIn, requireLeader, viewCluster } from '../../operate/cluster-view.ts';
+import { foundIn } from '../../operate/found-cluster.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 import { until } from '../../operate/local/until.ts';

@@ -3,7 +3,7 @@ import { requireCluster } from '../../cli/find-cluster.ts';
 import { dirFlags } from '../../cli/flags.ts';
 import { prose } from '../../cli/prose.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
-import { foundIn } from '../../operate/cluster-view.ts';
+import { foundIn } from '../../operate/found-cluster.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { setLinkFaults } from '../../operate/local/link-faults.ts';
 import { until } from '../../operate/local/until.ts';

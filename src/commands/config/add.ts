@@ -5,7 +5,7 @@ import { membersFrom, resolveAddress } from '../../cli/members/arguments.ts';
 import { changeFlags, MembershipCommand } from '../../cli/members/membership-command.ts';
 import { prose } from '../../cli/prose.ts';
 import { usage } from '../../cli/values.ts';
-import { nameIn } from '../../operate/cluster-view.ts';
+import { nameIn } from '../../client/admin/cluster-view.ts';
 
 export class ConfigAdd extends MembershipCommand {
   static override summary = 'Add running nodes to a cluster.';

@@ -4,8 +4,8 @@ import { serverFlags } from '../../cli/flags.ts';
 import { configReport, configText } from '../../cli/members/config-report.ts';
 import { prose } from '../../cli/prose.ts';
 import { linesFor } from '../../cli/terminal.ts';
+import { viewCluster } from '../../client/admin/cluster-view.ts';
 import { exitCodeOf, RaftError } from '../../lib/errors.ts';
-import { viewCluster } from '../../operate/cluster-view.ts';
 
 /** How long to wait for a leader during an election, in milliseconds. */
 const LEADER_WAIT_MS = 1_000;

@@ -3,7 +3,7 @@ import * as Flags from '@oclif/core/flags';
 import { membersFrom, refuseRepeated, resolveAddress } from '../../cli/members/arguments.ts';
 import { changeFlags, MembershipCommand } from '../../cli/members/membership-command.ts';
 import { prose } from '../../cli/prose.ts';
-import type { ClusterView } from '../../operate/cluster-view.ts';
+import type { ClusterView } from '../../client/admin/cluster-view.ts';
 
 export class ConfigSet extends MembershipCommand {
   static override summary = 'Replace all members of a cluster at once.';

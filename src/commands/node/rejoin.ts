@@ -16,7 +16,7 @@ import { identityIn } from '../../node/data-directory.ts';
 import { prepareRejoin, removeStopped, requireRejoin } from '../../node/recovery/rejoin.ts';
 import { setDataAside } from '../../node/recovery/set-aside.ts';
 import { readStartup } from '../../node/startup.ts';
-import { foundIn } from '../../operate/cluster-view.ts';
+import { foundIn } from '../../operate/found-cluster.ts';
 import { editCluster, readCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { certificateOf, isSecure } from '../../operate/local/cluster-tls.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';

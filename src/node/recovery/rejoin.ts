@@ -2,6 +2,8 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { membershipOf, withoutMember } from '../../api/membership-plan.ts';
 import type { MemberStatus, NodeStatus } from '../../api/schema.ts';
+import { changeMembers, type WithProgress } from '../../client/admin/change-members.ts';
+import { type ClusterEndpoints, requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
 import { httpCall } from '../../client/http-call.ts';
 import { NodeProbe } from '../../client/node-probe.ts';
 import { Agents } from '../../http/agents.ts';
@@ -16,8 +18,6 @@ import {
   PEER_TIMEOUT_MS,
 } from '../../lib/limits.ts';
 import { IDENTITY_FORMAT_VERSION } from '../../logfmt/identity.ts';
-import { changeMembers, type WithProgress } from '../../operate/change-members.ts';
-import { type FoundCluster, requireLeader, viewCluster } from '../../operate/cluster-view.ts';
 import { INDEX_ZERO, nodeId, TERM_ZERO } from '../../raft/model/brands.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
@@ -43,7 +43,7 @@ export interface RejoinOptions {
   /** How the node was last started; undefined if that is not known. */
   readonly startup: Startup | undefined;
   /** The other nodes. */
-  readonly found: FoundCluster;
+  readonly found: ClusterEndpoints;
   /** The node's own certificate; undefined without TLS. */
   readonly certificate: Credentials | undefined;
   readonly withProgress: WithProgress;
@@ -78,7 +78,7 @@ export async function prepareRejoin(
  * `already-running` if the leader still hears the node: then the data here is only a copy.
  */
 export async function removeStopped(
-  found: FoundCluster,
+  found: ClusterEndpoints,
   id: string,
   withProgress: WithProgress,
 ): Promise<Part | undefined> {
@@ -96,7 +96,7 @@ export async function removeStopped(
 }
 
 /** Waits until the leader no longer hears a member that has just stopped. That takes up to two election timeouts. */
-async function silentMember(found: FoundCluster, id: string): Promise<MemberStatus | undefined> {
+async function silentMember(found: ClusterEndpoints, id: string): Promise<MemberStatus | undefined> {
   const beganMs = performance.now();
   const probe = new NodeProbe(found.credentials);
   try {
@@ -131,14 +131,14 @@ function partOf({ part }: Pick<MemberStatus, 'part'>): Part {
  * Refuses if a node that leaves could not join again, because the others have no majority without it (`no-leader`), or
  * would not admit it (`unsupported`, `unreachable`).
  */
-export async function requireRejoin(found: FoundCluster, node: ReturningNode): Promise<void> {
+export async function requireRejoin(found: ClusterEndpoints, node: ReturningNode): Promise<void> {
   const leader = await leaderWithOthers(found, node.id);
   requireOthers(leader, node.id);
   await requireAdmission(leader, node);
 }
 
 /** Gives the leader time to hear a majority without this node: a new leader hears nobody before their disks have synced. */
-async function leaderWithOthers(found: FoundCluster, id: string): Promise<NodeStatus> {
+async function leaderWithOthers(found: ClusterEndpoints, id: string): Promise<NodeStatus> {
   const look = async () => requireLeader(await viewCluster(found, CLIENT_TIMEOUT_MS));
   let leader = await look();
   const endMs = performance.now() + CLIENT_TIMEOUT_MS;

@@ -1,16 +1,14 @@
 import { readdir } from 'node:fs/promises';
-import { locateLog } from '../../inspect/locate.ts';
-import { readLog } from '../../inspect/read-log.ts';
+import { type ClusterEndpoints, requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import type { NodeIdentity } from '../../logfmt/identity.ts';
-import { type FoundCluster, requireLeader, viewCluster } from '../../operate/cluster-view.ts';
-import { type Member, membersOf } from '../../raft/model/configuration.ts';
-import { configurationIn } from '../../raft/model/entry.ts';
 import { systemProcesses } from '../../raft/processes.ts';
 import { LOG_DIRECTORY, NODE_FILE, STATE_FILE } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
+import { NodeDisk } from '../../raft/storage/node-disk.ts';
+import { readLastMembers } from '../../raft/storage/scan-log.ts';
 import { Credentials } from '../../tls/credentials.ts';
 import { identityIn } from '../data-directory.ts';
 import { type NodeOptions, startupOf } from '../start-node.ts';
@@ -93,7 +91,7 @@ async function rejoin(
 
 /** Refuses if the cluster that was found is another one, or has removed this node. */
 async function requireMembership(
-  found: FoundCluster,
+  found: ClusterEndpoints,
   own: Pick<NodeOptions, 'id' | 'join'> & { readonly clusterId: string | undefined },
 ): Promise<void> {
   const { clusterId, members } = requireLeader(await viewCluster(found, CLIENT_TIMEOUT_MS));
@@ -115,20 +113,12 @@ async function othersOf(
   identity: NodeIdentity | undefined,
 ): Promise<readonly string[]> {
   const { id, dataDir, peers = [], moved = [], join: joins } = options;
-  const members = [...moved, ...peers, ...(await lastMembers(dataDir)), ...(identity?.peers ?? [])];
+  const members = [
+    ...moved,
+    ...peers,
+    ...(await readLastMembers(await NodeDisk.create(dataDir))),
+    ...(identity?.peers ?? []),
+  ];
   const urls = members.filter((member) => member.id !== id).flatMap(({ url }) => url ?? []);
   return [...new Set([...urls, ...(joins?.servers ?? [])])];
-}
-
-async function lastMembers(dataDir: string): Promise<readonly Member[]> {
-  let last: readonly Member[] = [];
-  try {
-    for await (const { item } of readLog(await locateLog(dataDir))) {
-      const configuration = item.type === 'entry' ? configurationIn(item.frame.command) : undefined;
-      if (configuration !== undefined) last = membersOf(configuration);
-    }
-  } catch {
-    // What could be read is enough.
-  }
-  return last;
 }

@@ -1,6 +1,6 @@
+import type { ClusterView } from '../../client/admin/cluster-view.ts';
 import { present } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
-import type { ClusterView } from '../cluster-view.ts';
 import { incarnationPath, readBackup } from './directory.ts';
 import { type Position, writeMarker } from './files.ts';
 

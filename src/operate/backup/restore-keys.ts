@@ -10,7 +10,7 @@ import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../raft/kv/kv-sn
 import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
-import type { FoundCluster } from '../cluster-view.ts';
+import type { FoundCluster } from '../found-cluster.ts';
 
 /** A key that differs between a cluster and a snapshot. Null where it does not exist. */
 export interface KeyDifference {

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { type ClusterView, viewCluster } from '../../client/admin/cluster-view.ts';
 import { isOutage, RETRY_MS } from '../../client/coordination/store.ts';
 import { type FetchedLog, fetchLog } from '../../client/fetch-log.ts';
 import { fetchSnapshot } from '../../client/fetch-snapshot.ts';
@@ -9,7 +10,7 @@ import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { encodeFrames } from '../../logfmt/frame.ts';
 import type { Entry } from '../../raft/model/entry.ts';
-import { type ClusterView, type FoundCluster, viewCluster } from '../cluster-view.ts';
+import type { FoundCluster } from '../found-cluster.ts';
 import { findTail } from './end.ts';
 import { otherHistory } from './identity.ts';
 

@@ -1,3 +1,4 @@
+import { compareNodes } from '../../api/compare-nodes.ts';
 import { followedLeader, namedLeader, newestConfiguration } from '../../api/leadership.ts';
 import type { NoReport, PeerAnswer } from '../../api/peer-answer.ts';
 import type { MemberStatus, NodeReport, NodeStatus } from '../../api/schema.ts';
@@ -6,7 +7,6 @@ import type { KnownNode } from '../../lib/find-node.ts';
 import type { Cut } from '../../lib/link-faults.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
 import type { ClockReading } from './clock-reading.ts';
-import { compareNodes } from './compare-nodes.ts';
 import type { NodeOverview } from './overview.ts';
 
 export interface AddressAnswer {

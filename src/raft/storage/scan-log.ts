@@ -8,10 +8,11 @@ import { type ScanResult, type ScanVisitor, scanLog } from '../../logfmt/scan.ts
 import type { LoggedConfiguration } from '../core/configuration.ts';
 import type { TermRun } from '../core/log.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, TERM_ZERO, term } from '../model/brands.ts';
+import { type Member, membersOf } from '../model/configuration.ts';
 import { configurationIn, ENTRY_MARK, isKnown } from '../model/entry.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { Disk, DiskFile } from './disk.ts';
-import { LOG_DIRECTORY, parseSegmentName } from './layout.ts';
+import { LOG_DIRECTORY, parseSegmentName, segmentPath } from './layout.ts';
 import { Segment } from './segment.ts';
 import { TermRuns } from './term-runs.ts';
 
@@ -40,9 +41,7 @@ export async function scanSegments(
   { batchBytesMax, levelMax }: ScanOptions,
   snapshot: SnapshotInfo | undefined,
 ): Promise<ScannedLog> {
-  const firstIndexes = (await disk.list(LOG_DIRECTORY))
-    .map(parseSegmentName)
-    .filter((index) => index !== undefined);
+  const firstIndexes = await listSegments(disk);
   const firstIndex = firstIndexes[0] ?? logIndex(1);
   const before = logIndex(firstIndex - 1);
   if (before > (snapshot?.index ?? 0)) throw damagedLog(directory, lacksBeginning(directory, firstIndex));
@@ -138,6 +137,39 @@ async function scanSegment(disk: Disk, scan: SegmentScan): Promise<ScanResult> {
   } finally {
     await file.close();
   }
+}
+
+/** Returns the members of the last configuration that can be read from a log, which may be damaged; none if there is none. */
+export async function readLastMembers(disk: Disk): Promise<readonly Member[]> {
+  let members: readonly Member[] = [];
+  const visitor: ScanVisitor = {
+    frame: (_offset, _index, _term, size, bytes, at) => {
+      const start = at + FRAME_HEADER_BYTES;
+      const configuration = configurationIn(bytes.subarray(start, start + size));
+      if (configuration !== undefined) members = membersOf(configuration);
+    },
+  };
+  try {
+    const firstIndexes = await listSegments(disk);
+    for (const index of firstIndexes) {
+      const file = present(await disk.open(segmentPath(index), { create: false }), 'the segment');
+      try {
+        const segment = index === firstIndexes.at(-1) ? 'last' : 'earlier';
+        const options = { fileBytes: await file.size(), segment, firstIndex: BigInt(index) } as const;
+        await runScan(scanLog(options, visitor), file);
+      } finally {
+        await file.close();
+      }
+    }
+  } catch {
+    // The part of the log that was read before the error is enough.
+  }
+  return members;
+}
+
+/** Returns the first index of each segment, in order. */
+async function listSegments(disk: Disk): Promise<readonly LogIndex[]> {
+  return (await disk.list(LOG_DIRECTORY)).map(parseSegmentName).filter((index) => index !== undefined);
 }
 
 async function runScan(scan: ReturnType<typeof scanLog>, file: DiskFile): Promise<ScanResult> {

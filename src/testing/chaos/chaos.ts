@@ -1,6 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { agreedLeader } from '../../api/leadership.ts';
 import { type Membership, membershipOf } from '../../api/membership-plan.ts';
+import { changeMembers } from '../../client/admin/change-members.ts';
+import { requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
 import { askStatuses } from '../../client/ask-statuses.ts';
 import { createClient } from '../../client/client.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
@@ -8,8 +10,7 @@ import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { createPrng, nextInteger } from '../../lib/prng.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { changeMembers } from '../../operate/change-members.ts';
-import { foundIn, requireLeader, viewCluster } from '../../operate/cluster-view.ts';
+import { foundIn } from '../../operate/found-cluster.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { until } from '../../operate/local/until.ts';
 import { systemClock } from '../../raft/clock.ts';

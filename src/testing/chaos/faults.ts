@@ -1,9 +1,9 @@
 import { membershipOf, withMember } from '../../api/membership-plan.ts';
+import { changeMembers, type PlanMembers } from '../../client/admin/change-members.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { type LinkFaults, NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { nextInteger, type Prng } from '../../lib/prng.ts';
-import { changeMembers, type PlanMembers } from '../../operate/change-members.ts';
-import { foundIn } from '../../operate/cluster-view.ts';
+import { foundIn } from '../../operate/found-cluster.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { cutsWhere } from '../../operate/local/link-faults.ts';
 import { transferLeadership } from '../../operate/transfer-leadership.ts';

@@ -1,8 +1,9 @@
 import { agreedLeader } from '../../api/leadership.ts';
 import { membershipOf } from '../../api/membership-plan.ts';
+import { requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
 import { askStatuses } from '../../client/ask-statuses.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { foundIn, requireLeader, viewCluster } from '../../operate/cluster-view.ts';
+import { foundIn } from '../../operate/found-cluster.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { until } from '../../operate/local/until.ts';
 

@@ -1,6 +1,6 @@
+import { compareNodes } from '../../../api/compare-nodes.ts';
 import { withoutScheme } from '../../../lib/node-url.ts';
 import type { ClockReading } from '../../../operate/health/clock-reading.ts';
-import { compareNodes } from '../../../operate/health/compare-nodes.ts';
 import type { ObservedNode, ProbeFailure } from '../../../operate/health/observation.ts';
 import { quorumSize } from '../../../raft/model/configuration.ts';
 import type { Validity } from '../../../tls/validity.ts';

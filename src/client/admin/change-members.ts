@@ -1,17 +1,17 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import type { Membership } from '../api/membership-plan.ts';
-import type { MemberStatus, NodeStatus } from '../api/schema.ts';
-import { createClient } from '../client/client.ts';
-import type { RaftClient } from '../client/client-types.ts';
-import { counted } from '../lib/counted.ts';
-import { asRaftError, RaftError } from '../lib/errors.ts';
-import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
-import { logIndex } from '../raft/model/brands.ts';
+import type { Membership } from '../../api/membership-plan.ts';
+import type { MemberStatus, NodeStatus } from '../../api/schema.ts';
+import { counted } from '../../lib/counted.ts';
+import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { logIndex } from '../../raft/model/brands.ts';
+import { createClient } from '../client.ts';
+import type { RaftClient } from '../client-types.ts';
 import {
   accessIn,
+  type ClusterEndpoints,
   type ClusterView,
-  type FoundCluster,
   nameIn,
   requireLeader,
   viewCluster,
@@ -21,7 +21,7 @@ import {
 export type PlanMembers = (view: ClusterView, leader: NodeStatus) => Promise<Membership>;
 
 export interface ChangeMembersOptions {
-  readonly found: FoundCluster;
+  readonly found: ClusterEndpoints;
   readonly plan: PlanMembers;
   /** Whether the plan depends on the current members. Then it is computed again after a concurrent change. */
   readonly isRelative: boolean;
@@ -124,7 +124,7 @@ function withNames(error: RaftError, view: ClusterView, members: Membership): Ra
 }
 
 /** If the leader was lost during the change, the next one may have finished it: then the index of the configuration. */
-async function indexAfter(found: FoundCluster, members: Membership): Promise<number | undefined> {
+async function indexAfter(found: ClusterEndpoints, members: Membership): Promise<number | undefined> {
   const endMs = performance.now() + SETTLE_MS;
   while (performance.now() < endMs) {
     const { leader } = await viewCluster(found, SETTLE_MS);

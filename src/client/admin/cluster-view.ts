@@ -1,40 +1,25 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { followedLeader, namedLeader, newestConfiguration } from '../api/leadership.ts';
-import type { NodeStatus } from '../api/schema.ts';
-import { askServers } from '../client/ask-statuses.ts';
-import type { ClientOptions } from '../client/client-types.ts';
-import { assertOneCluster, refusalAmong, type ServerReport } from '../client/survey.ts';
-import { counted } from '../lib/counted.ts';
-import { RaftError } from '../lib/errors.ts';
-import { findNode, type KnownNode } from '../lib/find-node.ts';
-import type { Credentials } from '../tls/credentials.ts';
-import { compareNodes } from './health/compare-nodes.ts';
-import type { ClusterOverview } from './health/overview.ts';
-import type { Cluster } from './local/cluster-format.ts';
+import { compareNodes } from '../../api/compare-nodes.ts';
+import { followedLeader, namedLeader, newestConfiguration } from '../../api/leadership.ts';
+import type { NodeStatus } from '../../api/schema.ts';
+import { counted } from '../../lib/counted.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { findNode, type KnownNode } from '../../lib/find-node.ts';
+import type { Credentials } from '../../tls/credentials.ts';
+import { askServers } from '../ask-statuses.ts';
+import type { ClientOptions } from '../client-types.ts';
+import { assertOneCluster, refusalAmong, type ServerReport } from '../survey.ts';
 
-export interface FoundCluster {
+/** Where and how to reach the nodes of a cluster. */
+export interface ClusterEndpoints {
   /** Base URLs, at least one. */
   readonly servers: readonly string[];
-  /** Undefined if the cluster was not found by its directory. */
-  readonly cluster: Cluster | undefined;
-  /** Default: the cluster of the first node that answers. */
+  /** The nodes that the cluster directory lists; undefined if the cluster was found by its addresses. */
+  readonly cluster: { readonly nodes: readonly KnownNode[] } | undefined;
+  /** Default: the cluster of the first node that responds. */
   readonly clusterId?: string | undefined;
   /** Undefined without TLS. */
   readonly credentials: Credentials | undefined;
-  /** For a cluster of another system: looks at it. */
-  readonly watcher?: Watcher | undefined;
-}
-
-/** Looks at a cluster again and again, and remembers what it needs for the next look. */
-export interface Watcher {
-  /** Answers that take longer than `waitMs` count from the next look on. */
-  look(waitMs: number): Promise<ClusterOverview>;
-  close(): void;
-}
-
-export function foundIn(cluster: Cluster): FoundCluster {
-  const { clusterId, credentials } = cluster;
-  return { servers: cluster.nodes.map(({ url }) => url), cluster, clusterId, credentials };
 }
 
 export interface StatusAnswer {
@@ -65,7 +50,7 @@ export interface ClusterView {
 const POLL_MS = 100;
 
 /** Asks all nodes, and waits up to `waitMs` for a leader. */
-export async function viewCluster(found: FoundCluster, waitMs: number): Promise<ClusterView> {
+export async function viewCluster(found: ClusterEndpoints, waitMs: number): Promise<ClusterView> {
   const endMs = performance.now() + waitMs;
   for (;;) {
     const reports = await askCluster(found);
@@ -142,7 +127,7 @@ export function accessIn({ answers, source, credentials }: ClusterView): ClientO
 }
 
 /** Asks the nodes at `urls`, then the other members that they name. */
-async function askCluster({ servers: urls, ...access }: FoundCluster): Promise<readonly ServerReport[]> {
+async function askCluster({ servers: urls, ...access }: ClusterEndpoints): Promise<readonly ServerReport[]> {
   const named = await askServers(urls, access);
   if (access.clusterId === undefined) assertOneCluster(named);
   const answered = named.flatMap((report) => (report.type === 'status' ? report.status : []));

@@ -1,0 +1,23 @@
+import type { ClusterEndpoints } from '../client/admin/cluster-view.ts';
+import type { ClusterOverview } from './health/overview.ts';
+import type { Cluster } from './local/cluster-format.ts';
+
+/** The cluster that a command works on: a local one, or one that the user gave by its addresses. */
+export interface FoundCluster extends ClusterEndpoints {
+  /** The local cluster; undefined if the cluster was found by its addresses. */
+  readonly cluster: Cluster | undefined;
+  /** Set for a cluster of another system, such as etcd, which needs its own watcher. */
+  readonly watcher?: Watcher | undefined;
+}
+
+/** Polls a cluster, and keeps what it has learned for the next poll. */
+export interface Watcher {
+  /** Responses that take longer than `waitMs` count from the next poll on. */
+  look(waitMs: number): Promise<ClusterOverview>;
+  close(): void;
+}
+
+export function foundIn(cluster: Cluster): FoundCluster {
+  const { clusterId, credentials } = cluster;
+  return { servers: cluster.nodes.map(({ url }) => url), cluster, clusterId, credentials };
+}
