@@ -5,6 +5,7 @@ import type { FlagInput, Input, ParserOutput } from '@oclif/core/interfaces';
 import { OtherClusterError } from '../client/other-cluster-error.ts';
 import { exitCodeOf } from '../lib/errors.ts';
 import { diskCodeOf } from '../lib/fs-errors.ts';
+import { jsonLine } from '../lib/json-line.ts';
 import { DEFAULT_CLUSTER_DIR, withProgramName } from '../operate/local/names.ts';
 import {
   clusterFlagsIn,
@@ -14,7 +15,6 @@ import {
   serverVariable,
 } from './cluster-flags.ts';
 import { type Failure, failureJson, failureOf, failureText, requestedExitCode } from './failure.ts';
-import { jsonLine } from './json.ts';
 import { type EndingSignal, onEndingSignal, signalExitCode } from './signals.ts';
 import { withUsage } from './unknown-command.ts';
 import { refuseBrokenText } from './values.ts';

@@ -1,13 +1,11 @@
 import { resolve } from 'node:path';
 import { createClient } from '../client/client.ts';
 import type { RaftClient } from '../client/client-types.ts';
-import { asRaftError, RaftError } from '../lib/errors.ts';
+import { asRaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import { type Scheme, schemeWith } from '../lib/node-url.ts';
 import { type FoundCluster, foundIn } from '../operate/found-cluster.ts';
-import { readCluster } from '../operate/local/cluster-file.ts';
-import type { Cluster } from '../operate/local/cluster-format.ts';
-import { DEFAULT_CLUSTER_DIR } from '../operate/local/names.ts';
+import { requireCluster } from '../operate/local/cluster-file.ts';
 import type { Credentials } from '../tls/credentials.ts';
 import { type ServerFlags, serverVariable, tlsVariable } from './cluster-flags.ts';
 import { parseNodeUrls, usage } from './values.ts';
@@ -45,19 +43,6 @@ export function urlsOfVariable(text: string, scheme: Scheme): readonly string[] 
   } catch (error) {
     throw usage(`RAFT_SERVER: ${asRaftError(error).message}`, ['unset RAFT_SERVER']);
   }
-}
-
-/** The cluster of a directory. Throws `no-such-file` if there is none. */
-export async function requireCluster(
-  dir: string | undefined,
-  alternative = 'Or choose another directory: --dir DIR',
-): Promise<Cluster> {
-  const directory = dir ?? DEFAULT_CLUSTER_DIR;
-  const cluster = await readCluster(directory);
-  if (cluster !== undefined) return cluster;
-  throw new RaftError('no-such-file', `There is no cluster in ${resolve(directory)}.`, {
-    suggestions: ['Create one: raft cluster up -n 5', alternative],
-  });
 }
 
 /** The variables with which another process finds the cluster that these flags name. */

@@ -2,9 +2,9 @@ import { fileURLToPath } from 'node:url';
 import type { Interfaces } from '@oclif/core';
 import { flush } from '@oclif/core/flush';
 import { run } from '@oclif/core/run';
+import { jsonLine } from '../lib/json-line.ts';
 import { keepUserEnvironment } from './environment.ts';
 import { failureJson, failureOf, failureText, isUnknownCommand, requestedExitCode } from './failure.ts';
-import { jsonLine } from './json.ts';
 import { commandNames, unknownCommand } from './unknown-command.ts';
 
 export interface Program {

@@ -1,8 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base-command.ts';
-import { requireCluster } from '../cli/find-cluster.ts';
 import { dirFlags, seconds, wholeNumber } from '../cli/flags.ts';
-import { jsonLine } from '../cli/json.ts';
 import { LiveArea } from '../cli/live-area.ts';
 import { writeNewFile } from '../cli/new-file.ts';
 import { prose } from '../cli/prose.ts';
@@ -12,7 +10,9 @@ import { VIOLATION_EXIT_CODE } from '../cli/trials/violation-exit-code.ts';
 import { STREAM, usage } from '../cli/values.ts';
 import { present } from '../lib/assert.ts';
 import { asRaftError } from '../lib/errors.ts';
+import { jsonLine } from '../lib/json-line.ts';
 import { foundIn } from '../operate/found-cluster.ts';
+import { requireCluster } from '../operate/local/cluster-file.ts';
 import { type Fault, withFaults } from '../operate/recording/with-faults.ts';
 import { watchCluster } from '../operate/watch-cluster.ts';
 import { Chaos, type ChaosReport } from '../testing/chaos/chaos.ts';

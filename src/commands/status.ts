@@ -1,6 +1,5 @@
 import * as Args from '@oclif/core/args';
 import { BaseCommand } from '../cli/base-command.ts';
-import { removedLines } from '../cli/cluster-rows.ts';
 import { etcdFlags, findAnyCluster } from '../cli/find-etcd.ts';
 import { serverFlags } from '../cli/flags.ts';
 import { networkLines } from '../cli/network-lines.ts';
@@ -12,6 +11,7 @@ import { exitCodeOf } from '../lib/errors.ts';
 import { shellWord } from '../lib/shell-word.ts';
 import type { FoundCluster } from '../operate/found-cluster.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
+import { removedLines } from '../operate/local/cluster-status.ts';
 import { readLinkFaults } from '../operate/local/link-faults.ts';
 import { lookAtCluster } from '../operate/watch-cluster.ts';
 

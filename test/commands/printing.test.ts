@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { failureJson, failureOf, failureText } from '../../src/cli/failure.ts';
-import { jsonLine } from '../../src/cli/json.ts';
-import { createLineLogger } from '../../src/cli/node/line-logger.ts';
 import { prose } from '../../src/cli/prose.ts';
 import { RaftError } from '../../src/lib/errors.ts';
+import { jsonLine } from '../../src/lib/json-line.ts';
+import { createLineLogger } from '../../src/lib/sys/line-logger.ts';
 
 describe('JSON', () => {
   it('is one line for any value, including falsy ones and bigints', () => {

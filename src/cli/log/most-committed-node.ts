@@ -3,9 +3,8 @@ import { readCommitHint } from '../../inspect/commit-hint.ts';
 import { locateLog } from '../../inspect/locate.ts';
 import { present } from '../../lib/assert.ts';
 import { maxBigInt } from '../../lib/bigint.ts';
-import { readCluster } from '../../operate/local/cluster-file.ts';
+import { readCluster, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { ClusterNode } from '../../operate/local/cluster-format.ts';
-import { requireCluster } from '../find-cluster.ts';
 
 /** The node of a local cluster whose log has the most entries that are known to be committed. */
 export async function mostCommittedNode(dir: string | undefined): Promise<ClusterNode> {

@@ -1,8 +1,10 @@
 import { appendFileSync } from 'node:fs';
 import { RaftError } from '../../lib/errors.ts';
+import { createLineLogger } from '../../lib/sys/line-logger.ts';
 import { foundIn } from '../../operate/found-cluster.ts';
-import { markEstablished, selectNodes } from '../../operate/local/cluster-file.ts';
+import { markEstablished, requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
+import { type ClusterDocument, clusterDocument, removedLines } from '../../operate/local/cluster-status.ts';
 import { isPortFree } from '../../operate/local/free-ports.ts';
 import { launchNodes } from '../../operate/local/launch.ts';
 import { findProcess, signalNode, waitForState } from '../../operate/local/node-process.ts';
@@ -11,9 +13,6 @@ import { waitForAnswers } from '../../operate/local/readiness.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 import type { TopActions } from '../../operate/top-actions.ts';
 import { transferLeadership } from '../../operate/transfer-leadership.ts';
-import { type ClusterDocument, clusterDocument, removedLines } from '../cluster-rows.ts';
-import { requireCluster } from '../find-cluster.ts';
-import { createLineLogger } from './line-logger.ts';
 
 /** How long a signal may take to have its effect, in milliseconds. */
 const STATE_WAIT_MS = 5_000;

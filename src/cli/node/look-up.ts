@@ -1,8 +1,7 @@
-import { selectNodes } from '../../operate/local/cluster-file.ts';
+import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { NodeNames } from '../../operate/local/node-names.ts';
 import { recentLines } from '../../operate/local/output.ts';
-import { requireCluster } from '../find-cluster.ts';
 import { type FoundLog, findLog } from '../log/find-log.ts';
 import { timeNear } from '../log/time-flag.ts';
 import { withLocalTime } from './output-line.ts';

@@ -1,8 +1,8 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { clusterDocument } from '../../cli/cluster-rows.ts';
-import { requireCluster } from '../../cli/find-cluster.ts';
 import { dirFlags } from '../../cli/flags.ts';
 import { prose } from '../../cli/prose.ts';
+import { requireCluster } from '../../operate/local/cluster-file.ts';
+import { clusterDocument } from '../../operate/local/cluster-status.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 
 export class ClusterDown extends BaseCommand {

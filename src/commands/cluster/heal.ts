@@ -1,9 +1,9 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { requireCluster } from '../../cli/find-cluster.ts';
 import { dirFlags } from '../../cli/flags.ts';
 import { prose } from '../../cli/prose.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { foundIn } from '../../operate/found-cluster.ts';
+import { requireCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { setLinkFaults } from '../../operate/local/link-faults.ts';
 import { until } from '../../operate/local/until.ts';

@@ -1,11 +1,10 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { requireCluster } from '../../cli/find-cluster.ts';
 import { dirFlags, wholeNumber } from '../../cli/flags.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
 import { outputLine } from '../../cli/node/output-line.ts';
 import { prose } from '../../cli/prose.ts';
-import { selectNodes } from '../../operate/local/cluster-file.ts';
+import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { NodeNames } from '../../operate/local/node-names.ts';
 import { byTime, followOutputs, type OutputLine, OutputReader } from '../../operate/local/output.ts';
 

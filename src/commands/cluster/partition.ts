@@ -1,11 +1,10 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { requireCluster } from '../../cli/find-cluster.ts';
 import { dirFlags } from '../../cli/flags.ts';
 import { networkLines } from '../../cli/network-lines.ts';
 import { namesFrom, someNodes } from '../../cli/node/arguments.ts';
 import { prose } from '../../cli/prose.ts';
 import { usage } from '../../cli/values.ts';
-import { selectNodes } from '../../operate/local/cluster-file.ts';
+import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { cutsWhere, setLinkFaults } from '../../operate/local/link-faults.ts';
 
 export class ClusterPartition extends BaseCommand {

@@ -1,6 +1,5 @@
 import * as Flags from '@oclif/core/flags';
 import { membershipOf, withoutMember } from '../../api/membership-plan.ts';
-import { requireCluster } from '../../cli/find-cluster.ts';
 import { dirFlags } from '../../cli/flags.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { namesFrom, someNodes } from '../../cli/node/arguments.ts';
@@ -10,7 +9,7 @@ import { usage } from '../../cli/values.ts';
 import { changeMembers, type PlanMembers } from '../../client/admin/change-members.ts';
 import { CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { foundIn } from '../../operate/found-cluster.ts';
-import { selectNodes } from '../../operate/local/cluster-file.ts';
+import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { dropNodes } from '../../operate/local/node-list.ts';
 import { waitForState } from '../../operate/local/node-process.ts';

@@ -1,12 +1,12 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { clusterDocument, clusterTable } from '../../cli/cluster-rows.ts';
-import { requireCluster } from '../../cli/find-cluster.ts';
+import { clusterTable } from '../../cli/cluster-rows.ts';
 import { dirFlags, seconds } from '../../cli/flags.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
 import { restartInTurn } from '../../cli/node/rolling-restart.ts';
 import { prose } from '../../cli/prose.ts';
 import { signalExitCode } from '../../cli/signals.ts';
-import { selectNodes } from '../../operate/local/cluster-file.ts';
+import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
+import { clusterDocument } from '../../operate/local/cluster-status.ts';
 
 const WAIT_MS = 30_000;
 

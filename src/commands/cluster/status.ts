@@ -1,9 +1,10 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { clusterDocument, clusterTable } from '../../cli/cluster-rows.ts';
-import { requireCluster } from '../../cli/find-cluster.ts';
+import { clusterTable } from '../../cli/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags.ts';
 import { networkLines } from '../../cli/network-lines.ts';
 import { prose } from '../../cli/prose.ts';
+import { requireCluster } from '../../operate/local/cluster-file.ts';
+import { clusterDocument } from '../../operate/local/cluster-status.ts';
 import { readLinkFaults } from '../../operate/local/link-faults.ts';
 
 export class ClusterStatus extends BaseCommand {

@@ -1,10 +1,10 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { clusterDocument, clusterTable } from '../../cli/cluster-rows.ts';
-import { requireCluster } from '../../cli/find-cluster.ts';
+import { clusterTable } from '../../cli/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
 import { prose } from '../../cli/prose.ts';
-import { selectNodes } from '../../operate/local/cluster-file.ts';
+import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
+import { clusterDocument } from '../../operate/local/cluster-status.ts';
 import { STOP_GRACE_MS, stopNodes } from '../../operate/local/stop-nodes.ts';
 
 export class ClusterStop extends BaseCommand {

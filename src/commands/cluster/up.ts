@@ -1,8 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import type { NodeStatus } from '../../api/schema.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { clusterDocument, clusterTable } from '../../cli/cluster-rows.ts';
-import { requireCluster } from '../../cli/find-cluster.ts';
+import { clusterTable } from '../../cli/cluster-rows.ts';
 import { dirFlags, wholeNumber } from '../../cli/flags.ts';
 import { ignoredFlags } from '../../cli/node/ignored-flags.ts';
 import { outputLine } from '../../cli/node/output-line.ts';
@@ -12,8 +11,9 @@ import { momentFlags, momentWords, requireState } from '../../cli/snapshot-argum
 import { STREAM } from '../../cli/values.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
-import { markEstablished } from '../../operate/local/cluster-file.ts';
+import { markEstablished, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
+import { clusterDocument } from '../../operate/local/cluster-status.ts';
 import {
   type Attachment,
   type Child,

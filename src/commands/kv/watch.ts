@@ -4,12 +4,12 @@ import type { WatchEvent } from '../../api/schema.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/find-cluster.ts';
 import { serverFlags, timeoutFlags, wholeNumber } from '../../cli/flags.ts';
-import { jsonLine } from '../../cli/json.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
 import { usage } from '../../cli/values.ts';
 import type { WatchNotice, WatchTarget } from '../../client/watch.ts';
 import { assertNever } from '../../lib/assert.ts';
+import { jsonLine } from '../../lib/json-line.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 
 export class KvWatch extends BaseCommand {

@@ -1,8 +1,8 @@
 import { dirname, resolve } from 'node:path';
 import * as Args from '@oclif/core/args';
 import type { ServerFlags } from '../../cli/cluster-flags.ts';
-import { clusterDocument, clusterTable } from '../../cli/cluster-rows.ts';
-import { credentialsIn, findCluster, requireCluster } from '../../cli/find-cluster.ts';
+import { clusterTable } from '../../cli/cluster-rows.ts';
+import { credentialsIn, findCluster } from '../../cli/find-cluster.ts';
 import { directory, serverFlags } from '../../cli/flags.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { startMember } from '../../cli/node/join-node.ts';
@@ -17,7 +17,8 @@ import { prepareRejoin, removeStopped, requireRejoin } from '../../node/recovery
 import { setDataAside } from '../../node/recovery/set-aside.ts';
 import { readStartup } from '../../node/startup.ts';
 import { foundIn } from '../../operate/found-cluster.ts';
-import { editCluster, readCluster, selectNodes } from '../../operate/local/cluster-file.ts';
+import { editCluster, readCluster, requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
+import { clusterDocument } from '../../operate/local/cluster-status.ts';
 import { certificateOf, isSecure } from '../../operate/local/cluster-tls.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 import type { NodeId } from '../../raft/model/brands.ts';

@@ -3,7 +3,6 @@ import { resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { directory, schemeIn, tlsFlag, wholeNumber } from '../../cli/flags.ts';
-import { createLineLogger } from '../../cli/node/line-logger.ts';
 import { notifyReady } from '../../cli/node/notify-ready.ts';
 import { nodeSettings } from '../../cli/node/options.ts';
 import { checkPlainAddress } from '../../cli/node/plain-address.ts';
@@ -20,6 +19,7 @@ import {
 } from '../../cli/values.ts';
 import { type Logger, unfailing } from '../../lib/logger.ts';
 import { shellWord } from '../../lib/shell-word.ts';
+import { createLineLogger } from '../../lib/sys/line-logger.ts';
 import type { IdentityPeer } from '../../logfmt/identity.ts';
 import { checkClusterId } from '../../node/cluster-id.ts';
 import { identityIn } from '../../node/data-directory.ts';

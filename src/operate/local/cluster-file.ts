@@ -12,7 +12,7 @@ import { systemProcesses } from '../../raft/processes.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import { type Cluster, type ClusterNode, decodeCluster, encodeCluster, pathsOf } from './cluster-format.ts';
 import { withCredentials } from './cluster-tls.ts';
-import { CLUSTER_FILE } from './names.ts';
+import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR } from './names.ts';
 
 /** How long to wait for another command that edits `cluster.json`, in milliseconds. */
 const EDIT_WAIT_MS = 5_000;
@@ -157,5 +157,18 @@ function undefinedIfMissing(error: unknown): undefined {
   throw new RaftError(code, `Could not read the cluster directory: ${reasonOf(error)}.`, {
     suggestions: ['Choose another directory: --dir DIR'],
     cause: error,
+  });
+}
+
+/** The cluster of a directory. Throws `no-such-file` if there is none. */
+export async function requireCluster(
+  dir: string | undefined,
+  alternative = 'Or choose another directory: --dir DIR',
+): Promise<Cluster> {
+  const directory = dir ?? DEFAULT_CLUSTER_DIR;
+  const cluster = await readCluster(directory);
+  if (cluster !== undefined) return cluster;
+  throw new RaftError('no-such-file', `There is no cluster in ${resolve(directory)}.`, {
+    suggestions: ['Create one: raft cluster up -n 5', alternative],
   });
 }
