@@ -1,9 +1,13 @@
+import { textOf } from '../lib/bytes.ts';
+import { MASK } from '../systems/foreign-entry.ts';
+import { assumptionWords } from '../systems/foreign-replay.ts';
 import { EntryValues } from './expression/entry-values.ts';
 import { Expression, type ExpressionSubject } from './expression/expression.ts';
-import type { LogLocation } from './locate.ts';
+import { toText } from './key-state.ts';
+import type { ReplayedEntry, ReplayGaps, ReplayReadOptions, ReplaySource } from './log-replay.ts';
+import type { ReplayedChange } from './replay.ts';
 import { type InspectRow, inspectRow, withSecrets } from './rows.ts';
-import { sourceOf } from './source-of.ts';
-import type { StateWalk, WalkedChange, WalkOptions } from './state-walk.ts';
+import type { Secrets } from './secrets.ts';
 
 const WHEN_SUBJECT: ExpressionSubject = {
   flag: '--when',
@@ -24,13 +28,23 @@ interface Moment extends Pick<EntryValues, 'index' | 'term' | 'kind' | 'op' | 'k
   readonly state: ReadonlyMap<string, string>;
 }
 
+export interface BisectOptions extends ReplayReadOptions {
+  /** Whether the result masks secrets. By default it does not. The condition always sees the real values. */
+  readonly secrets?: Secrets | undefined;
+}
+
+export interface BisectChange extends ReplayedChange {
+  /** The change as the operators of another system would describe it. */
+  readonly words?: string;
+}
+
 export type BisectResult =
   /** The condition is true after this entry and false before it. */
   (
     | {
         readonly type: 'found';
         readonly row: InspectRow;
-        readonly changes: readonly WalkedChange[];
+        readonly changes: readonly BisectChange[];
         readonly keys: number;
       }
     /** No entry makes the condition true: it always is, or it never is. */
@@ -41,8 +55,10 @@ export type BisectResult =
         /** It was true where the state became known. */
         readonly heldBefore: boolean;
       }
-  ) &
-    Pick<StateWalk, 'gaps'>;
+  ) & {
+    /** What is not known about the state, each as a sentence. */
+    readonly gaps: readonly string[];
+  };
 
 /** Parses a condition for `bisectLog`. Errors: `usage`. */
 export function compileWhen(text: string): Promise<Expression<Moment>> {
@@ -54,45 +70,73 @@ export function compileWhen(text: string): Promise<Expression<Moment>> {
  * become true and false many times, so a binary search would not find the first time.
  */
 export async function bisectLog(
-  location: LogLocation,
+  source: ReplaySource,
   when: Expression<Moment>,
-  options: WalkOptions = {},
+  { secrets, ...options }: BisectOptions = {},
 ): Promise<BisectResult> {
-  const { secrets } = options;
-  const walk = await sourceOf(location).walk(options);
-  const beforeFirst = {
-    index: walk.startIndex,
-    term: 0n,
-    kind: '',
-    op: '',
-    key: '',
-    value: '',
-    state: walk.values,
-  };
+  const replay = await source.replay({ ...options, goal: 'changes', needsRestored: true });
+  // The replay is up to a batch ahead, so the condition needs its own state. After a gap, a key is known from its next change on.
+  const state = new Map(replay.startValues);
+  const holdsWithoutEntry = (index: bigint) =>
+    when.holds({ state, index, term: 0n, kind: '', op: '', key: '', value: '' });
+  const holdsAfter = ({ index, term, kind, op, key, value }: EntryValues) =>
+    when.holds({ state, index, term, kind, op, key, value });
   let lastIndex = 0n;
-  let held = when.holds(beforeFirst);
+  let held = holdsWithoutEntry(replay.start.index);
   let holdsThroughout = held;
   let heldBefore = held;
-  for await (const { found, frame, changes, isRestored } of walk.steps) {
-    if (isRestored === true) {
-      held = when.holds({ ...beforeFirst, index: frame.index - 1n });
-      holdsThroughout &&= held;
-      heldBefore ||= held;
-      continue;
+  for await (const batch of replay.batches) {
+    for (const entry of batch) {
+      const { found, frame, effect, restored } = entry;
+      if (restored !== undefined) {
+        state.clear();
+        for (const { key, value } of restored) state.set(key, toText(value));
+        held = holdsWithoutEntry(frame.index - 1n);
+        holdsThroughout &&= held;
+        heldBefore ||= held;
+      }
+      for (const { key, after, isUnsure } of effect.changes) {
+        if (after !== null) state.set(key, toText(after));
+        else if (isUnsure !== true) state.delete(key);
+      }
+      lastIndex = frame.index;
+      const holds = EntryValues.allOf(frame).some(holdsAfter);
+      if (holds && !held) {
+        const row = inspectRow(secrets === undefined ? found : withSecrets(found, secrets));
+        const changes = describeChanges(entry, secrets);
+        return { type: 'found', row, changes, keys: state.size, gaps: describeGaps(replay.gaps) };
+      }
+      held = holds;
+      holdsThroughout &&= holds;
     }
-    lastIndex = frame.index;
-    const holds = EntryValues.allOf(frame).some((values) => when.holds(momentAfter(values, walk)));
-    if (holds && !held) {
-      const row = inspectRow(secrets === undefined ? found : withSecrets(found, secrets));
-      return { type: 'found', row, changes: changes(), keys: walk.values.size, gaps: walk.gaps };
-    }
-    held = holds;
-    holdsThroughout &&= holds;
   }
-  return { type: 'none', lastIndex, holdsThroughout, heldBefore, gaps: walk.gaps };
+  return { type: 'none', lastIndex, holdsThroughout, heldBefore, gaps: describeGaps(replay.gaps) };
 }
 
-function momentAfter(values: EntryValues, { values: state }: StateWalk): Moment {
-  const { index, term, kind, op, key, value } = values;
-  return { state, index, term, kind, op, key, value };
+function describeGaps({ startIndex, isStartUnknown, resumptions }: ReplayGaps): readonly string[] {
+  const gaps: string[] = [];
+  if (isStartUnknown)
+    gaps.push(`The state after index ${startIndex} is not known. Only keys that changed later count.`);
+  if (resumptions.length > 0)
+    gaps.push(`Entries are missing before index ${resumptions.at(-1)}. What they changed is not known.`);
+  return gaps;
+}
+
+function describeChanges(
+  { found, frame, effect }: ReplayedEntry,
+  secrets: Secrets | undefined,
+): readonly BisectChange[] {
+  const isSecretEntry = secrets?.isSecret(frame, found.segment) === true;
+  return effect.changes.map((change) => {
+    const hasSecret = change.isSecret === true || isSecretEntry;
+    const isMasked = hasSecret && secrets?.areMasked === true;
+    if (secrets !== undefined) secrets.hasShown ||= hasSecret && !isMasked;
+    const show = (value: Uint8Array | string | null) =>
+      value === null ? null : toText(isMasked ? MASK : value);
+    const values = { key: change.key, before: show(change.before), after: show(change.after) };
+    if (change.describe === undefined) return values;
+    const { words, more } = change.describe();
+    const parts = [isMasked ? textOf(MASK) : words, more, assumptionWords(change)];
+    return { ...values, words: parts.filter(Boolean).join(', ') };
+  });
 }

@@ -1,5 +1,5 @@
+import { textOf } from '../lib/bytes.ts';
 import type { LogIndex } from '../raft/model/brands.ts';
-import type { ReplayOptions } from './replay.ts';
 
 /** The keys after an entry. */
 export interface KeyState {
@@ -24,8 +24,7 @@ export interface KeyStateItem {
   readonly properties?: Readonly<Record<string, string>>;
 }
 
-export interface StateOptions extends Omit<ReplayOptions, 'at'> {
-  /** An index or a time. Default: the last entry. */
-  readonly at?: bigint | Date | undefined;
-  readonly isWanted: (key: string) => boolean;
+/** Returns a value as text. Native values already are strings, and those of other systems are bytes. */
+export function toText(value: Uint8Array | string): string {
+  return typeof value === 'string' ? value : textOf(value);
 }

@@ -1,7 +1,6 @@
 import { asRaftError, type RaftError, type RaftErrorCode } from '../lib/errors.ts';
-import type { KeyChange } from './blame.ts';
-import type { LogSource } from './log-source.ts';
-import type { NearbyChanges, NearbyOptions } from './nearby-changes.ts';
+import type { KeyChange, ReplaySource } from './log-replay.ts';
+import { NearbyChanges, type NearbyOptions } from './nearby-changes.ts';
 import { ShortSteps } from './short-steps.ts';
 
 /** An entry, and a key that it is to change. */
@@ -29,7 +28,7 @@ export type StoryAnswer =
   | { readonly type: 'reading' }
   | { readonly type: 'refused'; readonly reason: string };
 
-export interface StoryOptions extends Omit<NearbyOptions, 'key' | 'signal'> {
+export interface StoryOptions extends Omit<NearbyOptions, 'key'> {
   /** Called when the answer for the last entry has changed. */
   readonly onNews: () => void;
 }
@@ -59,7 +58,7 @@ interface Run {
  * far away in a log whose changes do not fit into memory, and for what was appended.
  */
 export class KeyStories {
-  readonly #source: Pick<LogSource, 'changesNear'>;
+  readonly #source: ReplaySource;
   readonly #options: StoryOptions;
   /** Undefined if nobody waits. */
   #wanted: KeyStep | undefined;
@@ -78,7 +77,7 @@ export class KeyStories {
       }
     | undefined;
 
-  constructor(source: Pick<LogSource, 'changesNear'>, options: StoryOptions) {
+  constructor(source: ReplaySource, options: StoryOptions) {
     this.#source = source;
     this.#options = options;
   }
@@ -140,8 +139,8 @@ export class KeyStories {
     this.#wanted = step;
     const ending = new AbortController();
     const key = this.#hasTooManyKeys ? wanted : undefined;
-    const changes = this.#source.changesNear(index, { ...this.#options, key, signal: ending.signal });
-    const steps = changes.read();
+    const changes = new NearbyChanges(this.#source, index, { ...this.#options, key });
+    const steps = changes.read(ending.signal);
     this.#run = {
       changes,
       key,

@@ -1,16 +1,13 @@
 import type { WritesOf } from '../systems/entry-writes.ts';
 import type { RestorableState, StateReport, StateSpace } from '../systems/log-format.ts';
-import type { HistoryOptions, KeyHistory } from './blame.ts';
 import type { LogTimes } from './foreign/log-times.ts';
-import type { KeyState, StateOptions } from './key-state.ts';
 import type { SegmentItem } from './log-file.ts';
 import type { Indexer, IndexOptions } from './log-indexer.ts';
-import type { NearbyChanges, NearbyOptions } from './nearby-changes.ts';
+import type { ReplaySource } from './log-replay.ts';
 import type { Follower } from './own-follower.ts';
 import type { LogProgress, OnProgress } from './progress.ts';
 import type { ReadOptions } from './read-log.ts';
 import type { SnapshotReport } from './snapshot-file.ts';
-import type { StateWalk, WalkOptions } from './state-walk.ts';
 import type { VerifyOptions, VerifyReport } from './verify.ts';
 
 /** What a check of a log found out. */
@@ -58,7 +55,7 @@ export interface LogWriter {
 }
 
 /** A log, whatever system has written it. All methods can fail with `no-such-file`, `not-permitted` and `disk-failed`. */
-export interface LogSource {
+export interface LogSource extends ReplaySource {
   /** `raft` for the logs of this program. Only they can be repaired. */
   readonly system: string;
   writer(): Promise<LogWriter>;
@@ -72,11 +69,6 @@ export interface LogSource {
   verify(options?: VerifyOptions): AsyncGenerator<VerifyReport | SnapshotReport, Verdict>;
   indexer(options?: IndexOptions): Indexer;
   follower(): Follower;
-  stateAfter(options: StateOptions): Promise<KeyState>;
-  walk(options?: WalkOptions): Promise<StateWalk>;
-  historyOf(key: string, options?: HistoryOptions): Promise<KeyHistory>;
-  /** The changes close to an entry. */
-  changesNear(near: bigint, options: NearbyOptions): NearbyChanges;
   /** When the entries were written, from what some of them say. Undefined if they have times of their own. */
   times(progress?: LogProgress): Promise<LogTimes | undefined>;
   /** The index up to which entries are known to be committed; 0 if nothing says so. */

@@ -1,9 +1,11 @@
-import { type KeyChange, keyChange } from './blame.ts';
 import { ChangeWindow, type Surroundings } from './change-window.ts';
-import type { LogLocation } from './locate.ts';
+import type { ChangeRecorder, ChangeSink, KeyChange, ReplaySource } from './log-replay.ts';
 import type { Writer } from './read-log.ts';
-import { beginReplay, replayLog } from './replay.ts';
+import { Secrets } from './secrets.ts';
 import { ShortSteps } from './short-steps.ts';
+
+/** Of a larger state beside the log, only the values of one key are kept. */
+const STATE_BYTES_MAX = 128 * 1024 * 1024;
 
 export interface NearbyOptions {
   readonly writer?: Writer | undefined;
@@ -12,55 +14,60 @@ export interface NearbyOptions {
   readonly sideBytesMax?: number | undefined;
   /** Only this key, which takes less memory. By default, all. */
   readonly key?: string | undefined;
-  /** Ends the reading, maybe with an error. */
-  readonly signal: AbortSignal;
 }
 
 /** The changes of all keys close to an entry, with values that people can read. They are known as far as the log was read. */
-export interface NearbyChanges {
-  readonly window: Pick<ChangeWindow<unknown>, 'has' | 'isFull' | 'moveTo'>;
-  /** The last entry that was read. */
-  readonly reached: bigint;
-  /** Reads the log, and yields after each short step. Errors: `too-large` if there are too many keys. */
-  read(): AsyncGenerator<void, void>;
-  around(key: string, index: bigint): Surroundings<KeyChange>;
-  /** Entries are missing before this one, which is the last such place up to an index. */
-  resumedAt(index: bigint): bigint | undefined;
-}
-
-/** From a log of this program. */
-export class OwnChanges implements NearbyChanges {
-  readonly window: ChangeWindow<KeyChange>;
+export class NearbyChanges {
+  readonly window: ChangeWindow<unknown>;
+  /** The index of the last entry that was read. */
   reached = 0n;
-  readonly #location: LogLocation;
+  readonly #source: ReplaySource;
   readonly #options: NearbyOptions;
+  #recorder: ChangeRecorder | undefined;
+  #resumptions: readonly bigint[] = [];
 
-  constructor(location: LogLocation, near: bigint, options: NearbyOptions) {
+  constructor(source: ReplaySource, near: bigint, options: NearbyOptions) {
     this.window = new ChangeWindow(near, options.sideBytesMax);
-    this.#location = location;
+    this.#source = source;
     this.#options = options;
   }
 
-  async *read(): AsyncGenerator<void, void> {
-    const { key, writer = 'none' } = this.#options;
-    const replay = await beginReplay(this.#location, key === undefined ? {} : { key });
-    const steps = new ShortSteps();
-    for await (const { frame, changes } of replayLog(this.#location, replay, { writer })) {
-      const { index } = frame;
-      for (const change of changes) {
-        const valueBytes = (change.before?.length ?? 0) + (change.after?.length ?? 0);
-        this.window.add({ key: change.key, index, item: keyChange(frame, change), valueBytes });
+  /** Reads the log, and yields after each time slice. `signal` may end it with an error. Errors: `too-large` if there are too many keys. */
+  async *read(signal: AbortSignal): AsyncGenerator<void, void> {
+    const { key, writer = 'none', areSecretsMasked } = this.#options;
+    const stateBytesMax = key === undefined ? STATE_BYTES_MAX : undefined;
+    const replay = await this.#source.replay({ goal: 'changes', key, writer, stateBytesMax, signal });
+    const recorder = replay.createRecorder({ secrets: new Secrets(areSecretsMasked), decodesValues: true });
+    this.#recorder = recorder;
+    this.#resumptions = replay.gaps.resumptions;
+    const sink: ChangeSink<unknown> = {
+      // A replay of one key still reports the rejected writes of other keys.
+      add: (change) => {
+        if (change.covers !== undefined || (key ?? change.key) === change.key) this.window.add(change);
+      },
+      lastOf: (name) => this.window.lastOf(name),
+    };
+    const slice = new ShortSteps();
+    for await (const batch of replay.batches) {
+      for (const entry of batch) {
+        recorder.record(entry, sink);
+        this.reached = entry.frame.index;
       }
-      this.reached = index;
-      if (!steps.isOver) continue;
+      if (!slice.isOver) continue;
       yield;
-      steps.begin();
+      slice.begin();
     }
   }
 
   around(key: string, index: bigint): Surroundings<KeyChange> {
-    return this.window.around(key, index);
+    const { change, previous, next } = this.window.around(key, index);
+    const toRow = (item: unknown) =>
+      item === undefined ? undefined : this.#recorder?.toKeyChange(item, key);
+    return { change: toRow(change), previous: toRow(previous), next: toRow(next) };
   }
 
-  resumedAt(): undefined {}
+  /** Returns the last index up to `index` before which entries are missing. */
+  resumedAt(index: bigint): bigint | undefined {
+    return this.#resumptions.findLast((each) => each <= index);
+  }
 }

@@ -1,21 +1,17 @@
 import { shellWord } from '../lib/shell-word.ts';
 import type { WritesOf } from '../systems/entry-writes.ts';
-import { type HistoryOptions, historyOf, type KeyHistory } from './blame.ts';
 import { readCommitHint } from './commit-hint.ts';
 import { identityOf } from './identity-of.ts';
-import type { KeyState, StateOptions } from './key-state.ts';
 import { dataDirectoryOf, type LogLocation } from './locate.ts';
 import type { SegmentItem } from './log-file.ts';
 import { type IndexOptions, LogIndexer } from './log-indexer.ts';
+import type { LogReplay, ReplayRequest } from './log-replay.ts';
 import type { LogSource, LogWriter, Verdict } from './log-source.ts';
-import { type NearbyOptions, OwnChanges } from './nearby-changes.ts';
 import { OwnFollower } from './own-follower.ts';
+import { openNativeReplay } from './own-replay.ts';
 import { ownWrites } from './own-writes.ts';
 import { hasSnapshotBefore, type ReadOptions, readLog } from './read-log.ts';
-import { beginReplay, replayLog } from './replay.ts';
 import { type SnapshotReport, verifySnapshots } from './snapshot-file.ts';
-import { stateAfter } from './state-after.ts';
-import type { StateWalk, WalkOptions, WalkStep } from './state-walk.ts';
 import { type VerifyOptions, type VerifyReport, verifyLog } from './verify.ts';
 
 /** A log of this program. */
@@ -76,26 +72,8 @@ export class OwnSource implements LogSource {
     return new OwnFollower(this.#location);
   }
 
-  stateAfter(options: StateOptions): Promise<KeyState> {
-    return stateAfter(this.#location, options);
-  }
-
-  async walk(options: WalkOptions = {}): Promise<StateWalk> {
-    const location = this.#location;
-    const replay = await beginReplay(location);
-    async function* steps(): AsyncGenerator<WalkStep, void> {
-      for await (const { found, frame, changes } of replayLog(location, replay, options))
-        yield { found, frame, changes: () => changes };
-    }
-    return { values: replay.values, startIndex: replay.startIndex, steps: steps(), gaps: [] };
-  }
-
-  historyOf(key: string, options?: HistoryOptions): Promise<KeyHistory> {
-    return historyOf(this.#location, key, options);
-  }
-
-  changesNear(near: bigint, options: NearbyOptions): OwnChanges {
-    return new OwnChanges(this.#location, near, options);
+  replay(request: ReplayRequest): Promise<LogReplay> {
+    return openNativeReplay(this.#location, request);
   }
 
   async committedThrough(): Promise<bigint> {

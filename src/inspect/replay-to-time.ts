@@ -8,8 +8,8 @@ import { beginReplay, type Replay, type ReplayOptions } from './replay.ts';
 export interface BoundedReplay {
   readonly replay: Replay;
   readonly at: bigint;
-  /** The last entry up to `at` with a time. Those after it may be later than was asked for. */
-  readonly timedIndex: bigint;
+  /** A caveat if the last entries up to `at` have no time of their own. */
+  readonly note: string | undefined;
 }
 
 const NOTHING = { at: 0n, timedIndex: 0n };
@@ -32,7 +32,11 @@ export async function beginReplayToTime(
       { suggestions: ['Choose one of them: --at INDEX'] },
     );
   const replay = await beginReplay(location, { at });
-  if (replay.startTimeMs <= time.getTime()) return { replay, at, timedIndex };
+  const note =
+    at > timedIndex
+      ? `The entries from index ${timedIndex + 1n} to ${at} have no time of their own, and may be later.`
+      : undefined;
+  if (replay.startTimeMs <= time.getTime()) return { replay, at, note };
   throw new RaftError(
     'unsupported',
     `The state at this time is unknown: a snapshot has replaced the log up to index ${replay.startIndex}, which is later.`,
@@ -45,9 +49,9 @@ async function indexesAt(
   location: LogLocation,
   time: Date,
   { progress, ...options }: Omit<ReplayOptions, 'at'>,
-): Promise<readonly Omit<BoundedReplay, 'replay'>[]> {
+): Promise<readonly { at: bigint; timedIndex: bigint }[]> {
   const clock = new EntryClock();
-  const indexes: Omit<BoundedReplay, 'replay'>[] = [];
+  const indexes: { at: bigint; timedIndex: bigint }[] = [];
   let lastIndex = 0n;
   let timeMs: number | undefined;
   let isLater = false;

@@ -19,7 +19,7 @@ import type { LogProgress } from './progress.ts';
 import { type ReadOptions, readLog } from './read-log.ts';
 import { loadSnapshot, snapshotsIn } from './snapshot-file.ts';
 
-export interface ReplayedItem {
+interface ReplayedItem {
   readonly value: string;
   /** The entry that wrote the value. */
   readonly index: LogIndex;
@@ -170,9 +170,10 @@ export interface ReplayOptions extends ReadOptions {
 }
 
 /** An entry that was applied. */
-export interface ReplayStep extends ReplayedEffect {
+export interface ReplayStep {
   readonly found: SegmentItem;
   readonly frame: LogEntry;
+  readonly effect: ReplayedEffect;
 }
 
 /**
@@ -181,7 +182,7 @@ export interface ReplayStep extends ReplayedEffect {
  */
 export async function beginReplay(
   location: LogLocation,
-  { at, key }: Pick<ReplayOptions, 'at'> & { readonly key?: string } = {},
+  { at, key }: Pick<ReplayOptions, 'at'> & { readonly key?: string | undefined } = {},
 ): Promise<Replay> {
   const [{ firstIndex = 1n }] = location.segments;
   if (firstIndex === 1n) return new Replay(undefined, key);
@@ -198,12 +199,12 @@ export async function beginReplay(
  * Applies a log from where the replay begins, and yields after each entry. Errors: `damaged` if an entry is damaged or
  * missing; `unsupported` if the log begins later, because the state before is unknown.
  */
-export async function* replayLog(
+export function replayLog(
   location: LogLocation,
   replay: Replay,
   options: ReplayOptions = {},
 ): AsyncGenerator<ReplayStep, void> {
-  yield* replayItems(readLog(location, options), { location, replay, ...options });
+  return replayItems(readLog(location, options), { location, replay, ...options });
 }
 
 /** Like `replayLog`, for items from another source. */
@@ -232,9 +233,9 @@ export async function* replayItems(
       throw notWhole(location, expected, `the next entry has index ${frame.index}`);
     if (frame.term > BigInt(Number.MAX_SAFE_INTEGER))
       throw notWhole(location, expected, `its term ${frame.term} is over the limit of a node`);
-    const { changes, lock } = replay.apply(frame);
+    const effect = replay.apply(frame);
     progress?.(found);
-    yield { found, frame, changes, lock };
+    yield { found, frame, effect };
     expected++;
   }
 }

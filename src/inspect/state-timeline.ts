@@ -207,7 +207,7 @@ function mayTryAgain({ failure, reached }: Run, index: bigint): boolean {
   return !FINAL.has(failure.error.code);
 }
 
-function take(run: Run, { frame, changes, lock }: ReplayStep): void {
+function take(run: Run, { frame, effect: { changes, lock } }: ReplayStep): void {
   run.reached = frame.index;
   const { length } = run.terms;
   if (length === 0 || run.terms.valueOf(length - 1) !== frame.term) {

@@ -92,7 +92,7 @@ function ofEntry(
   }
   const entry = new Secrets(areSecretsMasked).shown(found, row.segment);
   const payload = payloadOf(entry);
-  const isOwn = row.segment.format === undefined;
+  const isOwn = entry.foreign === undefined;
   const fields = isOwn ? fieldLines(row, entry, columns) : foreignLines(row, entry, columns);
   const masked = entry === found ? [] : wrapWords(MASKED, columns).map((text) => line(text, 'note'));
   const told = storyLines(story, columns);

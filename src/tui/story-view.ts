@@ -1,5 +1,5 @@
-import type { KeyChange } from '../inspect/blame.ts';
 import type { KeyStory } from '../inspect/key-story.ts';
+import type { KeyChange } from '../inspect/log-replay.ts';
 import { valueLines } from '../inspect/value-lines.ts';
 import { assertNever } from '../lib/assert.ts';
 import { type ComparedLine, compareLines } from '../lib/difference.ts';
@@ -41,7 +41,7 @@ export function storyLines(story: EntryStory | undefined, columns: number): Stor
     case 'story': {
       const { change } = answer;
       const effect = change === undefined ? unchangedWords(story) : effectOf(change);
-      const isChanged = change !== undefined && !('refusal' in change && change.refusal !== null);
+      const isChanged = change !== undefined && change.refusal == null;
       const words = firstLines(harmlessLine(effect), columns);
       const effects = words.map((text) => line(text, isChanged ? 'bold' : 'note'));
       return {
@@ -63,7 +63,7 @@ function firstLines(text: string, columns: number): readonly string[] {
 }
 
 function effectOf(change: KeyChange): string {
-  if ('change' in change && typeof change.change === 'string') return change.change;
+  if (change.change !== undefined) return change.change;
   const { before, after } = change;
   if (after === null) return 'DELETED';
   return before === null
@@ -109,7 +109,7 @@ function neighbourLines(
 
 /** Undefined if the time of one of them is not known. `~` stands before a time that is close. */
 function timeBetween(one: KeyChange, other: KeyChange): string | undefined {
-  const hints = [one, other].map((each) => ('timeIs' in each ? each.timeIs : 'exact'));
+  const hints = [one, other].map(({ timeIs }) => timeIs);
   if (one.time === null || other.time === null || hints.includes('after')) return undefined;
   const apartMs = Math.abs(Date.parse(one.time) - Date.parse(other.time));
   if (!hints.includes('about')) return formatDuration(apartMs, 'compact');

@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
-import { changesIn } from '../../src/inspect/blame.ts';
+import { readKeyHistory } from '../../src/inspect/blame.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/locate.ts';
 import { beginReplay, replayLog } from '../../src/inspect/replay.ts';
 import { verifySnapshots } from '../../src/inspect/snapshot-file.ts';
+import { sourceOf } from '../../src/inspect/source-of.ts';
 import { StateTimeline } from '../../src/inspect/state-timeline.ts';
 import { verifyLog } from '../../src/inspect/verify.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
@@ -50,9 +51,9 @@ it('a log that continues from a snapshot is whole, and has the same state as the
 it('the changes of a key begin with its value in the snapshot', async () => {
   await using dir = await TempDir.make();
   const location = await compactedLog(dir);
-  const replay = await beginReplay(location, { key: 'key-1' });
-  expect(replay.startIndex).toBe(6n);
-  expect(await collect(changesIn(location, replay))).toMatchObject([{ index: '8', before: '5', after: '8' }]);
+  const history = await readKeyHistory(sourceOf(location), 'key-1');
+  expect(history.startIndex).toBe(6n);
+  expect(await collect(history.changes)).toMatchObject([{ index: '8', before: '5', after: '8' }]);
 });
 
 it('the inspector shows the state from the snapshot on', async () => {

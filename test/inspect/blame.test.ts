@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { changesIn, type KeyChange } from '../../src/inspect/blame.ts';
+import { readKeyHistory } from '../../src/inspect/blame.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/locate.ts';
-import { beginReplay } from '../../src/inspect/replay.ts';
+import type { KeyChange } from '../../src/inspect/log-replay.ts';
+import { sourceOf } from '../../src/inspect/source-of.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { type Content, entriesOf, NOOP, TIME_MS } from './entries.ts';
 import { collect, TempDir } from './temp-dir.ts';
@@ -30,7 +31,7 @@ async function logIn(dir: TempDir): Promise<LogLocation> {
 }
 
 async function changesOf(location: LogLocation, key: string): Promise<readonly KeyChange[]> {
-  return await collect(changesIn(location, await beginReplay(location, { key })));
+  return await collect((await readKeyHistory(sourceOf(location), key)).changes);
 }
 
 describe('the changes of a key', () => {
@@ -55,7 +56,14 @@ describe('the changes of a key', () => {
   it('together are all changes of the log', async () => {
     await using dir = await TempDir.make();
     const location = await logIn(dir);
-    const all = await collect(changesIn(location, await beginReplay(location)));
+    const replay = await sourceOf(location).replay({ goal: 'changes' });
+    const recorder = replay.createRecorder({});
+    const all: KeyChange[] = [];
+    for (const entry of (await collect(replay.batches)).flat())
+      recorder.record(entry, {
+        add: ({ item, key }) => all.push(recorder.toKeyChange(item, key)),
+        lastOf: () => undefined,
+      });
     const apart = [...(await changesOf(location, 'a')), ...(await changesOf(location, 'b'))];
     expect(apart.toSorted((one, other) => Number(one.index) - Number(other.index))).toEqual(all);
   });

@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
-import { changesIn } from '../../src/inspect/blame.ts';
+import { readKeyHistory } from '../../src/inspect/blame.ts';
 import { locateLog } from '../../src/inspect/locate.ts';
 import { beginReplay, replayLog } from '../../src/inspect/replay.ts';
 import { dumpLog } from '../../src/inspect/rows.ts';
+import { sourceOf } from '../../src/inspect/source-of.ts';
 import { utf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodePayload } from '../../src/raft/model/entry.ts';
@@ -46,7 +47,7 @@ it('the log tools apply entries of format 1 by its rules, and show no time for t
     ['z', '1\r'],
   ]);
 
-  const changes = await collect(changesIn(location, await beginReplay(location, { key: 'y' })));
+  const changes = await collect((await readKeyHistory(sourceOf(location), 'y')).changes);
   expect(changes.map(({ op, time, after }) => [op, time, after])).toEqual([
     ['put', null, '1'],
     ['delete', null, null],

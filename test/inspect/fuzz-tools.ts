@@ -18,6 +18,7 @@ import { surveyLog } from '../../src/inspect/repair/survey.ts';
 import { Replay, replayLog } from '../../src/inspect/replay.ts';
 import { dumpLog, inspectLog } from '../../src/inspect/rows.ts';
 import { Selection } from '../../src/inspect/selection.ts';
+import { sourceOf } from '../../src/inspect/source-of.ts';
 import { statsOf } from '../../src/inspect/stats.ts';
 import { verifyLog } from '../../src/inspect/verify.ts';
 import { assert } from '../../src/lib/assert.ts';
@@ -51,7 +52,7 @@ export async function tryAllTools({ first, second, isNamedTruly }: LogPair): Pro
   await exportAs(log, entries);
   await answered(() => compare(log, other));
   await answered(() => collect(replayLog(log.location, new Replay(), log)));
-  await answered(() => bisectLog(log.location, WHEN, log));
+  await answered(() => bisectLog(sourceOf(log.location), WHEN, log));
   for (const donor of [undefined, other]) await answered(() => planFor(log, donor));
   const [before, donor] = [await goodFrames(log.location), await goodFrames(other.location)];
   await answered(async () => {

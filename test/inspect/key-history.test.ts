@@ -1,11 +1,13 @@
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { readKeyHistory } from '../../src/inspect/blame.ts';
 import type { ForeignKeyChange } from '../../src/inspect/foreign/key-history.ts';
 import { keysInFile } from '../../src/inspect/foreign/state-file.ts';
 import { locateAnyLog } from '../../src/inspect/locate-any.ts';
 import { Secrets } from '../../src/inspect/secrets.ts';
 import { sourceOf } from '../../src/inspect/source-of.ts';
+import { readKeyState } from '../../src/inspect/state-after.ts';
 import { textOf } from '../../src/lib/bytes.ts';
 import { ForeignPart, type KeyChange } from '../../src/systems/foreign-entry.ts';
 import { KeyReplay } from '../../src/systems/hashicorp/replay.ts';
@@ -18,7 +20,7 @@ async function sourceIn(name: string) {
 }
 
 async function historyOf(name: string, key: string, secrets?: Secrets) {
-  const { changes } = await (await sourceIn(name)).historyOf(key, { secrets });
+  const { changes } = await readKeyHistory(await sourceIn(name), key, { secrets });
   return (await collect(changes)) as ForeignKeyChange[];
 }
 
@@ -76,7 +78,10 @@ describe('the keys of etcd', () => {
     [...items].map(({ key, value }) => [key, typeof value === 'string' ? value : textOf(value)]);
 
   it('after an entry are those that the log leads to', async () => {
-    const { index, items } = await (await sourceIn('etcd/kubernetes')).stateAfter({ at: 35n, isWanted: all });
+    const { index, items } = await readKeyState(await sourceIn('etcd/kubernetes'), {
+      at: 35n,
+      isWanted: all,
+    });
     expect(index).toBe(35n);
     expect(textsOf(items).filter(([key]) => key?.startsWith('config/'))).toEqual([
       ['config/a', 'one'],
@@ -86,9 +91,9 @@ describe('the keys of etcd', () => {
 
   it('are the same in the log, beside it and in a backup', async () => {
     const source = await sourceIn('etcd/kubernetes');
-    const last = textsOf((await source.stateAfter({ isWanted: all })).items);
+    const last = textsOf((await readKeyState(source, { isWanted: all })).items);
     // The state beside the log is that after entry 61, so this replays the log from its beginning.
-    const before = textsOf((await source.stateAfter({ at: 60n, isWanted: all })).items);
+    const before = textsOf((await readKeyState(source, { at: 60n, isWanted: all })).items);
     const saved = await keysInFile(join(FIXTURES, 'etcd/kubernetes/member/snap/db'), all);
     expect(before).toEqual(last.filter(([key]) => key !== 'end'));
     expect(textsOf(saved?.items ?? [])).toEqual(last);
@@ -97,7 +102,7 @@ describe('the keys of etcd', () => {
 
   it('are unknown where the log begins with a restored state that is not there', async () => {
     const source = await sourceIn('etcd/restored');
-    await expect(source.stateAfter({ isWanted: all })).rejects.toMatchObject({ code: 'unsupported' });
+    await expect(readKeyState(source, { isWanted: all })).rejects.toMatchObject({ code: 'unsupported' });
   });
 });
 
@@ -110,7 +115,10 @@ it('behind damage, no write is said to have failed because of what is missing', 
   const at = bytes.indexOf('web-1');
   bytes[at] = 0;
   await writeFile(log, bytes);
-  const history = await sourceOf(await locateAnyLog(dir.path)).historyOf('/registry/pods/default/web-1');
+  const history = await readKeyHistory(
+    sourceOf(await locateAnyLog(dir.path)),
+    '/registry/pods/default/web-1',
+  );
 
   expect(history.resumedAt).toBe(13n);
   expect(await collect(history.changes)).toMatchObject([

@@ -14,12 +14,12 @@ class Teller {
   readCount = 0;
 
   constructor(source: LogSource, sideBytesMax?: number) {
-    const changesNear: LogSource['changesNear'] = (...asked) => {
+    const replay: LogSource['replay'] = (...asked) => {
       this.readCount++;
-      return source.changesNear(...asked);
+      return source.replay(...asked);
     };
     const onNews = () => this.#hasNews();
-    this.#stories = new KeyStories({ changesNear }, { areSecretsMasked: true, sideBytesMax, onNews });
+    this.#stories = new KeyStories({ replay }, { areSecretsMasked: true, sideBytesMax, onNews });
   }
 
   async tell(key: string, index: bigint): Promise<Omit<KeyStory, 'isReading'> | string> {

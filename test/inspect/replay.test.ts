@@ -4,6 +4,7 @@ import { bisectLog, compileWhen } from '../../src/inspect/bisect.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/locate.ts';
 import { locateAnyLog } from '../../src/inspect/locate-any.ts';
 import { Replay, replayLog } from '../../src/inspect/replay.ts';
+import { sourceOf } from '../../src/inspect/source-of.ts';
 import { encodeFrames, encodeRawFrame } from '../../src/logfmt/frame.ts';
 import { fixturePath } from '../logfmt/logs.ts';
 import { type Content, entriesOf, NOOP } from './entries.ts';
@@ -78,7 +79,7 @@ describe('the state after an entry', () => {
 
 async function firstEntry(condition: string): Promise<string> {
   await using dir = await TempDir.make();
-  const result = await bisectLog(await logIn(dir), await compileWhen(condition));
+  const result = await bisectLog(sourceOf(await logIn(dir)), await compileWhen(condition));
   if (result.type === 'found') return result.row.type === 'entry' ? result.row.index : 'damage';
   return result.holdsThroughout ? 'throughout' : 'never';
 }
@@ -102,7 +103,7 @@ describe('the first entry that makes a condition true', () => {
   it('is told with what it changed', async () => {
     await using dir = await TempDir.make();
     const when = await compileWhen('state["greeting"] == "hi"');
-    expect(await bisectLog(await logIn(dir), when)).toMatchObject({
+    expect(await bisectLog(sourceOf(await logIn(dir)), when)).toMatchObject({
       row: { index: '3', kind: 'session' },
       changes: [{ key: 'greeting', before: 'hello', after: 'hi' }],
       keys: 1,
@@ -131,7 +132,7 @@ describe('the first entry that makes a condition true', () => {
     ],
   ])('is found in the log of another system: %s', async (name, condition, expected) => {
     const location = await locateAnyLog(join(import.meta.dirname, '../fixtures', name));
-    expect(await bisectLog(location, await compileWhen(condition))).toMatchObject(expected);
+    expect(await bisectLog(sourceOf(location), await compileWhen(condition))).toMatchObject(expected);
   });
 
   it('needs a condition over what there is', async () => {

@@ -1,12 +1,14 @@
 import { cp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { readKeyHistory } from '../../src/inspect/blame.ts';
 import type { ForeignKeyChange } from '../../src/inspect/foreign/key-history.ts';
 import { keysInFile } from '../../src/inspect/foreign/state-file.ts';
 import type { KeyState } from '../../src/inspect/key-state.ts';
 import { locateAnyLog } from '../../src/inspect/locate-any.ts';
 import { Secrets } from '../../src/inspect/secrets.ts';
 import { sourceOf } from '../../src/inspect/source-of.ts';
+import { readKeyState } from '../../src/inspect/state-after.ts';
 import { bytesOf } from '../../src/lib/bytes.ts';
 import { ProgramReplay } from '../../src/systems/hashicorp/program-replay.ts';
 import { collect, TempDir } from '../inspect/temp-dir.ts';
@@ -44,16 +46,16 @@ describe('the keys of Consul', () => {
     await cp(CONSUL, dir.path, { recursive: true });
     await rm(join(dir.path, 'raft/snapshots'), { recursive: true });
 
-    expect(asConsul(await (await sourceIn(CONSUL)).stateAfter({ isWanted: all }))).toEqual(expected);
-    expect(asConsul(await (await sourceIn(dir.path)).stateAfter({ isWanted: all }))).toEqual(expected);
+    expect(asConsul(await readKeyState(await sourceIn(CONSUL), { isWanted: all }))).toEqual(expected);
+    expect(asConsul(await readKeyState(await sourceIn(dir.path), { isWanted: all }))).toEqual(expected);
   });
 
   it('are the same in a snapshot and after the entry that it ends with', async () => {
     const source = await sourceIn(CONSUL);
     await using dir = await TempDir.make();
     await cp(join(CONSUL, 'raft/raft.db'), join(dir.path, 'raft.db'));
-    const replayed = await (await sourceIn(dir.path)).stateAfter({ at: 24n, isWanted: all });
-    const saved = asConsul(await source.stateAfter({ at: 24n, isWanted: all }));
+    const replayed = await readKeyState(await sourceIn(dir.path), { at: 24n, isWanted: all });
+    const saved = asConsul(await readKeyState(source, { at: 24n, isWanted: all }));
 
     expect(saved).toEqual(asConsul(replayed));
     expect(saved).toContainEqual(expect.objectContaining({ Key: 'locks/deploy', LockIndex: 1 }));
@@ -61,7 +63,7 @@ describe('the keys of Consul', () => {
 
   it('are known where a snapshot and the log meet, if the first entries are gone', async () => {
     const source = await sourceIn(join(FIXTURES, 'consul'));
-    const stateAt = async (at?: bigint) => asConsul(await source.stateAfter({ at, isWanted: all })).length;
+    const stateAt = async (at?: bigint) => asConsul(await readKeyState(source, { at, isWanted: all })).length;
 
     expect(await stateAt()).toBe(90);
     expect(await stateAt(90n)).toBe(79);
@@ -83,7 +85,7 @@ it.each([
 
 describe('the history of a key in Consul', () => {
   const historyOf = async (key: string, secrets?: Secrets) => {
-    const { changes } = await (await sourceIn(CONSUL)).historyOf(key, { secrets });
+    const { changes } = await readKeyHistory(await sourceIn(CONSUL), key, { secrets });
     return (await collect(changes)) as ForeignKeyChange[];
   };
   const wordsOf = async (key: string) =>

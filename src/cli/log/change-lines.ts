@@ -1,5 +1,5 @@
-import type { KeyChange } from '../../inspect/blame.ts';
 import type { ForeignKeyChange } from '../../inspect/foreign/key-history.ts';
+import type { KeyChange } from '../../inspect/log-replay.ts';
 import { PREVIEW_CHARACTERS_MAX, shortText } from '../../inspect/preview.ts';
 import { localTime } from '../../inspect/time-text.ts';
 import { harmlessLine } from '../../lib/terminal-escape.ts';
@@ -21,7 +21,7 @@ export class ChangeLines {
   }
 
   next(change: KeyChange | ForeignKeyChange): string {
-    const isForeign = 'change' in change;
+    const isForeign = 'revision' in change;
     const heading = isForeign
       ? foreignHead('index', 'revision', 'time', 'by')
       : head('index', 'term', 'time', 'op');

@@ -8,10 +8,10 @@ import { withProgressBar } from '../../cli/log/progress.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
-import { type BisectResult, bisectLog, compileWhen } from '../../inspect/bisect.ts';
+import { type BisectChange, type BisectResult, bisectLog, compileWhen } from '../../inspect/bisect.ts';
 import { logProgress } from '../../inspect/progress.ts';
 import { requireLog } from '../../inspect/require-log.ts';
-import type { WalkedChange } from '../../inspect/state-walk.ts';
+import { sourceOf } from '../../inspect/source-of.ts';
 import { RaftError } from '../../lib/errors.ts';
 
 export class LogBisect extends BaseCommand {
@@ -47,7 +47,7 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
     await requireLog(location);
     const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
     const result = await withProgressBar('Replaying', async ({ update }) =>
-      bisectLog(location, when, { writer, secrets, progress: await logProgress(location, update) }),
+      bisectLog(sourceOf(location), when, { writer, secrets, progress: await logProgress(location, update) }),
     );
     for (const gap of result.gaps) this.note(gap);
     if (result.type === 'none') throw notFound(result);
@@ -59,7 +59,7 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
   }
 }
 
-function changeLine({ key, before, after, words }: WalkedChange): string {
+function changeLine({ key, before, after, words }: BisectChange): string {
   return lineFor(`${JSON.stringify(key)}: ${words ?? `${valueText(before)} -> ${valueText(after)}`}`);
 }
 

@@ -8,6 +8,8 @@ import { withProgressBar } from '../../cli/log/progress.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
+import { readKeyHistory } from '../../inspect/blame.ts';
+import { toText } from '../../inspect/key-state.ts';
 import { lockTexts } from '../../inspect/lock-changes.ts';
 import { logProgress } from '../../inspect/progress.ts';
 import { requireLog } from '../../inspect/require-log.ts';
@@ -44,7 +46,7 @@ writing.`;
     const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
     const history = await withProgressBar('Replaying', async (bar) => {
       const progress = await logProgress(location, bar.update);
-      const found = await sourceOf(location).historyOf(key, { writer, progress, secrets });
+      const found = await readKeyHistory(sourceOf(location), key, { writer, progress, secrets });
       if (found.startIndex > 0n)
         this.note(
           `A snapshot has replaced the log up to index ${found.startIndex}. Earlier changes are gone.`,
@@ -56,14 +58,14 @@ writing.`;
         bar.clear();
         if (this.jsonEnabled()) await this.writeJson(change);
         else await this.write(lines.next(change));
-        isChanged ||= !('refusal' in change) || change.refusal === null;
+        isChanged ||= change.refusal == null;
       }
       return found;
     });
     this.noteIf(secretsNote(flags, secrets));
     if (isChanged) return;
     const item = history.current();
-    const held = history.heldLocks?.() ?? [];
+    const held = history.heldLocks();
     for (const lock of held) {
       const texts = lockTexts(lock);
       this.printResult({ key, holder: lock.after }, () => lineFor(`${texts.key} is held by ${texts.after}`));
@@ -71,8 +73,8 @@ writing.`;
     if (item === undefined && held.length > 0) return;
     if (item === undefined)
       throw new RaftError('answered-no', `No entry of ${location.path} changed the key "${key}".`);
-    this.printResult({ key, ...item }, () =>
-      lineFor(`"${key}" was last written at index ${item.index}: ${valueText(item.value)}`),
+    this.printResult(item, () =>
+      lineFor(`"${key}" was last written at index ${item.index}: ${valueText(toText(item.value))}`),
     );
   }
 

@@ -16,6 +16,7 @@ import { logProgress } from '../../inspect/progress.ts';
 import { requireLog } from '../../inspect/require-log.ts';
 import type { Secrets } from '../../inspect/secrets.ts';
 import { sourceOf } from '../../inspect/source-of.ts';
+import { readKeyState } from '../../inspect/state-after.ts';
 import { bytesOf, strictTextOf } from '../../lib/bytes.ts';
 import { counted } from '../../lib/counted.ts';
 import { RaftError } from '../../lib/errors.ts';
@@ -83,7 +84,7 @@ command is read-only and works while a node is writing.`;
     const source = sourceOf(location);
     const committed = await source.committedThrough();
     const state = await withProgressBar('Replaying', async ({ update }) =>
-      source.stateAfter({ at, writer, isWanted, progress: await logProgress(location, update) }),
+      readKeyState(source, { at, writer, isWanted, progress: await logProgress(location, update) }),
     );
     this.noteIf(state.note);
     if (typeof at === 'bigint' && state.index < at)

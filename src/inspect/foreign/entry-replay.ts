@@ -1,67 +1,42 @@
 import { dirname } from 'node:path';
-import type { LogEntry } from '../../systems/foreign-entry.ts';
-import type {
-  ForeignEffect,
-  ForeignItem,
-  ForeignReplay,
-  ReplayStart,
-  SavedReplay,
-} from '../../systems/foreign-replay.ts';
-import type { ForeignReader } from '../../systems/log-format.ts';
+import type { Position } from '../../logfmt/frame.ts';
+import type { ForeignEffect, ForeignReplay, SavedReplay } from '../../systems/foreign-replay.ts';
+import type { ForeignFormat, ForeignReader } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
-import type { SegmentItem } from '../log-file.ts';
-import type { LogProgress } from '../progress.ts';
+import type { ChangesRequest, LogReplay, RecorderOptions, ReplayedEntry } from '../log-replay.ts';
 import { ShortSteps } from '../short-steps.ts';
+import { ForeignRecorder } from './key-history.ts';
 import { readForeignPieces } from './read.ts';
 import { serverFiles } from './server-files.ts';
 
-/** An entry and what it did. */
-export interface ReplayedEntry {
-  readonly found: SegmentItem;
-  readonly frame: LogEntry;
-  readonly effect: ForeignEffect;
-  /** The keys before it, if a state beside the log has what earlier entries did not show. Only if they are asked for. */
-  readonly restored?: readonly ForeignItem[] | undefined;
-}
+/** Replays the log of another system for the goal `changes`: from its first entry, and also if entries are missing. */
+export class EntryReplay implements LogReplay<ForeignEffect> {
+  readonly start: Position;
+  readonly gaps = { startIndex: 0n, isStartUnknown: false, resumptions: [] as bigint[] };
+  readonly batches: LogReplay<ForeignEffect>['batches'];
+  readonly #format: ForeignFormat;
 
-export interface EntryReplayOptions {
-  readonly isWanted: ReplayStart['isWanted'];
-  readonly needsRestored?: boolean;
-  /** Errors: `too-large` if a state beside the log has more. */
-  readonly stateBytesMax?: number | undefined;
-}
-
-interface EntryOptions {
-  readonly progress?: LogProgress | undefined;
-  readonly signal?: AbortSignal | undefined;
-}
-
-/** Replays the log of another system, also if entries are missing. */
-export class EntryReplay {
-  /** The entries up to this one are gone. */
-  startIndex = 0n;
-  /** There was a state before the first entry, and it is not known. */
-  isStartUnknown = false;
-  /** Entries are missing before these, behind the start. */
-  readonly resumptions: bigint[] = [];
-  readonly #location: LogLocation;
-  readonly #options: EntryReplayOptions;
-
-  constructor(location: LogLocation, options: EntryReplayOptions) {
-    this.#location = location;
-    this.#options = options;
+  constructor(location: LogLocation, format: ForeignFormat, request: ChangesRequest) {
+    this.start = { index: (location.segments[0].firstIndex ?? 1n) - 1n, term: 0n };
+    this.#format = format;
+    this.batches = this.#applyEntries(location, request);
   }
 
-  /** Entries are missing before this one, the last such place so far. */
-  get resumedAt(): bigint | undefined {
-    return this.resumptions.at(-1);
+  listItems(): readonly never[] {
+    return [];
   }
 
-  /** Many at a time: to wait for each takes longer than to replay it. Throws if the signal comes. */
-  async *pieces({ progress, signal }: EntryOptions = {}): AsyncGenerator<readonly ReplayedEntry[], void> {
-    const [{ format, path }] = this.#location.segments;
-    if (format === undefined) throw new Error(`${this.#location.path} has no format`);
-    const { isWanted, needsRestored = false, stateBytesMax } = this.#options;
+  createRecorder(options: RecorderOptions): ForeignRecorder {
+    return new ForeignRecorder(this.#format, options);
+  }
+
+  async *#applyEntries(
+    location: LogLocation,
+    { key, needsRestored = false, stateBytesMax, progress, signal }: ChangesRequest,
+  ): AsyncGenerator<readonly ReplayedEntry<ForeignEffect>[], void> {
+    const format = this.#format;
+    const [{ path }] = location.segments;
+    const isWanted = (name: string) => key === undefined || name === key;
     const states = (await format.savedKeys?.(serverFiles(dirname(path), stateBytesMax))) ?? [];
     const steps = new ShortSteps();
     const savedAt = async (index: bigint) =>
@@ -74,8 +49,8 @@ export class EntryReplay {
     const learn = (reader: ForeignReader) => {
       hasEarlierState = reader.hasEarlierState === true;
     };
-    for await (const piece of readForeignPieces(this.#location, learn, { signal })) {
-      let entries: ReplayedEntry[] = [];
+    for await (const piece of readForeignPieces(location, learn, { signal })) {
+      let entries: ReplayedEntry<ForeignEffect>[] = [];
       steps.begin();
       for (const found of piece) {
         progress?.(found);
@@ -87,15 +62,15 @@ export class EntryReplay {
         const { index } = frame;
         const isFirst = replay === undefined;
         if (replay === undefined || index !== next) {
-          if (isFirst) this.startIndex = index - 1n;
-          else this.resumptions.push(index);
+          if (isFirst) this.gaps.startIndex = index - 1n;
+          else this.gaps.resumptions.push(index);
           isWhole = index === 1n && !hasEarlierState;
           replay = format.replay({ isWhole, isWanted });
         }
         const state: SavedReplay | undefined = isWhole ? undefined : await savedAt(index - 1n);
         if (state !== undefined) [replay, isWhole] = [state.replay, true];
         const restored = needsRestored && state !== undefined ? [...state.replay.items()] : undefined;
-        if (isFirst) this.isStartUnknown = !isWhole;
+        if (isFirst) this.gaps.isStartUnknown = !isWhole;
         next = index + 1n;
         entries.push({ found, frame, restored, effect: replay.apply(frame) });
         if (!steps.isOver) continue;

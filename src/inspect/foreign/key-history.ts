@@ -1,4 +1,3 @@
-import { Readable } from 'node:stream';
 import { textOf } from '../../lib/bytes.ts';
 import { type LogEntry, MASK } from '../../systems/foreign-entry.ts';
 import {
@@ -8,10 +7,9 @@ import {
   type ForeignEffect,
   type TimeHint,
 } from '../../systems/foreign-replay.ts';
-import type { HistoryOptions, KeyChange, KeyHistory } from '../blame.ts';
-import type { LogLocation } from '../locate.ts';
+import type { ForeignFormat } from '../../systems/log-format.ts';
+import type { ChangeRecorder, ChangeSink, KeyChange, RecorderOptions, ReplayedEntry } from '../log-replay.ts';
 import { utcTime } from '../time-text.ts';
-import { EntryReplay } from './entry-replay.ts';
 import { LogTimes } from './log-times.ts';
 
 /** A line of `raft log blame` about a log of another system. */
@@ -29,7 +27,7 @@ export interface ForeignKeyChange extends KeyChange {
 }
 
 /** What an entry did to a key, or was meant to do. */
-export interface Attempt {
+interface Attempt {
   readonly index: bigint;
   readonly term: bigint;
   readonly op: string;
@@ -38,46 +36,72 @@ export interface Attempt {
   revision: number | undefined;
 }
 
-/**
- * The changes of a key in the log of another system, with the attempts that failed. All of the log is read before the first of
- * them, because later entries help to tell their times.
- */
-export async function keyHistory(
-  location: LogLocation,
-  key: string,
-  { progress, secrets }: HistoryOptions = {},
-): Promise<KeyHistory> {
-  const replay = new EntryReplay(location, { isWanted: (each) => each === key });
-  let isSecret = false;
-  const times = new LogTimes();
-  const attempts: Attempt[] = [];
-  for await (const entries of replay.pieces({ progress })) {
-    for (const { found, frame, effect } of entries) {
-      if (effect.time !== undefined) times.see(frame.index, effect.time);
+/** Records the changes of keys in the log of another system, with the attempts that failed. */
+export class ForeignRecorder implements ChangeRecorder<Attempt, ForeignEffect> {
+  readonly revisesRows = true;
+  readonly #format: ForeignFormat;
+  readonly #options: RecorderOptions;
+  readonly #times = new LogTimes();
+  /** The keys that have ever held a secret. Their former values count as secrets too. */
+  readonly #secretKeys = new Set<string>();
+
+  constructor(format: ForeignFormat, options: RecorderOptions) {
+    this.#format = format;
+    this.#options = options;
+  }
+
+  record({ found, frame, effect }: ReplayedEntry<ForeignEffect>, sink: ChangeSink<Attempt>): void {
+    const { index } = frame;
+    const { key: onlyKey, secrets } = this.#options;
+    if (effect.time !== undefined) this.#times.see(index, effect.time);
+    if (onlyKey === undefined) recordRangeDeletes(frame, effect, sink);
+    let isSecretEntry: boolean | undefined;
+    for (const key of onlyKey === undefined ? collectNamedKeys(frame, effect) : [onlyKey]) {
       const attempt = attemptIn(frame, effect, key);
       if (attempt === undefined) continue;
-      // Once a key has had a secret, its former value is one, too.
-      isSecret ||= secrets?.isSecret(frame, found.segment) === true;
-      if (secrets !== undefined && attempt.change?.isSecret === true) {
-        isSecret = true;
+      const { change } = attempt;
+      isSecretEntry ??= secrets?.isSecret(frame, found.segment);
+      if (secrets !== undefined && (isSecretEntry === true || change?.isSecret === true)) {
+        this.#secretKeys.add(key);
         secrets.hasShown ||= !secrets.areMasked;
       }
-      const last = attempts.findLast(({ change }) => change !== undefined);
-      if (attempt.change !== undefined && last !== undefined)
-        last.revision ??= attempt.change.revisionBefore || undefined;
-      attempts.push(attempt);
+      const last = change && sink.lastOf(key);
+      if (last !== undefined) last.revision ??= change?.revisionBefore || undefined;
+      const valueBytes = (change?.before?.length ?? 0) + (change?.after?.length ?? 0);
+      sink.add({ key, index, item: attempt, valueBytes, isRefused: change === undefined });
     }
   }
-  const areMasked = isSecret && secrets?.areMasked === true;
-  const rows = attempts.map((attempt) =>
-    changeIn(attempt, { time: times.timeOf(attempt.index), areMasked, textIn: textOf }),
-  );
-  const { startIndex, resumedAt } = replay;
-  return { startIndex, resumedAt, changes: Readable.from(rows), current: () => undefined };
+
+  toKeyChange(attempt: Attempt, key: string): ForeignKeyChange {
+    const { secrets, decodesValues = false } = this.#options;
+    return changeIn(attempt, {
+      time: this.#times.timeOf(attempt.index),
+      areMasked: secrets?.areMasked === true && this.#secretKeys.has(key),
+      textIn: (value) => (decodesValues ? this.#format.valueText?.(value) : undefined) ?? textOf(value),
+    });
+  }
+}
+
+/** Records the deletes that also cover keys that no entry has shown. */
+function recordRangeDeletes(frame: LogEntry, effect: ForeignEffect, sink: ChangeSink<Attempt>): void {
+  for (const change of effect.changes) {
+    const { key, covers } = change;
+    if (covers !== undefined)
+      sink.add({ key, index: frame.index, covers, item: attemptOf(frame, effect, change), valueBytes: 0 });
+  }
+}
+
+/** Collects the single keys that an entry changed or, if it was rejected, was meant to change. */
+function collectNamedKeys(frame: LogEntry, { changes, refusal }: ForeignEffect): ReadonlySet<string> {
+  const keys = new Set<string>();
+  for (const { key, covers } of changes) if (covers === undefined) keys.add(key);
+  if (refusal !== undefined)
+    for (const { key, isRead } of frame.foreign?.payload.changes ?? []) if (isRead !== true) keys.add(key);
+  return keys;
 }
 
 /** What an entry did to the key, or was meant to do; undefined if it is about others. */
-export function attemptIn(frame: LogEntry, effect: ForeignEffect, key: string): Attempt | undefined {
+function attemptIn(frame: LogEntry, effect: ForeignEffect, key: string): Attempt | undefined {
   const { index, term } = frame;
   // A transaction can only delete a key before it puts it.
   const change = effect.changes.findLast((each) => each.covers?.(key) ?? each.key === key);
@@ -87,7 +111,7 @@ export function attemptIn(frame: LogEntry, effect: ForeignEffect, key: string): 
   return asked && { index, term, op: asked.op, effect, change, revision: undefined };
 }
 
-export function attemptOf({ index, term }: LogEntry, effect: ForeignEffect, change: ForeignChange): Attempt {
+function attemptOf({ index, term }: LogEntry, effect: ForeignEffect, change: ForeignChange): Attempt {
   const op = change.isUnsure ? 'unknown' : change.after === null ? 'delete' : 'put';
   return { index, term, op, effect, change, revision: effect.revision };
 }
@@ -100,7 +124,7 @@ interface Shown {
 }
 
 /** Changes are described when they are shown, because that takes long. */
-export function changeIn(
+function changeIn(
   { index, term, op, effect, change, revision }: Attempt,
   { time, areMasked, textIn }: Shown,
 ): ForeignKeyChange {

@@ -4,29 +4,24 @@ import { ETCD_SNAPSHOT_BYTES_MAX } from '../../lib/limits.ts';
 import type { WritesOf } from '../../systems/entry-writes.ts';
 import type { ForeignMember, ForeignPart } from '../../systems/foreign-entry.ts';
 import { type ForeignFormat, type ForeignReader, factIn } from '../../systems/log-format.ts';
-import type { HistoryOptions, KeyHistory } from '../blame.ts';
-import type { KeyState, StateOptions } from '../key-state.ts';
 import type { LogLocation } from '../locate.ts';
 import { readBytes, type SegmentItem } from '../log-file.ts';
 import type { IndexOptions } from '../log-indexer.ts';
+import type { LogReplay, ReplayRequest } from '../log-replay.ts';
 import type { LogSource, LogWriter, SpaceReport, Verdict } from '../log-source.ts';
-import type { NearbyOptions } from '../nearby-changes.ts';
 import type { LogProgress, OnProgress } from '../progress.ts';
 import type { ReadOptions } from '../read-log.ts';
-import type { StateWalk, WalkOptions } from '../state-walk.ts';
 import type { VerifyOptions, VerifyReport } from '../verify.ts';
+import { EntryReplay } from './entry-replay.ts';
 import { ForeignFollower } from './follower.ts';
 import { ForeignIndexer } from './indexer.ts';
-import { keyHistory } from './key-history.ts';
 import type { LogTimes } from './log-times.ts';
-import { ForeignChanges } from './nearby-changes.ts';
 import { readForeignLog } from './read.ts';
 import { readTimes } from './read-times.ts';
 import { ForeignScan } from './scan.ts';
 import { serverFiles } from './server-files.ts';
 import { spaceBeside } from './space.ts';
-import { stateAfter } from './state-after.ts';
-import { walkForeignLog } from './state-walk.ts';
+import { openStateReplay } from './state-after.ts';
 import { verifyForeignLog } from './verify.ts';
 
 /** A log of another system. */
@@ -87,20 +82,10 @@ export class ForeignSource implements LogSource {
     return new ForeignFollower(this.#location);
   }
 
-  stateAfter(options: StateOptions): Promise<KeyState> {
-    return stateAfter(this.#location, options);
-  }
-
-  async walk(options: WalkOptions = {}): Promise<StateWalk> {
-    return walkForeignLog(this.#location, options);
-  }
-
-  historyOf(key: string, options?: HistoryOptions): Promise<KeyHistory> {
-    return keyHistory(this.#location, key, options);
-  }
-
-  changesNear(near: bigint, options: NearbyOptions): ForeignChanges {
-    return new ForeignChanges(this.#location, near, options);
+  async replay(request: ReplayRequest): Promise<LogReplay> {
+    return request.goal === 'state'
+      ? await openStateReplay(this.#location, this.#format, request)
+      : new EntryReplay(this.#location, this.#format, request);
   }
 
   async times(progress?: LogProgress): Promise<LogTimes | undefined> {

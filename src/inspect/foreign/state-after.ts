@@ -1,45 +1,60 @@
 import { dirname } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { shellWord } from '../../lib/shell-word.ts';
-import type { ForeignReplay, SavedReplay } from '../../systems/foreign-replay.ts';
-import type { ForeignReader } from '../../systems/log-format.ts';
-import type { KeyState, StateOptions } from '../key-state.ts';
+import type { ForeignEffect, SavedReplay } from '../../systems/foreign-replay.ts';
+import type { ForeignFormat, ForeignReader } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
+import type { LogReplay, ReplayedEntry, StateRequest } from '../log-replay.ts';
+import { ForeignRecorder } from './key-history.ts';
 import type { LastEntry } from './log-times.ts';
-import { readForeignLog } from './read.ts';
+import { readForeignPieces } from './read.ts';
 import { readTimes } from './read-times.ts';
 import { serverFiles } from './server-files.ts';
 
 /**
- * The keys after an entry in the log of another system, from the newest state beside it that is not newer. Errors: `unsupported`
- * if the log begins later and there is no such state.
+ * Starts a replay of the log of another system for the goal `state`, from the newest saved state that is not after the
+ * requested entry. Its batches fail with `unsupported` if the log begins later and there is no such state.
  */
-export async function stateAfter(location: LogLocation, options: StateOptions): Promise<KeyState> {
-  const last = options.at instanceof Date ? await lastBy(location, options.at) : undefined;
-  const at = last?.index ?? (options.at instanceof Date ? undefined : options.at);
-  const { saved, newer } = await savedBefore(location, at, options.isWanted);
-  let { index, term }: Pick<SavedReplay, 'index' | 'term'> = saved ?? { index: 0n, term: 0n };
-  let replay: ForeignReplay | undefined = saved?.replay;
+export async function openStateReplay(
+  location: LogLocation,
+  format: ForeignFormat,
+  { at: until, isWanted, progress }: StateRequest,
+): Promise<LogReplay<ForeignEffect>> {
+  const last = until instanceof Date ? await lastBy(location, until) : undefined;
+  const at = until instanceof Date ? last?.index : until;
+  const { saved, newer } = await savedBefore(location, at, isWanted);
+  const start = { index: saved?.index ?? 0n, term: saved?.term ?? 0n };
+  const replay = saved?.replay ?? format.replay({ isWhole: true, isWanted });
   let hasEarlierState = false;
   const learn = (reader: ForeignReader) => {
     hasEarlierState = reader.hasEarlierState === true;
   };
-  for await (const found of readForeignLog(location, learn)) {
-    options.progress?.(found);
-    const { item } = found;
-    if (item.type === 'problem' || item.isOverwritten === true || item.frame.index <= index) continue;
-    const { frame } = item;
-    if (index === at) break;
-    const isNext = frame.index === index + 1n;
-    const isFirst = index === (saved?.index ?? 0n);
-    if (isFirst && (!isNext || (replay === undefined && hasEarlierState)))
-      throw unknownState(location, newer.filter((each) => each >= frame.index - 1n).at(-1));
-    if (!isNext) throw notWhole(location, index);
-    replay ??= location.segments[0].format?.replay({ isWhole: true, isWanted: options.isWanted });
-    replay?.apply(frame);
-    ({ index, term } = frame);
+  async function* applyEntries(): AsyncGenerator<readonly ReplayedEntry<ForeignEffect>[], void> {
+    let { index } = start;
+    for await (const piece of readForeignPieces(location, learn)) {
+      for (const found of piece) {
+        progress?.(found);
+        const { item } = found;
+        if (item.type === 'problem' || item.isOverwritten === true || item.frame.index <= index) continue;
+        const { frame } = item;
+        if (index === at) return;
+        const isNext = frame.index === index + 1n;
+        if (index === start.index && (!isNext || (saved === undefined && hasEarlierState)))
+          throw unknownState(location, newer.filter((each) => each >= frame.index - 1n).at(-1));
+        if (!isNext) throw notWhole(location, index);
+        index = frame.index;
+        yield [{ found, frame, effect: replay.apply(frame) }];
+      }
+    }
   }
-  return { index, term, items: replay?.items() ?? [], note: last && noteOn(last) };
+  return {
+    start,
+    note: last && noteOn(last),
+    gaps: { startIndex: start.index, isStartUnknown: false, resumptions: [] },
+    batches: applyEntries(),
+    listItems: () => replay.items(),
+    createRecorder: (options) => new ForeignRecorder(format, options),
+  };
 }
 
 function noteOn({ index, mayBeThrough = index }: LastEntry): string | undefined {
@@ -52,7 +67,7 @@ function noteOn({ index, mayBeThrough = index }: LastEntry): string | undefined 
 async function savedBefore(
   { segments: [{ path, format }] }: LogLocation,
   at: bigint | undefined,
-  isWanted: StateOptions['isWanted'],
+  isWanted: StateRequest['isWanted'],
 ): Promise<{ readonly saved?: SavedReplay; readonly newer: readonly bigint[] }> {
   const newer: bigint[] = [];
   for (const state of (await format?.savedKeys?.(serverFiles(dirname(path)))) ?? []) {

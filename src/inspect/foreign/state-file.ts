@@ -10,7 +10,7 @@ import { findDataEnd } from '../../logfmt/resync.ts';
 import { Window } from '../../logfmt/window.ts';
 import { FOREIGN_FORMATS, STATE_FORMATS } from '../../systems/formats.ts';
 import type { StateFormat } from '../../systems/log-format.ts';
-import type { KeyState, StateOptions } from '../key-state.ts';
+import type { KeyState } from '../key-state.ts';
 import { readBytes } from '../log-file.ts';
 import type { CheckedState } from '../log-source.ts';
 import type { OnProgress } from '../progress.ts';
@@ -76,7 +76,7 @@ export async function stateFormatOf(path: string): Promise<StateFormat | undefin
 /** The keys in the database of another system, or in a backup of it. Undefined for other files. Errors: `damaged`. */
 export async function keysInFile(
   path: string,
-  isWanted: StateOptions['isWanted'],
+  isWanted: (key: string) => boolean,
 ): Promise<KeyState | undefined> {
   const readKeys = (await stateFormatOf(path))?.readKeys;
   const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
