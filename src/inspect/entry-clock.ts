@@ -4,16 +4,10 @@ import { payloadOf, timeOf } from './payload.ts';
 /** Tells the time of the entries of a log, which have to come in order. */
 export class EntryClock {
   #timeMs: number | undefined;
-  /** The index of the last entry with a time of its own. */
-  timedIndex = 0n;
 
   /** The time of the next entry, or of the last one before it that has a time. Undefined if there is none yet. */
   see(frame: LogEntry): number | undefined {
-    const ownMs = timeOf(payloadOf(frame));
-    if (ownMs !== undefined) {
-      this.#timeMs = ownMs;
-      this.timedIndex = frame.index;
-    }
+    this.#timeMs = timeOf(payloadOf(frame)) ?? this.#timeMs;
     return this.#timeMs;
   }
 }

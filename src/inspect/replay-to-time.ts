@@ -1,8 +1,9 @@
 import { RaftError } from '../lib/errors.ts';
-import { EntryClock } from './entry-clock.ts';
 import type { LogLocation } from './locate.ts';
+import { payloadOf, timeOf } from './payload.ts';
 import { readLog } from './read-log.ts';
 import { beginReplay, type Replay, type ReplayOptions } from './replay.ts';
+import { TimeSearch } from './time-search.ts';
 
 /** A replay that has begun, and the index at which it has to end. */
 export interface BoundedReplay {
@@ -11,8 +12,6 @@ export interface BoundedReplay {
   /** A caveat if the last entries up to `at` have no time of their own. */
   readonly note: string | undefined;
 }
-
-const NOTHING = { at: 0n, timedIndex: 0n };
 
 /**
  * Begins a replay that ends with the last entry before a later one. Errors: `usage` if the clock went back, so that
@@ -24,13 +23,9 @@ export async function beginReplayToTime(
   time: Date,
   options: Omit<ReplayOptions, 'at'> = {},
 ): Promise<BoundedReplay> {
-  const [{ at, timedIndex } = NOTHING, ...others] = await indexesAt(location, time, options);
-  if (others.length > 0)
-    throw new RaftError(
-      'usage',
-      `The clock went back, so the log was at this time more than once: after index ${[at, ...others.map((other) => other.at)].join(', ')}.`,
-      { suggestions: ['Choose one of them: --at INDEX'] },
-    );
+  const search = await searchLog(location, time, options);
+  const at = search.findIndex('--at') ?? 0n;
+  const { timedIndex } = search;
   const replay = await beginReplay(location, { at });
   const note =
     at > timedIndex
@@ -44,30 +39,27 @@ export async function beginReplayToTime(
   );
 }
 
-/** The indexes after which the log was at a time: the next entry is later, or there is none. */
-async function indexesAt(
+async function searchLog(
   location: LogLocation,
   time: Date,
   { progress, ...options }: Omit<ReplayOptions, 'at'>,
-): Promise<readonly { at: bigint; timedIndex: bigint }[]> {
-  const clock = new EntryClock();
-  const indexes: { at: bigint; timedIndex: bigint }[] = [];
+): Promise<TimeSearch> {
+  const search = new TimeSearch(time.getTime());
   let lastIndex = 0n;
-  let timeMs: number | undefined;
-  let isLater = false;
+  let hasTimes = false;
   for await (const found of readLog(location, options)) {
     progress?.(found);
     if (found.item.type === 'problem') continue;
-    const wasLater = isLater;
-    const { timedIndex } = clock;
     lastIndex = found.item.frame.index;
-    timeMs = clock.see(found.item.frame);
-    isLater = timeMs !== undefined && timeMs > time.getTime();
-    if (isLater && !wasLater) indexes.push({ at: lastIndex - 1n, timedIndex });
+    const entryMs = timeOf(payloadOf(found.item.frame));
+    if (entryMs === undefined) continue;
+    hasTimes = true;
+    search.see(lastIndex, entryMs);
   }
-  if (timeMs === undefined)
+  if (!hasTimes)
     throw new RaftError('usage', `No entry of ${location.path} has a time.`, {
       suggestions: ['Use an index: --at INDEX'],
     });
-  return isLater ? indexes : [...indexes, { at: lastIndex, timedIndex: clock.timedIndex }];
+  search.seeEnd(lastIndex);
+  return search;
 }

@@ -1,3 +1,4 @@
+import { TimeSearch } from '../../inspect/time-search.ts';
 import { formatZonedTime } from '../../inspect/time-text.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { shellWord } from '../../lib/shell-word.ts';
@@ -83,76 +84,59 @@ async function confirmReplay(replay: BackupReplay, { files }: Span): Promise<voi
  * this time.
  */
 export async function indexAt(backup: Backup, timeMs: number): Promise<number> {
-  const { found, damage } = await search(backup, timeMs);
-  const [index, ...others] = found;
-  if (index === undefined) throw damage ?? notCovered(backup, `at ${formatZonedTime(timeMs)}`);
-  if (others.length === 0) return index;
-  throw new RaftError(
-    'usage',
-    `The clock went back, so the log was at this time more than once: after index ${found.join(', ')}.`,
-    {
-      suggestions: ['Choose one of them: --index INDEX'],
-    },
-  );
-}
-
-/** Begins again without each damaged file, so that its entries count as missing. */
-async function search(
-  backup: Backup,
-  timeMs: number,
-): Promise<{ found: readonly number[]; damage: RaftError | undefined }> {
   let damage: RaftError | undefined;
   for (let usable = backup; ; ) {
-    const result = await passesIn(spansOf(usable), timeMs, lastIndexOf(backup));
-    if (!('error' in result)) return { found: result, damage };
-    damage ??= withAdvice(backup, result.error);
-    usable = without(usable, result.file);
+    const search = new TimeSearch(timeMs);
+    const failure = await searchSpans(search, spansOf(usable), lastIndexOf(backup));
+    if (failure === undefined) {
+      const index = search.findIndex('--index');
+      if (index === undefined) throw damage ?? notCovered(backup, `at ${formatZonedTime(timeMs)}`);
+      return Number(index);
+    }
+    // Search again without the damaged file, so that its entries count as missing.
+    damage ??= withAdvice(backup, failure.error);
+    usable = without(usable, failure.file);
   }
 }
 
-/** The indexes after which the log passes a time, or the first damaged file. */
-async function passesIn(
+/** Feeds the times of all spans to `search`. Stops at the first damaged file and returns it. */
+async function searchSpans(
+  search: TimeSearch,
   spans: readonly Span[],
-  timeMs: number,
   lastIndex: number,
-): Promise<number[] | { file: object; error: RaftError }> {
-  const found: number[] = [];
+): Promise<{ file: object; error: RaftError } | undefined> {
   for (const { snapshot, files, last } of spans) {
     const info = await readSnapshotInfo(snapshot).catch(damageOf);
     if (info instanceof RaftError) return { file: snapshot, error: info };
-    let [reached, wasLater] = [snapshot.index, (info.timeMs ?? 0) > timeMs];
+    search.resumeAt(info.timeMs ?? 0);
+    let reached = snapshot.index;
     for (const file of files) {
-      const compared = await comparedIn(file, timeMs, wasLater).catch(damageOf);
-      if (compared instanceof RaftError) return { file, error: compared };
-      const fresh = compared.filter(([index]) => index > reached);
-      found.push(...passesAmong(fresh, wasLater));
-      [reached, wasLater] = fresh.at(-1) ?? [reached, wasLater];
+      const times = await readEntryTimes(file, search).catch(damageOf);
+      if (times instanceof RaftError) return { file, error: times };
+      for (const [index, entryMs] of times) {
+        if (index <= reached) continue;
+        search.see(BigInt(index), entryMs);
+        reached = index;
+      }
     }
-    if (!wasLater && last === lastIndex) found.push(last);
+    if (last === lastIndex) search.seeEnd(BigInt(last));
   }
-  return found;
+  return undefined;
 }
 
-type Compared = readonly [index: number, isLater: boolean];
+type EntryTime = readonly [index: number, timeMs: number];
 
-function passesAmong(compared: readonly Compared[], wasLater: boolean): readonly number[] {
-  return compared
-    .filter(([, isLater], at) => isLater && !(compared[at - 1]?.[1] ?? wasLater))
-    .map(([index]) => index - 1);
-}
-
-/** At least each entry at which the log passes a time. */
-async function comparedIn(
+/** Returns at least each entry at which the log passes the time of `search`. Reads only the header if that is enough. */
+async function readEntryTimes(
   file: EntriesFile,
-  timeMs: number,
-  wasLater: boolean,
-): Promise<readonly Compared[]> {
+  { timeMs, isPast }: TimeSearch,
+): Promise<readonly EntryTime[]> {
   const { timesMs } = await readHeader(file);
-  if (timesMs === null || (wasLater && timesMs[0] > timeMs)) return [];
-  if (timesMs[1] <= timeMs) return [[file.last, false]];
-  return (await readEntries(file)).entries.flatMap((entry): Compared[] => {
+  if (timesMs === null || (isPast && timesMs[0] > timeMs)) return [];
+  if (timesMs[1] <= timeMs) return [[file.last, timesMs[1]]];
+  return (await readEntries(file)).entries.flatMap((entry): EntryTime[] => {
     const entryMs = timeOfEntry(entry);
-    return entryMs === undefined ? [] : [[entry.index, entryMs > timeMs]];
+    return entryMs === undefined ? [] : [[entry.index, entryMs]];
   });
 }
 
