@@ -1,7 +1,7 @@
-import { asRaftError, type RaftError, type RaftErrorCode } from '../lib/errors.ts';
+import type { RaftError } from '../lib/errors.ts';
+import { BackgroundRun, isPermanentLogError } from './background-run.ts';
 import type { KeyChange, ReplaySource } from './log-replay.ts';
 import { NearbyChanges, type NearbyOptions } from './nearby-changes.ts';
-import { ShortSteps } from './short-steps.ts';
 
 /** An entry, and a key that it is to change. */
 export interface KeyStep {
@@ -33,22 +33,14 @@ export interface StoryOptions extends Omit<NearbyOptions, 'key'> {
   readonly onNews: () => void;
 }
 
-/** Time between two calls of `onNews` while the log is read, in milliseconds. */
-const NEWS_MS = 100;
-
-/** Errors in the log itself. Others, such as a missing file, may be gone at the next attempt. */
-const FINAL: ReadonlySet<RaftErrorCode> = new Set<RaftErrorCode>(['damaged', 'unsupported', 'too-large']);
-
 /** One reading of the log, from its start. */
 interface Run {
   readonly changes: NearbyChanges;
   /** The only key that it knows; undefined if it knows all. */
   readonly key: string | undefined;
-  readonly steps: AsyncGenerator<void, void>;
-  readonly ending: AbortController;
+  readonly background: BackgroundRun<void>;
   /** The last entry of the log when it began. */
   readonly logEnd: bigint;
-  isUnderWay: boolean;
   hasEnded: boolean;
   failure: RaftError | undefined;
 }
@@ -96,7 +88,7 @@ export class KeyStories {
     const run = this.#run;
     if (run === undefined) return { type: 'reading' };
     const answer = this.#answerIn(run, step);
-    if (!isEnough(run, answer)) void this.#goOn(run);
+    if (!isEnough(run, answer)) this.#goOn(run);
     return answer;
   }
 
@@ -127,8 +119,7 @@ export class KeyStories {
   /** Also closes an open file. */
   close(): void {
     this.stop();
-    this.#run?.ending.abort();
-    this.#run?.steps.return().catch(() => {});
+    this.#run?.background.close();
     this.#run = undefined;
     this.#told = undefined;
   }
@@ -137,52 +128,34 @@ export class KeyStories {
     const step = this.#wanted;
     this.close();
     this.#wanted = step;
-    const ending = new AbortController();
     const key = this.#hasTooManyKeys ? wanted : undefined;
     const changes = new NearbyChanges(this.#source, index, { ...this.#options, key });
-    const steps = changes.read(ending.signal);
-    this.#run = {
-      changes,
-      key,
-      steps,
-      ending,
-      logEnd,
-      isUnderWay: false,
-      hasEnded: false,
-      failure: undefined,
-    };
+    const background = new BackgroundRun((signal) => changes.read(signal));
+    this.#run = { changes, key, background, logEnd, hasEnded: false, failure: undefined };
   }
 
   /** Reads until the answer for the latest entry is known, and those around it. */
-  async #goOn(run: Run): Promise<void> {
-    if (run.isUnderWay) return;
-    run.isUnderWay = true;
-    const { signal } = run.ending;
-    const pace = new ShortSteps();
-    let toldMs = performance.now();
-    try {
-      while (this.#wanted !== undefined && !isEnough(run, answerIn(run, this.#wanted))) {
-        await pace.giveWay();
-        if (signal.aborted) return;
-        run.hasEnded = (await run.steps.next()).done === true;
-        if (signal.aborted) return;
-        if (performance.now() - toldMs < NEWS_MS) continue;
-        toldMs = performance.now();
-        this.#options.onNews();
-      }
-    } catch (error) {
-      if (signal.aborted) return;
-      run.failure = asRaftError(error);
-      run.hasEnded = true;
-      // Then one key at a time has to do.
-      if (run.failure.code === 'too-large' && run.key === undefined) {
-        this.#hasTooManyKeys = true;
-        this.#run = undefined;
-      }
-    } finally {
-      run.isUnderWay = false;
-    }
-    if (this.#wanted !== undefined) this.#options.onNews();
+  #goOn(run: Run): void {
+    void run.background.resume({
+      needsMore: () => this.#wanted !== undefined && !isEnough(run, answerIn(run, this.#wanted)),
+      onStep: ({ done }) => {
+        run.hasEnded = done === true;
+      },
+      onProgress: () => this.#options.onNews(),
+      onPause: (error) => {
+        if (error !== undefined) this.#handleFailure(run, error);
+        if (this.#wanted !== undefined) this.#options.onNews();
+      },
+    });
+  }
+
+  #handleFailure(run: Run, error: RaftError): void {
+    run.failure = error;
+    run.hasEnded = true;
+    if (error.code !== 'too-large' || run.key !== undefined) return;
+    // Too many keys for memory: track only the selected key.
+    this.#hasTooManyKeys = true;
+    this.#run = undefined;
   }
 }
 
@@ -198,7 +171,7 @@ function serves({ key, changes: { window } }: Run, step: KeyStep): boolean {
 /** Whether the log has more by now that matters for an entry. */
 function isOutdated(run: Run, step: KeyStep, logEnd: bigint): boolean {
   if (!run.hasEnded) return false;
-  if (run.failure !== undefined && !FINAL.has(run.failure.code)) return true;
+  if (run.failure !== undefined && !isPermanentLogError(run.failure)) return true;
   if (logEnd <= run.logEnd || logEnd <= run.changes.reached) return false;
   const answer = answerIn(run, step);
   return answer.type !== 'story' || answer.next === undefined;

@@ -1,7 +1,8 @@
-import { asRaftError, RaftError, type RaftErrorCode } from '../lib/errors.ts';
+import { RaftError } from '../lib/errors.ts';
 import { STATE_BYTES_MAX } from '../lib/limits.ts';
 import { decodePayload } from '../raft/model/entry.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
+import { BackgroundRun, isPermanentLogError } from './background-run.ts';
 import { Runs } from './columns.ts';
 import { kvCommandOf } from './expression/entry-values.ts';
 import { followLog } from './follow.ts';
@@ -10,7 +11,6 @@ import { lockTexts } from './lock-changes.ts';
 import type { SegmentItem } from './log-file.ts';
 import { MovableState, type StateExcerpt } from './movable-state.ts';
 import { beginReplay, type ReplayStep, replayItems } from './replay.ts';
-import { ShortSteps } from './short-steps.ts';
 
 export type StateAnswer =
   | ({ readonly type: 'state'; readonly index: bigint; readonly locks: StateExcerpt } & StateExcerpt)
@@ -25,13 +25,7 @@ export interface TimelineOptions {
   readonly onNews: () => void;
 }
 
-/** Time between two calls of `onNews` during a replay, in milliseconds. */
-const NEWS_MS = 100;
-
 const OTHER = 'The log has another entry with this index, so the state is unknown.';
-
-/** Errors in the log itself. Other errors, such as a missing file, may be gone at the next attempt. */
-const FINAL: ReadonlySet<RaftErrorCode> = new Set<RaftErrorCode>(['damaged', 'unsupported', 'too-large']);
 
 /** Why a replay ended. */
 interface Failure {
@@ -47,12 +41,10 @@ interface Run {
   readonly locks: MovableState;
   /** The terms of the applied entries, by index. */
   readonly terms: Runs;
-  readonly steps: AsyncGenerator<ReplayStep, void>;
-  readonly ending: AbortController;
+  readonly background: BackgroundRun<ReplayStep>;
   /** The state before this index is unknown, because a snapshot has replaced the log. */
   startIndex: bigint;
   reached: bigint;
-  isUnderWay: boolean;
   hasCommands: boolean;
   isUnderstood: boolean;
   failure: Failure | undefined;
@@ -108,28 +100,25 @@ export class StateTimeline {
   }
 
   close(): void {
-    end(this.#run);
+    this.#run.background.close();
   }
 
   #newRun(): Run {
-    const ending = new AbortController();
     const run: Run = {
       state: new MovableState(),
       locks: new MovableState(),
       terms: new Runs(),
-      ending,
       startIndex: 0n,
       reached: 0n,
-      isUnderWay: false,
       hasCommands: false,
       isUnderstood: false,
       failure: undefined,
-      steps: this.#stepsOf(() => run),
+      background: new BackgroundRun((signal) => this.#stepsOf(() => run, signal)),
     };
     return run;
   }
 
-  async *#stepsOf(runOf: () => Run): Run['steps'] {
+  async *#stepsOf(runOf: () => Run, signal: AbortSignal): AsyncGenerator<ReplayStep, void> {
     const run = runOf();
     const location = { ...this.#location, path: this.#options.name };
     const replay = await beginReplay(this.#location);
@@ -140,45 +129,29 @@ export class StateTimeline {
       replay.startIndex,
       new Map(replay.heldLocks.map(lockTexts).map(({ key, after }) => [key, after ?? ''])),
     );
-    yield* replayItems(itemsUntilCut(this.#location, run.ending.signal), { location, replay });
+    yield* replayItems(itemsUntilCut(this.#location, signal), { location, replay });
   }
 
   #beginAnew(): void {
-    end(this.#run);
+    this.#run.background.close();
     this.#run = this.#newRun();
   }
 
-  #goOn(run: Run): void {
-    if (run.isUnderWay) return;
-    run.isUnderWay = true;
-    this.#apply(run)
-      .catch((error: unknown) => {
-        run.failure = { error: asRaftError(error), wanted: this.#wanted };
-      })
-      .finally(() => {
-        run.isUnderWay = false;
-        if (!run.ending.signal.aborted) this.#options.onNews();
-      });
-  }
-
   /** Applies entries up to the requested one, which can change meanwhile. */
-  async #apply(run: Run): Promise<void> {
-    const { signal } = run.ending;
-    const pace = new ShortSteps();
-    let toldMs = performance.now();
-    while (run.reached < this.#wanted && !signal.aborted) {
-      if (pace.isOver) await pace.giveWay();
-      const step = await run.steps.next();
-      if (signal.aborted) return;
-      if (step.done === true) {
+  #goOn(run: Run): void {
+    void run.background.resume({
+      needsMore: () => run.reached < this.#wanted,
+      onStep: (step) => {
+        if (step.done !== true) return take(run, step.value);
         this.#beginAnew();
-        return this.#options.onNews();
-      }
-      take(run, step.value);
-      if (performance.now() - toldMs < NEWS_MS) continue;
-      toldMs = performance.now();
-      this.#options.onNews();
-    }
+        this.#options.onNews();
+      },
+      onProgress: () => this.#options.onNews(),
+      onPause: (error) => {
+        if (error !== undefined) run.failure = { error, wanted: this.#wanted };
+        this.#options.onNews();
+      },
+    });
   }
 }
 
@@ -190,12 +163,6 @@ async function* itemsUntilCut(location: LogLocation, signal: AbortSignal): Async
   }
 }
 
-/** Also closes an open file. */
-function end({ ending, steps }: Run): void {
-  ending.abort();
-  steps.return().catch(() => {});
-}
-
 /** By Log Matching (§5.3), an entry with another term means that a new leader has cut the log. */
 function hasOther({ terms, startIndex, reached }: Run, index: bigint, term: bigint): boolean {
   return index > startIndex && index <= reached && terms.valueOf(terms.runAt(Number(index))) !== term;
@@ -204,7 +171,7 @@ function hasOther({ terms, startIndex, reached }: Run, index: bigint, term: bigi
 /** Whether to try again after a failure. A repeated request for the same entry gets the same answer. */
 function mayTryAgain({ failure, reached }: Run, index: bigint): boolean {
   if (failure === undefined || index <= reached || index === failure.wanted) return false;
-  return !FINAL.has(failure.error.code);
+  return !isPermanentLogError(failure.error);
 }
 
 function take(run: Run, { frame, effect: { changes, lock } }: ReplayStep): void {
