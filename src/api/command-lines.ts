@@ -3,7 +3,7 @@ import { field, jsonIn } from '../http/json.ts';
 import { errorBody } from '../http/route.ts';
 import { concatBytes, strictTextOf, utf8 } from '../lib/bytes.ts';
 import type { RaftError } from '../lib/errors.ts';
-import { linesOf } from '../lib/lines.ts';
+import { linesOf } from '../lib/text/lines.ts';
 import { logIndex, term } from '../raft/model/brands.ts';
 import type { CommandResult, SeriesResult } from '../raft/service.ts';
 import { outcomeUnknown } from './command-headers.ts';

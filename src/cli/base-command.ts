@@ -5,7 +5,7 @@ import type { FlagInput, Input, ParserOutput } from '@oclif/core/interfaces';
 import { OtherClusterError } from '../client/other-cluster-error.ts';
 import { exitCodeOf } from '../lib/errors.ts';
 import { diskCodeOf } from '../lib/fs-errors.ts';
-import { jsonLine } from '../lib/json-line.ts';
+import { jsonLine } from '../lib/text/json-line.ts';
 import { DEFAULT_CLUSTER_DIR, withProgramName } from '../operate/local/names.ts';
 import {
   clusterFlagsIn,

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { shellWord, writtenTlsFlag } from '../lib/shell-word.ts';
+import { shellWord, writtenTlsFlag } from '../lib/text/shell-word.ts';
 import { COMMAND_START, TLS_DIR, writtenDirFlag } from '../operate/local/names.ts';
 import { parseTlsFiles } from './values.ts';
 

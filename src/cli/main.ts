@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import type { Interfaces } from '@oclif/core';
 import { flush } from '@oclif/core/flush';
 import { run } from '@oclif/core/run';
-import { jsonLine } from '../lib/json-line.ts';
+import { jsonLine } from '../lib/text/json-line.ts';
 import { keepUserEnvironment } from './environment.ts';
 import { failureJson, failureOf, failureText, isUnknownCommand, requestedExitCode } from './failure.ts';
 import { commandNames, unknownCommand } from './unknown-command.ts';

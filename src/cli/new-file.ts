@@ -1,6 +1,6 @@
-import { writeWhole } from '../files/whole-file.ts';
 import { RaftError } from '../lib/errors.ts';
 import { systemCodeOf, unwritable } from '../lib/fs-errors.ts';
+import { writeWhole } from '../lib/sys/whole-file.ts';
 
 /**
  * Writes a new file, which gets its name only when it is whole, and `check` has accepted it. It never replaces another one.

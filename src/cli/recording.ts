@@ -1,10 +1,10 @@
 import * as Flags from '@oclif/core/flags';
-import { localZone } from '../files/time-zone.ts';
 import { jsonIn } from '../http/json.ts';
-import { counted } from '../lib/counted.ts';
 import { RaftError } from '../lib/errors.ts';
-import { formatDuration } from '../lib/format.ts';
-import { shellWord } from '../lib/shell-word.ts';
+import { localZone } from '../lib/sys/time-zone.ts';
+import { counted } from '../lib/text/counted.ts';
+import { formatDuration } from '../lib/text/format.ts';
+import { shellWord } from '../lib/text/shell-word.ts';
 import { VERSION } from '../node/version.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import type { RecordingHeader } from '../operate/recording/format.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Survivor } from '../inspect/read-survivor.ts';
 import { planRecovery, type RecoveryPlan } from '../inspect/survivors.ts';
 import { findNode } from '../lib/find-node.ts';
-import { shellWord } from '../lib/shell-word.ts';
+import { shellWord } from '../lib/text/shell-word.ts';
 import { readCluster } from '../operate/local/cluster-file.ts';
 import type { Cluster } from '../operate/local/cluster-format.ts';
 import { DEFAULT_CLUSTER_DIR, dirFlag } from '../operate/local/names.ts';

@@ -1,5 +1,5 @@
-import { counted } from '../lib/counted.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
+import { counted } from '../lib/text/counted.ts';
 import type { CommandInput } from './command-input.ts';
 import type { BarProgress, DescribeRate } from './progress-bar.ts';
 import { type InputLines, printInputFrom } from './standard-input.ts';

@@ -1,10 +1,10 @@
 import { stat } from 'node:fs/promises';
 import * as Args from '@oclif/core/args';
 import { loadSnapshot } from '../inspect/snapshot-file.ts';
-import { formatZonedTime } from '../inspect/time-text.ts';
 import { RaftError } from '../lib/errors.ts';
 import { unreadable } from '../lib/fs-errors.ts';
 import { INDEX_MAX } from '../lib/limits.ts';
+import { formatZonedTime } from '../lib/sys/time-text.ts';
 import { readerOf } from '../logfmt/read-stream.ts';
 import { readSnapshot } from '../logfmt/snapshot.ts';
 import type { Snapshot } from '../raft/model/snapshot.ts';

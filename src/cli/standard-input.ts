@@ -13,9 +13,9 @@ import { concatBytes, EMPTY_BYTES, startsWith, utf8 } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
 import { unreadable } from '../lib/fs-errors.ts';
 import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
-import { linesIn } from '../lib/lines.ts';
-import { encodingOf } from '../lib/saved-text.ts';
-import { shellWord } from '../lib/shell-word.ts';
+import { linesIn } from '../lib/text/lines.ts';
+import { encodingOf } from '../lib/text/saved-text.ts';
+import { shellWord } from '../lib/text/shell-word.ts';
 import { SAVE_AS_UTF8 } from '../raft/kv/typed-command.ts';
 import { STREAM, usage } from './values.ts';
 

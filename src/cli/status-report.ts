@@ -1,5 +1,5 @@
 import type { MemberStatus } from '../api/schema.ts';
-import { counted } from '../lib/counted.ts';
+import { counted } from '../lib/text/counted.ts';
 import {
   nameOf,
   nameOfId,

@@ -1,4 +1,4 @@
-import { harmlessLine, harmlessLines } from '../lib/terminal-escape.ts';
+import { harmlessLine, harmlessLines } from '../lib/text/terminal-escape.ts';
 
 /**
  * Whether a command can take the full screen. Ink draws nothing if the environment looks like continuous integration.

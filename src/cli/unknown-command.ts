@@ -3,7 +3,7 @@ import type { Command } from '@oclif/core/command';
 import { distance as editDistance } from 'fastest-levenshtein';
 import { field, jsonIn } from '../http/json.ts';
 import { RaftError } from '../lib/errors.ts';
-import { shellWord } from '../lib/shell-word.ts';
+import { shellWord } from '../lib/text/shell-word.ts';
 import { type Failure, SEE_HELP } from './failure.ts';
 
 /** A suggested name differs from the typed one by at most this many letters. */

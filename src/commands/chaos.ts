@@ -10,7 +10,7 @@ import { VIOLATION_EXIT_CODE } from '../cli/trials/violation-exit-code.ts';
 import { STREAM, usage } from '../cli/values.ts';
 import { present } from '../lib/assert.ts';
 import { asRaftError } from '../lib/errors.ts';
-import { jsonLine } from '../lib/json-line.ts';
+import { jsonLine } from '../lib/text/json-line.ts';
 import { foundIn } from '../operate/found-cluster.ts';
 import { requireCluster } from '../operate/local/cluster-file.ts';
 import { type Fault, withFaults } from '../operate/recording/with-faults.ts';

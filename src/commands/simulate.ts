@@ -17,7 +17,7 @@ import {
 import { VIOLATION_EXIT_CODE } from '../cli/trials/violation-exit-code.ts';
 import { parseRange, usage } from '../cli/values.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
-import { shellWord } from '../lib/shell-word.ts';
+import { shellWord } from '../lib/text/shell-word.ts';
 
 const SEEDS_MAX = 1_000_000;
 const NODES = 5;

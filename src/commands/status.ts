@@ -8,7 +8,7 @@ import { statusText, withCommands } from '../cli/status-report.ts';
 import { linesFor } from '../cli/terminal.ts';
 import { usage } from '../cli/values.ts';
 import { exitCodeOf } from '../lib/errors.ts';
-import { shellWord } from '../lib/shell-word.ts';
+import { shellWord } from '../lib/text/shell-word.ts';
 import type { FoundCluster } from '../operate/found-cluster.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { removedLines } from '../operate/local/cluster-status.ts';

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { present } from '../lib/assert.ts';
-import { shellWord } from '../lib/shell-word.ts';
+import { shellWord } from '../lib/text/shell-word.ts';
 import type { Position } from '../logfmt/frame.ts';
 import { WITHOUT_LOG } from '../systems/formats.ts';
 import type { Continuation, RestorableState } from '../systems/log-format.ts';

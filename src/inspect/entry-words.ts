@@ -1,8 +1,8 @@
 import { assertNever } from '../lib/assert.ts';
 import { strictTextOf } from '../lib/bytes.ts';
-import { counted, nounFor } from '../lib/counted.ts';
 import { SEARCH_TEXT_CHARACTERS_MAX } from '../lib/limits.ts';
-import { quotedValue } from '../lib/quoted-value.ts';
+import { counted, nounFor } from '../lib/text/counted.ts';
+import { quotedValue } from '../lib/text/quoted-value.ts';
 import type { KvCommand } from '../raft/kv/protocol.ts';
 import type { Configuration, Member } from '../raft/model/configuration.ts';
 import { conditionWords, type Transaction } from '../raft/model/transaction.ts';

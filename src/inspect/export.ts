@@ -1,5 +1,5 @@
 import { RaftError } from '../lib/errors.ts';
-import { shellWord } from '../lib/shell-word.ts';
+import { shellWord } from '../lib/text/shell-word.ts';
 import { isPreallocated } from '../logfmt/damage.ts';
 import { encodeRawFrame } from '../logfmt/frame.ts';
 import { EXPORT_COLUMNS, type ExportRow, exportRow } from './export-row.ts';

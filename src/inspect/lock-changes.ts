@@ -1,6 +1,6 @@
+import { localTime } from '../lib/sys/time-text.ts';
 import type { LeaseTable } from '../raft/kv/lease-table.ts';
 import type { LockHolder } from '../raft/model/lock.ts';
-import { localTime } from './time-text.ts';
 
 /** A slot of a lock has got another holder, or none. */
 export interface LockChange {

@@ -1,4 +1,4 @@
-import { shellWord } from '../lib/shell-word.ts';
+import { shellWord } from '../lib/text/shell-word.ts';
 import type { WritesOf } from '../systems/entry-writes.ts';
 import { readCommitHint } from './commit-hint.ts';
 import { identityOf } from './identity-of.ts';

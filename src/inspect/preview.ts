@@ -1,4 +1,4 @@
-import { harmlessLine } from '../lib/terminal-escape.ts';
+import { harmlessLine } from '../lib/text/terminal-escape.ts';
 
 /** The default length of a preview. */
 export const PREVIEW_CHARACTERS_MAX = 60;

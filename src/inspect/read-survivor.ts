@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { RaftError } from '../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../lib/limits.ts';
 import { otherVersion } from '../lib/other-version.ts';
-import { shellWord } from '../lib/shell-word.ts';
+import { shellWord } from '../lib/text/shell-word.ts';
 import { decodeIdentity, type NodeIdentity } from '../logfmt/identity.ts';
 import { decodeOutdatedBy } from '../logfmt/outdated-record.ts';
 import { decodePeers, type PeerRecord } from '../logfmt/peers-record.ts';

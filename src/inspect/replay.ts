@@ -2,7 +2,7 @@ import { assertNever, present } from '../lib/assert.ts';
 import { concatBytes } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
 import { INDEX_MAX } from '../lib/limits.ts';
-import { shellWord } from '../lib/shell-word.ts';
+import { shellWord } from '../lib/text/shell-word.ts';
 import { KvMachine } from '../raft/kv/kv.ts';
 import { KvHistory } from '../raft/kv/kv-history.ts';
 import { SessionMachine } from '../raft/machine/sessions.ts';

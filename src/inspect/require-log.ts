@@ -1,5 +1,5 @@
 import { RaftError } from '../lib/errors.ts';
-import { shellWord } from '../lib/shell-word.ts';
+import { shellWord } from '../lib/text/shell-word.ts';
 import { checkStateFile, keysInFile } from './foreign/state-file.ts';
 import type { LogLocation } from './locate.ts';
 import { sourceOf } from './source-of.ts';

@@ -1,3 +1,4 @@
+import { utcTime } from '../lib/sys/time-text.ts';
 import type { ProblemKind } from '../logfmt/damage.ts';
 import type { Configuration } from '../raft/model/configuration.ts';
 import type { PayloadKind } from '../raft/model/entry.ts';
@@ -14,7 +15,6 @@ import { readableText } from './readable.ts';
 import type { Secrets } from './secrets.ts';
 import { type MatchCount, type Selection, Selector } from './selection.ts';
 import { sourceOf } from './source-of.ts';
-import { utcTime } from './time-text.ts';
 
 /** A line of `raft log dump`. Every uint64 is a decimal string. */
 export type DumpRow = DumpEntry | DumpDamage;

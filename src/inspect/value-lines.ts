@@ -1,6 +1,6 @@
 import { isObject, tryParseJson } from '../lib/json.ts';
 import { DETAIL_TEXT_CHARACTERS_MAX } from '../lib/limits.ts';
-import { harmlessLine } from '../lib/terminal-escape.ts';
+import { harmlessLine } from '../lib/text/terminal-escape.ts';
 
 /** A text line by line, as the inspector shows it. JSON is indented. */
 export function valueLines(text: string): readonly string[] {

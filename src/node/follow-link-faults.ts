@@ -1,7 +1,7 @@
 import { readFileSync, watchFile } from 'node:fs';
-import { counted } from '../lib/counted.ts';
 import { LINK_FAULTS_POLL_MS, NO_LINK_FAULTS, parseLinkFaults } from '../lib/link-faults.ts';
 import type { Logger } from '../lib/logger.ts';
+import { counted } from '../lib/text/counted.ts';
 import type { FaultyLinks } from '../raft/transport/faulty-links.ts';
 
 /** Applies the `network.json` of a local cluster, and each change of it, as long as this process runs. */

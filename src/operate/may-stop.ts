@@ -7,7 +7,7 @@ import type { RaftClient } from '../client/client-types.ts';
 import { isOutage } from '../client/coordination/store.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
-import { shellWord } from '../lib/shell-word.ts';
+import { shellWord } from '../lib/text/shell-word.ts';
 import { nodeId } from '../raft/model/brands.ts';
 import type { LockHolder } from '../raft/model/lock.ts';
 import { RESERVATION_PREFIX, reservedBy } from '../raft/model/reservation.ts';

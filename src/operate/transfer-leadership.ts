@@ -11,7 +11,7 @@ import { createClient } from '../client/client.ts';
 import type { Leader } from '../client/client-types.ts';
 import { RaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
-import { shellWord } from '../lib/shell-word.ts';
+import { shellWord } from '../lib/text/shell-word.ts';
 import { nodeId } from '../raft/model/brands.ts';
 import type { FoundCluster } from './found-cluster.ts';
 

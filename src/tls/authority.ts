@@ -1,12 +1,12 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject, randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeDirectories } from '../files/owner.ts';
-import { writeWhole } from '../files/whole-file.ts';
 import { assert } from '../lib/assert.ts';
 import { RaftError } from '../lib/errors.ts';
 import { isMissing, unwritable } from '../lib/fs-errors.ts';
-import { shellWord } from '../lib/shell-word.ts';
+import { makeDirectories } from '../lib/sys/owner.ts';
+import { writeWhole } from '../lib/sys/whole-file.ts';
+import { shellWord } from '../lib/text/shell-word.ts';
 import { DAY_MS } from '../lib/time.ts';
 import type { CertificateContent, Issuer } from './certificate.ts';
 import { certificatesIn, hostsOf, isRoot, pemOf, privateKeyIn } from './pem.ts';

@@ -6,8 +6,8 @@ import { entryIn, readRowBytes } from '../inspect/row-content.ts';
 import { Secrets } from '../inspect/secrets.ts';
 import { indented } from '../inspect/value-lines.ts';
 import { strictTextOf } from '../lib/bytes.ts';
-import { nounFor } from '../lib/counted.ts';
-import { harmlessLine } from '../lib/terminal-escape.ts';
+import { nounFor } from '../lib/text/counted.ts';
+import { harmlessLine } from '../lib/text/terminal-escape.ts';
 import type { InspectorState } from './inspector-state.ts';
 import { stepsIn } from './story-loader.ts';
 

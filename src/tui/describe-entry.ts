@@ -1,12 +1,12 @@
 import { kvWords } from '../inspect/entry-words.ts';
 import { kvCommandOf } from '../inspect/expression/entry-values.ts';
 import { type AnyPayload, timeOf } from '../inspect/payload.ts';
-import { localTime, utcTime } from '../inspect/time-text.ts';
 import { indented, jsonIn, valueLines } from '../inspect/value-lines.ts';
 import { assertNever } from '../lib/assert.ts';
 import { strictTextOf, textOf } from '../lib/bytes.ts';
-import { counted } from '../lib/counted.ts';
-import { harmlessLine } from '../lib/terminal-escape.ts';
+import { localTime, utcTime } from '../lib/sys/time-text.ts';
+import { counted } from '../lib/text/counted.ts';
+import { harmlessLine } from '../lib/text/terminal-escape.ts';
 import type { Configuration, Member } from '../raft/model/configuration.ts';
 import type { KeyChange } from '../systems/foreign-entry.ts';
 import { type Line, line, type Span, span } from './line.ts';

@@ -2,7 +2,7 @@ import type { IndexedDamage, IndexedEntry, IndexedRow, LogLookup } from '../insp
 import { callerOf, payloadOf } from '../inspect/payload.ts';
 import { entryIn, type FoundEntry, type RowBytes, withCommand } from '../inspect/row-content.ts';
 import { Secrets } from '../inspect/secrets.ts';
-import { counted } from '../lib/counted.ts';
+import { counted } from '../lib/text/counted.ts';
 import { isPreallocated } from '../logfmt/damage.ts';
 import { FRAME_FIELDS } from '../logfmt/frame.ts';
 import { describeEntry, hasJson, textLines } from './describe-entry.ts';

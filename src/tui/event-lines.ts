@@ -1,4 +1,4 @@
-import { formatRecentTime } from '../inspect/time-text.ts';
+import { formatRecentTime } from '../lib/sys/time-text.ts';
 import type { ClusterEvent, ClusterOverview } from '../operate/health/overview.ts';
 import { type Line, span } from './line.ts';
 import { textWidth } from './width.ts';

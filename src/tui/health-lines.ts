@@ -1,6 +1,6 @@
-import { formatRecentTime } from '../inspect/time-text.ts';
-import { counted, nounFor } from '../lib/counted.ts';
-import { formatDuration } from '../lib/format.ts';
+import { formatRecentTime } from '../lib/sys/time-text.ts';
+import { counted, nounFor } from '../lib/text/counted.ts';
+import { formatDuration } from '../lib/text/format.ts';
 import {
   isVoter,
   nameOf,

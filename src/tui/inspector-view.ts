@@ -1,7 +1,7 @@
 import type { LogLookup } from '../inspect/log-index.ts';
 import type { SelectionWords } from '../inspect/selection.ts';
-import { nounFor } from '../lib/counted.ts';
-import { harmlessLine } from '../lib/terminal-escape.ts';
+import { nounFor } from '../lib/text/counted.ts';
+import { harmlessLine } from '../lib/text/terminal-escape.ts';
 import { helpPage } from './help-view.ts';
 import {
   areRowsKnown,

@@ -1,5 +1,5 @@
-import { formatRecentTime } from '../inspect/time-text.ts';
-import { formatCount, formatDuration } from '../lib/format.ts';
+import { formatRecentTime } from '../lib/sys/time-text.ts';
+import { formatCount, formatDuration } from '../lib/text/format.ts';
 import { nameOf } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../operate/health/overview.ts';
 import { type Grid, phaseCells, stepCells } from '../operate/timeline/cells.ts';

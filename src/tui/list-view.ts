@@ -1,8 +1,8 @@
 import type { Extent, IndexedDamage, IndexedEntry, IndexedRow, LogLookup } from '../inspect/log-index.ts';
 import type { RowContent } from '../inspect/row-content.ts';
-import { localClock } from '../inspect/time-text.ts';
-import { counted } from '../lib/counted.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../lib/limits.ts';
+import { localClock } from '../lib/sys/time-text.ts';
+import { counted } from '../lib/text/counted.ts';
 import { isPreallocated } from '../logfmt/damage.ts';
 import { highlighted } from './highlight.ts';
 import type { InspectorState } from './inspector-state.ts';

@@ -1,5 +1,5 @@
-import { formatRecentTime } from '../inspect/time-text.ts';
-import { counted } from '../lib/counted.ts';
+import { formatRecentTime } from '../lib/sys/time-text.ts';
+import { counted } from '../lib/text/counted.ts';
 import { nameOfId } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { heldWords, type LockHolder } from '../raft/model/lock.ts';

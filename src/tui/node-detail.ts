@@ -1,6 +1,6 @@
-import { formatRecentTime } from '../inspect/time-text.ts';
-import { formatBytes, formatCount, formatDuration, formatPercent, UNKNOWN } from '../lib/format.ts';
-import { parseStopReason } from '../lib/legacy-messages.ts';
+import { formatRecentTime } from '../lib/sys/time-text.ts';
+import { formatBytes, formatCount, formatDuration, formatPercent, UNKNOWN } from '../lib/text/format.ts';
+import { parseStopReason } from '../lib/text/legacy-messages.ts';
 import { nameOf, roleWord } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../operate/health/overview.ts';
 import { phaseSince } from '../operate/timeline/phase.ts';

@@ -1,4 +1,4 @@
-import { formatBytes, formatCount, formatDuration, formatPercent, UNKNOWN } from '../lib/format.ts';
+import { formatBytes, formatCount, formatDuration, formatPercent, UNKNOWN } from '../lib/text/format.ts';
 import { nameOf, roleWord } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../operate/health/overview.ts';
 import { fittedLine, type Line, type Span, type Style, selected, span } from './line.ts';

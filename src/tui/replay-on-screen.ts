@@ -1,5 +1,5 @@
-import { formatRecentTime } from '../inspect/time-text.ts';
-import { formatDuration } from '../lib/format.ts';
+import { formatRecentTime } from '../lib/sys/time-text.ts';
+import { formatDuration } from '../lib/text/format.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { watched } from '../operate/recording/lanes.ts';
 import type { Recording } from '../operate/recording/read-recording.ts';

@@ -1,6 +1,6 @@
-import { formatRecentTime } from '../inspect/time-text.ts';
-import { counted } from '../lib/counted.ts';
-import { harmlessLine } from '../lib/terminal-escape.ts';
+import { formatRecentTime } from '../lib/sys/time-text.ts';
+import { counted } from '../lib/text/counted.ts';
+import { harmlessLine } from '../lib/text/terminal-escape.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { Timeline } from '../operate/timeline/timeline.ts';
 import { eventLines } from './event-lines.ts';

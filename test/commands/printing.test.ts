@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { failureJson, failureOf, failureText } from '../../src/cli/failure.ts';
 import { prose } from '../../src/cli/prose.ts';
 import { RaftError } from '../../src/lib/errors.ts';
-import { jsonLine } from '../../src/lib/json-line.ts';
 import { createLineLogger } from '../../src/lib/sys/line-logger.ts';
+import { jsonLine } from '../../src/lib/text/json-line.ts';
 
 describe('JSON', () => {
   it('is one line for any value, including falsy ones and bigints', () => {

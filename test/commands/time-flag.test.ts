@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { describeTimeFlags, parseTime } from '../../src/cli/log/time-flag.ts';
-import { formatZonedTime } from '../../src/inspect/time-text.ts';
+import { formatZonedTime } from '../../src/lib/sys/time-text.ts';
 
 afterEach(() => vi.unstubAllEnvs());
 

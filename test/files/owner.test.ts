@@ -1,7 +1,7 @@
 import { chown, mkdir, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { writeWhole } from '../../src/files/whole-file.ts';
+import { writeWhole } from '../../src/lib/sys/whole-file.ts';
 import { createCluster } from '../../src/operate/local/cluster-file.ts';
 import { NodeDisk } from '../../src/raft/storage/node-disk.ts';
 import { Authority } from '../../src/tls/authority.ts';

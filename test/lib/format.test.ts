@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { formatBytes, formatDuration } from '../../src/lib/format.ts';
+import { formatBytes, formatDuration } from '../../src/lib/text/format.ts';
 
 it.each([
   [740, '1 s', '740 ms', '740 milliseconds'],

@@ -7,7 +7,7 @@ import {
   isUnknownOperationMessage,
   parseLegacyDenial,
   parseStopReason,
-} from '../../src/lib/legacy-messages.ts';
+} from '../../src/lib/text/legacy-messages.ts';
 import { hasReleaseHistory } from '../support/old-release.ts';
 
 const ROOT = join(import.meta.dirname, '../..');

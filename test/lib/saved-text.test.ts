@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { savedTextOf } from '../../src/lib/saved-text.ts';
+import { savedTextOf } from '../../src/lib/text/saved-text.ts';
 
 const TEXT = 'Grüße,\r\n☃';
 const marked = Buffer.from(`\uFEFF${TEXT}`, 'utf16le');

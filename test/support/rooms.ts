@@ -1,7 +1,7 @@
 /** A room of the house, and where it is: folders end with a slash. */
 export const ROOMS = {
   lib: ['src/lib/'],
-  files: ['src/files/'],
+  files: ['src/lib/sys/'],
   model: ['src/raft/model/'],
   core: ['src/raft/core/'],
   ports: [

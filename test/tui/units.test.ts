@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { formatRecentTime } from '../../src/inspect/time-text.ts';
-import { formatBytes, formatCount, formatDuration } from '../../src/lib/format.ts';
+import { formatRecentTime } from '../../src/lib/sys/time-text.ts';
+import { formatBytes, formatCount, formatDuration } from '../../src/lib/text/format.ts';
 import { sparkline } from '../../src/tui/sparkline.ts';
 
 it.each([

@@ -1,9 +1,9 @@
 import { shortText } from '../../inspect/preview.ts';
-import { formatZonedTime } from '../../inspect/time-text.ts';
 import { assertNever } from '../../lib/assert.ts';
-import { counted } from '../../lib/counted.ts';
-import { formatBytes, formatDuration } from '../../lib/format.ts';
-import { harmlessLine } from '../../lib/terminal-escape.ts';
+import { formatZonedTime } from '../../lib/sys/time-text.ts';
+import { counted } from '../../lib/text/counted.ts';
+import { formatBytes, formatDuration } from '../../lib/text/format.ts';
+import { harmlessLine } from '../../lib/text/terminal-escape.ts';
 import type { BackupContents, Moment } from '../../operate/backup/contents.ts';
 import type { BackupEvent } from '../../operate/backup/events.ts';
 import type { KeyDifference } from '../../operate/backup/restore-keys.ts';

@@ -1,5 +1,5 @@
-import { localTime } from '../../inspect/time-text.ts';
-import { harmlessLine } from '../../lib/terminal-escape.ts';
+import { localTime } from '../../lib/sys/time-text.ts';
+import { harmlessLine } from '../../lib/text/terminal-escape.ts';
 import type { LockState } from '../../raft/model/lock.ts';
 import { type Column, renderTable } from '../table.ts';
 

@@ -1,8 +1,8 @@
 import type { ForeignKeyChange } from '../../inspect/foreign/key-history.ts';
 import type { KeyChange } from '../../inspect/log-replay.ts';
 import { PREVIEW_CHARACTERS_MAX, shortText } from '../../inspect/preview.ts';
-import { localTime } from '../../inspect/time-text.ts';
-import { harmlessLine } from '../../lib/terminal-escape.ts';
+import { localTime } from '../../lib/sys/time-text.ts';
+import { harmlessLine } from '../../lib/text/terminal-escape.ts';
 import { entryTime } from './entry-time.ts';
 
 const ARROW = ' -> ';

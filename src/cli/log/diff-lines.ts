@@ -1,6 +1,6 @@
 import type { DiffEntry, DiffLogSummary, DiffRange, DiffSummary } from '../../inspect/diff.ts';
 import { maxBigInt } from '../../lib/bigint.ts';
-import { counted } from '../../lib/counted.ts';
+import { counted } from '../../lib/text/counted.ts';
 import { verdictLines } from './verdict-lines.ts';
 
 /** A line for the index, and one for each version of the entry. */

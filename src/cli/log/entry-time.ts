@@ -1,5 +1,5 @@
 import type { ForeignKeyChange } from '../../inspect/foreign/key-history.ts';
-import { localTime } from '../../inspect/time-text.ts';
+import { localTime } from '../../lib/sys/time-text.ts';
 
 /** `~` stands before a time that is close, and `>` before one after which the entry was written. */
 export function entryTime(time: string, timeIs: NonNullable<ForeignKeyChange['timeIs']> = 'exact'): string {

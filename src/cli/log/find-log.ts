@@ -8,7 +8,7 @@ import type { Writer } from '../../inspect/read-log.ts';
 import { sourceOf } from '../../inspect/source-of.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR, dirFlag } from '../../operate/local/names.ts';
 import { LOCK_FILE } from '../../raft/storage/layout.ts';

@@ -3,8 +3,8 @@ import { PREVIEW_CHARACTERS_MAX } from '../../inspect/preview.ts';
 import type { InspectRow } from '../../inspect/rows.ts';
 import type { SnapshotReport } from '../../inspect/snapshot-file.ts';
 import type { VerifyProblem, VerifyReport } from '../../inspect/verify.ts';
-import { counted } from '../../lib/counted.ts';
 import { sum } from '../../lib/sum.ts';
+import { counted } from '../../lib/text/counted.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
 import { entryTime } from './entry-time.ts';
 

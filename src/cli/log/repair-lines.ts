@@ -1,7 +1,7 @@
 import type { RepairedFile } from '../../inspect/repair/apply.ts';
 import type { ActionReport, PlanReport } from '../../inspect/repair/report.ts';
 import { assertNever } from '../../lib/assert.ts';
-import { counted } from '../../lib/counted.ts';
+import { counted } from '../../lib/text/counted.ts';
 
 /** A plan for people. `isOfNode`: the log is in a data directory. */
 export function planLines(report: PlanReport, isOfNode: boolean): string {

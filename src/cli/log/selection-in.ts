@@ -3,7 +3,7 @@ import type { LogLocation } from '../../inspect/locate.ts';
 import { logProgress } from '../../inspect/progress.ts';
 import { Selection, type SelectionRequest } from '../../inspect/selection.ts';
 import { sourceOf } from '../../inspect/source-of.ts';
-import { formatZonedTime } from '../../inspect/time-text.ts';
+import { formatZonedTime } from '../../lib/sys/time-text.ts';
 import { usage } from '../values.ts';
 import { withProgressBar } from './progress.ts';
 import { describeTimeFlags } from './time-flag.ts';

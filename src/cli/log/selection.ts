@@ -1,8 +1,8 @@
 import * as Flags from '@oclif/core/flags';
 import type { MatchCount, SelectionRequest, SelectionWords } from '../../inspect/selection.ts';
-import { counted } from '../../lib/counted.ts';
-import { shellWord } from '../../lib/shell-word.ts';
-import { harmlessLine } from '../../lib/terminal-escape.ts';
+import { counted } from '../../lib/text/counted.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
+import { harmlessLine } from '../../lib/text/terminal-escape.ts';
 import { usage } from '../values.ts';
 import { parseTime, timeFlag } from './time-flag.ts';
 

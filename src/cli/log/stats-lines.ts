@@ -2,11 +2,11 @@ import type { SpaceReport } from '../../inspect/log-source.ts';
 import { PREVIEW_CHARACTERS_MAX, shortText } from '../../inspect/preview.ts';
 import type { GroupStats, KeyStats, LogStats, PrefixStats } from '../../inspect/stats.ts';
 import type { Tally } from '../../inspect/tally.ts';
-import { counted, nounFor } from '../../lib/counted.ts';
-import { formatBytes } from '../../lib/format.ts';
-import { shellWord } from '../../lib/shell-word.ts';
 import { sum } from '../../lib/sum.ts';
-import { harmlessLine } from '../../lib/terminal-escape.ts';
+import { counted, nounFor } from '../../lib/text/counted.ts';
+import { formatBytes } from '../../lib/text/format.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
+import { harmlessLine } from '../../lib/text/terminal-escape.ts';
 import { withProgramName } from '../../operate/local/names.ts';
 import { factName } from './log-lines.ts';
 

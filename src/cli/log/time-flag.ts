@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
-import { localZone } from '../../files/time-zone.ts';
-import { formatZonedTime, localTime, utcTime } from '../../inspect/time-text.ts';
+import { formatZonedTime, localTime, utcTime } from '../../lib/sys/time-text.ts';
+import { localZone } from '../../lib/sys/time-zone.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import { durationMs } from '../duration.ts';
 import { usage } from '../values.ts';

@@ -1,6 +1,6 @@
 import type { DiffLogSummary, DiffSummary } from '../../inspect/diff.ts';
 import type { DeposedEntries } from '../../inspect/diff-verdict.ts';
-import { counted, nounFor } from '../../lib/counted.ts';
+import { counted, nounFor } from '../../lib/text/counted.ts';
 
 /** How each log relates to the newest one; nothing if all are the same. Logs with the same verdict share a line. */
 export function verdictLines({ logs, newest }: DiffSummary): readonly string[] {

@@ -1,4 +1,4 @@
-import { localTime } from '../../inspect/time-text.ts';
+import { localTime } from '../../lib/sys/time-text.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import { usage } from '../values.ts';
 

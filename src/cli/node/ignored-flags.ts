@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { counted } from '../../lib/counted.ts';
+import { counted } from '../../lib/text/counted.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { isSecure } from '../../operate/local/cluster-tls.ts';
 import { dirFlag, writtenDirFlag } from '../../operate/local/names.ts';

@@ -1,6 +1,6 @@
 import { styleText } from 'node:util';
-import { localTime } from '../../inspect/time-text.ts';
-import { harmlessLine } from '../../lib/terminal-escape.ts';
+import { localTime } from '../../lib/sys/time-text.ts';
+import { harmlessLine } from '../../lib/text/terminal-escape.ts';
 
 const COLOURS = ['cyan', 'yellow', 'green', 'magenta', 'blue'] as const;
 

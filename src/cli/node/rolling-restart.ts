@@ -2,7 +2,7 @@ import { requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
 import { askStatuses } from '../../client/ask-statuses.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import { foundIn } from '../../operate/found-cluster.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';

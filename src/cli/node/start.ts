@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import { hostPortOf } from '../values.ts';
 import { authorityDirectory } from './certificates.ts';
 import { isLoopback } from './options.ts';

@@ -1,5 +1,5 @@
-import { counted } from '../../lib/counted.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { counted } from '../../lib/text/counted.ts';
 import { markEstablished } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { launchNodes, thisProgram } from '../../operate/local/launch.ts';

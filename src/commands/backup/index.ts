@@ -6,7 +6,7 @@ import { findCluster } from '../../cli/find-cluster.ts';
 import { serverFlags } from '../../cli/flags.ts';
 import { prose } from '../../cli/prose.ts';
 import { signalExitCode } from '../../cli/signals.ts';
-import { localTime } from '../../inspect/time-text.ts';
+import { localTime } from '../../lib/sys/time-text.ts';
 import { followCluster } from '../../operate/backup/follow.ts';
 
 export class BackupCommand extends BaseCommand {

@@ -9,8 +9,8 @@ import { lineFor } from '../../cli/terminal.ts';
 import { usage } from '../../cli/values.ts';
 import type { WatchNotice, WatchTarget } from '../../client/watch.ts';
 import { assertNever } from '../../lib/assert.ts';
-import { jsonLine } from '../../lib/json-line.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
+import { jsonLine } from '../../lib/text/json-line.ts';
 
 export class KvWatch extends BaseCommand {
   static override summary = 'Print changes to keys as they happen.';

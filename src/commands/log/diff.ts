@@ -20,7 +20,7 @@ import { requireLog } from '../../inspect/require-log.ts';
 import type { Secrets } from '../../inspect/secrets.ts';
 import { asRaftError, exitCodeOf, type RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 
 export class LogDiff extends BaseCommand {
   static override summary = 'Compare the logs of a cluster: where they diverge, and what is committed.';

@@ -19,8 +19,8 @@ import { logProgress } from '../../inspect/progress.ts';
 import { requireLog } from '../../inspect/require-log.ts';
 import type { RowOptions } from '../../inspect/rows.ts';
 import { assertNever } from '../../lib/assert.ts';
-import { counted } from '../../lib/counted.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { counted } from '../../lib/text/counted.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 
 const FORMATS = ['ndjson', 'csv', 'parquet', 'original'] as const;
 

@@ -22,7 +22,7 @@ import { lostRows, type PlanReport, planReport, repairedLocation } from '../../i
 import { surveyLog } from '../../inspect/repair/survey.ts';
 import { verifyLog } from '../../inspect/verify.ts';
 import { exitCodeOf, RaftError } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import { systemProcesses } from '../../raft/processes.ts';
 import { acquireLock } from '../../raft/storage/lock.ts';
 

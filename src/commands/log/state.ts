@@ -18,8 +18,8 @@ import type { Secrets } from '../../inspect/secrets.ts';
 import { sourceOf } from '../../inspect/source-of.ts';
 import { readKeyState } from '../../inspect/state-after.ts';
 import { bytesOf, strictTextOf } from '../../lib/bytes.ts';
-import { counted } from '../../lib/counted.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { counted } from '../../lib/text/counted.ts';
 
 export class LogState extends BaseCommand {
   static override summary = 'Show the key-value state after an entry.';

@@ -18,7 +18,7 @@ import { checkStateFile } from '../../inspect/foreign/state-file.ts';
 import type { CheckedState } from '../../inspect/log-source.ts';
 import { sourceOf } from '../../inspect/source-of.ts';
 import { exitCodeOf } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 
 export class LogVerify extends BaseCommand {
   static override summary = 'Check a log and report all damage.';

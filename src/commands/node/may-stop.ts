@@ -5,7 +5,7 @@ import { findCluster } from '../../cli/find-cluster.ts';
 import { leaseTime, longTime, serverFlags } from '../../cli/flags.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
-import { formatDuration } from '../../lib/format.ts';
+import { formatDuration } from '../../lib/text/format.ts';
 import { mayStop, releaseStop } from '../../operate/may-stop.ts';
 
 export class NodeMayStop extends BaseCommand {

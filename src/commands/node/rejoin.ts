@@ -11,7 +11,7 @@ import { prose } from '../../cli/prose.ts';
 import { usage } from '../../cli/values.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import { identityIn } from '../../node/data-directory.ts';
 import { prepareRejoin, removeStopped, requireRejoin } from '../../node/recovery/rejoin.ts';
 import { setDataAside } from '../../node/recovery/set-aside.ts';

@@ -18,8 +18,8 @@ import {
   parsePeers,
 } from '../../cli/values.ts';
 import { type Logger, unfailing } from '../../lib/logger.ts';
-import { shellWord } from '../../lib/shell-word.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import type { IdentityPeer } from '../../logfmt/identity.ts';
 import { checkClusterId } from '../../node/cluster-id.ts';
 import { identityIn } from '../../node/data-directory.ts';

@@ -10,7 +10,7 @@ import { findPlan, salvageCommands } from '../../cli/recovery.ts';
 import type { Survivor } from '../../inspect/read-survivor.ts';
 import { isContradictory, type RecoveryPlan } from '../../inspect/survivors.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import { recoverNode } from '../../node/recovery/recover-node.ts';
 import { setDataAside } from '../../node/recovery/set-aside.ts';
 import { editCluster } from '../../operate/local/cluster-file.ts';

@@ -2,8 +2,8 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { momentFlags, requireState, snapshotArgument } from '../../cli/snapshot-argument.ts';
 import { renderTable } from '../../cli/table.ts';
 import { type SnapshotStats, snapshotStats } from '../../inspect/snapshot-stats.ts';
-import { counted } from '../../lib/counted.ts';
-import { formatBytes } from '../../lib/format.ts';
+import { counted } from '../../lib/text/counted.ts';
+import { formatBytes } from '../../lib/text/format.ts';
 
 export class SnapshotInspect extends BaseCommand {
   static override summary = 'Check a snapshot and show its content.';

@@ -13,8 +13,8 @@ import { momentFlags, momentWords, requireState, snapshotArgument } from '../../
 import { parsePeers, usage } from '../../cli/values.ts';
 import { createClient } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
-import { counted } from '../../lib/counted.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { counted } from '../../lib/text/counted.ts';
 import {
   compareKeys,
   fetchLiveState,

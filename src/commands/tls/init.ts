@@ -3,7 +3,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { DEFAULT_TLS_DIR } from '../../cli/node/certificates.ts';
 import { prose } from '../../cli/prose.ts';
 import { parseDirectory } from '../../cli/values.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import { Authority } from '../../tls/authority.ts';
 
 export class TlsInit extends BaseCommand {

@@ -2,7 +2,7 @@ import { errorToSend, sessionPlaceIn } from '../../api/command-headers.ts';
 import { errorLine, resultLine } from '../../api/command-lines.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
-import { linesIn } from '../../lib/lines.ts';
+import { linesIn } from '../../lib/text/lines.ts';
 import type { SessionPlace } from '../../raft/model/session-command.ts';
 import type { ClientCommand, RaftService, RequestOptions } from '../../raft/service.ts';
 import { PATHS } from '../paths.ts';

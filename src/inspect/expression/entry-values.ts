@@ -1,3 +1,4 @@
+import { utcTime } from '../../lib/sys/time-text.ts';
 import { parseAtLevel } from '../../raft/kv/format-1-command.ts';
 import type { KvCommand } from '../../raft/kv/protocol.ts';
 import { levelOf } from '../../raft/model/entry.ts';
@@ -6,7 +7,6 @@ import type { KeyChange, LogEntry } from '../../systems/foreign-entry.ts';
 import { transactionChanges } from '../kv-changes.ts';
 import { type AnyPayload, callerOf, commandBytes, kindOf, payloadOf, timeOf } from '../payload.ts';
 import { textOfEntry } from '../readable.ts';
-import { utcTime } from '../time-text.ts';
 import type { ExpressionSubject } from './expression.ts';
 
 export const WHERE_SUBJECT: ExpressionSubject = {

@@ -1,4 +1,5 @@
 import { textOf } from '../../lib/bytes.ts';
+import { utcTime } from '../../lib/sys/time-text.ts';
 import { type LogEntry, MASK } from '../../systems/foreign-entry.ts';
 import {
   assumptionWords,
@@ -9,7 +10,6 @@ import {
 } from '../../systems/foreign-replay.ts';
 import type { ForeignFormat } from '../../systems/log-format.ts';
 import type { ChangeRecorder, ChangeSink, KeyChange, RecorderOptions, ReplayedEntry } from '../log-replay.ts';
-import { utcTime } from '../time-text.ts';
 import { LogTimes } from './log-times.ts';
 
 /** A line of `raft log blame` about a log of another system. */

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import type { ForeignEffect, SavedReplay } from '../../systems/foreign-replay.ts';
 import type { ForeignFormat, ForeignReader } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';

@@ -1,9 +1,9 @@
 import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
-import { counted } from '../../lib/counted.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { ETCD_SNAPSHOT_BYTES_MAX, SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { counted } from '../../lib/text/counted.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import { readBuckets } from '../../logfmt/bbolt-buckets.ts';
 import { BOLT_HEAD_BYTES, isBolt } from '../../logfmt/bbolt-pages.ts';
 import { findDataEnd } from '../../logfmt/resync.ts';

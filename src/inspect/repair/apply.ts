@@ -1,14 +1,14 @@
 import { link, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { syncDirectory } from '../../files/sync-directory.ts';
-import { writeWhole } from '../../files/whole-file.ts';
 import { present } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { diskCodeOf, reasonOf, systemCodeOf } from '../../lib/fs-errors.ts';
 import { SCAN_CHUNK_BYTES, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { otherVersion } from '../../lib/other-version.ts';
-import { shellWord } from '../../lib/shell-word.ts';
 import { sum } from '../../lib/sum.ts';
+import { syncDirectory } from '../../lib/sys/sync-directory.ts';
+import { writeWhole } from '../../lib/sys/whole-file.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import { encodeRawFrame } from '../../logfmt/frame.ts';
 import { decodeState, encodeState } from '../../logfmt/records.ts';
 import { logIndex } from '../../raft/model/brands.ts';

@@ -1,6 +1,6 @@
 import { maxBigInt } from '../../lib/bigint.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import { FRAME_BYTES_MIN } from '../../logfmt/frame.ts';
 import { dataDirectoryOf, type SegmentFile } from '../locate.ts';
 import { hasSnapshotBefore } from '../read-log.ts';

@@ -1,5 +1,5 @@
-import { jsonLine } from '../json-line.ts';
 import type { Logger } from '../logger.ts';
+import { jsonLine } from '../text/json-line.ts';
 
 /** A logger that passes each message to `write` as one line of text or JSON, with the time in UTC. */
 export function createLineLogger(format: 'text' | 'json', write: (line: string) => void): Logger {

@@ -1,7 +1,7 @@
 import { readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { makeDirectories } from '../../files/owner.ts';
 import type { Survivor } from '../../inspect/read-survivor.ts';
+import { makeDirectories } from '../../lib/sys/owner.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { readStartup } from '../startup.ts';
 import { beginCluster } from './begin-cluster.ts';

@@ -9,7 +9,6 @@ import { NodeProbe } from '../../client/node-probe.ts';
 import { Agents } from '../../http/agents.ts';
 import { errorIn } from '../../http/error-body.ts';
 import { HEADERS, PATHS } from '../../http/paths.ts';
-import { counted } from '../../lib/counted.ts';
 import { RaftError } from '../../lib/errors.ts';
 import {
   CHANGE_TIMEOUT_MS,
@@ -17,6 +16,7 @@ import {
   PEER_RESPONSE_BYTES_MAX,
   PEER_TIMEOUT_MS,
 } from '../../lib/limits.ts';
+import { counted } from '../../lib/text/counted.ts';
 import { IDENTITY_FORMAT_VERSION } from '../../logfmt/identity.ts';
 import { INDEX_ZERO, nodeId, TERM_ZERO } from '../../raft/model/brands.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';

@@ -1,5 +1,5 @@
-import { utcTime } from '../../inspect/time-text.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { utcTime } from '../../lib/sys/time-text.ts';
 import { type Backup, lastIndexOf, type Span, spansOf } from './directory.ts';
 import { damageOf, readHeader, readSnapshotInfo } from './files.ts';
 import { bytesOf } from './upkeep.ts';

@@ -1,10 +1,10 @@
 import { requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
-import { makeDirectories } from '../../files/owner.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { unwritable } from '../../lib/fs-errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { makeDirectories } from '../../lib/sys/owner.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import type { FoundCluster } from '../found-cluster.ts';
 import { lastIndexOf, readBackup, requireBackupOrEmpty, spanFrom } from './directory.ts';
 import type { Report } from './events.ts';

@@ -1,9 +1,9 @@
 import type { RaftClient } from '../../client/client-types.ts';
 import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
 import { otherMachine } from '../../client/kv-answer.ts';
-import { counted } from '../../lib/counted.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
+import { counted } from '../../lib/text/counted.ts';
 import { readerOf } from '../../logfmt/read-stream.ts';
 import { readSnapshot } from '../../logfmt/snapshot.ts';
 import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../raft/kv/kv-snapshot.ts';

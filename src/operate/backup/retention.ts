@@ -1,6 +1,6 @@
 import { rename, rm } from 'node:fs/promises';
-import { syncDirectory } from '../../files/sync-directory.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { syncDirectory } from '../../lib/sys/sync-directory.ts';
 import { type Backup, readBackup, type SnapshotFile, spanFrom, startPath } from './directory.ts';
 import type { Report } from './events.ts';
 import { catchLoss, readAnchor, readHeader, readSnapshotInfo, timeOfEntry, writeMarker } from './files.ts';

@@ -1,7 +1,7 @@
 import { TimeSearch } from '../../inspect/time-search.ts';
-import { formatZonedTime } from '../../inspect/time-text.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { formatZonedTime } from '../../lib/sys/time-text.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import {
   type Backup,

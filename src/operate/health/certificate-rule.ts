@@ -1,4 +1,4 @@
-import { counted } from '../../lib/counted.ts';
+import { counted } from '../../lib/text/counted.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import { expiresSoon } from '../../tls/validity.ts';
 import { type Finding, names } from './finding.ts';

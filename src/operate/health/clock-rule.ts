@@ -1,4 +1,4 @@
-import { formatDuration } from '../../lib/format.ts';
+import { formatDuration } from '../../lib/text/format.ts';
 import { DAY_MS, MINUTE_MS } from '../../lib/time.ts';
 import { type ClockReading, leastDifferenceMs } from './clock-reading.ts';
 import { type Finding, findDenial, names, type Suggestion } from './finding.ts';

@@ -1,6 +1,6 @@
 import { assertNever } from '../../lib/assert.ts';
-import { counted, nounFor } from '../../lib/counted.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
+import { counted, nounFor } from '../../lib/text/counted.ts';
 import type { ClusterOverview, NodeOverview } from './overview.ts';
 
 /** Its name, else its id, else its address. */

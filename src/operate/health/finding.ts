@@ -1,6 +1,6 @@
 import type { Denial } from '../../lib/denial.ts';
-import { parseLegacyDenial } from '../../lib/legacy-messages.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { parseLegacyDenial } from '../../lib/text/legacy-messages.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import type { Observation, ObservedNode, ProbeFailure } from './observation.ts';
 import type { Problem } from './overview.ts';
 

@@ -1,4 +1,4 @@
-import { formatBytes } from '../../lib/format.ts';
+import { formatBytes } from '../../lib/text/format.ts';
 import { type Finding, names, type Suggestion } from './finding.ts';
 import { isRunning, type Observation } from './observation.ts';
 import { slowWrites } from './slow-writes.ts';

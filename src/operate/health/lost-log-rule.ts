@@ -1,4 +1,4 @@
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import { type Finding, isDamaged, names, restartSuggestions, type Suggestion } from './finding.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import { canVote, isMajority } from './reach.ts';

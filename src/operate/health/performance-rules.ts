@@ -1,5 +1,5 @@
-import { counted } from '../../lib/counted.ts';
-import { formatDuration } from '../../lib/format.ts';
+import { counted } from '../../lib/text/counted.ts';
+import { formatDuration } from '../../lib/text/format.ts';
 import { tryConnection } from './availability-rules.ts';
 import { type Finding, names } from './finding.ts';
 import { isRunning, type Observation, type ObservedNode } from './observation.ts';

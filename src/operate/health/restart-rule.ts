@@ -1,4 +1,4 @@
-import { formatDuration } from '../../lib/format.ts';
+import { formatDuration } from '../../lib/text/format.ts';
 import type { Restarts } from '../../raft/stats.ts';
 import { describeFailure, type Finding, restartSuggestions, type Suggestion } from './finding.ts';
 import type { Observation, ObservedNode } from './observation.ts';

@@ -1,4 +1,4 @@
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import type { Finding, Suggestion } from './finding.ts';
 import type { ObservedNode } from './observation.ts';
 import type { Problem } from './overview.ts';

@@ -1,5 +1,5 @@
 import type { NodeStatus } from '../../api/schema.ts';
-import { nounFor } from '../../lib/counted.ts';
+import { nounFor } from '../../lib/text/counted.ts';
 import { nameOf } from './describe-overview.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import type { ClusterOverview, NodeOverview, UpgradeProgress } from './overview.ts';

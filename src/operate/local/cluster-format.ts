@@ -2,7 +2,7 @@ import { join, relative, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { isObject } from '../../lib/json.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
-import { savedTextOf } from '../../lib/saved-text.ts';
+import { savedTextOf } from '../../lib/text/saved-text.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
 import type { Credentials } from '../../tls/credentials.ts';
 import { CLUSTER_FILE } from './names.ts';

@@ -1,4 +1,4 @@
-import { hasRepairSuggestion } from '../../lib/legacy-messages.ts';
+import { hasRepairSuggestion } from '../../lib/text/legacy-messages.ts';
 import type { ClusterNode } from './cluster-format.ts';
 import { lastLines } from './output.ts';
 

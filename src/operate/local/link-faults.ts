@@ -1,7 +1,6 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { writeWhole } from '../../files/whole-file.ts';
 import {
   type Cut,
   LINK_FAULTS_POLL_MS,
@@ -9,6 +8,7 @@ import {
   NO_LINK_FAULTS,
   parseLinkFaults,
 } from '../../lib/link-faults.ts';
+import { writeWhole } from '../../lib/sys/whole-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { NETWORK_FILE } from './names.ts';
 

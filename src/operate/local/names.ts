@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 
 /** The cluster directory without `--dir`. */
 export const DEFAULT_CLUSTER_DIR = 'raft-data';

@@ -3,7 +3,7 @@ import { agreedLeader, newestLeader } from '../../api/leadership.ts';
 import type { NodeStatus } from '../../api/schema.ts';
 import { askServers } from '../../client/ask-statuses.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import type { ClusterNode } from './cluster-format.ts';
 import { type Child, describeExit, type Exit } from './launch.ts';
 import { NodeNames } from './node-names.ts';

@@ -1,4 +1,4 @@
-import { formatDuration } from '../../lib/format.ts';
+import { formatDuration } from '../../lib/text/format.ts';
 import type { Failure } from './failures.ts';
 import { type Interruptions, overlaps, type Span } from './interruptions.ts';
 import { type Reign, SHORT_MS } from './reigns.ts';

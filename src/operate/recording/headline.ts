@@ -1,6 +1,6 @@
-import { counted } from '../../lib/counted.ts';
-import { formatDuration } from '../../lib/format.ts';
 import { sum } from '../../lib/sum.ts';
+import { counted } from '../../lib/text/counted.ts';
+import { formatDuration } from '../../lib/text/format.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import type { Lane } from '../timeline/timeline.ts';
 import { exactWords } from './failure-words.ts';

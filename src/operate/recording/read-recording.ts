@@ -1,9 +1,9 @@
 import { createReadStream } from 'node:fs';
-import { localZone } from '../../files/time-zone.ts';
 import { jsonIn } from '../../http/json.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { unreadable } from '../../lib/fs-errors.ts';
-import { linesIn } from '../../lib/lines.ts';
+import { localZone } from '../../lib/sys/time-zone.ts';
+import { linesIn } from '../../lib/text/lines.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { headerIn, OverviewDecoder, type RecordingHeader } from './format.ts';
 

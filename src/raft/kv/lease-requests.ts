@@ -1,6 +1,6 @@
 import { assertNever } from '../../lib/assert.ts';
-import { counted } from '../../lib/counted.ts';
 import { LIST_LOCKS_MAX } from '../../lib/limits.ts';
+import { counted } from '../../lib/text/counted.ts';
 import { refusal } from './command-fields.ts';
 import type { AppliedEntry, LeaseTable } from './lease-table.ts';
 import type { KvAnswer, KvRefusal, LeaseCommand, LeaseQuery, LockCommand } from './protocol.ts';

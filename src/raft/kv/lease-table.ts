@@ -2,7 +2,7 @@ import { present } from '../../lib/assert.ts';
 import { hashText } from '../../lib/hash.ts';
 import { LEASE_KEYS_MAX } from '../../lib/limits.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
-import { estimateTextBytes } from '../../lib/text-bytes.ts';
+import { estimateTextBytes } from '../../lib/text/text-bytes.ts';
 import type { LeaseTimes, LockHolder, LockState } from '../model/lock.ts';
 import type { KvProblem } from './protocol.ts';
 

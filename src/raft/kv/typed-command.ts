@@ -1,5 +1,5 @@
 import { equalBytes, utf8 } from '../../lib/bytes.ts';
-import { savedTextOf } from '../../lib/saved-text.ts';
+import { savedTextOf } from '../../lib/text/saved-text.ts';
 import { parseKvCommand } from './kv-command.ts';
 
 /** A command for the key-value store, as a person or another program has written it. */

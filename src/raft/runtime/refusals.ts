@@ -1,5 +1,5 @@
-import { counted } from '../../lib/counted.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { counted } from '../../lib/text/counted.ts';
 import type { ChangeRefusal, RejectReason, TransferRefusal } from '../core/effects.ts';
 import type { LogIndex } from '../model/brands.ts';
 

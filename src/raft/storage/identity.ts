@@ -1,7 +1,7 @@
 import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { otherVersion } from '../../lib/other-version.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import {
   decodeIdentity,
   encodeIdentity,

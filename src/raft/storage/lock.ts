@@ -1,12 +1,12 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { link, open, readdir, readFile, rename, stat, unlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createForOwner } from '../../files/owner.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { systemCodeOf } from '../../lib/fs-errors.ts';
 import { tryParseJson } from '../../lib/json.ts';
 import { LOCK_HEARTBEAT_MS, LOCK_SILENCE_MS, LOCK_TRUST_MS } from '../../lib/limits.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { createForOwner } from '../../lib/sys/owner.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import type { ProcessTable } from '../ports.ts';
 import { diskError } from './disk-error.ts';
 import { LOCK_FILE } from './layout.ts';

@@ -1,9 +1,9 @@
 import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { createForOwner, isForeign, makeDirectories } from '../../files/owner.ts';
 import { assert } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { systemCodeOf } from '../../lib/fs-errors.ts';
+import { createForOwner, isForeign, makeDirectories } from '../../lib/sys/owner.ts';
 import type { Disk, DiskFile } from './disk.ts';
 import { diskError } from './disk-error.ts';
 import { assertSameDirectory, pathNames } from './disk-path.ts';

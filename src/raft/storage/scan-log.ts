@@ -2,7 +2,7 @@ import { present } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { otherVersion } from '../../lib/other-version.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import { FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import { type ScanResult, type ScanVisitor, scanLog } from '../../logfmt/scan.ts';
 import type { LoggedConfiguration } from '../core/configuration.ts';

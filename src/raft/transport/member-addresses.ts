@@ -1,6 +1,6 @@
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { isLoopbackUrl, isWildcardUrl } from '../../lib/peer-url.ts';
-import { shellWord, writtenTlsFlag } from '../../lib/shell-word.ts';
+import { shellWord, writtenTlsFlag } from '../../lib/text/shell-word.ts';
 import type { NodeId } from '../model/brands.ts';
 import type { Member, PeerAddress } from '../model/configuration.ts';
 import type { Hello, KnownMembers } from '../ports.ts';

@@ -1,4 +1,4 @@
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import type { ForeignMember } from '../foreign-entry.ts';
 import { freeName } from '../free-name.ts';
 import {

@@ -1,4 +1,4 @@
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import type { Continuation } from '../log-format.ts';
 
 /** Where the log is in a data directory. */

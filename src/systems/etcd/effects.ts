@@ -1,6 +1,6 @@
 import { equalBytes, strictTextOf, textOf, utf8 } from '../../lib/bytes.ts';
-import { counted } from '../../lib/counted.ts';
-import { quotedValue } from '../../lib/quoted-value.ts';
+import { counted } from '../../lib/text/counted.ts';
+import { quotedValue } from '../../lib/text/quoted-value.ts';
 import type { LogEntry } from '../foreign-entry.ts';
 import {
   type ForeignChange,

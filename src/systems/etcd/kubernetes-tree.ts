@@ -1,5 +1,5 @@
 import { strictTextOf } from '../../lib/bytes.ts';
-import { counted } from '../../lib/counted.ts';
+import { counted } from '../../lib/text/counted.ts';
 import { Message } from '../../logfmt/protobuf.ts';
 
 /**

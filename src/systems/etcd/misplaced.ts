@@ -1,4 +1,4 @@
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import { freeName } from '../free-name.ts';
 import type { ServerFiles } from '../log-format.ts';
 import type { Failure } from './failure.ts';

@@ -1,6 +1,6 @@
 import { compareBytes, equalBytes, strictTextOf, textOf, utf8 } from '../../lib/bytes.ts';
-import { counted } from '../../lib/counted.ts';
-import { quotedValue } from '../../lib/quoted-value.ts';
+import { counted } from '../../lib/text/counted.ts';
+import { quotedValue } from '../../lib/text/quoted-value.ts';
 import { Message } from '../../logfmt/protobuf.ts';
 import type { ForeignMember, ForeignPayload, KeyChange } from '../foreign-entry.ts';
 import { kubernetesText, kubernetesWords } from './kubernetes.ts';

@@ -1,4 +1,4 @@
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import { CONSUL } from '../consul/operator-commands.ts';
 import { freeName } from '../free-name.ts';
 import { NOMAD } from '../nomad/operator-commands.ts';

@@ -1,4 +1,4 @@
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import type { Continuation } from '../log-format.ts';
 
 /** Consul, Nomad and Vault take their members from `peers.json` when they start, and then delete it. */

@@ -1,6 +1,6 @@
 import { strictTextOf, textOf } from '../../lib/bytes.ts';
-import { counted } from '../../lib/counted.ts';
-import { quotedValue } from '../../lib/quoted-value.ts';
+import { counted } from '../../lib/text/counted.ts';
+import { quotedValue } from '../../lib/text/quoted-value.ts';
 import { isFields, type Value } from '../../logfmt/msgpack.ts';
 import type { ForeignPayload, KeyChange } from '../foreign-entry.ts';
 

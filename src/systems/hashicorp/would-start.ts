@@ -1,5 +1,5 @@
 import { strictTextOf } from '../../lib/bytes.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import type { Reading } from '../../logfmt/window.ts';
 import { type CheckedLog, type Conclusion, factIn, type ServerFiles } from '../log-format.ts';
 import { readVaultState, STATE_FILE } from '../vault/state.ts';

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, textOf } from '../../lib/bytes.ts';
-import { shellWord } from '../../lib/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import { readBucket, readBuckets } from '../../logfmt/bbolt-buckets.ts';
 import { type Item, readMeta } from '../../logfmt/bbolt-pages.ts';
 import { Message } from '../../logfmt/protobuf.ts';

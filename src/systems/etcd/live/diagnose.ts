@@ -1,4 +1,4 @@
-import { counted } from '../../../lib/counted.ts';
+import { counted } from '../../../lib/text/counted.ts';
 import { DAY_MS } from '../../../lib/time.ts';
 import { differentClocks } from '../../../operate/health/clock-rule.ts';
 import { type Finding, names } from '../../../operate/health/finding.ts';

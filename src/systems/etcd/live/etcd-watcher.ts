@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Poller, type PollOptions } from '../../../client/repeated-request.ts';
-import { counted } from '../../../lib/counted.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { withoutScheme } from '../../../lib/node-url.ts';
+import { counted } from '../../../lib/text/counted.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { askMember, needsLogin, ONLY_ROOT, REFUSED_CERTIFICATE } from './ask-member.ts';
 import { isDown } from './availability.ts';

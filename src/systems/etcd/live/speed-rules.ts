@@ -1,4 +1,4 @@
-import { counted } from '../../../lib/counted.ts';
+import { counted } from '../../../lib/text/counted.ts';
 import { type Finding, names } from '../../../operate/health/finding.ts';
 import { gaugeOf, growthOf, type Reading, type Times, timesOf } from './metrics.ts';
 import { isRunning, type Member, type Observation, type RunningMember } from './observation.ts';

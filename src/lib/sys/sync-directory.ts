@@ -1,5 +1,5 @@
 import { open } from 'node:fs/promises';
-import { systemCodeOf } from '../lib/fs-errors.ts';
+import { systemCodeOf } from '../fs-errors.ts';
 
 /** Why a directory cannot be synced by anybody (some network file systems), or not by a user who may only write to it. */
 const CANNOT_SYNC: ReadonlySet<string | undefined> = new Set(['EINVAL', 'ENOTSUP', 'EACCES']);

@@ -1,7 +1,7 @@
 import { constants, type Stats } from 'node:fs';
 import { type FileHandle, mkdir, open, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { systemCodeOf } from '../lib/fs-errors.ts';
+import { systemCodeOf } from '../fs-errors.ts';
 
 export type Owner = Pick<Stats, 'uid' | 'gid'>;
 

@@ -1,5 +1,5 @@
-import { localZone } from '../files/time-zone.ts';
-import { DAY_MS } from '../lib/time.ts';
+import { DAY_MS } from '../time.ts';
+import { localZone } from './time-zone.ts';
 
 /** A time for programs: `2026-12-21T14:05:00.000Z`. */
 export function utcTime(timeMs: number): string {

@@ -1,6 +1,7 @@
 /** Formats durations, sizes and counts for people. A null amount is unknown, and is shown as `UNKNOWN`. */
+
+import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../time.ts';
 import { counted } from './counted.ts';
-import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from './time.ts';
 
 /** The placeholder for an unknown value. */
 export const UNKNOWN = '-';

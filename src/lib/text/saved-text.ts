@@ -1,4 +1,4 @@
-import { strictTextOf } from './bytes.ts';
+import { strictTextOf } from '../bytes.ts';
 
 export type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 

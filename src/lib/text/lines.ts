@@ -1,4 +1,4 @@
-import { concatBytes, EMPTY_BYTES } from './bytes.ts';
+import { concatBytes, EMPTY_BYTES } from '../bytes.ts';
 
 const LINE_FEED = 0x0a;
 

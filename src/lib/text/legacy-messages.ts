@@ -2,7 +2,7 @@
  * Matchers for the messages that arrive without a code: responses of releases up to 0.2.0, and the output file of a node.
  * No other code may depend on the wording of a message. test/lib/legacy-messages.test.ts ties each matcher to its sentence.
  */
-import type { Denial } from './denial.ts';
+import type { Denial } from '../denial.ts';
 
 /** The limit of a certificate's validity in a rejection: the day, and for a start also the time, in UTC. */
 const VALIDITY_LIMIT = /(expired on|not valid before) (\d{4}-\d\d-\d\d)(?: (\d\d:\d\d))?/;

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { rmSync, type Stats } from 'node:fs';
 import { link, lstat, open, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { systemCodeOf } from '../lib/fs-errors.ts';
+import { systemCodeOf } from '../fs-errors.ts';
 import { giveTo, giveToDirectory } from './owner.ts';
 import { syncDirectory } from './sync-directory.ts';
 

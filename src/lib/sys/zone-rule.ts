@@ -1,4 +1,4 @@
-import { DAY_MS, HOUR_MS } from '../lib/time.ts';
+import { DAY_MS, HOUR_MS } from '../time.ts';
 
 /** How far local time is ahead of UTC at a time since 1970. Both are in milliseconds. */
 export type OffsetAt = (timeMs: number) => number;

@@ -1,4 +1,4 @@
-import { tryParseJson } from './json.ts';
+import { tryParseJson } from '../json.ts';
 
 /** A value on one line: a JSON object or array as it is, any other text in quotation marks. */
 export function quotedValue(text: string): string {
