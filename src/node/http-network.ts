@@ -6,8 +6,6 @@ import { NodeProbe } from '../client/node-probe.ts';
 import { HttpServer } from '../http/http-server.ts';
 import { HEADERS } from '../http/paths.ts';
 import { RateLimitedLog } from '../http/rate-limited-log.ts';
-import { withDescription } from '../http/routes/openapi/document.ts';
-import { liveRoute, userRoutes } from '../http/routes/routes.ts';
 import { isTooOpen, type TlsOptions } from '../http/tls-connections.ts';
 import { isAboutCertificate } from '../http/tls-problem.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
@@ -25,6 +23,8 @@ import { PeerTransport, type PeerTransportOptions } from '../raft/transport/peer
 import { socketDial, socketStream } from '../raft/transport/socket-stream.ts';
 import { StreamWire, serveStream } from '../raft/transport/stream-wire.ts';
 import type { Credentials } from '../tls/credentials.ts';
+import { withDescription } from './routes/openapi/document.ts';
+import { liveRoute, userRoutes } from './routes/routes.ts';
 
 /** How long requests in progress may take when a node stops, in milliseconds. */
 const CLOSE_GRACE_MS = 1_000;

@@ -24,7 +24,7 @@ export const ROOMS = {
   inspect: ['src/inspect/'],
   api: ['src/api/'],
   client: ['src/client/'],
-  routes: ['src/http/routes/'],
+  routes: ['src/node/routes/'],
   local: ['src/operate/local/'],
   health: ['src/operate/health/'],
   live: ['src/systems/etcd/live/'],

@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { callerHeader } from '../../../src/api/command-headers.ts';
-import { userRoutes } from '../../../src/http/routes/routes.ts';
 import { utf8 } from '../../../src/lib/bytes.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
 import { COMMAND_BYTES_MAX, SMALL_BODY_BYTES_MAX } from '../../../src/lib/limits.ts';
+import { userRoutes } from '../../../src/node/routes/routes.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import type { MembershipRequest, RaftService } from '../../../src/raft/service.ts';
 import { RawClient } from '../../support/raw-client.ts';

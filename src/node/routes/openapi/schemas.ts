@@ -1,5 +1,6 @@
 import type { NoReport, PeerAnswer } from '../../../api/peer-answer.ts';
 import type { CommandLine, MemberStatus, NodeReport, NodeStatus, WatchLine } from '../../../api/schema.ts';
+import type { ErrorBody } from '../../../http/error-body.ts';
 import type { Denial } from '../../../lib/denial.ts';
 import type { LockState } from '../../../raft/model/lock.ts';
 import type {
@@ -16,7 +17,6 @@ import type {
   ServiceEvent,
   ServiceStats,
 } from '../../../raft/stats.ts';
-import type { ErrorBody } from '../../error-body.ts';
 import { about, choice, flag, integer, list, nullable, number, object, optional, string } from './schema.ts';
 
 /** The id of a node. Many are above 2^53, so it is not a number. */

@@ -1,8 +1,8 @@
+import { PATHS } from '../../http/paths.ts';
+import { jsonResponse, type Route, type RouteRequest } from '../../http/route.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { encodeSnapshot } from '../../logfmt/snapshot.ts';
 import type { RaftService, RequestOptions } from '../../raft/service.ts';
-import { PATHS } from '../paths.ts';
-import { jsonResponse, type Route, type RouteRequest } from '../route.ts';
 
 /**
  * `GET /raft/snapshot`: the state as a snapshot file, with every command acknowledged before the request.

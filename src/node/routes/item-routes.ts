@@ -1,9 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { strictTextOf } from '../../lib/bytes.ts';
-import { RaftError } from '../../lib/errors.ts';
-import { COMMAND_BYTES_MAX, LIST_ITEMS_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import type { KvAnswer, KvRequest } from '../../raft/kv/protocol.ts';
-import { PATHS } from '../paths.ts';
+import { PATHS } from '../../http/paths.ts';
 import {
   errorResponse,
   jsonResponse,
@@ -11,7 +7,11 @@ import {
   type RouteRequest,
   type RouteResponse,
   TEXT,
-} from '../route.ts';
+} from '../../http/route.ts';
+import { strictTextOf } from '../../lib/bytes.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { COMMAND_BYTES_MAX, LIST_ITEMS_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+import type { KvAnswer, KvRequest } from '../../raft/kv/protocol.ts';
 
 /** The key-value store behind the service, for requests with their options. The answers are those of the store. */
 export interface ItemStore {

@@ -1,12 +1,12 @@
 import type { WatchLine } from '../../api/schema.ts';
+import { PATHS } from '../../http/paths.ts';
+import { errorBody, NDJSON, type Route, type RouteRequest, type RouteStream } from '../../http/route.ts';
 import { utf8 } from '../../lib/bytes.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { INDEX_MAX, KEY_BYTES_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { type LogIndex, logIndex } from '../../raft/model/brands.ts';
 import type { RaftService, Watch, WatchNews } from '../../raft/service.ts';
 import type { ChangeSelector } from '../../raft/state-machine.ts';
-import { PATHS } from '../paths.ts';
-import { errorBody, NDJSON, type Route, type RouteRequest, type RouteStream } from '../route.ts';
 
 /** `GET /raft/watch`: a line for each change as it happens, and heartbeats in between. */
 export function watchRoute(service: RaftService, check: (request: RouteRequest) => RouteRequest): Route {

@@ -1,10 +1,10 @@
+import { HEADERS, PATHS } from '../../http/paths.ts';
+import type { Route, RouteRequest } from '../../http/route.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { encodeFrames } from '../../logfmt/frame.ts';
 import { logIndex } from '../../raft/model/brands.ts';
 import type { RaftService } from '../../raft/service.ts';
-import { HEADERS, PATHS } from '../paths.ts';
-import type { Route, RouteRequest } from '../route.ts';
 
 /** `GET /raft/log?from=INDEX`: committed entries as frames, for backups. */
 export function logRoute(service: RaftService, check: (request: RouteRequest) => RouteRequest): Route {

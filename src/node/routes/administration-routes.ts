@@ -1,10 +1,10 @@
 import { membershipIn, setConfigurationIn, transferTargetIn } from '../../api/membership.ts';
 import { reservationIn } from '../../api/reservation.ts';
+import { PATHS } from '../../http/paths.ts';
+import { jsonResponse, type Route, type RouteRequest, type RouteResponse, TEXT } from '../../http/route.ts';
 import { asRaftError, httpStatusOf } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import type { RaftService, RequestOptions } from '../../raft/service.ts';
-import { PATHS } from '../paths.ts';
-import { jsonResponse, type Route, type RouteRequest, type RouteResponse, TEXT } from '../route.ts';
 
 /** The routes that change the members or the leader. `optionsOf` throws for requests that must be refused. */
 export function administrationRoutes(
