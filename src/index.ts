@@ -20,6 +20,7 @@ export type {
 export type { WatchNotice, WatchOptions, WatchTarget } from './client/watch.ts';
 export { RaftError, type RaftErrorCode } from './lib/errors.ts';
 export type { Logger } from './lib/logger.ts';
+export { Credentials } from './net/tls/credentials.ts';
 export { type ApplyFunction, type CreateServerOptions, createServer } from './node/create-server.ts';
 export { type HttpTransportOptions, httpPeer, httpTransport, localPeer } from './node/http-transport.ts';
 export { LocalHub } from './node/local-hub.ts';
@@ -57,4 +58,3 @@ export type {
   StateMachine,
 } from './raft/state-machine.ts';
 export { DEFAULT_TIMING, type Timing } from './raft/timing.ts';
-export { Credentials } from './tls/credentials.ts';

@@ -197,7 +197,11 @@ describe('the check of the house finds', () => {
     ['an import of a type upwards', 'src/lib/x.ts', "import type { A } from '../raft/ports.ts';"],
     ['a re-export', 'src/logfmt/x.ts', "export { a } from '../raft/ports.ts';"],
     ['an import at run time', 'src/api/x.ts', "export const a = () => import('../operate/local/launch.ts');"],
-    ['a type that is imported in place', 'src/http/x.ts', "export type A = import('../api/schema.ts').A;"],
+    [
+      'a type that is imported in place',
+      'src/net/http/x.ts',
+      "export type A = import('../api/schema.ts').A;",
+    ],
     [
       'code of the core where its types are allowed',
       'src/raft/ports.ts',

@@ -1,5 +1,5 @@
-import { field, jsonIn } from '../http/json.ts';
 import { RaftError } from '../lib/errors.ts';
+import { field, jsonIn } from '../net/http/json.ts';
 import { parseNodeId } from '../raft/model/brands.ts';
 import type { ReservationRequest, ReservationResult } from '../raft/service.ts';
 

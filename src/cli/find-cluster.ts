@@ -4,9 +4,9 @@ import type { RaftClient } from '../client/client-types.ts';
 import { asRaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import { type Scheme, schemeWith } from '../lib/node-url.ts';
+import type { Credentials } from '../net/tls/credentials.ts';
 import { type FoundCluster, foundIn } from '../operate/found-cluster.ts';
 import { requireCluster } from '../operate/local/cluster-file.ts';
-import type { Credentials } from '../tls/credentials.ts';
 import { type ServerFlags, serverVariable, tlsVariable } from './cluster-flags.ts';
 import { parseNodeUrls, usage } from './values.ts';
 
@@ -32,7 +32,7 @@ export async function findCluster(flags: ServerFlags): Promise<FoundCluster> {
 export async function credentialsIn(files: readonly string[] | undefined): Promise<Credentials | undefined> {
   if (files === undefined) return undefined;
   // Most commands do without TLS.
-  const { Credentials } = await import('../tls/credentials.ts');
+  const { Credentials } = await import('../net/tls/credentials.ts');
   return new Credentials(files);
 }
 

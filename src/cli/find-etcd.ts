@@ -119,7 +119,7 @@ async function tlsIn(
   if ((cert === undefined) !== (key === undefined))
     throw usage('A client certificate for etcd needs both --cert and --key.');
   if (cacert === undefined && cert === undefined) return tlsOfNodes(flags);
-  const { readPem } = await import('../tls/pem.ts');
+  const { readPem } = await import('../net/tls/pem.ts');
   const textOf = (file: string | undefined) => (file === undefined ? undefined : readPem(file).text);
   return { ca: textOf(cacert), cert: textOf(cert), key: textOf(key) };
 }

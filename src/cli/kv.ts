@@ -1,11 +1,11 @@
 import * as Args from '@oclif/core/args';
 import type { RaftClient } from '../client/client-types.ts';
 import { answerIn, otherMachine } from '../client/kv-answer.ts';
-import { field } from '../http/json.ts';
 import { strictTextOf } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
 import { nounFor } from '../lib/text/counted.ts';
 import { encodingOf } from '../lib/text/saved-text.ts';
+import { field } from '../net/http/json.ts';
 import { encodeKvRequest, type KvAnswer, type KvRequest } from '../raft/kv/protocol.ts';
 import { SAVE_AS_UTF8 } from '../raft/kv/typed-command.ts';
 import { conditionWords, type Transaction } from '../raft/model/transaction.ts';

@@ -1,10 +1,10 @@
 import * as Flags from '@oclif/core/flags';
-import { jsonIn } from '../http/json.ts';
 import { RaftError } from '../lib/errors.ts';
 import { localZone } from '../lib/sys/time-zone.ts';
 import { counted } from '../lib/text/counted.ts';
 import { formatDuration } from '../lib/text/format.ts';
 import { shellWord } from '../lib/text/shell-word.ts';
+import { jsonIn } from '../net/http/json.ts';
 import { VERSION } from '../node/version.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import type { RecordingHeader } from '../operate/recording/format.ts';

@@ -1,8 +1,8 @@
 import * as Flags from '@oclif/core/flags';
-import { jsonIn } from '../http/json.ts';
 import { utf8 } from '../lib/bytes.ts';
 import { INDEX_MAX } from '../lib/limits.ts';
 import { savedTextOf } from '../lib/text/saved-text.ts';
+import { jsonIn } from '../net/http/json.ts';
 import { parseTxn } from '../raft/kv/txn-command.ts';
 import type { Condition, Transaction, Write } from '../raft/model/transaction.ts';
 import { peekAtInput } from './standard-input.ts';

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import type { Command } from '@oclif/core/command';
 import { distance as editDistance } from 'fastest-levenshtein';
-import { field, jsonIn } from '../http/json.ts';
 import { RaftError } from '../lib/errors.ts';
 import { shellWord } from '../lib/text/shell-word.ts';
+import { field, jsonIn } from '../net/http/json.ts';
 import { type Failure, SEE_HELP } from './failure.ts';
 
 /** A suggested name differs from the typed one by at most this many letters. */

@@ -1,4 +1,5 @@
 import type { NodeStatus, WatchEvent } from '../api/schema.ts';
+import type { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type {
   CommandResult,
@@ -10,7 +11,6 @@ import type {
   TransferResult,
   UpgradeResult,
 } from '../raft/service.ts';
-import type { Credentials } from '../tls/credentials.ts';
 import type { Commands } from './command-batches.ts';
 import type { Coordination } from './coordination/types.ts';
 import type { ServerReport } from './survey.ts';

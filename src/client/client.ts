@@ -3,9 +3,6 @@ import { sessionHeaders } from '../api/command-headers.ts';
 import { indexResultIn, membershipJson, transferResultIn, upgradeResultIn } from '../api/membership.ts';
 import { reservationResultIn } from '../api/reservation.ts';
 import type { NodeStatus, WatchEvent } from '../api/schema.ts';
-import { Agents, ExpectedCluster } from '../http/agents.ts';
-import type { Exchange } from '../http/exchange.ts';
-import { PATHS } from '../http/paths.ts';
 import { bytesOf, utf8 } from '../lib/bytes.ts';
 import type { RaftError } from '../lib/errors.ts';
 import {
@@ -17,6 +14,9 @@ import {
 } from '../lib/limits.ts';
 import { baseUrl, baseUrls, schemeWith } from '../lib/node-url.ts';
 import { notUpgraded } from '../lib/not-upgraded.ts';
+import { Agents, ExpectedCluster } from '../net/http/agents.ts';
+import type { Exchange } from '../net/http/exchange.ts';
+import { PATHS } from '../net/http/paths.ts';
 import { systemClock } from '../raft/clock.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import { LEASE_LEVEL } from '../raft/model/level.ts';

@@ -1,10 +1,10 @@
-import type { Agents } from '../http/agents.ts';
-import { errorIn } from '../http/error-body.ts';
-import { HEADERS, PATHS } from '../http/paths.ts';
 import { concatBytes } from '../lib/bytes.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { notUpgraded } from '../lib/not-upgraded.ts';
 import { decodeEntries } from '../logfmt/frame.ts';
+import type { Agents } from '../net/http/agents.ts';
+import { errorIn } from '../net/http/error-body.ts';
+import { HEADERS, PATHS } from '../net/http/paths.ts';
 import { logIndex } from '../raft/model/brands.ts';
 import type { LogPage } from '../raft/service.ts';
 import { openStream, type StreamResponse } from './line-stream.ts';

@@ -1,8 +1,8 @@
-import { Agents, ExpectedCluster } from '../http/agents.ts';
-import { errorIn } from '../http/error-body.ts';
-import { PATHS } from '../http/paths.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { WATCH_SILENCE_MS } from '../lib/limits.ts';
+import { Agents, ExpectedCluster } from '../net/http/agents.ts';
+import { errorIn } from '../net/http/error-body.ts';
+import { PATHS } from '../net/http/paths.ts';
 import type { ClusterAccess } from './ask-statuses.ts';
 import { Deadline } from './deadline.ts';
 import { openStream } from './line-stream.ts';

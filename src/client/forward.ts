@@ -8,10 +8,6 @@ import {
 } from '../api/command-headers.ts';
 import { commandLines, completeLines, isLine, seriesResultIn } from '../api/command-lines.ts';
 import { indexResultIn, membershipJson, transferResultIn } from '../api/membership.ts';
-import { errorIn } from '../http/error-body.ts';
-import { type Exchange, type ExchangeRequest, exchange } from '../http/exchange.ts';
-import { openPool } from '../http/open-pool.ts';
-import { HEADERS, PATHS } from '../http/paths.ts';
 import { present } from '../lib/assert.ts';
 import { utf8 } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
@@ -22,6 +18,11 @@ import {
   REQUEST_TIMEOUT_MS,
   RESPONSE_BYTES_MAX,
 } from '../lib/limits.ts';
+import { errorIn } from '../net/http/error-body.ts';
+import { type Exchange, type ExchangeRequest, exchange } from '../net/http/exchange.ts';
+import { openPool } from '../net/http/open-pool.ts';
+import { HEADERS, PATHS } from '../net/http/paths.ts';
+import type { Credentials } from '../net/tls/credentials.ts';
 import type { LogIndex, NodeId } from '../raft/model/brands.ts';
 import type { Forward } from '../raft/ports.ts';
 import type {
@@ -32,7 +33,6 @@ import type {
   SeriesResult,
   TransferResult,
 } from '../raft/service.ts';
-import type { Credentials } from '../tls/credentials.ts';
 
 export interface HttpForwardOptions {
   /** Base URL of a member, if known. */

@@ -1,10 +1,10 @@
 import { type ClientRequest, type IncomingMessage, request as openRequest } from 'node:http';
 import { isIP, type Socket } from 'node:net';
-import type { Agents, ExpectedCluster } from '../http/agents.ts';
-import type { Exchange, ExchangeRequest, FailureCause } from '../http/exchange.ts';
-import { tlsProblem } from '../http/tls-problem.ts';
 import { concatBytes } from '../lib/bytes.ts';
 import { RESPONSE_BYTES_MAX } from '../lib/limits.ts';
+import type { Agents, ExpectedCluster } from '../net/http/agents.ts';
+import type { Exchange, ExchangeRequest, FailureCause } from '../net/http/exchange.ts';
+import { tlsProblem } from '../net/http/tls-problem.ts';
 
 /**
  * Sends one request with `node:http`, and resolves when it is answered or has failed. The command line uses this

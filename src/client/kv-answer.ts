@@ -1,5 +1,5 @@
-import { field, jsonIn } from '../http/json.ts';
 import { RaftError } from '../lib/errors.ts';
+import { field, jsonIn } from '../net/http/json.ts';
 
 /** A response of the key-value store. Throws `machine-error` for a refusal, and for the response of another machine. */
 export function answerIn(response: Uint8Array): unknown {

@@ -1,5 +1,5 @@
-import { field } from '../http/json.ts';
 import { LIST_ITEMS_MAX } from '../lib/limits.ts';
+import { field } from '../net/http/json.ts';
 import type { Consistency } from '../raft/service.ts';
 import type { RaftClient } from './client-types.ts';
 import { answerIn, otherMachine } from './kv-answer.ts';

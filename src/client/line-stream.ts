@@ -1,9 +1,9 @@
 import { type IncomingMessage, request as openRequest } from 'node:http';
 import { TextDecoder } from 'node:util';
-import type { Agents } from '../http/agents.ts';
-import { tlsProblem } from '../http/tls-problem.ts';
 import { concatBytes } from '../lib/bytes.ts';
 import { RESPONSE_BYTES_MAX } from '../lib/limits.ts';
+import type { Agents } from '../net/http/agents.ts';
+import { tlsProblem } from '../net/http/tls-problem.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
 import { notTrusted } from './response-outcome.ts';
 

@@ -1,11 +1,11 @@
-import { Agents } from '../http/agents.ts';
-import { errorIn } from '../http/error-body.ts';
-import { HEADERS, PATHS } from '../http/paths.ts';
 import { textOf } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
 import { PEER_RESPONSE_BYTES_MAX, PEER_TIMEOUT_MS } from '../lib/limits.ts';
+import { Agents } from '../net/http/agents.ts';
+import { errorIn } from '../net/http/error-body.ts';
+import { HEADERS, PATHS } from '../net/http/paths.ts';
+import type { Credentials } from '../net/tls/credentials.ts';
 import { type NodeId, parseNodeId } from '../raft/model/brands.ts';
-import type { Credentials } from '../tls/credentials.ts';
 import { httpCall } from './http-call.ts';
 import { notTrusted } from './response-outcome.ts';
 

@@ -1,10 +1,10 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { commandResultIn, outcomeAfter, outcomeUnknown } from '../api/command-headers.ts';
 import { seriesResultIn } from '../api/command-lines.ts';
-import { errorIn } from '../http/error-body.ts';
-import type { Exchange } from '../http/exchange.ts';
-import { classifyTlsError } from '../http/tls-problem.ts';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
+import { errorIn } from '../net/http/error-body.ts';
+import type { Exchange } from '../net/http/exchange.ts';
+import { classifyTlsError } from '../net/http/tls-problem.ts';
 import type { CommandResult, SeriesResult } from '../raft/service.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
 

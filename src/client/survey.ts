@@ -1,11 +1,11 @@
 import { newestConfiguration, newestLeader } from '../api/leadership.ts';
 import type { NodeStatus } from '../api/schema.ts';
-import type { Agents } from '../http/agents.ts';
-import { errorIn } from '../http/error-body.ts';
-import { field, jsonIn } from '../http/json.ts';
-import { PATHS } from '../http/paths.ts';
 import { RaftError } from '../lib/errors.ts';
 import { RESPONSE_BYTES_MAX } from '../lib/limits.ts';
+import type { Agents } from '../net/http/agents.ts';
+import { errorIn } from '../net/http/error-body.ts';
+import { field, jsonIn } from '../net/http/json.ts';
+import { PATHS } from '../net/http/paths.ts';
 import type { Turnout } from './deadline.ts';
 import { httpCall } from './http-call.ts';
 import { OtherClusterError } from './other-cluster-error.ts';

@@ -1,13 +1,13 @@
 import type { WatchEvent, WatchLine } from '../api/schema.ts';
-import type { Agents } from '../http/agents.ts';
-import { errorIn } from '../http/error-body.ts';
-import { field, jsonIn } from '../http/json.ts';
-import { PATHS } from '../http/paths.ts';
 import { present } from '../lib/assert.ts';
 import { utf8 } from '../lib/bytes.ts';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { WATCH_HEARTBEAT_MS, WATCH_SILENCE_MS, WATCH_STALE_MS } from '../lib/limits.ts';
 import { sleep } from '../lib/sys/sleep.ts';
+import type { Agents } from '../net/http/agents.ts';
+import { errorIn } from '../net/http/error-body.ts';
+import { field, jsonIn } from '../net/http/json.ts';
+import { PATHS } from '../net/http/paths.ts';
 import { giveUpError } from './deadline.ts';
 import { openStream, type StreamResponse } from './line-stream.ts';
 import { OtherClusterError } from './other-cluster-error.ts';

@@ -1,6 +1,6 @@
 import type { Logger } from '../lib/logger.ts';
+import type { Validity } from '../net/tls/validity.ts';
 import type { Server } from '../raft/server.ts';
-import type { Validity } from '../tls/validity.ts';
 
 const CHECK_INTERVAL_MS = 5_000;
 /** Early enough that another node leads when the certificate expires. */

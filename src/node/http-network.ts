@@ -3,14 +3,15 @@ import type { PeerAnswer } from '../api/peer-answer.ts';
 import { HttpForward } from '../client/forward.ts';
 import { askIdentity } from '../client/node-identity.ts';
 import { NodeProbe } from '../client/node-probe.ts';
-import { HttpServer } from '../http/http-server.ts';
-import { HEADERS } from '../http/paths.ts';
-import { RateLimitedLog } from '../http/rate-limited-log.ts';
-import { isTooOpen, type TlsOptions } from '../http/tls-connections.ts';
-import { isAboutCertificate } from '../http/tls-problem.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { MEMBERS_MAX } from '../lib/limits.ts';
 import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';
+import { HttpServer } from '../net/http/http-server.ts';
+import { HEADERS } from '../net/http/paths.ts';
+import { RateLimitedLog } from '../net/http/rate-limited-log.ts';
+import { isTooOpen, type TlsOptions } from '../net/http/tls-connections.ts';
+import { isAboutCertificate } from '../net/http/tls-problem.ts';
+import type { Credentials } from '../net/tls/credentials.ts';
 import { systemClock } from '../raft/clock.ts';
 import { type NodeId, parseNodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
@@ -22,7 +23,6 @@ import { HttpWire, idRoute, peerRoutes, type Receive } from '../raft/transport/h
 import { PeerTransport, type PeerTransportOptions } from '../raft/transport/peer-transport.ts';
 import { socketDial, socketStream } from '../raft/transport/socket-stream.ts';
 import { StreamWire, serveStream } from '../raft/transport/stream-wire.ts';
-import type { Credentials } from '../tls/credentials.ts';
 import { withDescription } from './routes/openapi/document.ts';
 import { liveRoute, userRoutes } from './routes/routes.ts';
 

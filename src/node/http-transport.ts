@@ -1,11 +1,11 @@
 import { askIdentity } from '../client/node-identity.ts';
-import type { TlsOptions } from '../http/tls-connections.ts';
 import type { Logger } from '../lib/logger.ts';
 import { baseUrl, schemeWith } from '../lib/node-url.ts';
+import type { TlsOptions } from '../net/http/tls-connections.ts';
+import type { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { Server } from '../raft/server.ts';
-import type { Credentials } from '../tls/credentials.ts';
 import { HttpNetwork } from './http-network.ts';
 import { VERSION } from './version.ts';
 

@@ -7,9 +7,9 @@ import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import type { Logger } from '../lib/logger.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import { shellWord, writtenTlsFlag } from '../lib/text/shell-word.ts';
+import type { Credentials } from '../net/tls/credentials.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { MembershipRequest, MembershipResult } from '../raft/service.ts';
-import type { Credentials } from '../tls/credentials.ts';
 
 /** How long to wait between two attempts, in milliseconds. */
 const RETRY_MS = 500;

@@ -1,8 +1,8 @@
-import type { TlsOptions } from '../http/tls-connections.ts';
 import { RaftError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
+import type { TlsOptions } from '../net/http/tls-connections.ts';
+import { Credentials, type Identity } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
-import { Credentials, type Identity } from '../tls/credentials.ts';
 
 export interface NodeTls {
   /** PEM files with the private key and certificate of the node, and the certificate authorities to trust. */

@@ -1,6 +1,7 @@
 import { present } from '../lib/assert.ts';
 import type { RaftError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
+import type { Credentials } from '../net/tls/credentials.ts';
 import { systemClock } from '../raft/clock.ts';
 import { createMachine } from '../raft/create-machine.ts';
 import type { NodeId } from '../raft/model/brands.ts';
@@ -11,7 +12,6 @@ import type { Server } from '../raft/server.ts';
 import type { Disk } from '../raft/storage/disk.ts';
 import { acquireLock, type HeldLock } from '../raft/storage/lock.ts';
 import { FaultyLinks } from '../raft/transport/faulty-links.ts';
-import type { Credentials } from '../tls/credentials.ts';
 import { createDisk, identityIn, openDataDirectory } from './data-directory.ts';
 import { followLinkFaults } from './follow-link-faults.ts';
 import { handOverBeforeExpiry } from './hand-over-before-expiry.ts';

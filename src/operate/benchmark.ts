@@ -2,10 +2,10 @@ import { STATUS_CODES } from 'node:http';
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { NodeProbe } from '../client/node-probe.ts';
-import { PATHS } from '../http/paths.ts';
 import { asRaftError, httpStatusOf, RaftError } from '../lib/errors.ts';
+import { PATHS } from '../net/http/paths.ts';
+import type { Credentials } from '../net/tls/credentials.ts';
 import { quorumSize } from '../raft/model/configuration.ts';
-import type { Credentials } from '../tls/credentials.ts';
 import { LoadConnection } from './load-connection.ts';
 
 export interface BenchmarkOptions {

@@ -1,9 +1,9 @@
 import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
-import { errorIn } from '../http/error-body.ts';
 import type { RaftError } from '../lib/errors.ts';
 import { REQUEST_TIMEOUT_MS } from '../lib/limits.ts';
-import type { Credentials } from '../tls/credentials.ts';
+import { errorIn } from '../net/http/error-body.ts';
+import type { Credentials } from '../net/tls/credentials.ts';
 
 /**
  * One HTTP connection for a benchmark, with one request at a time. It speaks HTTP over a bare socket, because an HTTP

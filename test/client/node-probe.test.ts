@@ -4,8 +4,8 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { NodeProbe } from '../../src/client/node-probe.ts';
-import { Authority } from '../../src/tls/authority.ts';
-import { Credentials } from '../../src/tls/credentials.ts';
+import { Authority } from '../../src/net/tls/authority.ts';
+import { Credentials } from '../../src/net/tls/credentials.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 it('a node that takes connections and does not answer is silent, with TLS as well as without', async () => {

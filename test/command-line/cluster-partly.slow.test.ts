@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { Authority } from '../../src/tls/authority.ts';
+import { Authority } from '../../src/net/tls/authority.ts';
 import { TestCluster } from './cluster-runner.ts';
 
 it('a cluster starts without the node whose certificate has expired, and says what helps', async () => {

@@ -1,14 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { STREAM_ROUTE } from '../../src/http/http-server.ts';
 import { exitCodeOf, httpStatusOf, isRaftErrorCode, type RaftErrorCode } from '../../src/lib/errors.ts';
 import * as limits from '../../src/lib/limits.ts';
+import { STREAM_ROUTE } from '../../src/net/http/http-server.ts';
+import { ROLES } from '../../src/net/tls/roles.ts';
 import { withDescription } from '../../src/node/routes/openapi/document.ts';
 import { userRoutes } from '../../src/node/routes/routes.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { peerRoutes } from '../../src/raft/transport/http-wire.ts';
-import { ROLES } from '../../src/tls/roles.ts';
 import { MAY_IMPORT, ROOMS, type Room } from '../support/rooms.ts';
 import { fakeService } from '../transport/nodes.ts';
 import { codeIn, ROOT, readDocument, tableIn, tableUnder } from './markdown.ts';

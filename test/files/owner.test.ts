@@ -2,9 +2,9 @@ import { chown, mkdir, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { writeWhole } from '../../src/lib/sys/whole-file.ts';
+import { Authority } from '../../src/net/tls/authority.ts';
 import { createCluster } from '../../src/operate/local/cluster-file.ts';
 import { NodeDisk } from '../../src/raft/storage/node-disk.ts';
-import { Authority } from '../../src/tls/authority.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const SERVICE = { uid: 12_345, gid: 23_456 };

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { connectionsMax } from '../../src/http/connections.ts';
-import { HttpServer } from '../../src/http/http-server.ts';
-import { type Route, TEXT } from '../../src/http/route.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { CONNECTIONS_MAX, DESCRIPTORS_RESERVED } from '../../src/lib/limits.ts';
+import { connectionsMax } from '../../src/net/http/connections.ts';
+import { HttpServer } from '../../src/net/http/http-server.ts';
+import { type Route, TEXT } from '../../src/net/http/route.ts';
 import { latch } from '../support/latch.ts';
 import { BODY_BYTES_MAX, bodyLength, postServers } from '../support/post-servers.ts';
 

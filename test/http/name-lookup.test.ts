@@ -1,6 +1,6 @@
 import type { LookupAddress } from 'node:dns';
 import { expect, it } from 'vitest';
-import { nameLookup } from '../../src/http/name-lookup.ts';
+import { nameLookup } from '../../src/net/http/name-lookup.ts';
 
 type Answer = (error: NodeJS.ErrnoException | null, found: LookupAddress[]) => void;
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { TEXT } from '../../src/http/route.ts';
 import { textOf } from '../../src/lib/bytes.ts';
+import { TEXT } from '../../src/net/http/route.ts';
 import { eventually } from '../support/eventually.ts';
 import { latch } from '../support/latch.ts';
 import { bodyLength, postServers } from '../support/post-servers.ts';

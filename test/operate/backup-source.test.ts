@@ -3,9 +3,9 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { viewOf } from '../../src/client/admin/cluster-view.ts';
-import { HEADERS } from '../../src/http/paths.ts';
 import { utf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
+import { HEADERS } from '../../src/net/http/paths.ts';
 import { BackupSource } from '../../src/operate/backup/source.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 

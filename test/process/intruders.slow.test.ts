@@ -1,12 +1,12 @@
 import { randomInt } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
 import { expect, it, onTestFailed } from 'vitest';
-import { PATHS } from '../../src/http/paths.ts';
 import { locateLog } from '../../src/inspect/locate.ts';
 import { dumpLog } from '../../src/inspect/rows.ts';
+import { PATHS } from '../../src/net/http/paths.ts';
+import { Authority } from '../../src/net/tls/authority.ts';
+import { Credentials } from '../../src/net/tls/credentials.ts';
 import { encodeHello } from '../../src/raft/transport/hello-header.ts';
-import { Authority } from '../../src/tls/authority.ts';
-import { Credentials } from '../../src/tls/credentials.ts';
 import { exchangeRaw, type RawOutcome } from '../support/fuzz-connection.ts';
 import { Dice } from '../support/fuzz-dice.ts';
 import { HTTP_MAKERS } from '../support/fuzz-http.ts';

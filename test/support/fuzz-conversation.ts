@@ -1,5 +1,5 @@
 import { connect } from 'node:net';
-import { PATHS } from '../../src/http/paths.ts';
+import { PATHS } from '../../src/net/http/paths.ts';
 import { type RawOutcome, ResponseParser } from './fuzz-connection.ts';
 import type { Dice } from './fuzz-dice.ts';
 import { HTTP_MAKERS } from './fuzz-http.ts';

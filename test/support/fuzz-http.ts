@@ -1,4 +1,4 @@
-import { PATHS } from '../../src/http/paths.ts';
+import { PATHS } from '../../src/net/http/paths.ts';
 import type { Dice } from './fuzz-dice.ts';
 import { type FuzzRequest, fuzzRequest, httpBytes, type Maker } from './fuzz-request.ts';
 

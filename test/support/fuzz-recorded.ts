@@ -1,4 +1,4 @@
-import { PATHS } from '../../src/http/paths.ts';
+import { PATHS } from '../../src/net/http/paths.ts';
 import { readExchanges } from '../transport/exchanges.ts';
 import { fuzzRequest, type Maker } from './fuzz-request.ts';
 

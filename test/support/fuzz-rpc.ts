@@ -1,5 +1,5 @@
-import { PATHS } from '../../src/http/paths.ts';
 import { FRAME_COMMAND_BYTES_MAX, TERM_JUMP_MAX } from '../../src/lib/limits.ts';
+import { PATHS } from '../../src/net/http/paths.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { ENTRY_MARK } from '../../src/raft/model/entry.ts';
 import type { Hello } from '../../src/raft/ports.ts';

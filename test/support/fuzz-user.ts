@@ -1,5 +1,5 @@
-import { PATHS } from '../../src/http/paths.ts';
 import { COMMAND_BYTES_MAX, KEY_BYTES_MAX, SMALL_BODY_BYTES_MAX } from '../../src/lib/limits.ts';
+import { PATHS } from '../../src/net/http/paths.ts';
 import { ENTRY_MARK } from '../../src/raft/model/entry.ts';
 import type { Dice } from './fuzz-dice.ts';
 import { type Expectation, fuzzRequest, type Maker } from './fuzz-request.ts';

@@ -1,12 +1,12 @@
 import { afterEach } from 'vitest';
-import { HttpServer, type HttpServerOptions } from '../../src/http/http-server.ts';
+import { HttpServer, type HttpServerOptions } from '../../src/net/http/http-server.ts';
 import {
   type FrequentRoute,
   jsonResponse,
   type Route,
   type RouteRequest,
   type RouteResponse,
-} from '../../src/http/route.ts';
+} from '../../src/net/http/route.ts';
 import { RawClient } from './raw-client.ts';
 
 export const BODY_BYTES_MAX = 1_000;

@@ -9,10 +9,10 @@ import type { RaftClient } from '../../src/client/client-types.ts';
 import { locateLog } from '../../src/inspect/locate.ts';
 import { type DumpRow, dumpLog } from '../../src/inspect/rows.ts';
 import { present } from '../../src/lib/assert.ts';
+import type { Authority } from '../../src/net/tls/authority.ts';
+import { Credentials } from '../../src/net/tls/credentials.ts';
+import type { Caller } from '../../src/net/tls/roles.ts';
 import { freePorts } from '../../src/operate/local/free-ports.ts';
-import type { Authority } from '../../src/tls/authority.ts';
-import { Credentials } from '../../src/tls/credentials.ts';
-import type { Caller } from '../../src/tls/roles.ts';
 import { eventually } from './eventually.ts';
 import { temporaryDirectory } from './temporary-directory.ts';
 

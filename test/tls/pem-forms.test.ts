@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { asRaftError, type RaftError } from '../../src/lib/errors.ts';
-import { Authority } from '../../src/tls/authority.ts';
-import { Credentials } from '../../src/tls/credentials.ts';
+import { Authority } from '../../src/net/tls/authority.ts';
+import { Credentials } from '../../src/net/tls/credentials.ts';
 
 const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
 const SECRET = { cipher: 'aes-256-cbc', passphrase: 'secret' } as const;

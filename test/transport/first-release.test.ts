@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { RouteRequest } from '../../src/http/route.ts';
+import type { RouteRequest } from '../../src/net/http/route.ts';
 import { refuseFirstRelease } from '../../src/raft/transport/first-release.ts';
 import { identity } from './nodes.ts';
 

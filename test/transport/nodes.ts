@@ -1,5 +1,5 @@
 import { afterEach } from 'vitest';
-import { HttpServer } from '../../src/http/http-server.ts';
+import { HttpServer } from '../../src/net/http/http-server.ts';
 import { userRoutes } from '../../src/node/routes/routes.ts';
 import type { Request, Response } from '../../src/raft/core/messages.ts';
 import { INDEX_ZERO, nodeId, TERM_ZERO } from '../../src/raft/model/brands.ts';

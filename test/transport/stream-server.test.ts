@@ -1,8 +1,8 @@
 import { connect, type Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { STREAM_TARGET } from '../../src/http/paths.ts';
 import { EMPTY_BYTES, utf8 } from '../../src/lib/bytes.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../src/lib/limits.ts';
+import { STREAM_TARGET } from '../../src/net/http/paths.ts';
 import { encodeHello } from '../../src/raft/transport/hello-header.ts';
 import { encodeStreamFrame } from '../../src/raft/transport/stream-frames.ts';
 import { helloOf } from './hellos.ts';

@@ -9,9 +9,9 @@ import {
   type WithProgress,
 } from '../../client/admin/change-members.ts';
 import { type ClusterView, nameIn } from '../../client/admin/cluster-view.ts';
-import { field } from '../../http/json.ts';
 import { CHANGE_TIMEOUT_MS, INDEX_MAX } from '../../lib/limits.ts';
 import { counted } from '../../lib/text/counted.ts';
+import { field } from '../../net/http/json.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
 import { BaseCommand } from '../base-command.ts';
 import { findCluster } from '../find-cluster.ts';

@@ -2,10 +2,10 @@ import type { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
+import { certificatesIn, hostsOf, isRoot, type PemFile, readPem } from '../../net/tls/pem.ts';
+import { mistakeIn } from '../../net/tls/pem-mistake.ts';
+import { callerIn, type Role } from '../../net/tls/roles.ts';
 import { DEFAULT_CLUSTER_DIR, TLS_DIR } from '../../operate/local/names.ts';
-import { certificatesIn, hostsOf, isRoot, type PemFile, readPem } from '../../tls/pem.ts';
-import { mistakeIn } from '../../tls/pem-mistake.ts';
-import { callerIn, type Role } from '../../tls/roles.ts';
 import { renderTable } from '../table.ts';
 
 /** The directory of the certificate authority if none is given. */

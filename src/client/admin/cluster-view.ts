@@ -5,7 +5,7 @@ import type { NodeStatus } from '../../api/schema.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { findNode, type KnownNode } from '../../lib/find-node.ts';
 import { counted } from '../../lib/text/counted.ts';
-import type { Credentials } from '../../tls/credentials.ts';
+import type { Credentials } from '../../net/tls/credentials.ts';
 import { askServers } from '../ask-statuses.ts';
 import type { ClientOptions } from '../client-types.ts';
 import { assertOneCluster, refusalAmong, type ServerReport } from '../survey.ts';

@@ -1,10 +1,10 @@
 import { setMaxListeners } from 'node:events';
-import { field, jsonIn } from '../../http/json.ts';
 import { assert } from '../../lib/assert.ts';
 import { utf8 } from '../../lib/bytes.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 import { isUnknownOperationMessage } from '../../lib/text/legacy-messages.ts';
+import { field, jsonIn } from '../../net/http/json.ts';
 import type { LockState } from '../../raft/model/lock.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
 import type { Clock } from '../../raft/ports.ts';

@@ -9,8 +9,8 @@ import { onceFlag } from '../../cli/old-flags.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
 import { usage } from '../../cli/values.ts';
-import { field } from '../../http/json.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { field } from '../../net/http/json.ts';
 
 export class KvCas extends BaseCommand {
   static override summary = 'Set a key if it has the expected value (compare and set).';

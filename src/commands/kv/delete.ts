@@ -5,7 +5,7 @@ import { keyArgument, sendKv } from '../../cli/kv.ts';
 import { onceFlag } from '../../cli/old-flags.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
-import { field } from '../../http/json.ts';
+import { field } from '../../net/http/json.ts';
 
 export class KvDelete extends BaseCommand {
   static override summary = 'Delete a key.';

@@ -5,8 +5,8 @@ import { serverFlags, timeoutFlags } from '../../cli/flags.ts';
 import { askKv, keyArgument, numberField, textField } from '../../cli/kv.ts';
 import { prose } from '../../cli/prose.ts';
 import { linesFor } from '../../cli/terminal.ts';
-import { field } from '../../http/json.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { field } from '../../net/http/json.ts';
 
 export class KvGet extends BaseCommand {
   static override summary = 'Print the value of a key.';

@@ -4,7 +4,7 @@ import { DEFAULT_TLS_DIR } from '../../cli/node/certificates.ts';
 import { prose } from '../../cli/prose.ts';
 import { parseDirectory } from '../../cli/values.ts';
 import { shellWord } from '../../lib/text/shell-word.ts';
-import { Authority } from '../../tls/authority.ts';
+import { Authority } from '../../net/tls/authority.ts';
 
 export class TlsInit extends BaseCommand {
   static override summary = 'Create a certificate authority for a cluster.';

@@ -12,9 +12,9 @@ import {
 import { prose } from '../../cli/prose.ts';
 import { parseHosts, parseId, usage } from '../../cli/values.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { Authority } from '../../net/tls/authority.ts';
+import { type Caller, CLIENT_ROLES } from '../../net/tls/roles.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
-import { Authority } from '../../tls/authority.ts';
-import { type Caller, CLIENT_ROLES } from '../../tls/roles.ts';
 
 /** The name is also that of a file. */
 const NAME = /^[A-Za-z0-9][\w.@-]{0,63}$/;

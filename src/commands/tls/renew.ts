@@ -9,7 +9,7 @@ import {
 } from '../../cli/node/certificates.ts';
 import { prose } from '../../cli/prose.ts';
 import { parseDirectory } from '../../cli/values.ts';
-import { Authority } from '../../tls/authority.ts';
+import { Authority } from '../../net/tls/authority.ts';
 
 export class TlsRenew extends BaseCommand {
   static override summary = 'Renew all certificates of an authority.';

@@ -4,7 +4,7 @@ import { certificateRows, certificateTable } from '../../cli/node/certificates.t
 import { prose } from '../../cli/prose.ts';
 import { readStandardInput } from '../../cli/standard-input.ts';
 import { STREAM } from '../../cli/values.ts';
-import { pemOf, readPem } from '../../tls/pem.ts';
+import { pemOf, readPem } from '../../net/tls/pem.ts';
 
 export class TlsShow extends BaseCommand {
   static override summary = 'Show the name, role and expiry date of certificates.';

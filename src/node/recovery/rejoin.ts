@@ -6,9 +6,6 @@ import { changeMembers, type WithProgress } from '../../client/admin/change-memb
 import { type ClusterEndpoints, requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
 import { httpCall } from '../../client/http-call.ts';
 import { NodeProbe } from '../../client/node-probe.ts';
-import { Agents } from '../../http/agents.ts';
-import { errorIn } from '../../http/error-body.ts';
-import { HEADERS, PATHS } from '../../http/paths.ts';
 import { RaftError } from '../../lib/errors.ts';
 import {
   CHANGE_TIMEOUT_MS,
@@ -18,6 +15,10 @@ import {
 } from '../../lib/limits.ts';
 import { counted } from '../../lib/text/counted.ts';
 import { IDENTITY_FORMAT_VERSION } from '../../logfmt/identity.ts';
+import { Agents } from '../../net/http/agents.ts';
+import { errorIn } from '../../net/http/error-body.ts';
+import { HEADERS, PATHS } from '../../net/http/paths.ts';
+import type { Credentials } from '../../net/tls/credentials.ts';
 import { INDEX_ZERO, nodeId, TERM_ZERO } from '../../raft/model/brands.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
@@ -25,7 +26,6 @@ import type { Hello } from '../../raft/ports.ts';
 import type { HeldLock } from '../../raft/storage/lock.ts';
 import type { Problem } from '../../raft/transport/admission.ts';
 import { encodeHello } from '../../raft/transport/hello-header.ts';
-import type { Credentials } from '../../tls/credentials.ts';
 import type { JoinOptions } from '../join-cluster.ts';
 import type { Startup } from '../startup.ts';
 import { setDataAside } from './set-aside.ts';

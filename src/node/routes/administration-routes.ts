@@ -1,9 +1,15 @@
 import { membershipIn, setConfigurationIn, transferTargetIn } from '../../api/membership.ts';
 import { reservationIn } from '../../api/reservation.ts';
-import { PATHS } from '../../http/paths.ts';
-import { jsonResponse, type Route, type RouteRequest, type RouteResponse, TEXT } from '../../http/route.ts';
 import { asRaftError, httpStatusOf } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+import { PATHS } from '../../net/http/paths.ts';
+import {
+  jsonResponse,
+  type Route,
+  type RouteRequest,
+  type RouteResponse,
+  TEXT,
+} from '../../net/http/route.ts';
 import type { RaftService, RequestOptions } from '../../raft/service.ts';
 
 /** The routes that change the members or the leader. `optionsOf` throws for requests that must be refused. */

@@ -1,10 +1,10 @@
 import { errorToSend, sessionPlaceIn } from '../../api/command-headers.ts';
 import { errorLine, resultLine } from '../../api/command-lines.ts';
-import { PATHS } from '../../http/paths.ts';
-import { NDJSON, type StreamRequest, type StreamRoute } from '../../http/route.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
 import { linesIn } from '../../lib/text/lines.ts';
+import { PATHS } from '../../net/http/paths.ts';
+import { NDJSON, type StreamRequest, type StreamRoute } from '../../net/http/route.ts';
 import type { SessionPlace } from '../../raft/model/session-command.ts';
 import type { ClientCommand, RaftService, RequestOptions } from '../../raft/service.ts';
 

@@ -1,5 +1,8 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { PATHS } from '../../http/paths.ts';
+import { strictTextOf } from '../../lib/bytes.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { COMMAND_BYTES_MAX, LIST_ITEMS_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+import { PATHS } from '../../net/http/paths.ts';
 import {
   errorResponse,
   jsonResponse,
@@ -7,10 +10,7 @@ import {
   type RouteRequest,
   type RouteResponse,
   TEXT,
-} from '../../http/route.ts';
-import { strictTextOf } from '../../lib/bytes.ts';
-import { RaftError } from '../../lib/errors.ts';
-import { COMMAND_BYTES_MAX, LIST_ITEMS_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+} from '../../net/http/route.ts';
 import type { KvAnswer, KvRequest } from '../../raft/kv/protocol.ts';
 
 /** The key-value store behind the service, for requests with their options. The answers are those of the store. */

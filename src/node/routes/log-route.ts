@@ -1,8 +1,8 @@
-import { HEADERS, PATHS } from '../../http/paths.ts';
-import type { Route, RouteRequest } from '../../http/route.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { encodeFrames } from '../../logfmt/frame.ts';
+import { HEADERS, PATHS } from '../../net/http/paths.ts';
+import type { Route, RouteRequest } from '../../net/http/route.ts';
 import { logIndex } from '../../raft/model/brands.ts';
 import type { RaftService } from '../../raft/service.ts';
 

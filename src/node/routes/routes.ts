@@ -1,8 +1,11 @@
 import { callerInHeader, errorToSend, sessionPlaceIn } from '../../api/command-headers.ts';
 import type { PeerAnswer } from '../../api/peer-answer.ts';
 import type { NodeReport, NodeStatus } from '../../api/schema.ts';
-import { field, jsonIn } from '../../http/json.ts';
-import { HEADERS, PATHS } from '../../http/paths.ts';
+import { utf8 } from '../../lib/bytes.ts';
+import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { COMMAND_BYTES_MAX, READY_TIMEOUT_MS, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+import { field, jsonIn } from '../../net/http/json.ts';
+import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import {
   type AnyRoute,
   errorResponse,
@@ -11,13 +14,10 @@ import {
   type RouteRequest,
   type RouteResponse,
   TEXT,
-} from '../../http/route.ts';
-import { utf8 } from '../../lib/bytes.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
-import { COMMAND_BYTES_MAX, READY_TIMEOUT_MS, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+} from '../../net/http/route.ts';
+import { includesRole, type Role } from '../../net/tls/roles.ts';
+import type { Validity } from '../../net/tls/validity.ts';
 import type { CommandResult, Consistency, RaftService, RequestOptions } from '../../raft/service.ts';
-import { includesRole, type Role } from '../../tls/roles.ts';
-import type { Validity } from '../../tls/validity.ts';
 import { administrationRoutes } from './administration-routes.ts';
 import { commandsRoute } from './commands-route.ts';
 import { type ItemStore, itemRoutes } from './item-routes.ts';

@@ -1,7 +1,7 @@
-import { PATHS } from '../../http/paths.ts';
-import { jsonResponse, type Route, type RouteRequest } from '../../http/route.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { encodeSnapshot } from '../../logfmt/snapshot.ts';
+import { PATHS } from '../../net/http/paths.ts';
+import { jsonResponse, type Route, type RouteRequest } from '../../net/http/route.ts';
 import type { RaftService, RequestOptions } from '../../raft/service.ts';
 
 /**

@@ -1,9 +1,9 @@
 import type { WatchLine } from '../../api/schema.ts';
-import { PATHS } from '../../http/paths.ts';
-import { errorBody, NDJSON, type Route, type RouteRequest, type RouteStream } from '../../http/route.ts';
 import { utf8 } from '../../lib/bytes.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { INDEX_MAX, KEY_BYTES_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+import { PATHS } from '../../net/http/paths.ts';
+import { errorBody, NDJSON, type Route, type RouteRequest, type RouteStream } from '../../net/http/route.ts';
 import { type LogIndex, logIndex } from '../../raft/model/brands.ts';
 import type { RaftService, Watch, WatchNews } from '../../raft/service.ts';
 import type { ChangeSelector } from '../../raft/state-machine.ts';

@@ -3,7 +3,6 @@ import { readFile, rename } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { constants, gunzip, gzip } from 'node:zlib';
-import { field, jsonIn } from '../../http/json.ts';
 import { inspectSnapshot, loadSnapshot } from '../../inspect/snapshot-file.ts';
 import { present } from '../../lib/assert.ts';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
@@ -12,6 +11,7 @@ import { systemCodeOf, unreadable, unwritable } from '../../lib/fs-errors.ts';
 import { otherVersion } from '../../lib/other-version.ts';
 import { type WholeFileOptions, writeWhole } from '../../lib/sys/whole-file.ts';
 import { decodeEntries, encodeFrames } from '../../logfmt/frame.ts';
+import { field, jsonIn } from '../../net/http/json.ts';
 import { decodePayload, type Entry, timeOf } from '../../raft/model/entry.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import {

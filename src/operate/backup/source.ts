@@ -3,12 +3,12 @@ import { type ClusterView, viewCluster } from '../../client/admin/cluster-view.t
 import { isOutage, RETRY_MS } from '../../client/coordination/store.ts';
 import { type FetchedLog, fetchLog } from '../../client/fetch-log.ts';
 import { fetchSnapshot } from '../../client/fetch-snapshot.ts';
-import { Agents, ExpectedCluster } from '../../http/agents.ts';
 import { present } from '../../lib/assert.ts';
 import { equalBytes } from '../../lib/bytes.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { encodeFrames } from '../../logfmt/frame.ts';
+import { Agents, ExpectedCluster } from '../../net/http/agents.ts';
 import type { Entry } from '../../raft/model/entry.ts';
 import type { FoundCluster } from '../found-cluster.ts';
 import { findTail } from './end.ts';

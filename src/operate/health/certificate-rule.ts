@@ -1,6 +1,6 @@
 import { counted } from '../../lib/text/counted.ts';
 import { DAY_MS } from '../../lib/time.ts';
-import { expiresSoon } from '../../tls/validity.ts';
+import { expiresSoon } from '../../net/tls/validity.ts';
 import { type Finding, names } from './finding.ts';
 import { isRunning, type Observation } from './observation.ts';
 

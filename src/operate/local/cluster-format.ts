@@ -3,8 +3,8 @@ import { RaftError } from '../../lib/errors.ts';
 import { isObject } from '../../lib/json.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { savedTextOf } from '../../lib/text/saved-text.ts';
+import type { Credentials } from '../../net/tls/credentials.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
-import type { Credentials } from '../../tls/credentials.ts';
 import { CLUSTER_FILE } from './names.ts';
 
 const FORMAT_VERSION = 1;

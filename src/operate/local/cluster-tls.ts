@@ -22,7 +22,7 @@ export function certificateOf({ dir }: Pick<Cluster, 'dir'>, { id }: Pick<Cluste
 export async function withCredentials(cluster: Cluster): Promise<Cluster> {
   if (!cluster.nodes.some(isSecure)) return cluster;
   await createMissing(cluster);
-  const { Credentials } = await import('../../tls/credentials.ts');
+  const { Credentials } = await import('../../net/tls/credentials.ts');
   return { ...cluster, credentials: new Credentials([join(cluster.dir, TLS_DIR, `${ADMIN}.pem`)]) };
 }
 
@@ -34,7 +34,7 @@ async function createMissing(cluster: Cluster): Promise<void> {
   ];
   const missing = wanted.filter(({ file }) => !existsSync(join(directory, `${file}.pem`)));
   if (missing.length === 0) return;
-  const { Authority } = await import('../../tls/authority.ts');
+  const { Authority } = await import('../../net/tls/authority.ts');
   const authority = await Authority.openOrCreate(directory);
   for (const { file, name, role } of missing)
     await authority.issueFile(file, { name, role, hosts: [], days: CERTIFICATE_DAYS });

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
-import { listenError } from '../../http/listen-error.ts';
+import { listenError } from '../../net/http/listen-error.ts';
 
 const HOST = '127.0.0.1';
 

@@ -1,6 +1,6 @@
-import { field } from '../../http/json.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { SECOND_MS } from '../../lib/time.ts';
+import { field } from '../../net/http/json.ts';
 import { EVENTS_MAX } from '../health/cluster-events.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { changed, changeOf, type Json } from './change.ts';

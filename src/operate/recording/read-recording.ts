@@ -1,9 +1,9 @@
 import { createReadStream } from 'node:fs';
-import { jsonIn } from '../../http/json.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { unreadable } from '../../lib/fs-errors.ts';
 import { localZone } from '../../lib/sys/time-zone.ts';
 import { linesIn } from '../../lib/text/lines.ts';
+import { jsonIn } from '../../net/http/json.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { headerIn, OverviewDecoder, type RecordingHeader } from './format.ts';
 

@@ -1,6 +1,6 @@
-import { HEADERS } from '../../http/paths.ts';
-import { errorResponse, type RouteRequest, type RouteResponse } from '../../http/route.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { HEADERS } from '../../net/http/paths.ts';
+import { errorResponse, type RouteRequest, type RouteResponse } from '../../net/http/route.ts';
 import { type NodeId, parseNodeId } from '../model/brands.ts';
 import type { Self } from '../ports.ts';
 

@@ -1,8 +1,8 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { field } from '../../http/json.ts';
-import { HEADERS } from '../../http/paths.ts';
 import { INDEX_MAX, MEMBERS_MAX } from '../../lib/limits.ts';
 import { isPeerUrl } from '../../lib/peer-url.ts';
+import { field } from '../../net/http/json.ts';
+import { HEADERS } from '../../net/http/paths.ts';
 import { parseNodeId } from '../model/brands.ts';
 import type { Hello } from '../ports.ts';
 import { isDataLoss } from './admission.ts';

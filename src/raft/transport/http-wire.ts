@@ -1,9 +1,4 @@
 import type { Pool } from 'undici';
-import { errorIn } from '../../http/error-body.ts';
-import { type Exchange, exchange } from '../../http/exchange.ts';
-import { openPool } from '../../http/open-pool.ts';
-import { HEADERS, PATHS } from '../../http/paths.ts';
-import { errorResponse, type Route, type RouteRequest, type RouteResponse, TEXT } from '../../http/route.ts';
 import { RaftError } from '../../lib/errors.ts';
 import {
   MEMBERS_MAX,
@@ -13,6 +8,17 @@ import {
   PEER_TIMEOUT_MS,
   SMALL_BODY_BYTES_MAX,
 } from '../../lib/limits.ts';
+import { errorIn } from '../../net/http/error-body.ts';
+import { type Exchange, exchange } from '../../net/http/exchange.ts';
+import { openPool } from '../../net/http/open-pool.ts';
+import { HEADERS, PATHS } from '../../net/http/paths.ts';
+import {
+  errorResponse,
+  type Route,
+  type RouteRequest,
+  type RouteResponse,
+  TEXT,
+} from '../../net/http/route.ts';
 import type { Request } from '../core/messages.ts';
 import type { NodeId } from '../model/brands.ts';
 import type { PeerAddress } from '../model/configuration.ts';

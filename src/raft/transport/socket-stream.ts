@@ -1,12 +1,12 @@
 import { request } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { Agents } from '../../http/agents.ts';
-import { STREAM_TARGET } from '../../http/paths.ts';
-import { isTooOpen, type TlsOptions } from '../../http/tls-connections.ts';
-import { classifyTlsError, type TlsCause, tlsProblem } from '../../http/tls-problem.ts';
 import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
-import { callerIn } from '../../tls/roles.ts';
+import { Agents } from '../../net/http/agents.ts';
+import { STREAM_TARGET } from '../../net/http/paths.ts';
+import { isTooOpen, type TlsOptions } from '../../net/http/tls-connections.ts';
+import { classifyTlsError, type TlsCause, tlsProblem } from '../../net/http/tls-problem.ts';
+import { callerIn } from '../../net/tls/roles.ts';
 import type { Accept, Dial, Stream, StreamEvents } from './stream.ts';
 
 /** A peer whose machine has lost power does not close its connections. */

@@ -1,9 +1,9 @@
 import { HttpForward } from '../../client/forward.ts';
-import type { Exchange, ExchangeRequest } from '../../http/exchange.ts';
-import { type AnyRoute, errorResponse, type RouteResponse, type RouteStream } from '../../http/route.ts';
 import { present } from '../../lib/assert.ts';
 import { bytesOf, concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 import { asRaftError } from '../../lib/errors.ts';
+import type { Exchange, ExchangeRequest } from '../../net/http/exchange.ts';
+import { type AnyRoute, errorResponse, type RouteResponse, type RouteStream } from '../../net/http/route.ts';
 import { userRoutes } from '../../node/routes/routes.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import type { Clock, Forward } from '../../raft/ports.ts';

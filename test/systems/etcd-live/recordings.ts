@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Exchange } from '../../../src/http/exchange.ts';
 import { utf8 } from '../../../src/lib/bytes.ts';
+import type { Exchange } from '../../../src/net/http/exchange.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
 import { askMember } from '../../../src/systems/etcd/live/ask-member.ts';
 import { etcdctlCommand } from '../../../src/systems/etcd/live/etcdctl.ts';

@@ -1,7 +1,7 @@
-import { PATHS } from '../../../http/paths.ts';
-import type { AnyRoute } from '../../../http/route.ts';
 import { httpStatusOf, type RaftErrorCode } from '../../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../../lib/limits.ts';
+import { PATHS } from '../../../net/http/paths.ts';
+import type { AnyRoute } from '../../../net/http/route.ts';
 import { json, type Operation } from './operation.ts';
 import { OPERATIONS } from './operations.ts';
 import { string } from './schema.ts';

@@ -1,6 +1,6 @@
-import { HEADERS } from '../../../http/paths.ts';
-import { NDJSON } from '../../../http/route.ts';
 import type { RaftErrorCode } from '../../../lib/errors.ts';
+import { HEADERS } from '../../../net/http/paths.ts';
+import { NDJSON } from '../../../net/http/route.ts';
 import { bytes, choice, integer, type Schema, string } from './schema.ts';
 
 /** One request of the API. Its route has the rest, such as the role of the caller. */

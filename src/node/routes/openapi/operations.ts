@@ -1,5 +1,5 @@
-import { HEADERS } from '../../../http/paths.ts';
 import type { RaftErrorCode } from '../../../lib/errors.ts';
+import { HEADERS } from '../../../net/http/paths.ts';
 import {
   BYTES_CONTENT,
   CONSISTENCY,

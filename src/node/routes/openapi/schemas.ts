@@ -1,7 +1,7 @@
 import type { NoReport, PeerAnswer } from '../../../api/peer-answer.ts';
 import type { CommandLine, MemberStatus, NodeReport, NodeStatus, WatchLine } from '../../../api/schema.ts';
-import type { ErrorBody } from '../../../http/error-body.ts';
 import type { Denial } from '../../../lib/denial.ts';
+import type { ErrorBody } from '../../../net/http/error-body.ts';
 import type { LockState } from '../../../raft/model/lock.ts';
 import type {
   ReservationRequest,

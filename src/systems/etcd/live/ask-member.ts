@@ -1,9 +1,9 @@
 import { ONLY_HTTP2 } from '../../../client/http-call.ts';
 import { failureAt } from '../../../client/node-probe.ts';
-import type { Exchange } from '../../../http/exchange.ts';
-import { field, jsonIn } from '../../../http/json.ts';
 import { textOf } from '../../../lib/bytes.ts';
 import { withoutScheme } from '../../../lib/node-url.ts';
+import type { Exchange } from '../../../net/http/exchange.ts';
+import { field, jsonIn } from '../../../net/http/json.ts';
 import { clockReading } from '../../../operate/health/clock-reading.ts';
 import type { ProbeFailure } from '../../../operate/health/observation.ts';
 import { alarmsIn, memberListIn, statusIn } from './answers.ts';

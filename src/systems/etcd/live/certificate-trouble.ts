@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { isAboutCertificate } from '../../../http/tls-problem.ts';
+import { isAboutCertificate } from '../../../net/http/tls-problem.ts';
 import type { ProbeFailure } from '../../../operate/health/observation.ts';
 import type { MemberTls } from './member-client.ts';
 

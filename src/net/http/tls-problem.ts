@@ -1,4 +1,4 @@
-import type { DenialCause } from '../lib/denial.ts';
+import type { DenialCause } from '../../lib/denial.ts';
 
 /** Why a client gave up a TLS handshake. */
 export type TlsCause = Extract<DenialCause, `server-${string}`>;

@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Dispatcher } from 'undici';
-import { concatBytes, EMPTY_BYTES } from '../lib/bytes.ts';
+import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 
 /** An HTTP request to a node. */
 export interface ExchangeRequest {

@@ -1,5 +1,5 @@
-import { strictTextOf } from '../lib/bytes.ts';
-import { isObject, tryParseJson } from '../lib/json.ts';
+import { strictTextOf } from '../../lib/bytes.ts';
+import { isObject, tryParseJson } from '../../lib/json.ts';
 
 /** Parses JSON; undefined if the bytes are not JSON. */
 export function jsonIn(body: Uint8Array): unknown {

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
-import { present } from '../lib/assert.ts';
-import { CONNECTIONS_MAX, DESCRIPTORS_RESERVED } from '../lib/limits.ts';
+import { present } from '../../lib/assert.ts';
+import { CONNECTIONS_MAX, DESCRIPTORS_RESERVED } from '../../lib/limits.ts';
 import { field } from './json.ts';
 
 interface ConnectionState {

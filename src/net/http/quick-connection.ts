@@ -1,7 +1,7 @@
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
-import { EMPTY_BYTES } from '../lib/bytes.ts';
+import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import type { Caller } from '../tls/roles.ts';
 import type { FrequentRoute, RouteResponse } from './route.ts';
 

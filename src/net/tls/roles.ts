@@ -1,5 +1,5 @@
-import { utf8 } from '../lib/bytes.ts';
-import { CALLER_NAME_BYTES_MAX } from '../lib/limits.ts';
+import { utf8 } from '../../lib/bytes.ts';
+import { CALLER_NAME_BYTES_MAX } from '../../lib/limits.ts';
 
 /** What a caller may do. Each role includes those before it. A node may do everything, because it has the whole log. */
 export const ROLES = ['read', 'write', 'admin', 'peer'] as const;

@@ -1,4 +1,4 @@
-import { RaftError } from '../lib/errors.ts';
+import { RaftError } from '../../lib/errors.ts';
 
 export function listenError(error: NodeJS.ErrnoException, host: string, port: number): RaftError {
   const address = `${host.includes(':') ? `[${host}]` : host}:${port}`;

@@ -1,5 +1,5 @@
-import { DENIAL_CAUSES, type Denial } from '../lib/denial.ts';
-import { isRaftErrorCode, type LeaderHint, RaftError, type RaftErrorCode } from '../lib/errors.ts';
+import { DENIAL_CAUSES, type Denial } from '../../lib/denial.ts';
+import { isRaftErrorCode, type LeaderHint, RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { field, jsonIn } from './json.ts';
 
 /** The body of every error response to users. */

@@ -1,5 +1,5 @@
 import { Agent, type AgentOptions, type IncomingHttpHeaders } from 'node:http';
-import { type Scheme, schemeWith } from '../lib/node-url.ts';
+import { type Scheme, schemeWith } from '../../lib/node-url.ts';
 import type { Credentials } from '../tls/credentials.ts';
 import { findName } from './name-lookup.ts';
 import { HEADERS } from './paths.ts';

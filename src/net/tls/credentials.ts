@@ -9,9 +9,9 @@ import {
   type SecureContext,
   type SecureContextOptions,
 } from 'node:tls';
-import { asRaftError, RaftError } from '../lib/errors.ts';
-import { shellWord } from '../lib/text/shell-word.ts';
-import { DAY_MS } from '../lib/time.ts';
+import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
+import { DAY_MS } from '../../lib/time.ts';
 import { certificatesIn, isRoot, privateKeyIn, readPem } from './pem.ts';
 import { mistakeIn } from './pem-mistake.ts';
 import { type Caller, callerIn } from './roles.ts';

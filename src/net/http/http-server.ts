@@ -1,14 +1,14 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { EMPTY_BYTES } from '../lib/bytes.ts';
-import { RaftError } from '../lib/errors.ts';
+import { EMPTY_BYTES } from '../../lib/bytes.ts';
+import { RaftError } from '../../lib/errors.ts';
 import {
   BODIES_BYTES_MAX,
   BODY_TIMEOUT_MS,
   HEADERS_TIMEOUT_MS,
   IDLE_CONNECTION_TIMEOUT_MS,
-} from '../lib/limits.ts';
-import type { Logger } from '../lib/logger.ts';
+} from '../../lib/limits.ts';
+import type { Logger } from '../../lib/logger.ts';
 import type { Caller } from '../tls/roles.ts';
 import { type AccessTarget, Authorizer, TokenMissingError } from './authorizer.ts';
 import { answerClientError, refuseConnection, refuseTunnel } from './client-error.ts';

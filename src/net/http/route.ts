@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { httpStatusOf, type RaftError } from '../lib/errors.ts';
+import { httpStatusOf, type RaftError } from '../../lib/errors.ts';
 import type { Caller, Role } from '../tls/roles.ts';
 import { DeniedError, type ErrorBody } from './error-body.ts';
 

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { assert } from '../lib/assert.ts';
-import { concatBytes, EMPTY_BYTES } from '../lib/bytes.ts';
-import type { RaftError } from '../lib/errors.ts';
+import { assert } from '../../lib/assert.ts';
+import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
+import type { RaftError } from '../../lib/errors.ts';
 import { answerClientError, requestTimeout } from './client-error.ts';
 import { overBudget, tooLarge } from './refused-requests.ts';
 import type { Route } from './route.ts';

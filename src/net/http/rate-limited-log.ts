@@ -1,5 +1,5 @@
-import { LIMIT_QUIET_MS } from '../lib/limits.ts';
-import type { Logger } from '../lib/logger.ts';
+import { LIMIT_QUIET_MS } from '../../lib/limits.ts';
+import type { Logger } from '../../lib/logger.ts';
 
 /**
  * Logs a warning, and again only after `LIMIT_QUIET_MS` without it. Otherwise many clients could flood the log.

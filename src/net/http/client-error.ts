@@ -1,6 +1,6 @@
 import { STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { RaftError } from '../lib/errors.ts';
+import { RaftError } from '../../lib/errors.ts';
 import { endConnection } from './end-connection.ts';
 import { errorResponse, type RouteResponse } from './route.ts';
 

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { RaftError } from '../lib/errors.ts';
+import { RaftError } from '../../lib/errors.ts';
 import type { Route } from './route.ts';
 
 /** Throws if a request may not be served, whatever it asks for. */

@@ -1,6 +1,6 @@
 import { type LookupAddress, lookup } from 'node:dns';
 import type { LookupFunction } from 'node:net';
-import { MEMBERS_MAX } from '../lib/limits.ts';
+import { MEMBERS_MAX } from '../../lib/limits.ts';
 
 /** After this time, the last known addresses of a name are used, in milliseconds. */
 const PATIENCE_MS = 300;

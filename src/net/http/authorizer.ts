@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import type { Denial } from '../lib/denial.ts';
+import type { Denial } from '../../lib/denial.ts';
 import type { Identity } from '../tls/credentials.ts';
 import { type Caller, callerIn, includesRole, type Role } from '../tls/roles.ts';
 import { callerInToken, type TokenCaller } from '../tls/token.ts';

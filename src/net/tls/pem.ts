@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { unreadable } from '../lib/fs-errors.ts';
-import { savedTextOf } from '../lib/text/saved-text.ts';
+import { unreadable } from '../../lib/fs-errors.ts';
+import { savedTextOf } from '../../lib/text/saved-text.ts';
 
 /** A file that should have certificates and keys in PEM. */
 export interface PemFile {

@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { RaftError } from '../lib/errors.ts';
-import { shellWord } from '../lib/text/shell-word.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import type { PemFile } from './pem.ts';
 
 const ISSUE = 'raft tls issue --help   # creates a certificate';

@@ -1,5 +1,5 @@
 import type { X509Certificate } from 'node:crypto';
-import { DAY_MS } from '../lib/time.ts';
+import { DAY_MS } from '../../lib/time.ts';
 
 /** For a certificate of a year. One that lives for less than three months is reported in its last third. */
 const WARNING_MS_MAX = 30 * DAY_MS;

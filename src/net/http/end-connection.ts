@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { REFUSED_BODY_TIMEOUT_MS } from '../lib/limits.ts';
+import { REFUSED_BODY_TIMEOUT_MS } from '../../lib/limits.ts';
 
 /**
  * Closes a connection when everything is sent. For a while, it discards what the client still sends: unread data would

@@ -1,5 +1,5 @@
 import { buildConnector, Pool } from 'undici';
-import { PEER_TIMEOUT_MS } from '../lib/limits.ts';
+import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import type { Credentials } from '../tls/credentials.ts';
 import { findName } from './name-lookup.ts';
 
