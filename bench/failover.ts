@@ -5,7 +5,7 @@
  *   npm run build && npx tsx bench/failover.ts [kills]      DIR=where the data goes (a real disk)
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeStatus } from '../src/api/schema.ts';
+import type { NodeStatus } from '../src/client/protocol/schema.ts';
 import type { ClusterOverview } from '../src/operate/health/overview.ts';
 import { withCluster } from './cluster.ts';
 import { raft } from './raft.ts';

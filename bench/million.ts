@@ -8,7 +8,7 @@ import { spawn } from 'node:child_process';
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeReport } from '../src/api/schema.ts';
+import type { NodeReport } from '../src/client/protocol/schema.ts';
 import { drawChart, type Series } from './chart.ts';
 import { withCluster } from './cluster.ts';
 import { raft } from './raft.ts';

@@ -4,7 +4,6 @@
  * @packageDocumentation
  */
 
-export type { WatchEvent } from './api/schema.ts';
 export { createClient } from './client/client.ts';
 export type { RaftClient } from './client/client-types.ts';
 export type {
@@ -17,6 +16,7 @@ export type {
   Registration,
   TransactionResult,
 } from './client/coordination/types.ts';
+export type { WatchEvent } from './client/protocol/schema.ts';
 export type { WatchNotice, WatchOptions, WatchTarget } from './client/watch.ts';
 export { RaftError, type RaftErrorCode } from './lib/errors.ts';
 export type { Logger } from './lib/logger.ts';

@@ -196,7 +196,11 @@ describe('the check of the house finds', () => {
     ['an import upwards', 'src/raft/core/x.ts', "import { a } from '../storage/segment.ts';"],
     ['an import of a type upwards', 'src/lib/x.ts', "import type { A } from '../raft/ports.ts';"],
     ['a re-export', 'src/logfmt/x.ts', "export { a } from '../raft/ports.ts';"],
-    ['an import at run time', 'src/api/x.ts', "export const a = () => import('../operate/local/launch.ts');"],
+    [
+      'an import at run time',
+      'src/client/protocol/x.ts',
+      "export const a = () => import('../operate/local/launch.ts');",
+    ],
     [
       'a type that is imported in place',
       'src/net/http/x.ts',
@@ -219,7 +223,7 @@ describe('the check of the house finds', () => {
     ['a timer', 'src/raft/core/x.ts', 'setTimeout(() => {}, 1);'],
     ['the process', 'src/logfmt/x.ts', 'export const a = process.env.A;'],
     ['a built-in module', 'src/logfmt/x.ts', "import { a } from 'node:zlib';"],
-    ['printing', 'src/api/x.ts', "console.log('a');"],
+    ['printing', 'src/client/protocol/x.ts', "console.log('a');"],
     ['a default export', 'src/cli/x.ts', 'export default class A {}'],
     ['a long file', 'src/cli/x.ts', '\n'.repeat(LINES_MAX + 1)],
   ];

@@ -1,4 +1,4 @@
-import type { MemberStatus } from '../api/schema.ts';
+import type { MemberStatus } from '../client/protocol/schema.ts';
 import { counted } from '../lib/text/counted.ts';
 import {
   nameOf,

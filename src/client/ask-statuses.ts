@@ -1,6 +1,6 @@
-import type { NodeStatus } from '../api/schema.ts';
 import { createClient } from './client.ts';
 import type { ClientOptions } from './client-types.ts';
+import type { NodeStatus } from './protocol/schema.ts';
 import type { ServerReport } from './survey.ts';
 
 /** What a client needs to access a cluster. */

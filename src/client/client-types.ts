@@ -1,4 +1,3 @@
-import type { NodeStatus, WatchEvent } from '../api/schema.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type {
@@ -13,6 +12,7 @@ import type {
 } from '../raft/service.ts';
 import type { Commands } from './command-batches.ts';
 import type { Coordination } from './coordination/types.ts';
+import type { NodeStatus, WatchEvent } from './protocol/schema.ts';
 import type { ServerReport } from './survey.ts';
 import type { WatchOptions } from './watch.ts';
 

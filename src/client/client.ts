@@ -1,8 +1,4 @@
 import { hostname } from 'node:os';
-import { sessionHeaders } from '../api/command-headers.ts';
-import { indexResultIn, membershipJson, transferResultIn, upgradeResultIn } from '../api/membership.ts';
-import { reservationResultIn } from '../api/reservation.ts';
-import type { NodeStatus, WatchEvent } from '../api/schema.ts';
 import { bytesOf, utf8 } from '../lib/bytes.ts';
 import type { RaftError } from '../lib/errors.ts';
 import {
@@ -37,6 +33,10 @@ import type { StoreOptions } from './coordination/store.ts';
 import { type Call, Deadline } from './deadline.ts';
 import { type PostRequest, post } from './http-call.ts';
 import { LeaderWatchdog } from './leader-watchdog.ts';
+import { sessionHeaders } from './protocol/command-headers.ts';
+import { indexResultIn, membershipJson, transferResultIn, upgradeResultIn } from './protocol/membership.ts';
+import { reservationResultIn } from './protocol/reservation.ts';
+import type { NodeStatus, WatchEvent } from './protocol/schema.ts';
 import {
   administrationOutcome,
   type CommandOutcome,

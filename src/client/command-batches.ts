@@ -1,7 +1,7 @@
-import { commandLines, isLine } from '../api/command-lines.ts';
 import { bytesOf } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
 import { COMMAND_BYTES_MAX, SESSION_COMMANDS_MAX } from '../lib/limits.ts';
+import { commandLines, isLine } from './protocol/command-lines.ts';
 
 export type Commands = Iterable<Uint8Array | string> | AsyncIterable<Uint8Array | string>;
 

@@ -1,13 +1,4 @@
 import type { Pool } from 'undici';
-import {
-  callerHeader,
-  commandResultIn,
-  outcomeAfter,
-  outcomeUnknown,
-  sessionHeaders,
-} from '../api/command-headers.ts';
-import { commandLines, completeLines, isLine, seriesResultIn } from '../api/command-lines.ts';
-import { indexResultIn, membershipJson, transferResultIn } from '../api/membership.ts';
 import { present } from '../lib/assert.ts';
 import { utf8 } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
@@ -33,6 +24,15 @@ import type {
   SeriesResult,
   TransferResult,
 } from '../raft/service.ts';
+import {
+  callerHeader,
+  commandResultIn,
+  outcomeAfter,
+  outcomeUnknown,
+  sessionHeaders,
+} from './protocol/command-headers.ts';
+import { commandLines, completeLines, isLine, seriesResultIn } from './protocol/command-lines.ts';
+import { indexResultIn, membershipJson, transferResultIn } from './protocol/membership.ts';
 
 export interface HttpForwardOptions {
   /** Base URL of a member, if known. */

@@ -1,5 +1,3 @@
-import { NO_REPORT, type NoReport, type PeerAnswer } from '../api/peer-answer.ts';
-import type { NodeReport } from '../api/schema.ts';
 import { withoutScheme } from '../lib/node-url.ts';
 import { Agents } from '../net/http/agents.ts';
 import { errorIn, parseDenial } from '../net/http/error-body.ts';
@@ -11,6 +9,8 @@ import type { Credentials } from '../net/tls/credentials.ts';
 import type { Validity } from '../net/tls/validity.ts';
 import type { ServiceStats } from '../raft/stats.ts';
 import { httpCall } from './http-call.ts';
+import { NO_REPORT, type NoReport, type PeerAnswer } from './protocol/peer-answer.ts';
+import type { NodeReport } from './protocol/schema.ts';
 import { notTrusted } from './response-outcome.ts';
 import { nodeStatusIn } from './survey.ts';
 

@@ -1,12 +1,12 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { commandResultIn, outcomeAfter, outcomeUnknown } from '../api/command-headers.ts';
-import { seriesResultIn } from '../api/command-lines.ts';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { errorIn } from '../net/http/error-body.ts';
 import type { Exchange } from '../net/http/exchange.ts';
 import { classifyTlsError } from '../net/http/tls-problem.ts';
 import type { CommandResult, SeriesResult } from '../raft/service.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
+import { commandResultIn, outcomeAfter, outcomeUnknown } from './protocol/command-headers.ts';
+import { seriesResultIn } from './protocol/command-lines.ts';
 
 /** The outcome of a request: done, or to be sent again. */
 export type Outcome<T> =

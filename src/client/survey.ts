@@ -1,5 +1,3 @@
-import { newestConfiguration, newestLeader } from '../api/leadership.ts';
-import type { NodeStatus } from '../api/schema.ts';
 import { RaftError } from '../lib/errors.ts';
 import { RESPONSE_BYTES_MAX } from '../lib/limits.ts';
 import type { Agents } from '../net/http/agents.ts';
@@ -9,6 +7,8 @@ import { PATHS } from '../net/http/paths.ts';
 import type { Turnout } from './deadline.ts';
 import { httpCall } from './http-call.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
+import { newestConfiguration, newestLeader } from './protocol/leadership.ts';
+import type { NodeStatus } from './protocol/schema.ts';
 import { allDown, noNode, notReached } from './response-outcome.ts';
 
 /** The response of one server to a status request. */

@@ -1,4 +1,3 @@
-import type { WatchEvent, WatchLine } from '../api/schema.ts';
 import { present } from '../lib/assert.ts';
 import { utf8 } from '../lib/bytes.ts';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
@@ -11,6 +10,7 @@ import { PATHS } from '../net/http/paths.ts';
 import { giveUpError } from './deadline.ts';
 import { openStream, type StreamResponse } from './line-stream.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
+import type { WatchEvent, WatchLine } from './protocol/schema.ts';
 import { allDown, noNode, unreachable } from './response-outcome.ts';
 import { askStatus, membersIn } from './survey.ts';
 

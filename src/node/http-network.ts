@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import type { PeerAnswer } from '../api/peer-answer.ts';
 import { HttpForward } from '../client/forward.ts';
 import { askIdentity } from '../client/node-identity.ts';
 import { NodeProbe } from '../client/node-probe.ts';
+import type { PeerAnswer } from '../client/protocol/peer-answer.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { MEMBERS_MAX } from '../lib/limits.ts';
 import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';

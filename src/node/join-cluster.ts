@@ -1,7 +1,7 @@
-import { membershipOf, membershipRequest, withMember } from '../api/membership-plan.ts';
-import type { MemberStatus } from '../api/schema.ts';
 import { createClient } from '../client/client.ts';
 import type { RaftClient } from '../client/client-types.ts';
+import { membershipOf, membershipRequest, withMember } from '../client/protocol/membership-plan.ts';
+import type { MemberStatus } from '../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import type { Logger } from '../lib/logger.ts';

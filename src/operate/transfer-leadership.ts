@@ -1,4 +1,3 @@
-import type { NodeStatus } from '../api/schema.ts';
 import {
   accessIn,
   type ClusterView,
@@ -9,6 +8,7 @@ import {
 } from '../client/admin/cluster-view.ts';
 import { createClient } from '../client/client.ts';
 import type { Leader } from '../client/client-types.ts';
+import type { NodeStatus } from '../client/protocol/schema.ts';
 import { RaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import { shellWord } from '../lib/text/shell-word.ts';

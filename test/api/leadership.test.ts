@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { followedLeader, namedLeader, newestConfiguration } from '../../src/api/leadership.ts';
-import type { MemberStatus, NodeStatus } from '../../src/api/schema.ts';
+import { followedLeader, namedLeader, newestConfiguration } from '../../src/client/protocol/leadership.ts';
+import type { MemberStatus, NodeStatus } from '../../src/client/protocol/schema.ts';
 import { member, statusOf } from '../commands/statuses.ts';
 
 const IDS = ['9', '10', '18446744073709551615'] as const;

@@ -6,7 +6,7 @@ import {
   withMember,
   withoutMember,
   withPromoted,
-} from '../../src/api/membership-plan.ts';
+} from '../../src/client/protocol/membership-plan.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { member, statusOf } from '../commands/statuses.ts';
 

@@ -1,7 +1,7 @@
 import { createServer, type ServerResponse } from 'node:http';
 import { afterAll, describe, expect, it } from 'vitest';
-import type { WatchEvent } from '../../src/api/schema.ts';
 import { createClient } from '../../src/client/client.ts';
+import type { WatchEvent } from '../../src/client/protocol/schema.ts';
 import type { WatchNotice, WatchOptions } from '../../src/client/watch.ts';
 import { assert } from '../../src/lib/assert.ts';
 import { WATCH_HEARTBEAT_MS } from '../../src/lib/limits.ts';

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { NodeStatus } from '../../src/api/schema.ts';
+import type { NodeStatus } from '../../src/client/protocol/schema.ts';
 import { nodeStatusIn } from '../../src/client/survey.ts';
 import { present } from '../../src/lib/assert.ts';
 import { readCluster } from '../../src/operate/local/cluster-file.ts';

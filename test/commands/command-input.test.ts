@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeStatus } from '../../src/api/schema.ts';
 import { CommandInput } from '../../src/cli/command-input.ts';
+import type { NodeStatus } from '../../src/client/protocol/schema.ts';
 import { utf8 } from '../../src/lib/bytes.ts';
 
 describe('commands for a cluster', () => {

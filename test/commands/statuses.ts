@@ -1,4 +1,4 @@
-import type { MemberStatus, NodeStatus } from '../../src/api/schema.ts';
+import type { MemberStatus, NodeStatus } from '../../src/client/protocol/schema.ts';
 
 /** A member, as a leader reports it. */
 export function member(id: string, change: Partial<MemberStatus> = {}): MemberStatus {

@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { afterAll, describe, expect, it } from 'vitest';
-import type { MemberStatus } from '../../src/api/schema.ts';
+import type { MemberStatus } from '../../src/client/protocol/schema.ts';
 import { type JoinContext, joinCluster } from '../../src/node/join-cluster.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { member, statusOf } from '../commands/statuses.ts';

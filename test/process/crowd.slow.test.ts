@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { sessionHeaders } from '../../src/api/command-headers.ts';
 import { createClient } from '../../src/client/client.ts';
+import { sessionHeaders } from '../../src/client/protocol/command-headers.ts';
 import { COMMAND_BYTES_MAX, CONNECTIONS_MAX, SESSIONS_MAX } from '../../src/lib/limits.ts';
 import { sessionId } from '../machine/sessions.ts';
 import { RealCluster, type RealNode } from '../support/real-cluster.ts';

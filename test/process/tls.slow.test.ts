@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { membershipOf } from '../../src/api/membership-plan.ts';
 import { createClient } from '../../src/client/client.ts';
+import { membershipOf } from '../../src/client/protocol/membership-plan.ts';
 import { textOf } from '../../src/lib/bytes.ts';
 import { Authority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { WatchEvent } from '../../src/api/schema.ts';
 import { createClient } from '../../src/client/client.ts';
+import type { WatchEvent } from '../../src/client/protocol/schema.ts';
 import type { WatchTarget } from '../../src/client/watch.ts';
 import { locateLog } from '../../src/inspect/locate.ts';
 import { dumpLog } from '../../src/inspect/rows.ts';

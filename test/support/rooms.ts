@@ -22,7 +22,7 @@ export const ROOMS = {
   machine: ['src/raft/machine/'],
   runtime: ['src/raft/runtime/', 'src/raft/server.ts'],
   inspect: ['src/inspect/'],
-  api: ['src/api/'],
+  api: ['src/client/protocol/'],
   client: ['src/client/'],
   routes: ['src/node/routes/'],
   local: ['src/operate/local/'],

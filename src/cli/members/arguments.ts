@@ -1,7 +1,7 @@
-import type { Membership } from '../../api/membership-plan.ts';
 import { type ClusterView, nameIn, requireKnown } from '../../client/admin/cluster-view.ts';
 import { askStatuses } from '../../client/ask-statuses.ts';
 import { askIdentity } from '../../client/node-identity.ts';
+import type { Membership } from '../../client/protocol/membership-plan.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
 import { schemeWith } from '../../lib/node-url.ts';

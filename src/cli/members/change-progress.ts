@@ -1,7 +1,7 @@
-import type { Membership } from '../../api/membership-plan.ts';
-import type { NodeStatus } from '../../api/schema.ts';
 import { type ClusterView, nameIn } from '../../client/admin/cluster-view.ts';
 import type { RaftClient } from '../../client/client-types.ts';
+import type { Membership } from '../../client/protocol/membership-plan.ts';
+import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
 import type { LiveArea } from '../live-area.ts';

@@ -1,6 +1,6 @@
-import { compareNodes } from '../../api/compare-nodes.ts';
-import type { ConfigurationStatus, MemberStatus, NodeStatus } from '../../api/schema.ts';
 import { type ClusterView, nameIn, noLeaderWords } from '../../client/admin/cluster-view.ts';
+import { compareNodes } from '../../client/protocol/compare-nodes.ts';
+import type { ConfigurationStatus, MemberStatus, NodeStatus } from '../../client/protocol/schema.ts';
 import { type Column, renderTable } from '../table.ts';
 
 /** A member in `raft config get --json`. Without a leader, `heard`, `matchIndex` and `lag` are null. */

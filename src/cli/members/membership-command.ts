@@ -1,6 +1,5 @@
 import * as Flags from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
-import type { Membership } from '../../api/membership-plan.ts';
 import {
   changeMembers,
   type MembershipChange,
@@ -9,6 +8,7 @@ import {
   type WithProgress,
 } from '../../client/admin/change-members.ts';
 import { type ClusterView, nameIn } from '../../client/admin/cluster-view.ts';
+import type { Membership } from '../../client/protocol/membership-plan.ts';
 import { CHANGE_TIMEOUT_MS, INDEX_MAX } from '../../lib/limits.ts';
 import { counted } from '../../lib/text/counted.ts';
 import { field } from '../../net/http/json.ts';

@@ -1,4 +1,4 @@
-import type { NodeStatus } from '../../api/schema.ts';
+import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { VERSION } from '../../node/version.ts';
 import { buildOverview } from '../../operate/health/build-overview.ts';
 import { type AddressAnswer, observe } from '../../operate/health/observation.ts';

@@ -1,13 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import type { Membership } from '../../api/membership-plan.ts';
-import type { MemberStatus, NodeStatus } from '../../api/schema.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { counted } from '../../lib/text/counted.ts';
 import { logIndex } from '../../raft/model/brands.ts';
 import { createClient } from '../client.ts';
 import type { RaftClient } from '../client-types.ts';
+import type { Membership } from '../protocol/membership-plan.ts';
+import type { MemberStatus, NodeStatus } from '../protocol/schema.ts';
 import {
   accessIn,
   type ClusterEndpoints,

@@ -1,13 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { compareNodes } from '../../api/compare-nodes.ts';
-import { followedLeader, namedLeader, newestConfiguration } from '../../api/leadership.ts';
-import type { NodeStatus } from '../../api/schema.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { findNode, type KnownNode } from '../../lib/find-node.ts';
 import { counted } from '../../lib/text/counted.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { askServers } from '../ask-statuses.ts';
 import type { ClientOptions } from '../client-types.ts';
+import { compareNodes } from '../protocol/compare-nodes.ts';
+import { followedLeader, namedLeader, newestConfiguration } from '../protocol/leadership.ts';
+import type { NodeStatus } from '../protocol/schema.ts';
 import { assertOneCluster, refusalAmong, type ServerReport } from '../survey.ts';
 
 /** Where and how to reach the nodes of a cluster. */

@@ -1,5 +1,4 @@
 import * as Flags from '@oclif/core/flags';
-import { membershipOf, withoutMember } from '../../api/membership-plan.ts';
 import { dirFlags } from '../../cli/flags.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { namesFrom, someNodes } from '../../cli/node/arguments.ts';
@@ -7,6 +6,7 @@ import { removeFiles } from '../../cli/node/join-node.ts';
 import { prose } from '../../cli/prose.ts';
 import { usage } from '../../cli/values.ts';
 import { changeMembers, type PlanMembers } from '../../client/admin/change-members.ts';
+import { membershipOf, withoutMember } from '../../client/protocol/membership-plan.ts';
 import { CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { foundIn } from '../../operate/found-cluster.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';

@@ -1,5 +1,4 @@
 import * as Flags from '@oclif/core/flags';
-import type { NodeStatus } from '../../api/schema.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { clusterTable } from '../../cli/cluster-rows.ts';
 import { dirFlags, wholeNumber } from '../../cli/flags.ts';
@@ -9,6 +8,7 @@ import { prose } from '../../cli/prose.ts';
 import { signalExitCode } from '../../cli/signals.ts';
 import { momentFlags, momentWords, requireState } from '../../cli/snapshot-argument.ts';
 import { STREAM } from '../../cli/values.ts';
+import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { markEstablished, requireCluster } from '../../operate/local/cluster-file.ts';

@@ -1,11 +1,11 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { membershipOf, withAddress } from '../../api/membership-plan.ts';
 import { membersFrom, resolveAddress } from '../../cli/members/arguments.ts';
 import { changeFlags, MembershipCommand } from '../../cli/members/membership-command.ts';
 import { prose } from '../../cli/prose.ts';
 import { usage } from '../../cli/values.ts';
 import { nameIn } from '../../client/admin/cluster-view.ts';
+import { membershipOf, withAddress } from '../../client/protocol/membership-plan.ts';
 
 export class ConfigAdd extends MembershipCommand {
   static override summary = 'Add running nodes to a cluster.';

@@ -1,8 +1,8 @@
-import { membershipOf, withPromoted } from '../../api/membership-plan.ts';
 import { resolveIds } from '../../cli/members/arguments.ts';
 import { changeFlags, MembershipCommand } from '../../cli/members/membership-command.ts';
 import { someNodes } from '../../cli/node/arguments.ts';
 import { prose } from '../../cli/prose.ts';
+import { membershipOf, withPromoted } from '../../client/protocol/membership-plan.ts';
 
 export class ConfigPromote extends MembershipCommand {
   static override summary = 'Turn learners into voters.';

@@ -1,12 +1,12 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import type { WatchEvent } from '../../api/schema.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/find-cluster.ts';
 import { serverFlags, timeoutFlags, wholeNumber } from '../../cli/flags.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
 import { usage } from '../../cli/values.ts';
+import type { WatchEvent } from '../../client/protocol/schema.ts';
 import type { WatchNotice, WatchTarget } from '../../client/watch.ts';
 import { assertNever } from '../../lib/assert.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { membershipOf, withoutMember } from '../../api/membership-plan.ts';
-import type { MemberStatus, NodeStatus } from '../../api/schema.ts';
 import { changeMembers, type WithProgress } from '../../client/admin/change-members.ts';
 import { type ClusterEndpoints, requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
 import { httpCall } from '../../client/http-call.ts';
 import { NodeProbe } from '../../client/node-probe.ts';
+import { membershipOf, withoutMember } from '../../client/protocol/membership-plan.ts';
+import type { MemberStatus, NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError } from '../../lib/errors.ts';
 import {
   CHANGE_TIMEOUT_MS,

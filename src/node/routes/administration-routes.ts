@@ -1,5 +1,5 @@
-import { membershipIn, setConfigurationIn, transferTargetIn } from '../../api/membership.ts';
-import { reservationIn } from '../../api/reservation.ts';
+import { membershipIn, setConfigurationIn, transferTargetIn } from '../../client/protocol/membership.ts';
+import { reservationIn } from '../../client/protocol/reservation.ts';
 import { asRaftError, httpStatusOf } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { PATHS } from '../../net/http/paths.ts';

@@ -1,5 +1,5 @@
-import { errorToSend, sessionPlaceIn } from '../../api/command-headers.ts';
-import { errorLine, resultLine } from '../../api/command-lines.ts';
+import { errorToSend, sessionPlaceIn } from '../../client/protocol/command-headers.ts';
+import { errorLine, resultLine } from '../../client/protocol/command-lines.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
 import { linesIn } from '../../lib/text/lines.ts';

@@ -1,4 +1,4 @@
-import type { NodeReport } from '../../api/schema.ts';
+import type { NodeReport } from '../../client/protocol/schema.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
 import { LATENCY_BOUNDS_MS, type Latency, type ServiceStats } from '../../raft/stats.ts';
 

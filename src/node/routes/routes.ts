@@ -1,6 +1,6 @@
-import { callerInHeader, errorToSend, sessionPlaceIn } from '../../api/command-headers.ts';
-import type { PeerAnswer } from '../../api/peer-answer.ts';
-import type { NodeReport, NodeStatus } from '../../api/schema.ts';
+import { callerInHeader, errorToSend, sessionPlaceIn } from '../../client/protocol/command-headers.ts';
+import type { PeerAnswer } from '../../client/protocol/peer-answer.ts';
+import type { NodeReport, NodeStatus } from '../../client/protocol/schema.ts';
 import { utf8 } from '../../lib/bytes.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, READY_TIMEOUT_MS, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';

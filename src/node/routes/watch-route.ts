@@ -1,4 +1,4 @@
-import type { WatchLine } from '../../api/schema.ts';
+import type { WatchLine } from '../../client/protocol/schema.ts';
 import { utf8 } from '../../lib/bytes.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { INDEX_MAX, KEY_BYTES_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';

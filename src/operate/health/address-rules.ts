@@ -1,4 +1,4 @@
-import type { NodeReport } from '../../api/schema.ts';
+import type { NodeReport } from '../../client/protocol/schema.ts';
 import type { DenialCause } from '../../lib/denial.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
 import { isCutOff } from './availability-rules.ts';

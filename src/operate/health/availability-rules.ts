@@ -1,5 +1,5 @@
-import { voterSets } from '../../api/leadership.ts';
-import type { MemberStatus, NodeReport } from '../../api/schema.ts';
+import { voterSets } from '../../client/protocol/leadership.ts';
+import type { MemberStatus, NodeReport } from '../../client/protocol/schema.ts';
 import { MINUTE_MS } from '../../lib/time.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
 import {

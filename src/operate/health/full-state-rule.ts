@@ -1,4 +1,4 @@
-import type { NodeReport } from '../../api/schema.ts';
+import type { NodeReport } from '../../client/protocol/schema.ts';
 import { largerHeap } from '../../lib/state-limit.ts';
 import type { Finding, Suggestion } from './finding.ts';
 import type { Observation } from './observation.ts';

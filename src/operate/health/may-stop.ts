@@ -1,4 +1,4 @@
-import { voterSets } from '../../api/leadership.ts';
+import { voterSets } from '../../client/protocol/leadership.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
 import { withoutLostLogs } from './lost-log-rule.ts';
 import type { Observation, ObservedNode } from './observation.ts';

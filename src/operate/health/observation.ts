@@ -1,7 +1,7 @@
-import { compareNodes } from '../../api/compare-nodes.ts';
-import { followedLeader, namedLeader, newestConfiguration } from '../../api/leadership.ts';
-import type { NoReport, PeerAnswer } from '../../api/peer-answer.ts';
-import type { MemberStatus, NodeReport, NodeStatus } from '../../api/schema.ts';
+import { compareNodes } from '../../client/protocol/compare-nodes.ts';
+import { followedLeader, namedLeader, newestConfiguration } from '../../client/protocol/leadership.ts';
+import type { NoReport, PeerAnswer } from '../../client/protocol/peer-answer.ts';
+import type { MemberStatus, NodeReport, NodeStatus } from '../../client/protocol/schema.ts';
 import type { Denial } from '../../lib/denial.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
 import type { Cut } from '../../lib/link-faults.ts';

@@ -1,4 +1,4 @@
-import type { ConfigurationStatus, MemberStatus, NodeStatus } from '../../api/schema.ts';
+import type { ConfigurationStatus, MemberStatus, NodeStatus } from '../../client/protocol/schema.ts';
 import type { LockSummary } from '../../raft/model/lock.ts';
 
 /** A cluster at one moment, as `raft status --json` and `raft top --json` print it. Times are in milliseconds. */

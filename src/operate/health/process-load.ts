@@ -1,4 +1,4 @@
-import type { NodeReport } from '../../api/schema.ts';
+import type { NodeReport } from '../../client/protocol/schema.ts';
 
 /** Timers that are this late show that a process does not get to its work in time. */
 const LATE_TIMERS_P50_MS = 15;

@@ -1,4 +1,4 @@
-import type { NodeReport } from '../../api/schema.ts';
+import type { NodeReport } from '../../client/protocol/schema.ts';
 
 /**
  * A disk is slow if half of its writes take this long, or a single write takes `STUCK_WRITE_MS`. Few writes are enough to tell

@@ -1,5 +1,5 @@
-import { voterSets } from '../../api/leadership.ts';
-import type { MemberStatus } from '../../api/schema.ts';
+import { voterSets } from '../../client/protocol/leadership.ts';
+import type { MemberStatus } from '../../client/protocol/schema.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
 import { isAccepted } from './links.ts';
 import type { Observation, ObservedNode } from './observation.ts';

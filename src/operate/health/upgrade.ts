@@ -1,4 +1,4 @@
-import type { NodeStatus } from '../../api/schema.ts';
+import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { nounFor } from '../../lib/text/counted.ts';
 import { nameOf } from './describe-overview.ts';
 import type { Observation, ObservedNode } from './observation.ts';

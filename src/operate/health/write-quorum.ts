@@ -1,5 +1,5 @@
-import { voterSets } from '../../api/leadership.ts';
-import type { MemberStatus, NodeReport } from '../../api/schema.ts';
+import { voterSets } from '../../client/protocol/leadership.ts';
+import type { MemberStatus, NodeReport } from '../../client/protocol/schema.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
 import type { Observation, ObservedNode } from './observation.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { followedLeader } from '../../api/leadership.ts';
 import { askStatuses } from '../../client/ask-statuses.ts';
+import { followedLeader } from '../../client/protocol/leadership.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { dirFlag } from './names.ts';
 import { findProcess, type NodeState } from './node-process.ts';

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
-import { agreedLeader, newestLeader } from '../../api/leadership.ts';
-import type { NodeStatus } from '../../api/schema.ts';
 import { askServers } from '../../client/ask-statuses.ts';
+import { agreedLeader, newestLeader } from '../../client/protocol/leadership.ts';
+import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { shellWord } from '../../lib/text/shell-word.ts';
 import type { ClusterNode } from './cluster-format.ts';

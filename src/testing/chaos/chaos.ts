@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
-import { agreedLeader } from '../../api/leadership.ts';
-import { type Membership, membershipOf } from '../../api/membership-plan.ts';
 import { changeMembers } from '../../client/admin/change-members.ts';
 import { requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
 import { askStatuses } from '../../client/ask-statuses.ts';
 import { createClient } from '../../client/client.ts';
+import { agreedLeader } from '../../client/protocol/leadership.ts';
+import { type Membership, membershipOf } from '../../client/protocol/membership-plan.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';

@@ -1,5 +1,5 @@
-import { membershipOf, withMember } from '../../api/membership-plan.ts';
 import { changeMembers, type PlanMembers } from '../../client/admin/change-members.ts';
+import { membershipOf, withMember } from '../../client/protocol/membership-plan.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { type LinkFaults, NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { nextInteger, type Prng } from '../../lib/prng.ts';

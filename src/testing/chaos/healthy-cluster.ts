@@ -1,7 +1,7 @@
-import { agreedLeader } from '../../api/leadership.ts';
-import { membershipOf } from '../../api/membership-plan.ts';
 import { requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
 import { askStatuses } from '../../client/ask-statuses.ts';
+import { agreedLeader } from '../../client/protocol/leadership.ts';
+import { membershipOf } from '../../client/protocol/membership-plan.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { foundIn } from '../../operate/found-cluster.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { callerHeader } from '../../../src/api/command-headers.ts';
+import { callerHeader } from '../../../src/client/protocol/command-headers.ts';
 import { utf8 } from '../../../src/lib/bytes.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
 import { COMMAND_BYTES_MAX, SMALL_BODY_BYTES_MAX } from '../../../src/lib/limits.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeStatus } from '../../../src/api/schema.ts';
+import type { NodeStatus } from '../../../src/client/protocol/schema.ts';
 import { diagnose } from '../../../src/operate/health/diagnose.ts';
 import { observe } from '../../../src/operate/health/observation.ts';
 import { statusOf } from '../../commands/statuses.ts';

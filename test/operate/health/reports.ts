@@ -1,4 +1,4 @@
-import type { MemberStatus, NodeReport, NodeStatus } from '../../../src/api/schema.ts';
+import type { MemberStatus, NodeReport, NodeStatus } from '../../../src/client/protocol/schema.ts';
 import type { AddressAnswer } from '../../../src/operate/health/observation.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import type { Latency, RecentLatency, ServiceStats } from '../../../src/raft/stats.ts';

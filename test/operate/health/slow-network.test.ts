@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { NodeStatus } from '../../../src/api/schema.ts';
+import type { NodeStatus } from '../../../src/client/protocol/schema.ts';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { diagnose } from '../../../src/operate/health/diagnose.ts';
 import { observe } from '../../../src/operate/health/observation.ts';

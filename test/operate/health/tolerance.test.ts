@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { voterSets } from '../../../src/api/leadership.ts';
-import type { MemberStatus } from '../../../src/api/schema.ts';
+import { voterSets } from '../../../src/client/protocol/leadership.ts';
+import type { MemberStatus } from '../../../src/client/protocol/schema.ts';
 import { type Candidate, mostFailures } from '../../../src/operate/health/tolerance.ts';
 import { quorumSize } from '../../../src/raft/model/configuration.ts';
 import { member } from '../../commands/statuses.ts';

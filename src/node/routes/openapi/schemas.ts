@@ -1,5 +1,11 @@
-import type { NoReport, PeerAnswer } from '../../../api/peer-answer.ts';
-import type { CommandLine, MemberStatus, NodeReport, NodeStatus, WatchLine } from '../../../api/schema.ts';
+import type { NoReport, PeerAnswer } from '../../../client/protocol/peer-answer.ts';
+import type {
+  CommandLine,
+  MemberStatus,
+  NodeReport,
+  NodeStatus,
+  WatchLine,
+} from '../../../client/protocol/schema.ts';
 import type { Denial } from '../../../lib/denial.ts';
 import type { ErrorBody } from '../../../net/http/error-body.ts';
 import type { LockState } from '../../../raft/model/lock.ts';

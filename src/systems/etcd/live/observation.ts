@@ -1,4 +1,4 @@
-import { compareNodes } from '../../../api/compare-nodes.ts';
+import { compareNodes } from '../../../client/protocol/compare-nodes.ts';
 import { withoutScheme } from '../../../lib/node-url.ts';
 import type { Validity } from '../../../net/tls/validity.ts';
 import type { ClockReading } from '../../../operate/health/clock-reading.ts';

@@ -1,11 +1,11 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { strictTextOf } from '../lib/bytes.ts';
-import { applyFailure, asRaftError, RaftError } from '../lib/errors.ts';
-import { HEADERS } from '../net/http/paths.ts';
-import { isCallerName } from '../net/tls/roles.ts';
-import { logIndex, parseSessionId, term } from '../raft/model/brands.ts';
-import { problemWithPlace, type SessionPlace } from '../raft/model/session-command.ts';
-import type { CommandResult } from '../raft/service.ts';
+import { strictTextOf } from '../../lib/bytes.ts';
+import { applyFailure, asRaftError, RaftError } from '../../lib/errors.ts';
+import { HEADERS } from '../../net/http/paths.ts';
+import { isCallerName } from '../../net/tls/roles.ts';
+import { logIndex, parseSessionId, term } from '../../raft/model/brands.ts';
+import { problemWithPlace, type SessionPlace } from '../../raft/model/session-command.ts';
+import type { CommandResult } from '../../raft/service.ts';
 
 const ALL = [HEADERS.session, HEADERS.sequence, HEADERS.acknowledged, HEADERS.sessionOpened] as const;
 

@@ -1,7 +1,7 @@
-import { RaftError } from '../lib/errors.ts';
-import { logIndex, type NodeId, nodeId } from '../raft/model/brands.ts';
-import type { PeerAddress } from '../raft/model/configuration.ts';
-import type { MembershipRequest } from '../raft/service.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { logIndex, type NodeId, nodeId } from '../../raft/model/brands.ts';
+import type { PeerAddress } from '../../raft/model/configuration.ts';
+import type { MembershipRequest } from '../../raft/service.ts';
 import type { MemberStatus, NodeStatus } from './schema.ts';
 
 /** The voters and learners of a cluster. */

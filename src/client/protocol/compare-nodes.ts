@@ -1,4 +1,4 @@
-import { compareNodeIds, parseNodeId } from '../raft/model/brands.ts';
+import { compareNodeIds, parseNodeId } from '../../raft/model/brands.ts';
 
 interface SomeNode {
   readonly id: string | null;

@@ -1,4 +1,4 @@
-import { quorumSize } from '../raft/model/configuration.ts';
+import { quorumSize } from '../../raft/model/configuration.ts';
 import type { MemberStatus, NodeStatus } from './schema.ts';
 
 /**

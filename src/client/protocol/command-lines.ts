@@ -1,11 +1,11 @@
-import { concatBytes, strictTextOf, utf8 } from '../lib/bytes.ts';
-import type { RaftError } from '../lib/errors.ts';
-import { linesOf } from '../lib/text/lines.ts';
-import { errorIn } from '../net/http/error-body.ts';
-import { field, jsonIn } from '../net/http/json.ts';
-import { errorBody } from '../net/http/route.ts';
-import { logIndex, term } from '../raft/model/brands.ts';
-import type { CommandResult, SeriesResult } from '../raft/service.ts';
+import { concatBytes, strictTextOf, utf8 } from '../../lib/bytes.ts';
+import type { RaftError } from '../../lib/errors.ts';
+import { linesOf } from '../../lib/text/lines.ts';
+import { errorIn } from '../../net/http/error-body.ts';
+import { field, jsonIn } from '../../net/http/json.ts';
+import { errorBody } from '../../net/http/route.ts';
+import { logIndex, term } from '../../raft/model/brands.ts';
+import type { CommandResult, SeriesResult } from '../../raft/service.ts';
 import { outcomeUnknown } from './command-headers.ts';
 import type { CommandLine } from './schema.ts';
 

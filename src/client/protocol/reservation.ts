@@ -1,7 +1,7 @@
-import { RaftError } from '../lib/errors.ts';
-import { field, jsonIn } from '../net/http/json.ts';
-import { parseNodeId } from '../raft/model/brands.ts';
-import type { ReservationRequest, ReservationResult } from '../raft/service.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { field, jsonIn } from '../../net/http/json.ts';
+import { parseNodeId } from '../../raft/model/brands.ts';
+import type { ReservationRequest, ReservationResult } from '../../raft/service.ts';
 
 /** The body of `POST /raft/reserve`. Errors: `bad-request`. */
 export function reservationIn(body: Uint8Array): ReservationRequest {

@@ -1,10 +1,15 @@
-import { RaftError } from '../lib/errors.ts';
-import { MEMBERS_MAX } from '../lib/limits.ts';
-import { isPeerUrl } from '../lib/peer-url.ts';
-import { field, jsonIn } from '../net/http/json.ts';
-import { type LogIndex, logIndex, type NodeId, parseNodeId } from '../raft/model/brands.ts';
-import type { PeerAddress } from '../raft/model/configuration.ts';
-import type { MembershipRequest, MembershipResult, TransferResult, UpgradeResult } from '../raft/service.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { MEMBERS_MAX } from '../../lib/limits.ts';
+import { isPeerUrl } from '../../lib/peer-url.ts';
+import { field, jsonIn } from '../../net/http/json.ts';
+import { type LogIndex, logIndex, type NodeId, parseNodeId } from '../../raft/model/brands.ts';
+import type { PeerAddress } from '../../raft/model/configuration.ts';
+import type {
+  MembershipRequest,
+  MembershipResult,
+  TransferResult,
+  UpgradeResult,
+} from '../../raft/service.ts';
 
 /** The body of `POST /raft/configuration`. */
 export function membershipJson(request: MembershipRequest): unknown {

@@ -1,5 +1,5 @@
-import type { Denial } from '../lib/denial.ts';
-import type { RaftError } from '../lib/errors.ts';
+import type { Denial } from '../../lib/denial.ts';
+import type { RaftError } from '../../lib/errors.ts';
 import type { NodeReport } from './schema.ts';
 
 /** The report of a node, or the reason why there is none, as a clause about the node. */

@@ -1,8 +1,8 @@
-import type { ErrorBody } from '../net/http/error-body.ts';
-import type { Validity } from '../net/tls/validity.ts';
-import type { LogIndex, NodeId, Term } from '../raft/model/brands.ts';
-import type { ServiceConfiguration, ServiceMember, ServiceStatus } from '../raft/service.ts';
-import type { ServiceStats } from '../raft/stats.ts';
+import type { ErrorBody } from '../../net/http/error-body.ts';
+import type { Validity } from '../../net/tls/validity.ts';
+import type { LogIndex, NodeId, Term } from '../../raft/model/brands.ts';
+import type { ServiceConfiguration, ServiceMember, ServiceStatus } from '../../raft/service.ts';
+import type { ServiceStats } from '../../raft/stats.ts';
 
 /** A type as it is in JSON: ids, indexes and terms are plain texts and numbers. */
 type Json<T> = T extends NodeId
