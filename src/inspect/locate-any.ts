@@ -4,7 +4,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { maxBigInt } from '../lib/bigint.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { isMissing } from '../lib/fs-errors.ts';
-import { BOLT_HEAD_BYTES } from '../logfmt/bbolt-pages.ts';
+import { BOLT_HEAD_BYTES } from '../logfmt/containers/bbolt-pages.ts';
 import { FOREIGN_FORMATS, WITHOUT_LOG } from '../systems/formats.ts';
 import type { FileNames, ForeignFormat } from '../systems/log-format.ts';
 import { serverFiles } from './foreign/server-files.ts';

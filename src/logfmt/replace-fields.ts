@@ -1,5 +1,5 @@
 import { concatBytes } from '../lib/bytes.ts';
-import { FieldReader } from './protobuf.ts';
+import { FieldReader } from './containers/protobuf.ts';
 
 /**
  * A message of Protocol Buffers with other values in some fields of bytes. `replace` returns the same bytes for a field

@@ -4,7 +4,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { checkStateFile } from '../../src/inspect/foreign/state-file.ts';
 import { textOf, utf8 } from '../../src/lib/bytes.ts';
-import { TarReader } from '../../src/logfmt/tar.ts';
+import { TarReader } from '../../src/logfmt/containers/tar.ts';
 import { TempDir } from './temp-dir.ts';
 
 const BACKUPS = join(import.meta.dirname, '../fixtures/backups');

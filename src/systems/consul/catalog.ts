@@ -1,4 +1,4 @@
-import { type Fields, isFields } from '../../logfmt/msgpack.ts';
+import { type Fields, isFields } from '../../logfmt/containers/msgpack.ts';
 import { wordsOf } from '../hashicorp/value-words.ts';
 import { listIn, partIn, textIn } from './fields.ts';
 import type { Behavior } from './key-values.ts';

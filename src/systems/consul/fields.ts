@@ -1,4 +1,4 @@
-import { type Fields, isFields, type Value } from '../../logfmt/msgpack.ts';
+import { type Fields, isFields, type Value } from '../../logfmt/containers/msgpack.ts';
 import { wordsOf } from '../hashicorp/value-words.ts';
 
 /** A text in a message; empty if there is none. */

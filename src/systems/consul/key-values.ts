@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, equalBytes } from '../../lib/bytes.ts';
-import type { Fields } from '../../logfmt/msgpack.ts';
+import type { Fields } from '../../logfmt/containers/msgpack.ts';
 import { keptValue } from '../kept-value.ts';
 import { indexIn, textIn } from './fields.ts';
 import { type Found, type Journal, Table } from './tables.ts';

@@ -1,4 +1,4 @@
-import { type Fields, isFields } from '../../logfmt/msgpack.ts';
+import { type Fields, isFields } from '../../logfmt/containers/msgpack.ts';
 import type { ForeignChange, ForeignEffect, ForeignItem, ReplayStart } from '../foreign-replay.ts';
 import type { Message } from '../hashicorp/message.ts';
 import { isSecretValue } from '../hashicorp/secret-values.ts';

@@ -1,5 +1,5 @@
-import { type Fields, isFields, type Value } from '../../logfmt/msgpack.ts';
-import { Message as Protobuf } from '../../logfmt/protobuf.ts';
+import { type Fields, isFields, type Value } from '../../logfmt/containers/msgpack.ts';
+import { Message as Protobuf } from '../../logfmt/containers/protobuf.ts';
 import type { KeyChange } from '../foreign-entry.ts';
 import { type Message, messageIn, messageType } from '../hashicorp/message.ts';
 import { binaryValue, bytesWords, type Command, messageCommand, wordsOf } from '../hashicorp/value-words.ts';

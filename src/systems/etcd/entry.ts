@@ -1,5 +1,5 @@
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
-import { FieldReader } from '../../logfmt/protobuf.ts';
+import { FieldReader } from '../../logfmt/containers/protobuf.ts';
 import type { LogEntry } from '../foreign-entry.ts';
 import { ForeignPart } from '../foreign-entry.ts';
 import type { RecordHead } from './record.ts';

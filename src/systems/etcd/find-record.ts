@@ -1,5 +1,5 @@
 import { uint32At } from '../../lib/bytes.ts';
-import { crc32c } from '../../logfmt/crc32c.ts';
+import { crc32c } from '../../logfmt/containers/crc32c.ts';
 import type { Reading, Window } from '../../logfmt/window.ts';
 import { RECORD_HEAD_BYTES, type RecordHead, recordHeadAt } from './record.ts';
 

@@ -1,6 +1,6 @@
 import { strictTextOf } from '../../lib/bytes.ts';
 import { counted } from '../../lib/text/counted.ts';
-import { Message } from '../../logfmt/protobuf.ts';
+import { Message } from '../../logfmt/containers/protobuf.ts';
 
 /**
  * The fields of the common types by their numbers in k8s.io/api (generated.proto): `number:name`, and `(Type)` for a message.

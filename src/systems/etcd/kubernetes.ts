@@ -1,5 +1,5 @@
 import { startsWith, strictTextOf, textOf, utf8 } from '../../lib/bytes.ts';
-import { FieldReader, Message } from '../../logfmt/protobuf.ts';
+import { FieldReader, Message } from '../../logfmt/containers/protobuf.ts';
 import { fieldTree, timeIn } from './kubernetes-tree.ts';
 
 /** Before an object in Protocol Buffers (runtime.Unknown: the type = 1, the object = 2). Custom resources are JSON. */

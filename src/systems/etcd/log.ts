@@ -1,8 +1,8 @@
 import { SCAN_CHUNK_BYTES, TERM_JUMP_MAX } from '../../lib/limits.ts';
-import { crc32c } from '../../logfmt/crc32c.ts';
+import { crc32c } from '../../logfmt/containers/crc32c.ts';
+import { FieldReader } from '../../logfmt/containers/protobuf.ts';
 import type { Problem } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
-import { FieldReader } from '../../logfmt/protobuf.ts';
 import { findDataEnd } from '../../logfmt/resync.ts';
 import { type Reading, Window } from '../../logfmt/window.ts';
 import type { ForeignFact, ForeignFile, ForeignReader, ForeignVisitor } from '../log-format.ts';

@@ -1,4 +1,4 @@
-import { Message } from '../../logfmt/protobuf.ts';
+import { Message } from '../../logfmt/containers/protobuf.ts';
 import type { KeyStore } from './key-store.ts';
 import {
   type BinaryKey,

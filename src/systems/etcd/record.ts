@@ -1,5 +1,5 @@
 import { uint32At } from '../../lib/bytes.ts';
-import { FieldReader } from '../../logfmt/protobuf.ts';
+import { FieldReader } from '../../logfmt/containers/protobuf.ts';
 
 /**
  * A record of etcd's write-ahead log, little-endian and aligned to 8 bytes (wal/encoder.go):

@@ -1,4 +1,4 @@
-import { Message } from '../../logfmt/protobuf.ts';
+import { Message } from '../../logfmt/containers/protobuf.ts';
 import { type KeyStore, type StoreChange, type Truth, UNKNOWN_VALUE } from './key-store.ts';
 import type { Permissions } from './permissions.ts';
 import type {

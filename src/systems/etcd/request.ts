@@ -1,5 +1,5 @@
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
-import { FieldReader } from '../../logfmt/protobuf.ts';
+import { FieldReader } from '../../logfmt/containers/protobuf.ts';
 
 /** A key as a string with a character for each byte, so that its order is that of the bytes. */
 export type BinaryKey = string & { readonly _binaryKey: never };

@@ -1,5 +1,5 @@
-import type { Item } from '../../logfmt/bbolt-pages.ts';
-import { FieldReader } from '../../logfmt/protobuf.ts';
+import type { Item } from '../../logfmt/containers/bbolt-pages.ts';
+import { FieldReader } from '../../logfmt/containers/protobuf.ts';
 
 /** Two numbers of 8 bytes with an underscore between: the revision, and the place among its changes. */
 const REVISION_BYTES = 17;

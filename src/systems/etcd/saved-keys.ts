@@ -1,7 +1,7 @@
 import { textOf } from '../../lib/bytes.ts';
-import { readBucket, readBuckets } from '../../logfmt/bbolt-buckets.ts';
-import { type Item, readMeta } from '../../logfmt/bbolt-pages.ts';
-import { FieldReader, Message } from '../../logfmt/protobuf.ts';
+import { readBucket, readBuckets } from '../../logfmt/containers/bbolt-buckets.ts';
+import { type Item, readMeta } from '../../logfmt/containers/bbolt-pages.ts';
+import { FieldReader, Message } from '../../logfmt/containers/protobuf.ts';
 import { readAhead } from '../../logfmt/read-ahead.ts';
 import type { Reading } from '../../logfmt/window.ts';
 import type { SavedReplay } from '../foreign-replay.ts';

@@ -1,4 +1,4 @@
-import { Message } from '../../logfmt/protobuf.ts';
+import { Message } from '../../logfmt/containers/protobuf.ts';
 import { replaceFields } from '../../logfmt/replace-fields.ts';
 import { type EntryContent, MASK, maskedEntry } from '../foreign-entry.ts';
 import { kindOf } from './kubernetes.ts';

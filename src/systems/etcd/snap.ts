@@ -1,6 +1,6 @@
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
-import { crc32c } from '../../logfmt/crc32c.ts';
-import { Message } from '../../logfmt/protobuf.ts';
+import { crc32c } from '../../logfmt/containers/crc32c.ts';
+import { Message } from '../../logfmt/containers/protobuf.ts';
 import type { ForeignMember } from '../foreign-entry.ts';
 import { memberIn } from './words.ts';
 

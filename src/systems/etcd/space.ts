@@ -1,6 +1,6 @@
-import type { Item } from '../../logfmt/bbolt-pages.ts';
-import { readUsage } from '../../logfmt/bbolt-usage.ts';
-import { FieldReader } from '../../logfmt/protobuf.ts';
+import type { Item } from '../../logfmt/containers/bbolt-pages.ts';
+import { readUsage } from '../../logfmt/containers/bbolt-usage.ts';
+import { FieldReader } from '../../logfmt/containers/protobuf.ts';
 import type { Reading } from '../../logfmt/window.ts';
 import type { StateSpace } from '../log-format.ts';
 import { type BinaryKey, binaryKey } from './request.ts';

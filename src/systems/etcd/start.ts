@@ -1,7 +1,7 @@
 import { EMPTY_BYTES, equalBytes, uint32At } from '../../lib/bytes.ts';
 import { SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
-import { crc32c } from '../../logfmt/crc32c.ts';
-import { FieldReader, Message } from '../../logfmt/protobuf.ts';
+import { crc32c } from '../../logfmt/containers/crc32c.ts';
+import { FieldReader, Message } from '../../logfmt/containers/protobuf.ts';
 import { findDataEnd } from '../../logfmt/resync.ts';
 import { type Reading, Window } from '../../logfmt/window.ts';
 import type { ForeignFile } from '../log-format.ts';

@@ -1,7 +1,7 @@
 import { equalBytes, textOf } from '../../lib/bytes.ts';
-import { type BucketRoot, readBucket, readBuckets } from '../../logfmt/bbolt-buckets.ts';
-import { type Item, type Meta, readMeta } from '../../logfmt/bbolt-pages.ts';
-import { Message } from '../../logfmt/protobuf.ts';
+import { type BucketRoot, readBucket, readBuckets } from '../../logfmt/containers/bbolt-buckets.ts';
+import { type Item, type Meta, readMeta } from '../../logfmt/containers/bbolt-pages.ts';
+import { Message } from '../../logfmt/containers/protobuf.ts';
 import { asMapped, readAhead } from '../../logfmt/read-ahead.ts';
 import { readSha256 } from '../../logfmt/sha256.ts';
 import type { Reading } from '../../logfmt/window.ts';

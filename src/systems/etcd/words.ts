@@ -1,7 +1,7 @@
 import { compareBytes, equalBytes, strictTextOf, textOf, utf8 } from '../../lib/bytes.ts';
 import { counted } from '../../lib/text/counted.ts';
 import { quotedValue } from '../../lib/text/quoted-value.ts';
-import { Message } from '../../logfmt/protobuf.ts';
+import { Message } from '../../logfmt/containers/protobuf.ts';
 import type { ForeignMember, ForeignPayload, KeyChange } from '../foreign-entry.ts';
 import { kubernetesText, kubernetesWords } from './kubernetes.ts';
 

@@ -1,5 +1,5 @@
 import { equalBytes, startsWith, strictTextOf, textOf, utf8 } from '../../lib/bytes.ts';
-import { FieldReader } from '../../logfmt/protobuf.ts';
+import { FieldReader } from '../../logfmt/containers/protobuf.ts';
 
 /** Before an object in Protocol Buffers (runtime.Unknown: the type = 1, the object = 2). */
 const MAGIC = utf8('k8s\0');

@@ -1,5 +1,5 @@
 import { strictTextOf, textOf } from '../../lib/bytes.ts';
-import { FieldReader } from '../../logfmt/protobuf.ts';
+import { FieldReader } from '../../logfmt/containers/protobuf.ts';
 import type { EntryWrites, KeyWrite, WritesOf } from '../entry-writes.ts';
 import type { ForeignMember, LogEntry } from '../foreign-entry.ts';
 import { Origins } from './origin.ts';

@@ -1,6 +1,6 @@
 import { concatBytes, EMPTY_BYTES, strictTextOf, textOf } from '../../lib/bytes.ts';
+import { TarReader } from '../../logfmt/containers/tar.ts';
 import { Sha256 } from '../../logfmt/sha256.ts';
-import { TarReader } from '../../logfmt/tar.ts';
 import type { ForeignFact, StateReport } from '../log-format.ts';
 import type { Program } from './value-words.ts';
 

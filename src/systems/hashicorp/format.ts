@@ -1,5 +1,5 @@
-import { isBolt } from '../../logfmt/bbolt-pages.ts';
-import { msgpackBytes } from '../../logfmt/msgpack.ts';
+import { isBolt } from '../../logfmt/containers/bbolt-pages.ts';
+import { msgpackBytes } from '../../logfmt/containers/msgpack.ts';
 import type { ForeignFormat } from '../log-format.ts';
 import { VAULT_STATE } from '../vault/state.ts';
 import { continuation } from './continuation.ts';

@@ -1,8 +1,8 @@
 import { compareBytes, EMPTY_BYTES, textOf } from '../../lib/bytes.ts';
-import { type BucketRoot, bucketIn } from '../../logfmt/bbolt-buckets.ts';
-import { type Item, type Meta, type Page, readMeta, readPage } from '../../logfmt/bbolt-pages.ts';
+import { type BucketRoot, bucketIn } from '../../logfmt/containers/bbolt-buckets.ts';
+import { type Item, type Meta, type Page, readMeta, readPage } from '../../logfmt/containers/bbolt-pages.ts';
+import { decodeMsgpack, isFields } from '../../logfmt/containers/msgpack.ts';
 import type { Position } from '../../logfmt/frame.ts';
-import { decodeMsgpack, isFields } from '../../logfmt/msgpack.ts';
 import type { Reading } from '../../logfmt/window.ts';
 import type { ForeignFact, ForeignFile, ForeignReader, ForeignVisitor } from '../log-format.ts';
 import { Entries } from './entries.ts';

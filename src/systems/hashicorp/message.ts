@@ -1,4 +1,4 @@
-import { decodeMsgpack, isFields, msgpackBytes, type Value } from '../../logfmt/msgpack.ts';
+import { decodeMsgpack, isFields, msgpackBytes, type Value } from '../../logfmt/containers/msgpack.ts';
 
 /** A command as Consul and Nomad write it: a byte for its type, then its fields in MessagePack. */
 export interface Message {

@@ -1,5 +1,5 @@
 import { concatBytes } from '../../lib/bytes.ts';
-import { Message } from '../../logfmt/protobuf.ts';
+import { Message } from '../../logfmt/containers/protobuf.ts';
 import type { ForeignPayload, LogEntry } from '../foreign-entry.ts';
 import { ForeignPart } from '../foreign-entry.ts';
 import type { RaftLog } from './raft-log.ts';

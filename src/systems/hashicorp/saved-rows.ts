@@ -1,6 +1,6 @@
 import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
-import { firstMsgpack, isFields, msgpackBytes, type Value } from '../../logfmt/msgpack.ts';
-import { Message } from '../../logfmt/protobuf.ts';
+import { firstMsgpack, isFields, msgpackBytes, type Value } from '../../logfmt/containers/msgpack.ts';
+import { Message } from '../../logfmt/containers/protobuf.ts';
 import { ConsulReplay } from '../consul/replay.ts';
 import type { ForeignReplay, ReplayStart } from '../foreign-replay.ts';
 import { variableIn } from '../nomad/words.ts';

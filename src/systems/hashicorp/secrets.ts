@@ -1,5 +1,5 @@
 import { concatBytes, textOf } from '../../lib/bytes.ts';
-import { decodeMsgpack, isFields, msgpackBytes, type Value } from '../../logfmt/msgpack.ts';
+import { decodeMsgpack, isFields, msgpackBytes, type Value } from '../../logfmt/containers/msgpack.ts';
 import { isProtobufCommand } from '../consul/words.ts';
 import { type EntryContent, MASK, maskedEntry } from '../foreign-entry.ts';
 import { isSecretValue } from './secret-values.ts';

@@ -1,6 +1,6 @@
 import { strictTextOf } from '../../lib/bytes.ts';
 import { SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
-import { Crc64 } from '../../logfmt/crc64.ts';
+import { Crc64 } from '../../logfmt/containers/crc64.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { Reading } from '../../logfmt/window.ts';
 import type { ServerFiles, StateReport } from '../log-format.ts';

@@ -1,7 +1,7 @@
 import { strictTextOf, textOf } from '../../lib/bytes.ts';
 import { counted } from '../../lib/text/counted.ts';
 import { quotedValue } from '../../lib/text/quoted-value.ts';
-import { isFields, type Value } from '../../logfmt/msgpack.ts';
+import { isFields, type Value } from '../../logfmt/containers/msgpack.ts';
 import type { ForeignPayload, KeyChange } from '../foreign-entry.ts';
 
 /** A command in words, the keys that it changes, and for whom. */

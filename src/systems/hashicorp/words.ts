@@ -1,5 +1,5 @@
 import { strictTextOf } from '../../lib/bytes.ts';
-import { decodeMsgpack, type Fields, isFields } from '../../logfmt/msgpack.ts';
+import { decodeMsgpack, type Fields, isFields } from '../../logfmt/containers/msgpack.ts';
 import { consulCommand } from '../consul/words.ts';
 import type { ForeignPayload } from '../foreign-entry.ts';
 import { nomadCommand } from '../nomad/words.ts';

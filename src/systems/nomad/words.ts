@@ -1,5 +1,5 @@
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
-import { type Fields, isFields, type Value } from '../../logfmt/msgpack.ts';
+import { type Fields, isFields, type Value } from '../../logfmt/containers/msgpack.ts';
 import type { KeyChange } from '../foreign-entry.ts';
 import { messageIn } from '../hashicorp/message.ts';
 import { type Command, messageCommand, wordsOf } from '../hashicorp/value-words.ts';

@@ -1,4 +1,4 @@
-import { readUsage } from '../../logfmt/bbolt-usage.ts';
+import { readUsage } from '../../logfmt/containers/bbolt-usage.ts';
 import type { Reading } from '../../logfmt/window.ts';
 import type { StateSpace } from '../log-format.ts';
 

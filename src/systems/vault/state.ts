@@ -1,8 +1,8 @@
 import { EMPTY_BYTES, textOf } from '../../lib/bytes.ts';
 import { shellWord } from '../../lib/text/shell-word.ts';
-import { readBucket, readBuckets } from '../../logfmt/bbolt-buckets.ts';
-import { type Item, readMeta } from '../../logfmt/bbolt-pages.ts';
-import { Message } from '../../logfmt/protobuf.ts';
+import { readBucket, readBuckets } from '../../logfmt/containers/bbolt-buckets.ts';
+import { type Item, readMeta } from '../../logfmt/containers/bbolt-pages.ts';
+import { Message } from '../../logfmt/containers/protobuf.ts';
 import { readAhead } from '../../logfmt/read-ahead.ts';
 import type { Reading } from '../../logfmt/window.ts';
 import type { SavedReplay } from '../foreign-replay.ts';

@@ -1,4 +1,4 @@
-import { Message } from '../../logfmt/protobuf.ts';
+import { Message } from '../../logfmt/containers/protobuf.ts';
 import type { KeyChange } from '../foreign-entry.ts';
 import { type Command, quoted, textWords } from '../hashicorp/value-words.ts';
 

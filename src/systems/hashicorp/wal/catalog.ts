@@ -1,6 +1,6 @@
 import { strictTextOf, textOf } from '../../../lib/bytes.ts';
-import { readBucket, readBuckets } from '../../../logfmt/bbolt-buckets.ts';
-import { type Item, readMeta } from '../../../logfmt/bbolt-pages.ts';
+import { readBucket, readBuckets } from '../../../logfmt/containers/bbolt-buckets.ts';
+import { type Item, readMeta } from '../../../logfmt/containers/bbolt-pages.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import type { ServerFiles } from '../../log-format.ts';
 import { segmentName } from './names.ts';

@@ -1,5 +1,5 @@
 import { startsWith, uint32At } from '../../../lib/bytes.ts';
-import { crc32c } from '../../../logfmt/crc32c.ts';
+import { crc32c } from '../../../logfmt/containers/crc32c.ts';
 import type { Reading, Window } from '../../../logfmt/window.ts';
 
 /**

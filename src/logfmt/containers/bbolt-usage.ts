@@ -1,8 +1,8 @@
-import { textOf } from '../lib/bytes.ts';
+import { textOf } from '../../lib/bytes.ts';
+import { readAhead } from '../read-ahead.ts';
+import type { Reading } from '../window.ts';
 import { bucketIn, readBucket } from './bbolt-buckets.ts';
 import { type Item, readMeta } from './bbolt-pages.ts';
-import { readAhead } from './read-ahead.ts';
-import type { Reading } from './window.ts';
 
 /** What the pages of a file are used for, in bytes. */
 export interface PageUsage {

@@ -1,4 +1,4 @@
-import { concatBytes, EMPTY_BYTES, textOf } from '../lib/bytes.ts';
+import { concatBytes, EMPTY_BYTES, textOf } from '../../lib/bytes.ts';
 
 /** A tar archive consists of blocks: a header for each file, then its contents, filled up with zeros. */
 const BLOCK_BYTES = 512;

@@ -1,6 +1,6 @@
-import { compareBytes, textOf, uint64At } from '../lib/bytes.ts';
+import { compareBytes, textOf, uint64At } from '../../lib/bytes.ts';
+import type { Reading } from '../window.ts';
 import { type Item, type Meta, type Page, pageIn, readMeta, readPage } from './bbolt-pages.ts';
-import type { Reading } from './window.ts';
 
 /** No tree of pages is deeper. */
 const DEPTH_MAX = 32;

@@ -1,4 +1,4 @@
-import { textOf } from '../lib/bytes.ts';
+import { textOf } from '../../lib/bytes.ts';
 
 /** A decoded value. Texts and bytes are the same here: hashicorp/go-msgpack writes both in the old format. */
 export type Value = null | boolean | number | bigint | Uint8Array | readonly Value[] | Fields;

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, textOf } from '../lib/bytes.ts';
+import { EMPTY_BYTES, textOf } from '../../lib/bytes.ts';
 
 const WIRE_VARINT = 0;
 const WIRE_64_BIT = 1;

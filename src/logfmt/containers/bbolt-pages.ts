@@ -1,5 +1,5 @@
-import { startsWith, uint32At, uint64At } from '../lib/bytes.ts';
-import type { Reading } from './window.ts';
+import { startsWith, uint32At, uint64At } from '../../lib/bytes.ts';
+import type { Reading } from '../window.ts';
 
 /**
  * The pages of a bbolt file (https://github.com/etcd-io/bbolt), little-endian. A page begins with id (uint64), flags
