@@ -9,12 +9,12 @@ import { type PeerAddress, voterGroupsOf } from './model/configuration.ts';
 import { LEVEL_MAX } from './model/level.ts';
 import type { Network, OpenedStore } from './ports.ts';
 import { checkMembers, notRunning } from './runtime/checks.ts';
-import { membersOfCore, OUTDATED, progressOf } from './runtime/describe-server.ts';
-import { Recorder } from './runtime/recorder.ts';
 import { restoreCore } from './runtime/restore-core.ts';
 import { RunningServer } from './runtime/running-server.ts';
 import type { ServerOptions } from './runtime/server-options.ts';
-import { StateHashes } from './runtime/state-hashes.ts';
+import { membersOfCore, OUTDATED, progressOf } from './runtime/telemetry/describe-server.ts';
+import { Recorder } from './runtime/telemetry/recorder.ts';
+import { StateHashes } from './runtime/telemetry/state-hashes.ts';
 import { waitLimitsOf } from './runtime/waiting.ts';
 import type {
   ClientCommand,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { RaftError } from '../../src/lib/errors.ts';
-import { DiskCheck } from '../../src/raft/runtime/disk-check.ts';
+import { DiskCheck } from '../../src/raft/runtime/maintenance/disk-check.ts';
 import { SimClock } from '../../src/testing/sim/clock.ts';
 
 const IDLE_MS = 60_000;

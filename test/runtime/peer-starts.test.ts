@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { PeerStarts } from '../../src/raft/runtime/peer-starts.ts';
+import { PeerStarts } from '../../src/raft/runtime/telemetry/peer-starts.ts';
 import { helloOf } from '../transport/hellos.ts';
 
 const run = (startCount: number, incarnation = 'data') =>

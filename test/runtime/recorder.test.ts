@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
-import { Recorder } from '../../src/raft/runtime/recorder.ts';
+import { Recorder } from '../../src/raft/runtime/telemetry/recorder.ts';
 import { SimClock } from '../../src/testing/sim/clock.ts';
 import { restoredCore } from '../support/restored-core.ts';
 

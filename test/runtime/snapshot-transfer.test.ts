@@ -4,7 +4,7 @@ import type { Input } from '../../src/raft/core/inputs.ts';
 import type { InstallSnapshot } from '../../src/raft/core/messages.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { configurationOf } from '../../src/raft/model/configuration.ts';
-import { SnapshotTransfer } from '../../src/raft/runtime/snapshot-transfer.ts';
+import { SnapshotTransfer } from '../../src/raft/runtime/maintenance/snapshot-transfer.ts';
 import { restoredCore } from '../support/restored-core.ts';
 import { UNUSED_SNAPSHOTS, unused } from '../support/unused-store.ts';
 

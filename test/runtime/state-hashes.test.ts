@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { logIndex } from '../../src/raft/model/brands.ts';
-import { StateHashes } from '../../src/raft/runtime/state-hashes.ts';
+import { StateHashes } from '../../src/raft/runtime/telemetry/state-hashes.ts';
 import { helloOf } from '../transport/hellos.ts';
 
 /** A node whose state has the hash 7 at each interval, up to `intervals`. */

@@ -9,7 +9,7 @@ import type { Configuration } from '../model/configuration.ts';
 import { decodePayload, type Entry, levelOf, timeOf } from '../model/entry.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { Clock, LogStore, SnapshotStore } from '../ports.ts';
-import type { StateHashes } from './state-hashes.ts';
+import type { StateHashes } from './telemetry/state-hashes.ts';
 import { Waiters, type WaitLimits } from './waiting.ts';
 
 /** Entries are applied in batches of at most this size, so that other work is not delayed. */

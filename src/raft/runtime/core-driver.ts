@@ -5,8 +5,8 @@ import type { CoreState } from '../core/state.ts';
 import { step } from '../core/step.ts';
 import type { Clock, LogStore } from '../ports.ts';
 import { type Batch, emptyBatch, mergeEffects, mergePersist } from './merge-effects.ts';
-import type { Recorder } from './recorder.ts';
 import { Rounds } from './rounds.ts';
+import type { Recorder } from './telemetry/recorder.ts';
 
 /** Where the driver passes on effects that it does not handle itself. */
 export interface DriverHandlers {

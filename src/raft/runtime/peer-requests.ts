@@ -9,9 +9,9 @@ import type { NodeId } from '../model/brands.ts';
 import type { Hello, Transport, TransportHandlers } from '../ports.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 import type { CoreDriver } from './core-driver.ts';
-import type { Recorder } from './recorder.ts';
-import type { SnapshotTransfer } from './snapshot-transfer.ts';
-import type { StateHashes } from './state-hashes.ts';
+import type { SnapshotTransfer } from './maintenance/snapshot-transfer.ts';
+import type { Recorder } from './telemetry/recorder.ts';
+import type { StateHashes } from './telemetry/state-hashes.ts';
 
 /** The maximum number of peer requests that wait for the core's response. */
 const WAITING_MAX = 1_024;

@@ -6,8 +6,8 @@ import { type ApplyResult, refusalError } from '../machine/sessions.ts';
 import type { LogIndex } from '../model/brands.ts';
 import type { Clock } from '../ports.ts';
 import type { CommandResult, MembershipResult, TransferResult } from '../service.ts';
-import type { Recorder } from './recorder.ts';
 import { changeRejection, rejection, transferRejection } from './refusals.ts';
+import type { Recorder } from './telemetry/recorder.ts';
 import { Waiters, type WaitLimits } from './waiting.ts';
 
 interface CommittedCommand {

@@ -27,10 +27,10 @@ import type { Applier } from './applier.ts';
 import { checkCommand, noLeader, stateFull, unsupportedSnapshot } from './checks.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 import type { CoreDriver } from './core-driver.ts';
-import { leaderHint } from './describe-server.ts';
 import { checkMembership, identifyMembers } from './membership.ts';
 import type { PendingRequests } from './pending-requests.ts';
 import { changeRejection } from './refusals.ts';
+import { leaderHint } from './telemetry/describe-server.ts';
 import { type WaitLimits, waitLimitsOf, withDeadline } from './waiting.ts';
 
 export interface ServingParts {

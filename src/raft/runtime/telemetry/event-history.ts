@@ -1,7 +1,7 @@
-import type { CoreEvent } from '../core/effects.ts';
-import type { Configuration, Member } from '../model/configuration.ts';
-import type { Clock } from '../ports.ts';
-import type { ServiceEvent } from '../stats.ts';
+import type { CoreEvent } from '../../core/effects.ts';
+import type { Configuration, Member } from '../../model/configuration.ts';
+import type { Clock } from '../../ports.ts';
+import type { ServiceEvent } from '../../stats.ts';
 
 const EVENTS_MAX = 300;
 

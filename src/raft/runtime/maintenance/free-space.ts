@@ -1,6 +1,6 @@
-import { asRaftError } from '../../lib/errors.ts';
-import type { Logger } from '../../lib/logger.ts';
-import type { OpenedStore } from '../ports.ts';
+import { asRaftError } from '../../../lib/errors.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import type { OpenedStore } from '../../ports.ts';
 
 /** The free space of the node's disk: what was last measured, less what the log has grown since. */
 export class FreeSpace {

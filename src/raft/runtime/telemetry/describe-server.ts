@@ -1,23 +1,23 @@
-import type { LeaderHint } from '../../lib/errors.ts';
-import { findMemberAt, isProven } from '../core/abstention.ts';
-import { blockingVoters } from '../core/change.ts';
-import { contains } from '../core/configuration.ts';
-import { isConfigurationCommitted, knownMembers, latestConfiguration } from '../core/configuration-log.ts';
-import type { CoreEvent } from '../core/effects.ts';
-import { isHeard } from '../core/peers.ts';
-import { applicableIndex, type CoreState } from '../core/state.ts';
-import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
-import { type Configuration, type Member, membersOf } from '../model/configuration.ts';
-import type { KnownMembers, NodeProgress, PeerMemory, Self } from '../ports.ts';
+import type { LeaderHint } from '../../../lib/errors.ts';
+import { findMemberAt, isProven } from '../../core/abstention.ts';
+import { blockingVoters } from '../../core/change.ts';
+import { contains } from '../../core/configuration.ts';
+import { isConfigurationCommitted, knownMembers, latestConfiguration } from '../../core/configuration-log.ts';
+import type { CoreEvent } from '../../core/effects.ts';
+import { isHeard } from '../../core/peers.ts';
+import { applicableIndex, type CoreState } from '../../core/state.ts';
+import { type LogIndex, logIndex, type NodeId } from '../../model/brands.ts';
+import { type Configuration, type Member, membersOf } from '../../model/configuration.ts';
+import type { KnownMembers, NodeProgress, PeerMemory, Self } from '../../ports.ts';
 import type {
   ConfigurationPhase,
   MemberPart,
   ServiceConfiguration,
   ServiceMember,
   ServiceStatus,
-} from '../service.ts';
-import type { Applier } from './applier.ts';
-import { knownIncarnation } from './membership.ts';
+} from '../../service.ts';
+import type { Applier } from '../applier.ts';
+import { knownIncarnation } from '../membership.ts';
 
 /** The warning of a node that learns that it is outdated, and at each later start. */
 export const OUTDATED =

@@ -1,8 +1,8 @@
-import { asRaftError } from '../../lib/errors.ts';
-import type { Logger } from '../../lib/logger.ts';
-import type { CoreState } from '../core/state.ts';
-import { INDEX_ZERO, type LogIndex } from '../model/brands.ts';
-import type { LogStore } from '../ports.ts';
+import { asRaftError } from '../../../lib/errors.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import type { CoreState } from '../../core/state.ts';
+import { INDEX_ZERO, type LogIndex } from '../../model/brands.ts';
+import type { LogStore } from '../../ports.ts';
 
 /** What a running node does for its log from time to time. Neither may fail in a way that stops the node. */
 export class LogUpkeep {

@@ -1,12 +1,12 @@
-import { RaftError } from '../../lib/errors.ts';
-import { SNAPSHOT_PART_BYTES } from '../../lib/limits.ts';
-import type { Logger } from '../../lib/logger.ts';
-import { otherVersion } from '../../lib/other-version.ts';
-import { containsEntry } from '../core/install-snapshot.ts';
-import type { InstallSnapshot } from '../core/messages.ts';
-import type { CoreState } from '../core/state.ts';
-import type { SnapshotStore } from '../ports.ts';
-import type { CoreDriver } from './core-driver.ts';
+import { RaftError } from '../../../lib/errors.ts';
+import { SNAPSHOT_PART_BYTES } from '../../../lib/limits.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import { otherVersion } from '../../../lib/other-version.ts';
+import { containsEntry } from '../../core/install-snapshot.ts';
+import type { InstallSnapshot } from '../../core/messages.ts';
+import type { CoreState } from '../../core/state.ts';
+import type { SnapshotStore } from '../../ports.ts';
+import type { CoreDriver } from '../core-driver.ts';
 
 const NO_DATA = new Uint8Array(0);
 

@@ -1,8 +1,8 @@
-import { SECOND_MS } from '../../lib/time.ts';
-import type { CoreEvent, Persist } from '../core/effects.ts';
-import type { CoreState, PeerProgress } from '../core/state.ts';
-import type { LogIndex, NodeId } from '../model/brands.ts';
-import type { Clock, Hello } from '../ports.ts';
+import { SECOND_MS } from '../../../lib/time.ts';
+import type { CoreEvent, Persist } from '../../core/effects.ts';
+import type { CoreState, PeerProgress } from '../../core/state.ts';
+import type { LogIndex, NodeId } from '../../model/brands.ts';
+import type { Clock, Hello } from '../../ports.ts';
 import type {
   DiskStats,
   PeerStats,
@@ -10,7 +10,7 @@ import type {
   ProcessUsage,
   RecentWrites,
   ServiceStats,
-} from '../stats.ts';
+} from '../../stats.ts';
 import { EventHistory } from './event-history.ts';
 import { HISTORY_SECONDS, Histogram, RECENT_SECONDS } from './histogram.ts';
 import { PeerStarts } from './peer-starts.ts';

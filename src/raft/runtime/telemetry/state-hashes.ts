@@ -1,8 +1,8 @@
-import type { Logger } from '../../lib/logger.ts';
-import type { SessionMachine } from '../machine/sessions.ts';
-import { INDEX_ZERO, type LogIndex, type NodeId } from '../model/brands.ts';
-import type { Hello, StateHash } from '../ports.ts';
-import type { StateDifference } from '../stats.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import type { SessionMachine } from '../../machine/sessions.ts';
+import { INDEX_ZERO, type LogIndex, type NodeId } from '../../model/brands.ts';
+import type { Hello, StateHash } from '../../ports.ts';
+import type { StateDifference } from '../../stats.ts';
 
 /** The state is hashed after every entry whose index is a multiple of this. */
 const HASH_INTERVAL = 1_024;

@@ -1,5 +1,5 @@
-import type { Hello } from '../ports.ts';
-import type { Restarts } from '../stats.ts';
+import type { Hello } from '../../ports.ts';
+import type { Restarts } from '../../stats.ts';
 
 /** How far back restarts count, in milliseconds. */
 const COUNTED_MS = 300_000;

@@ -1,14 +1,14 @@
-import { asRaftError } from '../../lib/errors.ts';
-import { DISK_RESERVE_BYTES } from '../../lib/limits.ts';
-import type { Logger } from '../../lib/logger.ts';
-import { sleepOnClock } from '../../lib/time.ts';
-import { isSendingSnapshot } from '../core/install-snapshot.ts';
-import type { CoreState } from '../core/state.ts';
-import type { SessionMachine } from '../machine/sessions.ts';
-import type { Clock, SnapshotStore } from '../ports.ts';
-import type { DiskStats } from '../stats.ts';
-import type { Applier } from './applier.ts';
-import type { CoreDriver } from './core-driver.ts';
+import { asRaftError } from '../../../lib/errors.ts';
+import { DISK_RESERVE_BYTES } from '../../../lib/limits.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import { sleepOnClock } from '../../../lib/time.ts';
+import { isSendingSnapshot } from '../../core/install-snapshot.ts';
+import type { CoreState } from '../../core/state.ts';
+import type { SessionMachine } from '../../machine/sessions.ts';
+import type { Clock, SnapshotStore } from '../../ports.ts';
+import type { DiskStats } from '../../stats.ts';
+import type { Applier } from '../applier.ts';
+import type { CoreDriver } from '../core-driver.ts';
 import type { FreeSpace } from './free-space.ts';
 
 /** If the newest snapshot is damaged, the one before it is used. */

@@ -1,5 +1,5 @@
-import { asRaftError } from '../../lib/errors.ts';
-import type { Clock, LogStore } from '../ports.ts';
+import { asRaftError } from '../../../lib/errors.ts';
+import type { Clock, LogStore } from '../../ports.ts';
 
 /** A disk that has written something within this time is not tested, in milliseconds. */
 const RECENT_MS = 3_000;

@@ -1,7 +1,7 @@
-import { asRaftError, RaftError } from '../../lib/errors.ts';
-import type { Logger } from '../../lib/logger.ts';
-import { type LogIndex, logIndex } from '../model/brands.ts';
-import type { Clock, LogStore, SnapshotStore } from '../ports.ts';
+import { asRaftError, RaftError } from '../../../lib/errors.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import { type LogIndex, logIndex } from '../../model/brands.ts';
+import type { Clock, LogStore, SnapshotStore } from '../../ports.ts';
 import type { Snapshotter } from './snapshotter.ts';
 
 const PART_BYTES_MAX = 256 * 1024;

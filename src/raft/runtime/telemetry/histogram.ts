@@ -1,5 +1,5 @@
-import { sum } from '../../lib/sum.ts';
-import { LATENCY_BOUNDS_MS, type Latency, type RecentLatency } from '../stats.ts';
+import { sum } from '../../../lib/sum.ts';
+import { LATENCY_BOUNDS_MS, type Latency, type RecentLatency } from '../../stats.ts';
 
 /** The time spans of `recent` and of the history, in seconds. */
 export const RECENT_SECONDS = 5;
