@@ -1,10 +1,10 @@
 import * as Flags from '@oclif/core/flags';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { schemeWith } from '../lib/node-url.ts';
+import type { MemberTls } from '../operate/etcd/member-client.ts';
 import type { FoundCluster } from '../operate/found-cluster.ts';
 import { readCluster } from '../operate/local/cluster-file.ts';
 import { DEFAULT_CLUSTER_DIR } from '../operate/local/names.ts';
-import type { MemberTls } from '../systems/etcd/live/member-client.ts';
 import { type ServerFlags, serverVariable, tlsVariable } from './cluster-flags.ts';
 import { credentialsIn, findCluster, urlsOfVariable } from './find-cluster.ts';
 import { serverFlags } from './flags.ts';
@@ -49,7 +49,7 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<FoundCluster> {
   const found = await tlsIn(flags, files).catch(asRaftError);
   // Variables for etcd may be wrong, and do not matter to nodes of this program.
   const tls = found instanceof RaftError ? await tlsOfNodes(flags) : found;
-  const { etcdAt } = await import('../systems/etcd/live/recognise.ts');
+  const { etcdAt } = await import('../operate/etcd/recognise.ts');
   // --cacert is also what users of Consul and Vault give. All other failures, the watcher explains better.
   if (flags.cacert !== undefined && !(found instanceof RaftError)) {
     const answer = await etcdAt(endpoints, tls).catch(asRaftError);
@@ -58,7 +58,7 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<FoundCluster> {
   const urls = isEtcd ? endpoints : await etcdAt(endpoints, tls);
   if (urls === undefined) return findCluster(flags);
   if (found instanceof RaftError) throw found;
-  const { EtcdWatcher } = await import('../systems/etcd/live/etcd-watcher.ts');
+  const { EtcdWatcher } = await import('../operate/etcd/etcd-watcher.ts');
   const login = flags.user === undefined ? undefined : loginIn(flags.user);
   const given = { ...files, user: login?.name };
   const watcher = new EtcdWatcher({

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { EtcdWatcher } from '../../src/operate/etcd/etcd-watcher.ts';
 import { freePorts } from '../../src/operate/local/free-ports.ts';
-import { EtcdWatcher } from '../../src/systems/etcd/live/etcd-watcher.ts';
 import { eventually } from '../support/eventually.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 

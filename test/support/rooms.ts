@@ -27,7 +27,7 @@ export const ROOMS = {
   routes: ['src/node/routes/'],
   local: ['src/operate/local/'],
   health: ['src/operate/health/'],
-  live: ['src/systems/etcd/live/'],
+  live: ['src/operate/etcd/'],
   operate: ['src/operate/'],
   backup: ['src/operate/backup/'],
   tui: ['src/tui/'],

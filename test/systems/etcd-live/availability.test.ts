@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { MemberStatus } from '../../../src/systems/etcd/live/answers.ts';
-import { metricsIn } from '../../../src/systems/etcd/live/metrics.ts';
-import { type MemberAnswer, observe } from '../../../src/systems/etcd/live/observation.ts';
-import { buildOverview } from '../../../src/systems/etcd/live/overview.ts';
+import type { MemberStatus } from '../../../src/operate/etcd/answers.ts';
+import { metricsIn } from '../../../src/operate/etcd/metrics.ts';
+import { type MemberAnswer, observe } from '../../../src/operate/etcd/observation.ts';
+import { buildOverview } from '../../../src/operate/etcd/overview.ts';
 
 const NAMES = ['m1', 'm2', 'm3'];
 const MEMBERS = NAMES.map((name) => {

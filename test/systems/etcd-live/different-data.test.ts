@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { utf8 } from '../../../src/lib/bytes.ts';
-import { askMember } from '../../../src/systems/etcd/live/ask-member.ts';
-import { type DataHash, observe } from '../../../src/systems/etcd/live/observation.ts';
-import { buildOverview } from '../../../src/systems/etcd/live/overview.ts';
-import { REQUESTS } from '../../../src/systems/etcd/live/requests.ts';
+import { askMember } from '../../../src/operate/etcd/ask-member.ts';
+import { type DataHash, observe } from '../../../src/operate/etcd/observation.ts';
+import { buildOverview } from '../../../src/operate/etcd/overview.ts';
+import { REQUESTS } from '../../../src/operate/etcd/requests.ts';
 
 const NAMES = ['m1', 'm2', 'm3'];
 

@@ -2,10 +2,10 @@ import { createServer } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo, Server } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { type EtcdTarget, EtcdWatcher } from '../../../src/systems/etcd/live/etcd-watcher.ts';
-import { etcdctlCommand } from '../../../src/systems/etcd/live/etcdctl.ts';
-import { MemberClient } from '../../../src/systems/etcd/live/member-client.ts';
-import { etcdAt } from '../../../src/systems/etcd/live/recognise.ts';
+import { type EtcdTarget, EtcdWatcher } from '../../../src/operate/etcd/etcd-watcher.ts';
+import { etcdctlCommand } from '../../../src/operate/etcd/etcdctl.ts';
+import { MemberClient } from '../../../src/operate/etcd/member-client.ts';
+import { etcdAt } from '../../../src/operate/etcd/recognise.ts';
 import { memberServer } from './member-server.ts';
 
 function watcherOf(target: Pick<EtcdTarget, 'urls' | 'login'>): EtcdWatcher {

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
+import { eventsIn } from '../../../src/operate/etcd/events.ts';
+import { metricsIn } from '../../../src/operate/etcd/metrics.ts';
+import { observe } from '../../../src/operate/etcd/observation.ts';
+import { buildOverview } from '../../../src/operate/etcd/overview.ts';
 import { recalled } from '../../../src/operate/timeline/recalled.ts';
-import { eventsIn } from '../../../src/systems/etcd/live/events.ts';
-import { metricsIn } from '../../../src/systems/etcd/live/metrics.ts';
-import { observe } from '../../../src/systems/etcd/live/observation.ts';
-import { buildOverview } from '../../../src/systems/etcd/live/overview.ts';
 
 /** One member that started at 1 s, and leads or does not. */
 function seenAt(atMs: number, leaderId: string | null) {

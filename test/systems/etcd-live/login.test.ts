@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { utf8 } from '../../../src/lib/bytes.ts';
-import { Login } from '../../../src/systems/etcd/live/login.ts';
+import { Login } from '../../../src/operate/etcd/login.ts';
 
 /** A login to members that answer the first request with this status, and the others with a token. */
 function loginWith(firstStatus: number) {

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { credentialsIn } from '../../../src/cli/find-cluster.ts';
 import { Authority } from '../../../src/net/tls/authority.ts';
-import { MemberClient } from '../../../src/systems/etcd/live/member-client.ts';
-import { REQUESTS } from '../../../src/systems/etcd/live/requests.ts';
+import { MemberClient } from '../../../src/operate/etcd/member-client.ts';
+import { REQUESTS } from '../../../src/operate/etcd/requests.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 it('a renewed certificate is seen after a minute', async () => {

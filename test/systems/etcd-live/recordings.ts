@@ -2,12 +2,12 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { utf8 } from '../../../src/lib/bytes.ts';
 import type { Exchange } from '../../../src/net/http/exchange.ts';
+import { askMember } from '../../../src/operate/etcd/ask-member.ts';
+import { etcdctlCommand } from '../../../src/operate/etcd/etcdctl.ts';
+import { type MemberAnswer, observe } from '../../../src/operate/etcd/observation.ts';
+import { buildOverview } from '../../../src/operate/etcd/overview.ts';
+import type { MemberRequest } from '../../../src/operate/etcd/requests.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
-import { askMember } from '../../../src/systems/etcd/live/ask-member.ts';
-import { etcdctlCommand } from '../../../src/systems/etcd/live/etcdctl.ts';
-import { type MemberAnswer, observe } from '../../../src/systems/etcd/live/observation.ts';
-import { buildOverview } from '../../../src/systems/etcd/live/overview.ts';
-import type { MemberRequest } from '../../../src/systems/etcd/live/requests.ts';
 
 const DIRECTORY = join(import.meta.dirname, '../../fixtures/etcd-live');
 

@@ -1,5 +1,5 @@
-import { counted } from '../../../lib/text/counted.ts';
-import { type Finding, names } from '../../../operate/health/finding.ts';
+import { counted } from '../../lib/text/counted.ts';
+import { type Finding, names } from '../health/finding.ts';
 import { gaugeOf, growthOf, type Reading, type Times, timesOf } from './metrics.ts';
 import { isRunning, type Member, type Observation, type RunningMember } from './observation.ts';
 import { anyOf, type Rule } from './rule.ts';

@@ -1,9 +1,9 @@
-import { compareNodes } from '../../../client/protocol/compare-nodes.ts';
-import { withoutScheme } from '../../../lib/node-url.ts';
-import type { Validity } from '../../../net/tls/validity.ts';
-import type { ClockReading } from '../../../operate/health/clock-reading.ts';
-import type { ObservedNode, ProbeFailure } from '../../../operate/health/observation.ts';
-import { quorumSize } from '../../../raft/model/configuration.ts';
+import { compareNodes } from '../../client/protocol/compare-nodes.ts';
+import { withoutScheme } from '../../lib/node-url.ts';
+import type { Validity } from '../../net/tls/validity.ts';
+import { quorumSize } from '../../raft/model/configuration.ts';
+import type { ClockReading } from '../health/clock-reading.ts';
+import type { ObservedNode, ProbeFailure } from '../health/observation.ts';
 import type { Alarm, ListedMember, MemberStatus } from './answers.ts';
 import { alarmsIn } from './answers.ts';
 import { gaugeOf, labelOf, type Metrics, type Reading } from './metrics.ts';

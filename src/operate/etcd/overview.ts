@@ -1,4 +1,4 @@
-import type { ClusterEvent, ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
+import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
 import { availabilityOf, isDown, isOutOfReach, writesOf } from './availability.ts';
 import { diagnose } from './diagnose.ts';
 import { gaugeOf, gaugesIn, growthOf } from './metrics.ts';

@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Poller, type PollOptions } from '../../../client/repeated-request.ts';
-import { RaftError } from '../../../lib/errors.ts';
-import { withoutScheme } from '../../../lib/node-url.ts';
-import { counted } from '../../../lib/text/counted.ts';
-import type { ClusterOverview } from '../../../operate/health/overview.ts';
+import { Poller, type PollOptions } from '../../client/repeated-request.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { withoutScheme } from '../../lib/node-url.ts';
+import { counted } from '../../lib/text/counted.ts';
+import type { ClusterOverview } from '../health/overview.ts';
 import { askMember, needsLogin, ONLY_ROOT, REFUSED_CERTIFICATE } from './ask-member.ts';
 import { isDown } from './availability.ts';
 import { clientCertificateTrouble, serverCertificateAdvice } from './certificate-trouble.ts';

@@ -1,7 +1,7 @@
-import { ONLY_HTTP2 } from '../../../client/http-call.ts';
-import { textOf } from '../../../lib/bytes.ts';
-import { RaftError } from '../../../lib/errors.ts';
-import { field, jsonIn } from '../../../net/http/json.ts';
+import { ONLY_HTTP2 } from '../../client/http-call.ts';
+import { textOf } from '../../lib/bytes.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { field, jsonIn } from '../../net/http/json.ts';
 import { MemberClient, type MemberTls } from './member-client.ts';
 import { metricsIn } from './metrics.ts';
 import { type OtherProgram, otherProgramAt } from './other-programs.ts';

@@ -1,4 +1,4 @@
-import { type Finding, names } from '../../../operate/health/finding.ts';
+import { type Finding, names } from '../health/finding.ts';
 import { gaugeOf } from './metrics.ts';
 import { isFull, isRunning, type Member, type Observation, type RunningMember } from './observation.ts';
 import { anyOf, leaderLast, type Rule, type RuleContext } from './rule.ts';

@@ -1,5 +1,5 @@
-import type { ClusterOverview } from '../../../operate/health/overview.ts';
-import { quorumSize } from '../../../raft/model/configuration.ts';
+import { quorumSize } from '../../raft/model/configuration.ts';
+import type { ClusterOverview } from '../health/overview.ts';
 import { isFull, isRunning, type Member, type Observation } from './observation.ts';
 
 /** What the voters do for writes, as far as it is known. */

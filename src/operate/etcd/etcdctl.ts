@@ -1,4 +1,4 @@
-import { shellWord } from '../../../lib/text/shell-word.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
 import type { Member } from './observation.ts';
 
 /** How `etcdctl` is to reach the members, as the user has said it. */

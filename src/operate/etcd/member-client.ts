@@ -1,11 +1,11 @@
 import { Agent as PlainAgent } from 'node:http';
 import { Agent, type AgentOptions } from 'node:https';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
-import { httpCall } from '../../../client/http-call.ts';
-import { utf8 } from '../../../lib/bytes.ts';
-import type { Exchange } from '../../../net/http/exchange.ts';
-import { findName } from '../../../net/http/name-lookup.ts';
-import type { Validity } from '../../../net/tls/validity.ts';
+import { httpCall } from '../../client/http-call.ts';
+import { utf8 } from '../../lib/bytes.ts';
+import type { Exchange } from '../../net/http/exchange.ts';
+import { findName } from '../../net/http/name-lookup.ts';
+import type { Validity } from '../../net/tls/validity.ts';
 import type { MemberRequest } from './requests.ts';
 
 /** Certificates in PEM. Without `ca`, the authorities of the system count. */

@@ -1,4 +1,4 @@
-import { field } from '../../../net/http/json.ts';
+import { field } from '../../net/http/json.ts';
 
 /** The answer to `maintenance/status`. Ids are hexadecimal, as `etcdctl` writes them. */
 export interface MemberStatus {

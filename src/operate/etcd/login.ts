@@ -1,6 +1,6 @@
-import { textOf } from '../../../lib/bytes.ts';
-import { RaftError } from '../../../lib/errors.ts';
-import { field, jsonIn } from '../../../net/http/json.ts';
+import { textOf } from '../../lib/bytes.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { field, jsonIn } from '../../net/http/json.ts';
 import type { MemberClient } from './member-client.ts';
 import { loginRequest } from './requests.ts';
 

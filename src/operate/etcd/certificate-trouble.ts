@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
-import { isAboutCertificate } from '../../../net/http/tls-problem.ts';
-import type { ProbeFailure } from '../../../operate/health/observation.ts';
+import { isAboutCertificate } from '../../net/http/tls-problem.ts';
+import type { ProbeFailure } from '../health/observation.ts';
 import type { MemberTls } from './member-client.ts';
 
 const FOR_CLIENTS = '1.3.6.1.5.5.7.3.2';

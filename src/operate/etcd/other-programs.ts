@@ -1,6 +1,6 @@
-import { type Get, nameProgram } from '../../../client/node-probe.ts';
-import { shellWord } from '../../../lib/text/shell-word.ts';
-import { field, jsonIn } from '../../../net/http/json.ts';
+import { type Get, nameProgram } from '../../client/node-probe.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
+import { field, jsonIn } from '../../net/http/json.ts';
 
 /** What Consul, Nomad or Vault says about itself without a token, and its own commands that show more. */
 export interface OtherProgram {

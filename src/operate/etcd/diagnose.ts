@@ -1,10 +1,10 @@
-import { counted } from '../../../lib/text/counted.ts';
-import { DAY_MS } from '../../../lib/time.ts';
-import { expiresSoon, type Validity } from '../../../net/tls/validity.ts';
-import { differentClocks } from '../../../operate/health/clock-rule.ts';
-import { type Finding, names } from '../../../operate/health/finding.ts';
-import type { Problem } from '../../../operate/health/overview.ts';
-import { runRules } from '../../../operate/health/run-rules.ts';
+import { counted } from '../../lib/text/counted.ts';
+import { DAY_MS } from '../../lib/time.ts';
+import { expiresSoon, type Validity } from '../../net/tls/validity.ts';
+import { differentClocks } from '../health/clock-rule.ts';
+import { type Finding, names } from '../health/finding.ts';
+import type { Problem } from '../health/overview.ts';
+import { runRules } from '../health/run-rules.ts';
 import {
   cutOff,
   followersApart,

@@ -1,4 +1,4 @@
-import type { ClusterEvent } from '../../../operate/health/overview.ts';
+import type { ClusterEvent } from '../health/overview.ts';
 import { gaugeOf } from './metrics.ts';
 import type { Member, Observation } from './observation.ts';
 

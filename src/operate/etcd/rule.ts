@@ -1,4 +1,4 @@
-import type { Finding } from '../../../operate/health/finding.ts';
+import type { Finding } from '../health/finding.ts';
 import type { Member, Observation } from './observation.ts';
 
 export interface RuleContext {

@@ -1,10 +1,4 @@
-import {
-  describeFailure,
-  describeMissing,
-  type Finding,
-  names,
-  type Suggestion,
-} from '../../../operate/health/finding.ts';
+import { describeFailure, describeMissing, type Finding, names, type Suggestion } from '../health/finding.ts';
 import { availabilityOf, isDown, isOutOfReach, writesOf } from './availability.ts';
 import { serverCertificateAdvice } from './certificate-trouble.ts';
 import { isRunning, type Member, type Observation } from './observation.ts';
