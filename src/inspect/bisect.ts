@@ -1,6 +1,4 @@
 import { textOf } from '../lib/bytes.ts';
-import { MASK } from '../systems/foreign-entry.ts';
-import { assumptionWords } from '../systems/foreign-replay.ts';
 import { EntryValues } from './expression/entry-values.ts';
 import { Expression, type ExpressionSubject } from './expression/expression.ts';
 import { toText } from './key-state.ts';
@@ -8,6 +6,8 @@ import type { ReplayedEntry, ReplayGaps, ReplayReadOptions, ReplaySource } from 
 import type { ReplayedChange } from './replay.ts';
 import { type InspectRow, inspectRow, withSecrets } from './rows.ts';
 import type { Secrets } from './secrets.ts';
+import { MASK } from './systems/foreign-entry.ts';
+import { assumptionWords } from './systems/foreign-replay.ts';
 
 const WHEN_SUBJECT: ExpressionSubject = {
   flag: '--when',

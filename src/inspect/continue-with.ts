@@ -3,8 +3,6 @@ import { dirname, join } from 'node:path';
 import { present } from '../lib/assert.ts';
 import { shellWord } from '../lib/text/shell-word.ts';
 import type { Position } from '../logfmt/frame.ts';
-import { WITHOUT_LOG } from '../systems/formats.ts';
-import type { Continuation, RestorableState } from '../systems/log-format.ts';
 import type { DiffSummary } from './diff.ts';
 import { isNewer } from './diff-verdict.ts';
 import { serverFiles } from './foreign/server-files.ts';
@@ -13,6 +11,8 @@ import type { NamedLog } from './log-cursor.ts';
 import type { Verdict } from './log-source.ts';
 import type { OnProgress } from './progress.ts';
 import { sourceOf } from './source-of.ts';
+import { WITHOUT_LOG } from './systems/formats.ts';
+import type { Continuation, RestorableState } from './systems/log-format.ts';
 
 /** How a cluster goes on if most of its members are lost. */
 export interface ContinueWith {

@@ -1,12 +1,12 @@
 import { present } from '../lib/assert.ts';
 import { DIFF_RANGES_MAX } from '../lib/limits.ts';
 import type { PayloadKind } from '../raft/model/entry.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
 import { type LogStanding, standingsOf, UNKNOWN } from './diff-verdict.ts';
 import { LogCursor, type NamedLog } from './log-cursor.ts';
 import { kindOf, payloadOf } from './payload.ts';
 import { previewOfPayload, type RowOptions } from './rows.ts';
 import type { Secrets } from './secrets.ts';
+import type { LogEntry } from './systems/foreign-entry.ts';
 
 export interface DiffVersion {
   readonly term: string;

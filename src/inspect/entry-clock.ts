@@ -1,5 +1,5 @@
-import type { LogEntry } from '../systems/foreign-entry.ts';
 import { payloadOf, timeOf } from './payload.ts';
+import type { LogEntry } from './systems/foreign-entry.ts';
 
 /** Tells the time of the entries of a log, which have to come in order. */
 export class EntryClock {

@@ -1,8 +1,8 @@
 import type { PayloadKind } from '../raft/model/entry.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
 import { EntryValues } from './expression/entry-values.ts';
 import { callerOf, commandBytes, kindOf, timeOf } from './payload.ts';
 import { readableText } from './readable.ts';
+import type { LogEntry } from './systems/foreign-entry.ts';
 
 /** An entry as a row of a table. Columns that do not apply are null. */
 export interface ExportRow {

@@ -5,12 +5,12 @@ import { maxBigInt } from '../lib/bigint.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { isMissing } from '../lib/fs-errors.ts';
 import { BOLT_HEAD_BYTES } from '../logfmt/containers/bbolt-pages.ts';
-import { FOREIGN_FORMATS, WITHOUT_LOG } from '../systems/formats.ts';
-import type { FileNames, ForeignFormat } from '../systems/log-format.ts';
 import { serverFiles } from './foreign/server-files.ts';
 import { type LogLocation, locateLog, type SegmentFile } from './locate.ts';
 import { readBytes } from './log-file.ts';
 import { fileBytes } from './progress.ts';
+import { FOREIGN_FORMATS, WITHOUT_LOG } from './systems/formats.ts';
+import type { FileNames, ForeignFormat } from './systems/log-format.ts';
 import { unreadableLog } from './unreadable.ts';
 
 /** Finds a log as `locateLog` does, or one that another system has written. */

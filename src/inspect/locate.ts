@@ -3,8 +3,8 @@ import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { RaftError } from '../lib/errors.ts';
 import { isMissing } from '../lib/fs-errors.ts';
-import type { ForeignFormat } from '../systems/log-format.ts';
 import { snapshotsIn } from './snapshot-file.ts';
+import type { ForeignFormat } from './systems/log-format.ts';
 import { unreadableLog } from './unreadable.ts';
 
 export interface SegmentFile {

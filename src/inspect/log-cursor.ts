@@ -1,6 +1,5 @@
 import { isPreallocated } from '../logfmt/damage.ts';
 import type { Position } from '../logfmt/frame.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { TermRun } from './diff-verdict.ts';
 import type { LogLocation } from './locate.ts';
 import type { SegmentItem } from './log-file.ts';
@@ -8,6 +7,7 @@ import { kindOf, payloadOf } from './payload.ts';
 import type { LogProgress } from './progress.ts';
 import type { Writer } from './read-log.ts';
 import { sourceOf } from './source-of.ts';
+import type { LogEntry } from './systems/foreign-entry.ts';
 
 /** A log that is read together with others. */
 export interface NamedLog {

@@ -5,9 +5,9 @@ import type { Problem } from '../logfmt/damage.ts';
 import { FOLD_CHUNK_BYTES, type FrameFold } from '../logfmt/fold.ts';
 import { rawFrameAt } from '../logfmt/frame.ts';
 import { type ScanOptions, type ScanResult, scanLog } from '../logfmt/scan.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
-import type { TimeHint } from '../systems/foreign-replay.ts';
 import type { SegmentFile } from './locate.ts';
+import type { LogEntry } from './systems/foreign-entry.ts';
+import type { TimeHint } from './systems/foreign-replay.ts';
 import { unreadableLog } from './unreadable.ts';
 
 /** An entry or a damaged place of a log file. */

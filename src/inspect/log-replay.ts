@@ -3,8 +3,6 @@
  * inspector's key history. To give those tools another origin of entries or another state machine, implement `ReplaySource`.
  */
 import type { Position } from '../logfmt/frame.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
-import type { ForeignChange, TimeHint } from '../systems/foreign-replay.ts';
 import type { ChangeWindow } from './change-window.ts';
 import type { KeyStateItem } from './key-state.ts';
 import type { LockChange } from './lock-changes.ts';
@@ -12,6 +10,8 @@ import type { SegmentItem } from './log-file.ts';
 import type { LogProgress } from './progress.ts';
 import type { ReadOptions } from './read-log.ts';
 import type { Secrets } from './secrets.ts';
+import type { LogEntry } from './systems/foreign-entry.ts';
+import type { ForeignChange, TimeHint } from './systems/foreign-replay.ts';
 
 export interface ReplaySource {
   /**

@@ -1,5 +1,3 @@
-import type { WritesOf } from '../systems/entry-writes.ts';
-import type { RestorableState, StateReport, StateSpace } from '../systems/log-format.ts';
 import type { LogTimes } from './foreign/log-times.ts';
 import type { SegmentItem } from './log-file.ts';
 import type { Indexer, IndexOptions } from './log-indexer.ts';
@@ -8,6 +6,8 @@ import type { Follower } from './own-follower.ts';
 import type { LogProgress, OnProgress } from './progress.ts';
 import type { ReadOptions } from './read-log.ts';
 import type { SnapshotReport } from './snapshot-file.ts';
+import type { WritesOf } from './systems/entry-writes.ts';
+import type { RestorableState, StateReport, StateSpace } from './systems/log-format.ts';
 import type { VerifyOptions, VerifyReport } from './verify.ts';
 
 /** What a check of a log found out. */

@@ -1,10 +1,10 @@
 import type { Problem } from '../logfmt/damage.ts';
 import { FRAME_HEADER_BYTES, type Position } from '../logfmt/frame.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
 import { readHeaderAt } from './frame-at.ts';
 import { type LogLocation, type SegmentFile, segmentsFrom } from './locate.ts';
 import { LogFile, type SegmentItem } from './log-file.ts';
 import { type Continuity, isUnfinishedTail } from './read-log.ts';
+import type { LogEntry } from './systems/foreign-entry.ts';
 
 export type FollowEvent =
   | ({ readonly type: 'item' } & SegmentItem)

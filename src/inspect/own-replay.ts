@@ -1,7 +1,6 @@
 /** Adapts `Replay`, the key-value machine of a native log, to `LogReplay`. */
 
 import { utcTime } from '../lib/sys/time-text.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
 import { EntryValues } from './expression/entry-values.ts';
 import type { LogLocation } from './locate.ts';
 import type { LockChange } from './lock-changes.ts';
@@ -16,6 +15,7 @@ import {
 } from './replay.ts';
 import { beginReplayToTime } from './replay-to-time.ts';
 import { ShortSteps } from './short-steps.ts';
+import type { LogEntry } from './systems/foreign-entry.ts';
 
 /** Small batches are garbage before the collector has to copy them. */
 const BATCH_ENTRIES_MAX = 256;

@@ -1,5 +1,4 @@
 import { shellWord } from '../lib/text/shell-word.ts';
-import type { WritesOf } from '../systems/entry-writes.ts';
 import { readCommitHint } from './commit-hint.ts';
 import { identityOf } from './identity-of.ts';
 import { dataDirectoryOf, type LogLocation } from './locate.ts';
@@ -12,6 +11,7 @@ import { openNativeReplay } from './own-replay.ts';
 import { ownWrites } from './own-writes.ts';
 import { hasSnapshotBefore, type ReadOptions, readLog } from './read-log.ts';
 import { type SnapshotReport, verifySnapshots } from './snapshot-file.ts';
+import type { WritesOf } from './systems/entry-writes.ts';
 import { type VerifyOptions, type VerifyReport, verifyLog } from './verify.ts';
 
 /** A log of this program. */

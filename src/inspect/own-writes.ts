@@ -1,8 +1,8 @@
 import { present } from '../lib/assert.ts';
-import type { EntryWrites, KeyWrite } from '../systems/entry-writes.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
 import { EntryValues } from './expression/entry-values.ts';
 import { callerOf, kindOf } from './payload.ts';
+import type { EntryWrites, KeyWrite } from './systems/entry-writes.ts';
+import type { LogEntry } from './systems/foreign-entry.ts';
 
 /** What an entry of this program writes, and the client that sent it. */
 export function ownWrites(entry: LogEntry): EntryWrites {

@@ -1,6 +1,6 @@
 import { FRAME_HEADER_BYTES } from '../logfmt/frame.ts';
 import { callerNameIn, decodePayload, type Payload, type PayloadKind } from '../raft/model/entry.ts';
-import type { ForeignPayload, LogEntry } from '../systems/foreign-entry.ts';
+import type { ForeignPayload, LogEntry } from './systems/foreign-entry.ts';
 
 /** The meaning of an entry, whatever system has written it. */
 export type AnyPayload = Payload | ForeignPayload;

@@ -10,7 +10,6 @@ import { type LogIndex, logIndex, term } from '../raft/model/brands.ts';
 import { decodePayload, levelOf, type Payload, timeOf } from '../raft/model/entry.ts';
 import type { Snapshot } from '../raft/model/snapshot.ts';
 import type { Change } from '../raft/state-machine.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
 import { kvCommandOf } from './expression/entry-values.ts';
 import { dataDirectoryOf, type LogLocation } from './locate.ts';
 import { type LockChange, LockChanges } from './lock-changes.ts';
@@ -18,6 +17,7 @@ import type { SegmentItem } from './log-file.ts';
 import type { LogProgress } from './progress.ts';
 import { type ReadOptions, readLog } from './read-log.ts';
 import { loadSnapshot, snapshotsIn } from './snapshot-file.ts';
+import type { LogEntry } from './systems/foreign-entry.ts';
 
 interface ReplayedItem {
   readonly value: string;

@@ -2,7 +2,6 @@ import { concatBytes, EMPTY_BYTES } from '../lib/bytes.ts';
 import { EXCERPT_BYTES_MAX, FRAME_COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { decodeFrame, FRAME_HEADER_BYTES } from '../logfmt/frame.ts';
 import type { PayloadKind } from '../raft/model/entry.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
 import { briefWords } from './entry-words.ts';
 import { headerOf } from './frame-at.ts';
 import type { SegmentFile } from './locate.ts';
@@ -10,6 +9,7 @@ import { readBytes } from './log-file.ts';
 import type { IndexedEntry, IndexedRow, RowPlace } from './log-index.ts';
 import { kindOf, payloadOf, timeOf } from './payload.ts';
 import type { Secrets } from './secrets.ts';
+import type { LogEntry } from './systems/foreign-entry.ts';
 
 /** What the inspector's list shows of an entry besides its position. */
 export interface EntryContent {

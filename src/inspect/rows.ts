@@ -2,8 +2,6 @@ import { utcTime } from '../lib/sys/time-text.ts';
 import type { ProblemKind } from '../logfmt/damage.ts';
 import type { Configuration } from '../raft/model/configuration.ts';
 import type { PayloadKind } from '../raft/model/entry.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
-import type { TimeHint } from '../systems/foreign-replay.ts';
 import { configurationWords } from './entry-words.ts';
 import type { LogLocation } from './locate.ts';
 import type { SegmentItem } from './log-file.ts';
@@ -15,6 +13,8 @@ import { readableText } from './readable.ts';
 import type { Secrets } from './secrets.ts';
 import { type MatchCount, type Selection, Selector } from './selection.ts';
 import { sourceOf } from './source-of.ts';
+import type { LogEntry } from './systems/foreign-entry.ts';
+import type { TimeHint } from './systems/foreign-replay.ts';
 
 /** A line of `raft log dump`. Every uint64 is a decimal string. */
 export type DumpRow = DumpEntry | DumpDamage;

@@ -1,7 +1,7 @@
 import { bytesOf } from '../lib/bytes.ts';
-import { type EntryContent, MASK } from '../systems/foreign-entry.ts';
 import type { KeyStateItem } from './key-state.ts';
 import type { SegmentFile } from './locate.ts';
+import { type EntryContent, MASK } from './systems/foreign-entry.ts';
 
 /** Whether an output has the secrets of the entries. Only formats of other systems know any. */
 export class Secrets {

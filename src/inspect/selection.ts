@@ -1,6 +1,4 @@
 import { getErrorMessage, RaftError } from '../lib/errors.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
-import type { TimeHint } from '../systems/foreign-replay.ts';
 import { EntryClock } from './entry-clock.ts';
 import { searchableTexts } from './entry-words.ts';
 import { EntryValues, WHERE_SUBJECT } from './expression/entry-values.ts';
@@ -8,6 +6,8 @@ import { Expression } from './expression/expression.ts';
 import type { DatedRange, LogTimes } from './foreign/log-times.ts';
 import type { LogLocation } from './locate.ts';
 import type { LogItem } from './log-file.ts';
+import type { LogEntry } from './systems/foreign-entry.ts';
+import type { TimeHint } from './systems/foreign-replay.ts';
 
 /** An entry is selected if it meets all conditions that are given. */
 export interface SelectionRequest {

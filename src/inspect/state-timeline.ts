@@ -1,7 +1,6 @@
 import { RaftError } from '../lib/errors.ts';
 import { STATE_BYTES_MAX } from '../lib/limits.ts';
 import { decodePayload } from '../raft/model/entry.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
 import { BackgroundRun, isPermanentLogError } from './background-run.ts';
 import { Runs } from './columns.ts';
 import { kvCommandOf } from './expression/entry-values.ts';
@@ -11,6 +10,7 @@ import { lockTexts } from './lock-changes.ts';
 import type { SegmentItem } from './log-file.ts';
 import { MovableState, type StateExcerpt } from './movable-state.ts';
 import { beginReplay, type ReplayStep, replayItems } from './replay.ts';
+import type { LogEntry } from './systems/foreign-entry.ts';
 
 export type StateAnswer =
   | ({ readonly type: 'state'; readonly index: bigint; readonly locks: StateExcerpt } & StateExcerpt)

@@ -9,13 +9,13 @@ import {
 import { isPreallocated } from '../logfmt/damage.ts';
 import type { Position } from '../logfmt/frame.ts';
 import type { PayloadKind } from '../raft/model/entry.ts';
-import type { EntryWrites } from '../systems/entry-writes.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
 import { type HeavyHitter, HeavyHitters } from './heavy-hitters.ts';
 import type { LogLocation, SegmentFile } from './locate.ts';
 import { commandBytes, kindOf, payloadOf, storedBytes } from './payload.ts';
 import { previewOfPayload, type RowOptions, selectedItems } from './rows.ts';
 import { sourceOf } from './source-of.ts';
+import type { EntryWrites } from './systems/entry-writes.ts';
+import type { LogEntry } from './systems/foreign-entry.ts';
 import {
   byBytes,
   count,

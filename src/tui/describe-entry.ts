@@ -1,6 +1,7 @@
 import { kvWords } from '../inspect/entry-words.ts';
 import { kvCommandOf } from '../inspect/expression/entry-values.ts';
 import { type AnyPayload, timeOf } from '../inspect/payload.ts';
+import type { KeyChange } from '../inspect/systems/foreign-entry.ts';
 import { indented, jsonIn, valueLines } from '../inspect/value-lines.ts';
 import { assertNever } from '../lib/assert.ts';
 import { strictTextOf, textOf } from '../lib/bytes.ts';
@@ -8,7 +9,6 @@ import { localTime, utcTime } from '../lib/sys/time-text.ts';
 import { counted } from '../lib/text/counted.ts';
 import { harmlessLine } from '../lib/text/terminal-escape.ts';
 import type { Configuration, Member } from '../raft/model/configuration.ts';
-import type { KeyChange } from '../systems/foreign-entry.ts';
 import { type Line, line, type Span, span } from './line.ts';
 
 /** Explains an entry. `caller` is the client that sent it, if that is known. */

@@ -1,3 +1,4 @@
+import type { LogEntry } from '../../src/inspect/systems/foreign-entry.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../../src/lib/limits.ts';
 import { crc32 } from '../../src/logfmt/crc.ts';
@@ -6,7 +7,6 @@ import { encodeIdentity } from '../../src/logfmt/identity.ts';
 import { encodePeers } from '../../src/logfmt/peers-record.ts';
 import { encodeCommitHint, encodeState } from '../../src/logfmt/records.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
-import type { LogEntry } from '../../src/systems/foreign-entry.ts';
 import { fixture } from '../logfmt/logs.ts';
 import { Dice } from '../support/fuzz-dice.ts';
 import { type Content, entriesOf, NOOP } from './entries.ts';

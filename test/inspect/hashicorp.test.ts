@@ -9,8 +9,8 @@ import { locateAnyLog } from '../../src/inspect/locate-any.ts';
 import type { Verdict } from '../../src/inspect/log-source.ts';
 import { dumpLog } from '../../src/inspect/rows.ts';
 import { sourceOf } from '../../src/inspect/source-of.ts';
-import { replaceLines } from '../../src/systems/hashicorp/advice.ts';
-import { conclude } from '../../src/systems/hashicorp/would-start.ts';
+import { replaceLines } from '../../src/inspect/systems/hashicorp/advice.ts';
+import { conclude } from '../../src/inspect/systems/hashicorp/would-start.ts';
 import { SegmentWriter, segmentFile } from '../support/raft-wal.ts';
 import { collect, TempDir } from './temp-dir.ts';
 

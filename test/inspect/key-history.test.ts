@@ -8,9 +8,9 @@ import { locateAnyLog } from '../../src/inspect/locate-any.ts';
 import { Secrets } from '../../src/inspect/secrets.ts';
 import { sourceOf } from '../../src/inspect/source-of.ts';
 import { readKeyState } from '../../src/inspect/state-after.ts';
+import { ForeignPart, type KeyChange } from '../../src/inspect/systems/foreign-entry.ts';
+import { KeyReplay } from '../../src/inspect/systems/hashicorp/replay.ts';
 import { textOf } from '../../src/lib/bytes.ts';
-import { ForeignPart, type KeyChange } from '../../src/systems/foreign-entry.ts';
-import { KeyReplay } from '../../src/systems/hashicorp/replay.ts';
 import { collect, TempDir } from './temp-dir.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures');

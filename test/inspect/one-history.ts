@@ -1,8 +1,8 @@
 import type { LogLocation } from '../../src/inspect/locate.ts';
 import { readLog } from '../../src/inspect/read-log.ts';
 import type { RepairPlan } from '../../src/inspect/repair/plan.ts';
+import type { LogEntry } from '../../src/inspect/systems/foreign-entry.ts';
 import { assert } from '../../src/lib/assert.ts';
-import type { LogEntry } from '../../src/systems/foreign-entry.ts';
 
 /** The good frames of a log, in the order in which they stand. */
 export async function goodFrames(location: LogLocation): Promise<readonly LogEntry[]> {

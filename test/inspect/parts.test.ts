@@ -4,8 +4,8 @@ import { locateAnyLog } from '../../src/inspect/locate-any.ts';
 import { readContents } from '../../src/inspect/row-content.ts';
 import { findRow } from '../../src/inspect/search.ts';
 import { Secrets } from '../../src/inspect/secrets.ts';
-import { RAFT_BOLTDB } from '../../src/systems/hashicorp/format.ts';
-import { logIn } from '../../src/systems/hashicorp/log.ts';
+import { RAFT_BOLTDB } from '../../src/inspect/systems/hashicorp/format.ts';
+import { logIn } from '../../src/inspect/systems/hashicorp/log.ts';
 import { SegmentWriter, segmentFile } from '../support/raft-wal.ts';
 import { TempDir } from './temp-dir.ts';
 

@@ -1,6 +1,6 @@
+import type { LogEntry } from '../../src/inspect/systems/foreign-entry.ts';
+import type { ForeignFormat } from '../../src/inspect/systems/log-format.ts';
 import type { Problem } from '../../src/logfmt/damage.ts';
-import type { LogEntry } from '../../src/systems/foreign-entry.ts';
-import type { ForeignFormat } from '../../src/systems/log-format.ts';
 
 /** Reads a single file of another system's log from memory. */
 export function readForeign(format: ForeignFormat, bytes: Uint8Array, name = 'log') {

@@ -13,7 +13,7 @@ export const ROOMS = {
   ],
   host: ['src/raft/clock.ts', 'src/raft/processes.ts'],
   logfmt: ['src/logfmt/'],
-  systems: ['src/systems/'],
+  systems: ['src/inspect/systems/'],
   storage: ['src/raft/storage/'],
   lock: ['src/raft/storage/lock.ts', 'src/raft/storage/lock-holder.ts'],
   tls: ['src/net/tls/'],

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { ETCD } from '../../src/inspect/systems/etcd/format.ts';
+import { RAFT_BOLTDB } from '../../src/inspect/systems/hashicorp/format.ts';
+import { RAFT_WAL } from '../../src/inspect/systems/hashicorp/wal/format.ts';
 import { createPrng, nextInteger, type Prng } from '../../src/lib/prng.ts';
-import { ETCD } from '../../src/systems/etcd/format.ts';
-import { RAFT_BOLTDB } from '../../src/systems/hashicorp/format.ts';
-import { RAFT_WAL } from '../../src/systems/hashicorp/wal/format.ts';
 import { readForeign } from '../support/read-foreign.ts';
 import { scaled } from '../support/scale.ts';
 

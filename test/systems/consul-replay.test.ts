@@ -9,8 +9,8 @@ import { locateAnyLog } from '../../src/inspect/locate-any.ts';
 import { Secrets } from '../../src/inspect/secrets.ts';
 import { sourceOf } from '../../src/inspect/source-of.ts';
 import { readKeyState } from '../../src/inspect/state-after.ts';
+import { ProgramReplay } from '../../src/inspect/systems/hashicorp/program-replay.ts';
 import { bytesOf } from '../../src/lib/bytes.ts';
-import { ProgramReplay } from '../../src/systems/hashicorp/program-replay.ts';
 import { collect, TempDir } from '../inspect/temp-dir.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures');

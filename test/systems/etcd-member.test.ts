@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
+import { conclude } from '../../src/inspect/systems/etcd/would-start.ts';
+import type { CheckedLog, ServerFiles } from '../../src/inspect/systems/log-format.ts';
 import { createPrng, nextInteger, type Prng } from '../../src/lib/prng.ts';
-import { conclude } from '../../src/systems/etcd/would-start.ts';
-import type { CheckedLog, ServerFiles } from '../../src/systems/log-format.ts';
 import { scaled } from '../support/scale.ts';
 
 const MEMBER = join(import.meta.dirname, '../fixtures/etcd/kubernetes/member');

@@ -2,10 +2,10 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { locateAnyLog } from '../../src/inspect/locate-any.ts';
 import { sourceOf } from '../../src/inspect/source-of.ts';
+import { EtcdEffects } from '../../src/inspect/systems/etcd/replay/effects.ts';
+import type { LogEntry } from '../../src/inspect/systems/foreign-entry.ts';
+import type { ForeignChange, ForeignEffect } from '../../src/inspect/systems/foreign-replay.ts';
 import { textOf } from '../../src/lib/bytes.ts';
-import { EtcdEffects } from '../../src/systems/etcd/effects.ts';
-import type { LogEntry } from '../../src/systems/foreign-entry.ts';
-import type { ForeignChange, ForeignEffect } from '../../src/systems/foreign-replay.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures/etcd');
 

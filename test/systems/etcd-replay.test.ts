@@ -3,17 +3,17 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { locateAnyLog } from '../../src/inspect/locate-any.ts';
 import { sourceOf } from '../../src/inspect/source-of.ts';
-import { KeyStore } from '../../src/systems/etcd/key-store.ts';
-import { PartialStore } from '../../src/systems/etcd/partial-store.ts';
-import { Permissions } from '../../src/systems/etcd/permissions.ts';
-import { EtcdReplay } from '../../src/systems/etcd/replay.ts';
+import { KeyStore } from '../../src/inspect/systems/etcd/replay/key-store.ts';
+import { PartialStore } from '../../src/inspect/systems/etcd/replay/partial-store.ts';
+import { Permissions } from '../../src/inspect/systems/etcd/replay/permissions.ts';
+import { EtcdReplay } from '../../src/inspect/systems/etcd/replay/replay.ts';
 import {
   binaryKey,
   decodeRequest,
   NO_KEY,
   type Operation,
   type OtherRequest,
-} from '../../src/systems/etcd/request.ts';
+} from '../../src/inspect/systems/etcd/request.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures/etcd');
 

@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { locateAnyLog } from '../../src/inspect/locate-any.ts';
 import { sourceOf } from '../../src/inspect/source-of.ts';
+import { writerOf } from '../../src/inspect/systems/etcd/writer-of.ts';
 import { concatBytes, utf8 } from '../../src/lib/bytes.ts';
-import { writerOf } from '../../src/systems/etcd/writer-of.ts';
 import { field, message } from '../support/etcd-wal.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures/etcd');

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { ETCD } from '../../src/inspect/systems/etcd/format.ts';
+import { recordHeadAt } from '../../src/inspect/systems/etcd/record.ts';
+import type { LogEntry } from '../../src/inspect/systems/foreign-entry.ts';
 import { present } from '../../src/lib/assert.ts';
 import { createPrng, nextInteger } from '../../src/lib/prng.ts';
-import { ETCD } from '../../src/systems/etcd/format.ts';
-import { recordHeadAt } from '../../src/systems/etcd/record.ts';
-import type { LogEntry } from '../../src/systems/foreign-entry.ts';
 import { WalWriter } from '../support/etcd-wal.ts';
 import { readForeign } from '../support/read-foreign.ts';
 import { scaled } from '../support/scale.ts';

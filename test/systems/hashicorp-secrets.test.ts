@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
+import { Parts } from '../../src/inspect/systems/hashicorp/parts.ts';
+import { isSecretValue } from '../../src/inspect/systems/hashicorp/secret-values.ts';
+import { withoutSecrets } from '../../src/inspect/systems/hashicorp/secrets.ts';
 import { EMPTY_BYTES, textOf, utf8 } from '../../src/lib/bytes.ts';
-import { Parts } from '../../src/systems/hashicorp/parts.ts';
-import { isSecretValue } from '../../src/systems/hashicorp/secret-values.ts';
-import { withoutSecrets } from '../../src/systems/hashicorp/secrets.ts';
 
 it('the messages of Consul for peerings, which are in Protocol Buffers, are masked as a whole', () => {
   // PeeringWriteRequest: secrets = 2, generate_token = 2, establishment_secret = 1.

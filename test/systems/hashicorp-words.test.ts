@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { Parts } from '../../src/inspect/systems/hashicorp/parts.ts';
+import { goTimeMs, type RaftLog } from '../../src/inspect/systems/hashicorp/raft-log.ts';
+import { commandIn } from '../../src/inspect/systems/hashicorp/words.ts';
 import { EMPTY_BYTES } from '../../src/lib/bytes.ts';
-import { Parts } from '../../src/systems/hashicorp/parts.ts';
-import { goTimeMs, type RaftLog } from '../../src/systems/hashicorp/raft-log.ts';
-import { commandIn } from '../../src/systems/hashicorp/words.ts';
 
 /** A map of MessagePack with one field, whose value is nil. */
 const fields = (name: string) =>

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { bytesOf, concatBytes, utf8 } from '../../src/lib/bytes.ts';
 import {
   differenceWords,
   kubernetesObject,
   kubernetesText,
   kubernetesWords,
-} from '../../src/systems/etcd/kubernetes.ts';
+} from '../../src/inspect/systems/etcd/kubernetes/kubernetes.ts';
+import { bytesOf, concatBytes, utf8 } from '../../src/lib/bytes.ts';
 
 type Fields = readonly (readonly [number: number, value: string | number | Fields | Uint8Array])[];
 

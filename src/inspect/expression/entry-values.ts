@@ -3,10 +3,10 @@ import { parseAtLevel } from '../../raft/kv/format-1-command.ts';
 import type { KvCommand } from '../../raft/kv/protocol.ts';
 import { levelOf } from '../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
-import type { KeyChange, LogEntry } from '../../systems/foreign-entry.ts';
 import { transactionChanges } from '../kv-changes.ts';
 import { type AnyPayload, callerOf, commandBytes, kindOf, payloadOf, timeOf } from '../payload.ts';
 import { textOfEntry } from '../readable.ts';
+import type { KeyChange, LogEntry } from '../systems/foreign-entry.ts';
 import type { ExpressionSubject } from './expression.ts';
 
 export const WHERE_SUBJECT: ExpressionSubject = {

@@ -1,13 +1,13 @@
 import { createReadStream } from 'node:fs';
 import { createGunzip } from 'node:zlib';
 import { SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
-import type { SavedReplay } from '../../systems/foreign-replay.ts';
-import { restoreFileLines } from '../../systems/hashicorp/advice.ts';
-import { BackupCheck } from '../../systems/hashicorp/backup.ts';
-import { SavedRows } from '../../systems/hashicorp/saved-rows.ts';
-import { factIn } from '../../systems/log-format.ts';
 import type { CheckedState } from '../log-source.ts';
 import { fileBytes, type OnProgress } from '../progress.ts';
+import type { SavedReplay } from '../systems/foreign-replay.ts';
+import { restoreFileLines } from '../systems/hashicorp/advice.ts';
+import { BackupCheck } from '../systems/hashicorp/backup.ts';
+import { SavedRows } from '../systems/hashicorp/saved-rows.ts';
+import { factIn } from '../systems/log-format.ts';
 import { unreadableLog } from '../unreadable.ts';
 
 const GZIP = [0x1f, 0x8b] as const;

@@ -1,10 +1,10 @@
 import { dirname } from 'node:path';
 import type { Position } from '../../logfmt/frame.ts';
-import type { ForeignEffect, ForeignReplay, SavedReplay } from '../../systems/foreign-replay.ts';
-import type { ForeignFormat, ForeignReader } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
 import type { ChangesRequest, LogReplay, RecorderOptions, ReplayedEntry } from '../log-replay.ts';
 import { ShortSteps } from '../short-steps.ts';
+import type { ForeignEffect, ForeignReplay, SavedReplay } from '../systems/foreign-replay.ts';
+import type { ForeignFormat, ForeignReader } from '../systems/log-format.ts';
 import { ForeignRecorder } from './key-history.ts';
 import { readForeignPieces } from './read.ts';
 import { serverFiles } from './server-files.ts';

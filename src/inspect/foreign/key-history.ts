@@ -1,15 +1,15 @@
 import { textOf } from '../../lib/bytes.ts';
 import { utcTime } from '../../lib/sys/time-text.ts';
-import { type LogEntry, MASK } from '../../systems/foreign-entry.ts';
+import type { ChangeRecorder, ChangeSink, KeyChange, RecorderOptions, ReplayedEntry } from '../log-replay.ts';
+import { type LogEntry, MASK } from '../systems/foreign-entry.ts';
 import {
   assumptionWords,
   type ChangeWords,
   type ForeignChange,
   type ForeignEffect,
   type TimeHint,
-} from '../../systems/foreign-replay.ts';
-import type { ForeignFormat } from '../../systems/log-format.ts';
-import type { ChangeRecorder, ChangeSink, KeyChange, RecorderOptions, ReplayedEntry } from '../log-replay.ts';
+} from '../systems/foreign-replay.ts';
+import type { ForeignFormat } from '../systems/log-format.ts';
 import { LogTimes } from './log-times.ts';
 
 /** A line of `raft log blame` about a log of another system. */

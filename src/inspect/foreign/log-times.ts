@@ -1,4 +1,4 @@
-import type { TimeHint } from '../../systems/foreign-replay.ts';
+import type { TimeHint } from '../systems/foreign-replay.ts';
 
 /** Hints this close together are those of one moment. */
 const CLOSE_MS = 60_000;

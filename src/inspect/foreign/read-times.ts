@@ -1,8 +1,8 @@
 import { stat } from 'node:fs/promises';
-import type { LogEntry } from '../../systems/foreign-entry.ts';
-import type { TimeHint } from '../../systems/foreign-replay.ts';
 import type { LogLocation } from '../locate.ts';
 import type { LogProgress } from '../progress.ts';
+import type { LogEntry } from '../systems/foreign-entry.ts';
+import type { TimeHint } from '../systems/foreign-replay.ts';
 import { LogTimes } from './log-times.ts';
 import { ForeignScan } from './scan.ts';
 

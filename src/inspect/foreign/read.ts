@@ -1,9 +1,9 @@
-import type { LogEntry } from '../../systems/foreign-entry.ts';
-import type { ForeignReader } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
 import type { LogItem, SegmentItem } from '../log-file.ts';
 import { Overwrites } from '../overwrites.ts';
 import type { ReadOptions } from '../read-log.ts';
+import type { LogEntry } from '../systems/foreign-entry.ts';
+import type { ForeignReader } from '../systems/log-format.ts';
 import { HeldItems } from './held-items.ts';
 import { ForeignScan } from './scan.ts';
 

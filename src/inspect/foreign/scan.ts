@@ -1,8 +1,8 @@
 import { dirname, join } from 'node:path';
 import type { Problem } from '../../logfmt/damage.ts';
-import type { ForeignFile, ForeignReader, ForeignVisitor } from '../../systems/log-format.ts';
 import type { LogLocation, SegmentFile } from '../locate.ts';
 import { LogFile } from '../log-file.ts';
+import type { ForeignFile, ForeignReader, ForeignVisitor } from '../systems/log-format.ts';
 import { readFile } from './server-files.ts';
 
 /** The end of a file is read again at most this often because it changed. */

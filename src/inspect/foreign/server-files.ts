@@ -3,8 +3,8 @@ import { join, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { isMissing } from '../../lib/fs-errors.ts';
 import type { Reading } from '../../logfmt/window.ts';
-import type { ServerFiles } from '../../systems/log-format.ts';
 import { LogFile } from '../log-file.ts';
+import type { ServerFiles } from '../systems/log-format.ts';
 import { unreadableLog } from '../unreadable.ts';
 
 /** The files around the log in a directory. Errors: `not-permitted`, `disk-failed`; `too-large` for a file over `bytesMax`. */

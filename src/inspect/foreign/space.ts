@@ -2,10 +2,10 @@ import { dirname, join } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { shellWord } from '../../lib/text/shell-word.ts';
 import type { Reading } from '../../logfmt/window.ts';
-import type { StateFormat } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
 import type { SpaceReport } from '../log-source.ts';
 import { logBytes, type OnProgress } from '../progress.ts';
+import type { StateFormat } from '../systems/log-format.ts';
 import { readFile } from './server-files.ts';
 import { stateFormatOf } from './state-file.ts';
 

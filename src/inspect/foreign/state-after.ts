@@ -1,10 +1,10 @@
 import { dirname } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { shellWord } from '../../lib/text/shell-word.ts';
-import type { ForeignEffect, SavedReplay } from '../../systems/foreign-replay.ts';
-import type { ForeignFormat, ForeignReader } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
 import type { LogReplay, ReplayedEntry, StateRequest } from '../log-replay.ts';
+import type { ForeignEffect, SavedReplay } from '../systems/foreign-replay.ts';
+import type { ForeignFormat, ForeignReader } from '../systems/log-format.ts';
 import { ForeignRecorder } from './key-history.ts';
 import type { LastEntry } from './log-times.ts';
 import { readForeignPieces } from './read.ts';

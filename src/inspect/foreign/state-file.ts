@@ -8,12 +8,12 @@ import { readBuckets } from '../../logfmt/containers/bbolt-buckets.ts';
 import { BOLT_HEAD_BYTES, isBolt } from '../../logfmt/containers/bbolt-pages.ts';
 import { findDataEnd } from '../../logfmt/resync.ts';
 import { Window } from '../../logfmt/window.ts';
-import { FOREIGN_FORMATS, STATE_FORMATS } from '../../systems/formats.ts';
-import type { StateFormat } from '../../systems/log-format.ts';
 import type { KeyState } from '../key-state.ts';
 import { readBytes } from '../log-file.ts';
 import type { CheckedState } from '../log-source.ts';
 import type { OnProgress } from '../progress.ts';
+import { FOREIGN_FORMATS, STATE_FORMATS } from '../systems/formats.ts';
+import type { StateFormat } from '../systems/log-format.ts';
 import { checkBackup, isGzip, keysInBackup } from './backup-file.ts';
 import { readFile } from './server-files.ts';
 

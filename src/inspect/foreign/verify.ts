@@ -1,8 +1,8 @@
 import { PROBLEMS_KEPT_MAX } from '../../lib/limits.ts';
 import type { Position } from '../../logfmt/frame.ts';
-import type { CheckedLog } from '../../systems/log-format.ts';
 import type { LogLocation, SegmentFile } from '../locate.ts';
 import { fileBytes, logBytes } from '../progress.ts';
+import type { CheckedLog } from '../systems/log-format.ts';
 import {
   positionJson,
   problemJson,

@@ -1,6 +1,6 @@
 import { crc32 } from '../../logfmt/crc.ts';
-import type { LogEntry } from '../../systems/foreign-entry.ts';
 import { LogCursor, type NamedLog } from '../log-cursor.ts';
+import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { EntryMark } from './survey.ts';
 
 /**

@@ -1,0 +1,31 @@
+import { EMPTY_BYTES } from '../../../lib/bytes.ts';
+import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
+import type { LogEntry } from '../foreign-entry.ts';
+import { ForeignPart } from '../foreign-entry.ts';
+import type { RecordHead } from './record.ts';
+import { ENTRY_CONF_CHANGE, payloadOf } from './words.ts';
+
+/** Decodes the data of a record of type `entry` (raftpb.Entry); undefined if they are invalid. */
+export function decodeEntry(
+  data: Uint8Array,
+  offset: number,
+  { bytes, crc }: Pick<RecordHead, 'bytes' | 'crc'>,
+): LogEntry | undefined {
+  const reader = new FieldReader(data);
+  let type = 0;
+  let term = 0n;
+  let index = 0n;
+  let command = EMPTY_BYTES;
+  for (let field = reader.next(); field !== 0; field = reader.next()) {
+    if (field === 1) type = reader.number();
+    else if (field === 2) term = reader.uint64();
+    else if (field === 3) index = reader.uint64();
+    else if (field === 4) command = reader.bytes();
+    else reader.skip();
+  }
+  const isEmpty = command.length === 0;
+  if (!reader.isGood || index === 0n || term === 0n || type > 2 || (isEmpty && type === ENTRY_CONF_CHANGE))
+    return undefined;
+  const foreign = new ForeignPart(() => payloadOf(type, command), bytes, { crc });
+  return { offset, index, term, command, foreign };
+}

@@ -1,0 +1,92 @@
+import { equalBytes, startsWith, strictTextOf, textOf, utf8 } from '../../../lib/bytes.ts';
+import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
+
+/** Before an object in Protocol Buffers (runtime.Unknown: the type = 1, the object = 2). */
+const MAGIC = utf8('k8s\0');
+const CURLY = 0x7b;
+
+/** Each node has a Lease in this namespace, and renews it every 10 s. */
+const NODE_LEASES = utf8('kube-node-lease');
+const LEASE = utf8('Lease');
+
+/**
+ * Who wrote an object of Kubernetes last: a program such as `kubelet`, or the node that holds a Lease. Undefined if the value
+ * is no object, or does not say. It decodes as little as possible, because it is called for each entry of a log.
+ */
+export function writerOf(value: Uint8Array): string | undefined {
+  if (!startsWith(value, MAGIC)) return value[0] === CURLY ? writerInJson(value) : undefined;
+  const unknown = new FieldReader(value, MAGIC.length);
+  if (unknown.next() !== 1) return undefined;
+  const type = unknown.message();
+  return unknown.next() === 2 ? writerIn(unknown.message(), type) : undefined;
+}
+
+/** In the text of an object: other fields with a name and a time can be between these two. */
+const JSON_WRITE = /"manager":"([^"]+)","operation":"[^"]*"(?:,"[^"]*":"[^"]*")*?,"time":"([^"]*)"/g;
+
+/** Custom resources are JSON. To parse them takes several times as long. */
+function writerInJson(value: Uint8Array): string | undefined {
+  const text = Buffer.from(value.buffer, value.byteOffset, value.length).toString('latin1');
+  let manager: string | undefined;
+  let lastTime = '';
+  for (const [, name, time = ''] of text.matchAll(JSON_WRITE)) {
+    if (time < lastTime) continue;
+    lastTime = time;
+    manager = name;
+  }
+  return manager;
+}
+
+/** The metadata = 1 come first. In a Lease, the specification = 2 follows, which begins with the holder = 1. */
+function writerIn(object: FieldReader, type: FieldReader): string | undefined {
+  if (object.next() !== 1) return undefined;
+  const metadata = object.message();
+  let manager: Uint8Array | undefined;
+  let lastTime = -1;
+  // meta/v1.ObjectMeta: namespace = 3, managedFields = 17.
+  for (let field = metadata.next(); field !== 0; field = metadata.next()) {
+    if (field === 3) {
+      if (equalBytes(metadata.bytes(), NODE_LEASES) && isLease(type)) return holderIn(object);
+    } else if (field === 17) {
+      const write = writeIn(metadata.message());
+      if (write.time < lastTime) continue;
+      lastTime = write.time;
+      manager = write.manager;
+    } else metadata.skip();
+  }
+  return manager && shortText(manager);
+}
+
+/** runtime.TypeMeta: apiVersion = 1, kind = 2. */
+function isLease(type: FieldReader): boolean {
+  for (let field = type.next(); field !== 0; field = type.next()) {
+    if (field === 2) return equalBytes(type.bytes(), LEASE);
+    type.skip();
+  }
+  return false;
+}
+
+function holderIn(lease: FieldReader): string | undefined {
+  if (lease.next() !== 2) return undefined;
+  const specification = lease.message();
+  return specification.next() === 1 ? shortText(specification.bytes()) : undefined;
+}
+
+/** Undefined if it is empty. */
+function shortText(bytes: Uint8Array): string | undefined {
+  return (strictTextOf(bytes) ?? textOf(bytes)) || undefined;
+}
+
+/** meta/v1.ManagedFieldsEntry: manager = 1, time = 4 in seconds = 1. */
+function writeIn(entry: FieldReader): { readonly manager: Uint8Array | undefined; readonly time: number } {
+  let manager: Uint8Array | undefined;
+  let time = 0;
+  for (let field = entry.next(); field !== 0; field = entry.next()) {
+    if (field === 1) manager = entry.bytes();
+    else if (field === 4) {
+      const seconds = entry.message();
+      if (seconds.next() === 1) time = seconds.number();
+    } else entry.skip();
+  }
+  return { manager, time };
+}

@@ -1,0 +1,58 @@
+import { strictTextOf, textOf } from '../../../lib/bytes.ts';
+import { counted } from '../../../lib/text/counted.ts';
+import { quotedValue } from '../../../lib/text/quoted-value.ts';
+import { isFields, type Value } from '../../../logfmt/containers/msgpack.ts';
+import type { ForeignPayload, KeyChange } from '../foreign-entry.ts';
+
+/** A command in words, the keys that it changes, and for whom. */
+export interface Command extends Pick<ForeignPayload, 'words' | 'changes' | 'client'> {
+  /** The program that writes such commands, if they show it. */
+  readonly program?: Program;
+}
+
+/** The programs on hashicorp/raft whose commands have names here. */
+export type Program = 'Consul' | 'Nomad' | 'Vault';
+
+/** The command of a program's message: the keys that it changes, or else all of its fields. */
+export function messageCommand(
+  program: Program,
+  name: string,
+  { fields, changes }: { readonly fields: Value; readonly changes: readonly KeyChange[] },
+): Command {
+  const words = changes.length === 0 ? wordsOf(fields) : changes.map(changeWords).join('; ');
+  return { program, words: `${name}: ${words}`, changes };
+}
+
+function changeWords({ op, key, value }: KeyChange): string {
+  return `${op} ${quoted(key)}${value === '' ? '' : ` = ${quotedValue(value)}`}`;
+}
+
+export function wordsOf(value: Value | undefined): string {
+  if (value === undefined || value === null) return '';
+  return value instanceof Uint8Array ? textOf(value) : JSON.stringify(plain(value));
+}
+
+/** A value as JSON can have it. */
+function plain(value: Value): unknown {
+  if (value instanceof Uint8Array) return strictTextOf(value) ?? bytesWords(value);
+  if (isFields(value)) return Object.fromEntries([...value].map(([name, each]) => [name, plain(each)]));
+  if (typeof value === 'bigint') return String(value);
+  return Array.isArray(value) ? value.map(plain) : value;
+}
+
+/** Part of a change whose value is binary. */
+export function binaryValue(value: Value | undefined): { readonly bytes?: Uint8Array } {
+  return value instanceof Uint8Array && strictTextOf(value) === undefined ? { bytes: value } : {};
+}
+
+export function textWords(data: Uint8Array): string {
+  return strictTextOf(data) ?? bytesWords(data);
+}
+
+export function bytesWords(data: Uint8Array): string {
+  return counted(data.length, 'byte');
+}
+
+export function quoted(text: string): string {
+  return JSON.stringify(text);
+}
