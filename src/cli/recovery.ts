@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Survivor } from '../inspect/read-survivor.ts';
-import { planRecovery, type RecoveryPlan } from '../inspect/survivors.ts';
 import { findNode } from '../lib/find-node.ts';
 import { shellWord } from '../lib/text/shell-word.ts';
 import { readCluster } from '../operate/local/cluster-file.ts';
 import type { Cluster } from '../operate/local/cluster-format.ts';
 import { DEFAULT_CLUSTER_DIR, dirFlag } from '../operate/local/names.ts';
+import type { Survivor } from '../operate/recovery/read-survivor.ts';
+import { planRecovery, type RecoveryPlan } from '../operate/recovery/survivors.ts';
 import { diffSummaryLines } from './log/diff-lines.ts';
 import { renderTable } from './table.ts';
 import { parseDirectory, usage } from './values.ts';

@@ -194,7 +194,7 @@ nodes keep running.`;
 
 /** Gives all nodes of a new cluster the state of a snapshot. */
 async function restoreAll({ clusterId, initialPeers, nodes }: Cluster, snapshot: Snapshot): Promise<void> {
-  const { restoreNode } = await import('../../node/recovery/restore-node.ts');
+  const { restoreNode } = await import('../../operate/recovery/restore-node.ts');
   const members = initialPeers.map(({ id, url }) => ({ id: nodeId(id), url }));
   for (const node of nodes)
     await restoreNode({ snapshot, clusterId, members, node: { ...node, id: nodeId(node.id) } });

@@ -7,15 +7,15 @@ import { dirFlags } from '../../cli/flags.ts';
 import { joinCommand } from '../../cli/node/start.ts';
 import { prose } from '../../cli/prose.ts';
 import { findPlan, salvageCommands } from '../../cli/recovery.ts';
-import type { Survivor } from '../../inspect/read-survivor.ts';
-import { isContradictory, type RecoveryPlan } from '../../inspect/survivors.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { shellWord } from '../../lib/text/shell-word.ts';
-import { recoverNode } from '../../node/recovery/recover-node.ts';
 import { setDataAside } from '../../node/recovery/set-aside.ts';
 import { editCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { findProcess } from '../../operate/local/node-process.ts';
+import type { Survivor } from '../../operate/recovery/read-survivor.ts';
+import { recoverNode } from '../../operate/recovery/recover-node.ts';
+import { isContradictory, type RecoveryPlan } from '../../operate/recovery/survivors.ts';
 
 export class RecoverApply extends BaseCommand {
   static override summary = 'Start a new cluster from the best surviving node.';

@@ -128,7 +128,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
   }
 
   async #createNodes(snapshot: Snapshot, members: readonly PeerAddress[], output: string): Promise<void> {
-    const { restoreNode } = await import('../../node/recovery/restore-node.ts');
+    const { restoreNode } = await import('../../operate/recovery/restore-node.ts');
     const clusterId = randomUUID();
     const nodes = members.map(({ id, url }) => ({
       id,

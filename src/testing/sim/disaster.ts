@@ -1,11 +1,11 @@
-import { planRecovery, type RecoveryPlan } from '../../inspect/survivors.ts';
 import { present } from '../../lib/assert.ts';
 import { EMPTY_BYTES, equalBytes, utf8 } from '../../lib/bytes.ts';
 import { asRaftError } from '../../lib/errors.ts';
 import { diskCodeOf } from '../../lib/fs-errors.ts';
 import { MACHINE_STATE_BYTES_MAX } from '../../lib/limits.ts';
 import { decodeIdentity } from '../../logfmt/identity.ts';
-import { recoverNode } from '../../node/recovery/recover-node.ts';
+import { recoverNode } from '../../operate/recovery/recover-node.ts';
+import { planRecovery, type RecoveryPlan } from '../../operate/recovery/survivors.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { AppliedCheck } from './applied-check.ts';
 import { SimCluster } from './cluster.ts';

@@ -1,12 +1,12 @@
 import { RaftError } from '../../lib/errors.ts';
 import { otherVersion } from '../../lib/other-version.ts';
 import { shellWord } from '../../lib/text/shell-word.ts';
+import { createDisk, openDataDirectory } from '../../node/data-directory.ts';
 import { restoredState } from '../../raft/kv/kv-snapshot.ts';
 import { INDEX_ZERO, logIndex } from '../../raft/model/brands.ts';
 import { configurationOf, type PeerAddress } from '../../raft/model/configuration.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
-import { createDisk, openDataDirectory } from '../data-directory.ts';
 import { putSnapshot } from './begin-cluster.ts';
 
 /** The old cluster went on after the snapshot. Its fencing tokens and ETags must not be given out again. */

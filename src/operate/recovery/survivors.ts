@@ -1,7 +1,7 @@
-import { compareBigInts, maxBigInt, minBigInt } from '../lib/bigint.ts';
-import { RaftError } from '../lib/errors.ts';
+import { type DiffSummary, diffLogs } from '../../inspect/diff.ts';
+import { compareBigInts, maxBigInt, minBigInt } from '../../lib/bigint.ts';
+import { RaftError } from '../../lib/errors.ts';
 import { canBeCompleted, canVote, canWin, isOutdated, mayHaveRunAlone } from './can-vote.ts';
-import { type DiffSummary, diffLogs } from './diff.ts';
 import { readSurvivor, type Survivor } from './read-survivor.ts';
 
 export interface RecoveryPlan {

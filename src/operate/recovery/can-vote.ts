@@ -1,4 +1,7 @@
-import type { NodeId } from '../raft/model/brands.ts';
+import { Donor } from '../../inspect/repair/donor.ts';
+import { planRepair } from '../../inspect/repair/plan.ts';
+import { surveyLog } from '../../inspect/repair/survey.ts';
+import type { NodeId } from '../../raft/model/brands.ts';
 import {
   type Configuration,
   hasMajorities,
@@ -7,11 +10,8 @@ import {
   membersOf,
   type VoterGroups,
   voterGroupsOf,
-} from '../raft/model/configuration.ts';
+} from '../../raft/model/configuration.ts';
 import type { Survivor } from './read-survivor.ts';
-import { Donor } from './repair/donor.ts';
-import { planRepair } from './repair/plan.ts';
-import { surveyLog } from './repair/survey.ts';
 
 /**
  * Whether a node would vote if it was started: its log is whole, it knows its last vote, and has all that it may have

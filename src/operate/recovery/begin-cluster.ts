@@ -1,15 +1,15 @@
 import { readLog } from '../../inspect/read-log.ts';
-import type { Survivor } from '../../inspect/read-survivor.ts';
 import { loadSnapshot } from '../../inspect/snapshot-file.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { APPEND_BYTES_MAX } from '../../lib/limits.ts';
 import { encodeSnapshot } from '../../logfmt/snapshot.ts';
+import { createDisk, openDataDirectory } from '../../node/data-directory.ts';
 import { INDEX_ZERO, logIndex, term } from '../../raft/model/brands.ts';
 import { configurationOf } from '../../raft/model/configuration.ts';
 import { type Entry, encodePayload } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 import type { LogStore, OpenedStore } from '../../raft/ports.ts';
-import { createDisk, openDataDirectory } from '../data-directory.ts';
+import type { Survivor } from './read-survivor.ts';
 
 export interface BeginOptions {
   /** The old data, which is only read. */

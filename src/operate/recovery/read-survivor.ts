@@ -1,22 +1,22 @@
 import { join } from 'node:path';
-import { RaftError } from '../lib/errors.ts';
-import { SMALL_BODY_BYTES_MAX } from '../lib/limits.ts';
-import { otherVersion } from '../lib/other-version.ts';
-import { shellWord } from '../lib/text/shell-word.ts';
-import { decodeIdentity, type NodeIdentity } from '../logfmt/identity.ts';
-import { decodeOutdatedBy } from '../logfmt/outdated-record.ts';
-import { decodePeers, type PeerRecord } from '../logfmt/peers-record.ts';
-import { type Decoded, decodeState, type StateRecord } from '../logfmt/records.ts';
-import type { ScanResult } from '../logfmt/scan.ts';
-import { logIndex, type NodeId } from '../raft/model/brands.ts';
-import type { Configuration } from '../raft/model/configuration.ts';
-import { configurationIn } from '../raft/model/entry.ts';
-import type { SnapshotInfo } from '../raft/model/snapshot.ts';
-import { commitHintIn } from './commit-hint.ts';
-import { LOG_DIRECTORY, type LogLocation, locateLog, segmentsIn } from './locate.ts';
-import { readBytes } from './log-file.ts';
-import { isUnfinishedTail, readLog } from './read-log.ts';
-import { inspectSnapshot, installingIn, snapshotsIn } from './snapshot-file.ts';
+import { commitHintIn } from '../../inspect/commit-hint.ts';
+import { LOG_DIRECTORY, type LogLocation, locateLog, segmentsIn } from '../../inspect/locate.ts';
+import { readBytes } from '../../inspect/log-file.ts';
+import { isUnfinishedTail, readLog } from '../../inspect/read-log.ts';
+import { inspectSnapshot, installingIn, snapshotsIn } from '../../inspect/snapshot-file.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+import { otherVersion } from '../../lib/other-version.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
+import { decodeIdentity, type NodeIdentity } from '../../logfmt/identity.ts';
+import { decodeOutdatedBy } from '../../logfmt/outdated-record.ts';
+import { decodePeers, type PeerRecord } from '../../logfmt/peers-record.ts';
+import { type Decoded, decodeState, type StateRecord } from '../../logfmt/records.ts';
+import type { ScanResult } from '../../logfmt/scan.ts';
+import { logIndex, type NodeId } from '../../raft/model/brands.ts';
+import type { Configuration } from '../../raft/model/configuration.ts';
+import { configurationIn } from '../../raft/model/entry.ts';
+import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 
 /** A data directory that is left after the loss of others, as its node would find it at a start. */
 export interface Survivor {

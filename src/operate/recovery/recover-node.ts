@@ -1,11 +1,11 @@
 import { readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Survivor } from '../../inspect/read-survivor.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
+import { PREPARED, setDataAside } from '../../node/recovery/set-aside.ts';
+import { readStartup } from '../../node/startup.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
-import { readStartup } from '../startup.ts';
 import { beginCluster } from './begin-cluster.ts';
-import { PREPARED, setDataAside } from './set-aside.ts';
+import type { Survivor } from './read-survivor.ts';
 
 /**
  * Makes a node that has stopped the only member of a new cluster. Its old data is kept in a subdirectory, whose path is
