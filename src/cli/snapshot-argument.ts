@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import * as Args from '@oclif/core/args';
-import { loadSnapshot } from '../inspect/snapshot-file.ts';
+import { loadSnapshot } from '../inspect/source/snapshot-file.ts';
 import { RaftError } from '../lib/errors.ts';
 import { unreadable } from '../lib/fs-errors.ts';
 import { INDEX_MAX } from '../lib/limits.ts';

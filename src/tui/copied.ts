@@ -1,10 +1,10 @@
-import { kvCommandOf } from '../inspect/expression/entry-values.ts';
-import type { IndexedRow } from '../inspect/log-index.ts';
-import { payloadOf } from '../inspect/payload.ts';
-import { textOfEntry } from '../inspect/readable.ts';
-import { entryIn, readRowBytes } from '../inspect/row-content.ts';
-import { Secrets } from '../inspect/secrets.ts';
-import { indented } from '../inspect/value-lines.ts';
+import type { IndexedRow } from '../inspect/browse/log-index.ts';
+import { entryIn, readRowBytes } from '../inspect/browse/row-content.ts';
+import { kvCommandOf } from '../inspect/entry/expression/entry-values.ts';
+import { payloadOf } from '../inspect/entry/payload.ts';
+import { textOfEntry } from '../inspect/entry/readable.ts';
+import { Secrets } from '../inspect/entry/secrets.ts';
+import { indented } from '../inspect/entry/value-lines.ts';
 import { strictTextOf } from '../lib/bytes.ts';
 import { nounFor } from '../lib/text/counted.ts';
 import { harmlessLine } from '../lib/text/terminal-escape.ts';

@@ -1,8 +1,8 @@
-import { kvWords } from '../inspect/entry-words.ts';
-import { kvCommandOf } from '../inspect/expression/entry-values.ts';
-import { type AnyPayload, timeOf } from '../inspect/payload.ts';
+import { kvWords } from '../inspect/entry/entry-words.ts';
+import { kvCommandOf } from '../inspect/entry/expression/entry-values.ts';
+import { type AnyPayload, timeOf } from '../inspect/entry/payload.ts';
+import { indented, jsonIn, valueLines } from '../inspect/entry/value-lines.ts';
 import type { KeyChange } from '../inspect/systems/foreign-entry.ts';
-import { indented, jsonIn, valueLines } from '../inspect/value-lines.ts';
 import { assertNever } from '../lib/assert.ts';
 import { strictTextOf, textOf } from '../lib/bytes.ts';
 import { localTime, utcTime } from '../lib/sys/time-text.ts';

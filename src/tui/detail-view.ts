@@ -1,7 +1,7 @@
-import type { IndexedDamage, IndexedEntry, IndexedRow, LogLookup } from '../inspect/log-index.ts';
-import { callerOf, payloadOf } from '../inspect/payload.ts';
-import { entryIn, type FoundEntry, type RowBytes, withCommand } from '../inspect/row-content.ts';
-import { Secrets } from '../inspect/secrets.ts';
+import type { IndexedDamage, IndexedEntry, IndexedRow, LogLookup } from '../inspect/browse/log-index.ts';
+import { entryIn, type FoundEntry, type RowBytes, withCommand } from '../inspect/browse/row-content.ts';
+import { callerOf, payloadOf } from '../inspect/entry/payload.ts';
+import { Secrets } from '../inspect/entry/secrets.ts';
 import { counted } from '../lib/text/counted.ts';
 import { isPreallocated } from '../logfmt/damage.ts';
 import { FRAME_FIELDS } from '../logfmt/frame.ts';

@@ -1,4 +1,4 @@
-import { type MatchRange, Pattern } from '../inspect/pattern.ts';
+import { type MatchRange, Pattern } from '../inspect/browse/pattern.ts';
 import { RaftError } from '../lib/errors.ts';
 import { type Line, type Span, span } from './line.ts';
 

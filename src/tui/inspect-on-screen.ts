@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type FoundTime, findTime } from '../inspect/find-time.ts';
-import type { LogLocation } from '../inspect/locate.ts';
-import type { Indexer, IndexOptions } from '../inspect/log-indexer.ts';
-import { findRow } from '../inspect/search.ts';
-import type { SelectionWords } from '../inspect/selection.ts';
-import { sourceOf } from '../inspect/source-of.ts';
+import { type FoundTime, findTime } from '../inspect/browse/find-time.ts';
+import type { Indexer, IndexOptions } from '../inspect/browse/log-indexer.ts';
+import { findRow } from '../inspect/browse/search.ts';
+import type { SelectionWords } from '../inspect/entry/selection.ts';
+import type { LogLocation } from '../inspect/source/locate.ts';
+import { sourceOf } from '../inspect/source/source-of.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import { copiedFrom, copiedWords } from './copied.ts';

@@ -1,4 +1,4 @@
-import type { LogLookup } from '../inspect/log-index.ts';
+import type { LogLookup } from '../inspect/browse/log-index.ts';
 import { areRowsKnown, type InspectorState, layoutOf } from './inspector-state.ts';
 
 /** The keys that go to a place in the log. */

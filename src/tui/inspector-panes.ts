@@ -1,4 +1,4 @@
-import type { LogLookup } from '../inspect/log-index.ts';
+import type { LogLookup } from '../inspect/browse/log-index.ts';
 import { scrolled } from './inspector-moves.ts';
 import { type InspectorState, layoutOf, type Pane } from './inspector-state.ts';
 

@@ -1,4 +1,4 @@
-import type { LogLookup } from '../inspect/log-index.ts';
+import type { LogLookup } from '../inspect/browse/log-index.ts';
 import { jumped, jumpedIf, toIndex } from './inspector-moves.ts';
 import type { InspectorState } from './inspector-state.ts';
 import type { Key } from './keys.ts';

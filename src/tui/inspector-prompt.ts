@@ -1,5 +1,5 @@
-import type { LogLookup } from '../inspect/log-index.ts';
-import type { SearchRequest } from '../inspect/search.ts';
+import type { LogLookup } from '../inspect/browse/log-index.ts';
+import type { SearchRequest } from '../inspect/browse/search.ts';
 import { jumpedIf, toIndex } from './inspector-moves.ts';
 import type { InspectorState, Prompt, TimeSearch } from './inspector-state.ts';
 import type { Key } from './keys.ts';

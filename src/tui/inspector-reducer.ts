@@ -1,4 +1,4 @@
-import type { LogLookup } from '../inspect/log-index.ts';
+import type { LogLookup } from '../inspect/browse/log-index.ts';
 import { assertNever } from '../lib/assert.ts';
 import { detailMoved, jumped, leaped, moved, navigate, scrolled, toEnd, toIndex } from './inspector-moves.ts';
 import { paneAfter, sideways, stateToggled } from './inspector-panes.ts';

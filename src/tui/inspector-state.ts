@@ -1,5 +1,5 @@
-import type { IndexProgress } from '../inspect/log-indexer.ts';
-import type { SearchRequest } from '../inspect/search.ts';
+import type { IndexProgress } from '../inspect/browse/log-indexer.ts';
+import type { SearchRequest } from '../inspect/browse/search.ts';
 import { assertNever } from '../lib/assert.ts';
 import type { Key } from './keys.ts';
 import { SIZE_MIN, type Size } from './size.ts';

@@ -1,5 +1,5 @@
-import type { LogLookup } from '../inspect/log-index.ts';
-import type { SelectionWords } from '../inspect/selection.ts';
+import type { LogLookup } from '../inspect/browse/log-index.ts';
+import type { SelectionWords } from '../inspect/entry/selection.ts';
 import { nounFor } from '../lib/text/counted.ts';
 import { harmlessLine } from '../lib/text/terminal-escape.ts';
 import { helpPage } from './help-view.ts';

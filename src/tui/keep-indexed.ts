@@ -1,5 +1,5 @@
-import { FOLLOW_POLL_MS } from '../inspect/follow.ts';
-import type { Indexer, IndexProgress } from '../inspect/log-indexer.ts';
+import type { Indexer, IndexProgress } from '../inspect/browse/log-indexer.ts';
+import { FOLLOW_POLL_MS } from '../inspect/source/follow.ts';
 import { RaftError } from '../lib/errors.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import type { InspectorEvent } from './inspector-state.ts';

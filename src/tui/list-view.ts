@@ -1,5 +1,11 @@
-import type { Extent, IndexedDamage, IndexedEntry, IndexedRow, LogLookup } from '../inspect/log-index.ts';
-import type { RowContent } from '../inspect/row-content.ts';
+import type {
+  Extent,
+  IndexedDamage,
+  IndexedEntry,
+  IndexedRow,
+  LogLookup,
+} from '../inspect/browse/log-index.ts';
+import type { RowContent } from '../inspect/browse/row-content.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { localClock } from '../lib/sys/time-text.ts';
 import { counted } from '../lib/text/counted.ts';

@@ -1,6 +1,6 @@
-import type { StateExcerpt } from '../inspect/movable-state.ts';
-import type { ReplayedChange } from '../inspect/replay.ts';
-import type { StateAnswer } from '../inspect/state-timeline.ts';
+import type { StateExcerpt } from '../inspect/replay/movable-state.ts';
+import type { ReplayedChange } from '../inspect/replay/replay.ts';
+import type { StateAnswer } from '../inspect/replay/state-timeline.ts';
 import { assertNever } from '../lib/assert.ts';
 import { nounFor } from '../lib/text/counted.ts';
 import { harmlessLine } from '../lib/text/terminal-escape.ts';

@@ -1,5 +1,5 @@
-import { FilteredLog } from '../inspect/filtered-log.ts';
-import type { LogIndex, LogLookup } from '../inspect/log-index.ts';
+import { FilteredLog } from '../inspect/browse/filtered-log.ts';
+import type { LogIndex, LogLookup } from '../inspect/browse/log-index.ts';
 import { RaftError } from '../lib/errors.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import type { InspectorEvent, InspectorState } from './inspector-state.ts';

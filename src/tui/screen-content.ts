@@ -1,14 +1,14 @@
-import type { LogLookup } from '../inspect/log-index.ts';
+import type { LogLookup } from '../inspect/browse/log-index.ts';
 import {
   PREVIEW_CHARACTERS_MAX,
   type RowBytes,
   type RowContent,
   readContents,
   readRowBytes,
-} from '../inspect/row-content.ts';
-import { Secrets } from '../inspect/secrets.ts';
-import type { SelectionWords } from '../inspect/selection.ts';
-import type { StateAnswer } from '../inspect/state-timeline.ts';
+} from '../inspect/browse/row-content.ts';
+import { Secrets } from '../inspect/entry/secrets.ts';
+import type { SelectionWords } from '../inspect/entry/selection.ts';
+import type { StateAnswer } from '../inspect/replay/state-timeline.ts';
 import { type InspectorState, isAwaitingChange, layoutOf } from './inspector-state.ts';
 import type { EntryStory } from './story-loader.ts';
 

@@ -1,7 +1,7 @@
-import type { LogLocation } from '../inspect/locate.ts';
-import type { LogLookup } from '../inspect/log-index.ts';
-import { sourceOf } from '../inspect/source-of.ts';
-import { type StateAnswer, StateTimeline, type TimelineOptions } from '../inspect/state-timeline.ts';
+import type { LogLookup } from '../inspect/browse/log-index.ts';
+import { type StateAnswer, StateTimeline, type TimelineOptions } from '../inspect/replay/state-timeline.ts';
+import type { LogLocation } from '../inspect/source/locate.ts';
+import { sourceOf } from '../inspect/source/source-of.ts';
 import { type InspectorState, layoutOf } from './inspector-state.ts';
 
 /** Provides the key-value state. It replays the log only if the user wants to see the state. */

@@ -1,11 +1,11 @@
-import { kvCommandOf } from '../inspect/expression/entry-values.ts';
-import { KeyStories, type StoryAnswer, type StoryOptions } from '../inspect/key-story.ts';
-import { transactionChanges } from '../inspect/kv-changes.ts';
-import type { LogLocation } from '../inspect/locate.ts';
-import type { LogIndex, LogLookup } from '../inspect/log-index.ts';
-import { type AnyPayload, payloadOf } from '../inspect/payload.ts';
-import { entryIn, type RowBytes } from '../inspect/row-content.ts';
-import { sourceOf } from '../inspect/source-of.ts';
+import type { LogIndex, LogLookup } from '../inspect/browse/log-index.ts';
+import { entryIn, type RowBytes } from '../inspect/browse/row-content.ts';
+import { kvCommandOf } from '../inspect/entry/expression/entry-values.ts';
+import { transactionChanges } from '../inspect/entry/kv-changes.ts';
+import { type AnyPayload, payloadOf } from '../inspect/entry/payload.ts';
+import { KeyStories, type StoryAnswer, type StoryOptions } from '../inspect/replay/key-story.ts';
+import type { LogLocation } from '../inspect/source/locate.ts';
+import { sourceOf } from '../inspect/source/source-of.ts';
 import { type InspectorState, isAwaitingChange, layoutOf } from './inspector-state.ts';
 import { isSameRow } from './list-view.ts';
 

@@ -1,6 +1,6 @@
-import type { KeyStory } from '../inspect/key-story.ts';
-import type { KeyChange } from '../inspect/log-replay.ts';
-import { valueLines } from '../inspect/value-lines.ts';
+import { valueLines } from '../inspect/entry/value-lines.ts';
+import type { KeyStory } from '../inspect/replay/key-story.ts';
+import type { KeyChange } from '../inspect/replay/log-replay.ts';
 import { assertNever } from '../lib/assert.ts';
 import { type ComparedLine, compareLines } from '../lib/text/difference.ts';
 import { formatDuration } from '../lib/text/format.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { inspectLine } from '../../src/cli/log/log-lines.ts';
-import { locateLog } from '../../src/inspect/locate.ts';
-import { inspectLog } from '../../src/inspect/rows.ts';
+import { inspectLog } from '../../src/inspect/entry/rows.ts';
+import { locateLog } from '../../src/inspect/source/locate.ts';
 import { fixturePath } from '../logfmt/logs.ts';
 
 /** The line of the damage in a log of the fixtures. */

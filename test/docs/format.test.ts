@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { locateLog } from '../../src/inspect/locate.ts';
-import { dumpLog } from '../../src/inspect/rows.ts';
+import { dumpLog } from '../../src/inspect/entry/rows.ts';
+import { locateLog } from '../../src/inspect/source/locate.ts';
 import { textOf, utf8 } from '../../src/lib/bytes.ts';
 import { decodeEntries, encodeFrames } from '../../src/logfmt/frame.ts';
 import { decodeIdentity, encodeIdentity } from '../../src/logfmt/identity.ts';

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { createServer, httpPeer, httpTransport, KvMachine, type Server } from '../../src/index.ts';
-import { locateLog } from '../../src/inspect/locate.ts';
-import { dumpLog } from '../../src/inspect/rows.ts';
+import { dumpLog } from '../../src/inspect/entry/rows.ts';
+import { locateLog } from '../../src/inspect/source/locate.ts';
 import { decodePayload } from '../../src/raft/model/entry.ts';
 import { eventually } from '../support/eventually.ts';
 import type { RawOutcome } from '../support/fuzz-connection.ts';

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { readKeyHistory } from '../../src/inspect/blame.ts';
-import { type LogLocation, locateLog } from '../../src/inspect/locate.ts';
-import { beginReplay, replayLog } from '../../src/inspect/replay.ts';
-import { verifySnapshots } from '../../src/inspect/snapshot-file.ts';
-import { sourceOf } from '../../src/inspect/source-of.ts';
-import { StateTimeline } from '../../src/inspect/state-timeline.ts';
-import { verifyLog } from '../../src/inspect/verify.ts';
+import { readKeyHistory } from '../../src/inspect/replay/blame.ts';
+import { beginReplay, replayLog } from '../../src/inspect/replay/replay.ts';
+import { StateTimeline } from '../../src/inspect/replay/state-timeline.ts';
+import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
+import { verifySnapshots } from '../../src/inspect/source/snapshot-file.ts';
+import { sourceOf } from '../../src/inspect/source/source-of.ts';
+import { verifyLog } from '../../src/inspect/source/verify.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';

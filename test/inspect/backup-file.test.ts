@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { checkStateFile } from '../../src/inspect/foreign/state-file.ts';
+import { checkStateFile } from '../../src/inspect/source/foreign/state-file.ts';
 import { textOf, utf8 } from '../../src/lib/bytes.ts';
 import { TarReader } from '../../src/logfmt/containers/tar.ts';
 import { TempDir } from './temp-dir.ts';

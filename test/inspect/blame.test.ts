@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { readKeyHistory } from '../../src/inspect/blame.ts';
-import { type LogLocation, locateLog } from '../../src/inspect/locate.ts';
-import type { KeyChange } from '../../src/inspect/log-replay.ts';
-import { sourceOf } from '../../src/inspect/source-of.ts';
+import { readKeyHistory } from '../../src/inspect/replay/blame.ts';
+import type { KeyChange } from '../../src/inspect/replay/log-replay.ts';
+import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
+import { sourceOf } from '../../src/inspect/source/source-of.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { type Content, entriesOf, NOOP, TIME_MS } from './entries.ts';
 import { collect, TempDir } from './temp-dir.ts';

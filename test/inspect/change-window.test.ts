@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ChangeWindow, type NotedChange } from '../../src/inspect/change-window.ts';
+import { ChangeWindow, type NotedChange } from '../../src/inspect/replay/change-window.ts';
 
 const KEYS = ['a', 'b', 'c', 'rare'];
 

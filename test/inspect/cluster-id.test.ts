@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { refuseDifferentClusters, refuseDifferentPrograms } from '../../src/inspect/cluster-id.ts';
-import { locateAnyLog } from '../../src/inspect/locate-any.ts';
+import { refuseDifferentClusters, refuseDifferentPrograms } from '../../src/inspect/source/cluster-id.ts';
+import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 
 const locate = (names: readonly string[]) =>
   Promise.all(names.map((name) => locateAnyLog(join(import.meta.dirname, '../fixtures', name))));

@@ -1,10 +1,10 @@
 import { appendFile, mkdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { refuseLostLog } from '../../src/inspect/commit-hint.ts';
-import { locateLog } from '../../src/inspect/locate.ts';
-import { inspectLog } from '../../src/inspect/rows.ts';
-import { verifyLog } from '../../src/inspect/verify.ts';
+import { inspectLog } from '../../src/inspect/entry/rows.ts';
+import { refuseLostLog } from '../../src/inspect/source/commit-hint.ts';
+import { locateLog } from '../../src/inspect/source/locate.ts';
+import { verifyLog } from '../../src/inspect/source/verify.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeCommitHint } from '../../src/logfmt/records.ts';

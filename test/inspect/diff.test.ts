@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { diffEntryLines, diffSummaryLines } from '../../src/cli/log/diff-lines.ts';
-import { type DiffEntry, type DiffSummary, diffLogs } from '../../src/inspect/diff.ts';
-import { locateLog } from '../../src/inspect/locate.ts';
-import type { NamedLog } from '../../src/inspect/log-cursor.ts';
+import { type DiffEntry, type DiffSummary, diffLogs } from '../../src/inspect/report/diff.ts';
+import { locateLog } from '../../src/inspect/source/locate.ts';
+import type { NamedLog } from '../../src/inspect/source/log-cursor.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeCommitHint } from '../../src/logfmt/records.ts';

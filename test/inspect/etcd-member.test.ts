@@ -1,10 +1,10 @@
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { checkStateFile } from '../../src/inspect/foreign/state-file.ts';
-import { locateAnyLog } from '../../src/inspect/locate-any.ts';
-import type { Verdict } from '../../src/inspect/log-source.ts';
-import { sourceOf } from '../../src/inspect/source-of.ts';
+import { checkStateFile } from '../../src/inspect/source/foreign/state-file.ts';
+import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
+import type { Verdict } from '../../src/inspect/source/log-source.ts';
+import { sourceOf } from '../../src/inspect/source/source-of.ts';
 import { present } from '../../src/lib/assert.ts';
 import { WalWriter } from '../support/etcd-wal.ts';
 import { TempDir } from './temp-dir.ts';

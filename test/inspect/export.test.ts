@@ -1,10 +1,10 @@
 import { readdirSync } from 'node:fs';
 import { parquetMetadata, parquetReadObjects } from 'hyparquet';
 import { describe, expect, it } from 'vitest';
-import { type ExportCount, exportOriginal, exportTable } from '../../src/inspect/export.ts';
-import { exportParquet } from '../../src/inspect/export-parquet.ts';
-import { locateLog } from '../../src/inspect/locate.ts';
-import { Selection } from '../../src/inspect/selection.ts';
+import { Selection } from '../../src/inspect/entry/selection.ts';
+import { type ExportCount, exportOriginal, exportTable } from '../../src/inspect/report/export.ts';
+import { exportParquet } from '../../src/inspect/report/export-parquet.ts';
+import { locateLog } from '../../src/inspect/source/locate.ts';
 import { assert } from '../../src/lib/assert.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { EXPORT_GROUP_BYTES_MAX, EXPORT_GROUP_ROWS_MAX } from '../../src/lib/limits.ts';

@@ -1,10 +1,10 @@
 import { appendFile, open, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { followLog } from '../../src/inspect/follow.ts';
-import { locateLog } from '../../src/inspect/locate.ts';
-import type { FollowEvent } from '../../src/inspect/own-follower.ts';
-import { verifyLog } from '../../src/inspect/verify.ts';
+import { followLog } from '../../src/inspect/source/follow.ts';
+import { locateLog } from '../../src/inspect/source/locate.ts';
+import type { FollowEvent } from '../../src/inspect/source/own-follower.ts';
+import { verifyLog } from '../../src/inspect/source/verify.ts';
 import { concatBytes, textOf, utf8 } from '../../src/lib/bytes.ts';
 import { encodeFrame, encodeFrames } from '../../src/logfmt/frame.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { spaceLines, statsLines } from '../../src/cli/log/stats-lines.ts';
-import { spaceInFile } from '../../src/inspect/foreign/space.ts';
-import { locateAnyLog } from '../../src/inspect/locate-any.ts';
-import { sourceOf } from '../../src/inspect/source-of.ts';
-import { statsOf } from '../../src/inspect/stats.ts';
+import { statsOf } from '../../src/inspect/report/stats.ts';
+import { spaceInFile } from '../../src/inspect/source/foreign/space.ts';
+import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
+import { sourceOf } from '../../src/inspect/source/source-of.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures');
 

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { readKeyHistory } from '../../src/inspect/blame.ts';
-import { locateLog } from '../../src/inspect/locate.ts';
-import { beginReplay, replayLog } from '../../src/inspect/replay.ts';
-import { dumpLog } from '../../src/inspect/rows.ts';
-import { sourceOf } from '../../src/inspect/source-of.ts';
+import { dumpLog } from '../../src/inspect/entry/rows.ts';
+import { readKeyHistory } from '../../src/inspect/replay/blame.ts';
+import { beginReplay, replayLog } from '../../src/inspect/replay/replay.ts';
+import { locateLog } from '../../src/inspect/source/locate.ts';
+import { sourceOf } from '../../src/inspect/source/source-of.ts';
 import { utf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodePayload } from '../../src/raft/model/entry.ts';

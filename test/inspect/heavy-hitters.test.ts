@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { HeavyHitters } from '../../src/inspect/heavy-hitters.ts';
+import { HeavyHitters } from '../../src/inspect/report/heavy-hitters.ts';
 
 it('a few names are counted exactly, with the length of their first and last value', () => {
   const names = new HeavyHitters(3);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { KeyStories, type KeyStory } from '../../src/inspect/key-story.ts';
-import { locateLog } from '../../src/inspect/locate.ts';
-import type { LogSource } from '../../src/inspect/log-source.ts';
-import { sourceOf } from '../../src/inspect/source-of.ts';
+import { KeyStories, type KeyStory } from '../../src/inspect/replay/key-story.ts';
+import { locateLog } from '../../src/inspect/source/locate.ts';
+import type { LogSource } from '../../src/inspect/source/log-source.ts';
+import { sourceOf } from '../../src/inspect/source/source-of.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { entriesOf } from './entries.ts';
 import { TempDir } from './temp-dir.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { LogTimes } from '../../src/inspect/foreign/log-times.ts';
+import { LogTimes } from '../../src/inspect/source/foreign/log-times.ts';
 
 it('an entry without a time has that of one close by, or is only known to be later', () => {
   const times = new LogTimes();

@@ -1,6 +1,6 @@
-import type { LogLocation } from '../../src/inspect/locate.ts';
-import { readLog } from '../../src/inspect/read-log.ts';
 import type { RepairPlan } from '../../src/inspect/repair/plan.ts';
+import type { LogLocation } from '../../src/inspect/source/locate.ts';
+import { readLog } from '../../src/inspect/source/read-log.ts';
 import type { LogEntry } from '../../src/inspect/systems/foreign-entry.ts';
 import { assert } from '../../src/lib/assert.ts';
 

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { ForeignIndexer } from '../../src/inspect/foreign/indexer.ts';
-import { locateAnyLog } from '../../src/inspect/locate-any.ts';
-import { readContents } from '../../src/inspect/row-content.ts';
-import { findRow } from '../../src/inspect/search.ts';
-import { Secrets } from '../../src/inspect/secrets.ts';
+import { readContents } from '../../src/inspect/browse/row-content.ts';
+import { findRow } from '../../src/inspect/browse/search.ts';
+import { Secrets } from '../../src/inspect/entry/secrets.ts';
+import { ForeignIndexer } from '../../src/inspect/source/foreign/indexer.ts';
+import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import { RAFT_BOLTDB } from '../../src/inspect/systems/hashicorp/format.ts';
 import { logIn } from '../../src/inspect/systems/hashicorp/log.ts';
 import { SegmentWriter, segmentFile } from '../support/raft-wal.ts';

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { diffLogs } from '../../src/inspect/diff.ts';
-import { type LogLocation, locateLog } from '../../src/inspect/locate.ts';
-import { jointProgress, logProgress } from '../../src/inspect/progress.ts';
+import { Selection } from '../../src/inspect/entry/selection.ts';
 import { applyRepair } from '../../src/inspect/repair/apply.ts';
 import { planRepair } from '../../src/inspect/repair/plan.ts';
 import { surveyLog } from '../../src/inspect/repair/survey.ts';
-import { Selection } from '../../src/inspect/selection.ts';
-import { statsOf } from '../../src/inspect/stats.ts';
+import { diffLogs } from '../../src/inspect/report/diff.ts';
+import { statsOf } from '../../src/inspect/report/stats.ts';
+import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
+import { jointProgress, logProgress } from '../../src/inspect/source/progress.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { plainLog } from '../logfmt/logs.ts';
 import { collect, segmentName, TempDir } from './temp-dir.ts';

@@ -2,11 +2,11 @@ import { chmod, chown, open, readdir, readFile, rm, stat } from 'node:fs/promise
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { requireSameCluster } from '../../src/inspect/cluster-id.ts';
-import { type LogLocation, locateLog } from '../../src/inspect/locate.ts';
 import { applyRepair } from '../../src/inspect/repair/apply.ts';
 import { replaceNode } from '../../src/inspect/repair/plan.ts';
 import { lostRows } from '../../src/inspect/repair/report.ts';
+import { requireSameCluster } from '../../src/inspect/source/cluster-id.ts';
+import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { encodeFrames, encodeRawFrame } from '../../src/logfmt/frame.ts';
 import { encodeIdentity } from '../../src/logfmt/identity.ts';

@@ -1,14 +1,14 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { type LogLocation, locateLog } from '../../src/inspect/locate.ts';
+import { dumpLog } from '../../src/inspect/entry/rows.ts';
 import { applyRepair } from '../../src/inspect/repair/apply.ts';
 import { Donor } from '../../src/inspect/repair/donor.ts';
 import { planRepair, type RepairPlan } from '../../src/inspect/repair/plan.ts';
 import { planReport, repairedLocation } from '../../src/inspect/repair/report.ts';
 import { surveyLog } from '../../src/inspect/repair/survey.ts';
-import { dumpLog } from '../../src/inspect/rows.ts';
-import { verifyLog } from '../../src/inspect/verify.ts';
+import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
+import { verifyLog } from '../../src/inspect/source/verify.ts';
 import { decodeState, encodeCommitHint } from '../../src/logfmt/records.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 import { NodeDisk } from '../../src/raft/storage/node-disk.ts';

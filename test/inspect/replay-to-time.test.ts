@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type LogLocation, locateLog } from '../../src/inspect/locate.ts';
-import { beginReplayToTime } from '../../src/inspect/replay-to-time.ts';
+import { beginReplayToTime } from '../../src/inspect/replay/replay-to-time.ts';
+import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { bisectLog, compileWhen } from '../../src/inspect/bisect.ts';
-import { type LogLocation, locateLog } from '../../src/inspect/locate.ts';
-import { locateAnyLog } from '../../src/inspect/locate-any.ts';
-import { Replay, replayLog } from '../../src/inspect/replay.ts';
-import { sourceOf } from '../../src/inspect/source-of.ts';
+import { bisectLog, compileWhen } from '../../src/inspect/replay/bisect.ts';
+import { Replay, replayLog } from '../../src/inspect/replay/replay.ts';
+import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
+import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
+import { sourceOf } from '../../src/inspect/source/source-of.ts';
 import { encodeFrames, encodeRawFrame } from '../../src/logfmt/frame.ts';
 import { fixturePath } from '../logfmt/logs.ts';
 import { type Content, entriesOf, NOOP } from './entries.ts';

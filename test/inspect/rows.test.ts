@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { inspectLine } from '../../src/cli/log/log-lines.ts';
-import { locateLog } from '../../src/inspect/locate.ts';
-import { previewOf } from '../../src/inspect/preview.ts';
-import { dumpLog, inspectLog } from '../../src/inspect/rows.ts';
+import { previewOf } from '../../src/inspect/entry/preview.ts';
+import { dumpLog, inspectLog } from '../../src/inspect/entry/rows.ts';
+import { locateLog } from '../../src/inspect/source/locate.ts';
 import { concatBytes, strictTextOf, utf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { locateLog } from '../../src/inspect/locate.ts';
-import type { LogIndex } from '../../src/inspect/log-index.ts';
-import { LogIndexer } from '../../src/inspect/log-indexer.ts';
-import { findRow } from '../../src/inspect/search.ts';
+import type { LogIndex } from '../../src/inspect/browse/log-index.ts';
+import { LogIndexer } from '../../src/inspect/browse/log-indexer.ts';
+import { findRow } from '../../src/inspect/browse/search.ts';
+import { locateLog } from '../../src/inspect/source/locate.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { entriesOf, NOOP } from './entries.ts';
 import { segmentName, TempDir } from './temp-dir.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { locateLog } from '../../src/inspect/locate.ts';
-import type { LogItem } from '../../src/inspect/log-file.ts';
-import { dumpLog } from '../../src/inspect/rows.ts';
-import { Selection, type SelectionRequest, Selector } from '../../src/inspect/selection.ts';
+import { dumpLog } from '../../src/inspect/entry/rows.ts';
+import { Selection, type SelectionRequest, Selector } from '../../src/inspect/entry/selection.ts';
+import { locateLog } from '../../src/inspect/source/locate.ts';
+import type { LogItem } from '../../src/inspect/source/log-file.ts';
 import { encodeFrames, rawFrameAt } from '../../src/logfmt/frame.ts';
 import { fixturePath } from '../logfmt/logs.ts';
 import { entriesOf, NOOP, sessionOf, TIME_MS } from './entries.ts';

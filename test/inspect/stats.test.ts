@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { statsLines } from '../../src/cli/log/stats-lines.ts';
-import { locateLog } from '../../src/inspect/locate.ts';
-import type { RowOptions } from '../../src/inspect/rows.ts';
-import { Selection } from '../../src/inspect/selection.ts';
-import { statsOf } from '../../src/inspect/stats.ts';
+import type { RowOptions } from '../../src/inspect/entry/rows.ts';
+import { Selection } from '../../src/inspect/entry/selection.ts';
+import { statsOf } from '../../src/inspect/report/stats.ts';
+import { locateLog } from '../../src/inspect/source/locate.ts';
 import { utf8 } from '../../src/lib/bytes.ts';
 import { STATS_GROUPS_MAX } from '../../src/lib/limits.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { requireState } from '../../src/cli/snapshot-argument.ts';
-import { Replay } from '../../src/inspect/replay.ts';
+import { Replay } from '../../src/inspect/replay/replay.ts';
 import { present } from '../../src/lib/assert.ts';
 import { asRaftError } from '../../src/lib/errors.ts';
 import { PATHS } from '../../src/net/http/paths.ts';

@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
 import { expect, it, onTestFailed } from 'vitest';
-import { locateLog } from '../../src/inspect/locate.ts';
-import { dumpLog } from '../../src/inspect/rows.ts';
+import { dumpLog } from '../../src/inspect/entry/rows.ts';
+import { locateLog } from '../../src/inspect/source/locate.ts';
 import { PATHS } from '../../src/net/http/paths.ts';
 import { Authority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';

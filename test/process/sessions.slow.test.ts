@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { locateLog } from '../../src/inspect/locate.ts';
-import { type DumpRow, dumpLog } from '../../src/inspect/rows.ts';
+import { type DumpRow, dumpLog } from '../../src/inspect/entry/rows.ts';
+import { locateLog } from '../../src/inspect/source/locate.ts';
 import { raft } from '../command-line/runner.ts';
 import { Counters } from '../support/counters.ts';
 import { lossyProxy } from '../support/lossy-proxy.ts';

@@ -1,7 +1,7 @@
 import { createClient } from '../../src/client/client.ts';
 import type { RaftClient } from '../../src/client/client-types.ts';
-import { locateLog } from '../../src/inspect/locate.ts';
-import { dumpLog } from '../../src/inspect/rows.ts';
+import { dumpLog } from '../../src/inspect/entry/rows.ts';
+import { locateLog } from '../../src/inspect/source/locate.ts';
 import { eventually } from './eventually.ts';
 
 /** Ends a test that would otherwise hang, in milliseconds. */

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { locateAnyLog } from '../../src/inspect/locate-any.ts';
-import { sourceOf } from '../../src/inspect/source-of.ts';
+import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
+import { sourceOf } from '../../src/inspect/source/source-of.ts';
 import { KeyStore } from '../../src/inspect/systems/etcd/replay/key-store.ts';
 import { PartialStore } from '../../src/inspect/systems/etcd/replay/partial-store.ts';
 import { Permissions } from '../../src/inspect/systems/etcd/replay/permissions.ts';

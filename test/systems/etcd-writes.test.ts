@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { locateAnyLog } from '../../src/inspect/locate-any.ts';
-import { sourceOf } from '../../src/inspect/source-of.ts';
+import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
+import { sourceOf } from '../../src/inspect/source/source-of.ts';
 import { writerOf } from '../../src/inspect/systems/etcd/writer-of.ts';
 import { concatBytes, utf8 } from '../../src/lib/bytes.ts';
 import { field, message } from '../support/etcd-wal.ts';

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { Selection } from '../../src/inspect/selection.ts';
+import { Selection } from '../../src/inspect/entry/selection.ts';
 import { concatBytes, utf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { entriesOf, NOOP } from '../inspect/entries.ts';

@@ -1,10 +1,10 @@
 import { timeNear } from '../../src/cli/log/time-flag.ts';
-import { FilteredLog } from '../../src/inspect/filtered-log.ts';
-import { findTime } from '../../src/inspect/find-time.ts';
-import { type LogLocation, locateLog } from '../../src/inspect/locate.ts';
-import { LogIndexer } from '../../src/inspect/log-indexer.ts';
-import { findRow } from '../../src/inspect/search.ts';
-import type { Selection, SelectionWords } from '../../src/inspect/selection.ts';
+import { FilteredLog } from '../../src/inspect/browse/filtered-log.ts';
+import { findTime } from '../../src/inspect/browse/find-time.ts';
+import { LogIndexer } from '../../src/inspect/browse/log-indexer.ts';
+import { findRow } from '../../src/inspect/browse/search.ts';
+import type { Selection, SelectionWords } from '../../src/inspect/entry/selection.ts';
+import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { reduce } from '../../src/tui/inspector-reducer.ts';
 import { type InspectorEvent, type InspectorState, initialState } from '../../src/tui/inspector-state.ts';

@@ -1,7 +1,7 @@
 import { rename } from 'node:fs/promises';
 import { expect, it } from 'vitest';
-import { locateLog } from '../../src/inspect/locate.ts';
-import { LogIndexer } from '../../src/inspect/log-indexer.ts';
+import { LogIndexer } from '../../src/inspect/browse/log-indexer.ts';
+import { locateLog } from '../../src/inspect/source/locate.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { keepIndexed } from '../../src/tui/keep-indexed.ts';
 import { TempDir } from '../inspect/temp-dir.ts';

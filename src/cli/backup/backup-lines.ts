@@ -1,4 +1,4 @@
-import { shortText } from '../../inspect/preview.ts';
+import { shortText } from '../../inspect/entry/preview.ts';
 import { assertNever } from '../../lib/assert.ts';
 import { formatZonedTime } from '../../lib/sys/time-text.ts';
 import { counted } from '../../lib/text/counted.ts';

@@ -1,6 +1,6 @@
-import type { ForeignKeyChange } from '../../inspect/foreign/key-history.ts';
-import type { KeyChange } from '../../inspect/log-replay.ts';
-import { PREVIEW_CHARACTERS_MAX, shortText } from '../../inspect/preview.ts';
+import { PREVIEW_CHARACTERS_MAX, shortText } from '../../inspect/entry/preview.ts';
+import type { KeyChange } from '../../inspect/replay/log-replay.ts';
+import type { ForeignKeyChange } from '../../inspect/source/foreign/key-history.ts';
 import { localTime } from '../../lib/sys/time-text.ts';
 import { harmlessLine } from '../../lib/text/terminal-escape.ts';
 import { entryTime } from './entry-time.ts';

@@ -1,4 +1,4 @@
-import type { DiffEntry, DiffLogSummary, DiffRange, DiffSummary } from '../../inspect/diff.ts';
+import type { DiffEntry, DiffLogSummary, DiffRange, DiffSummary } from '../../inspect/report/diff.ts';
 import { maxBigInt } from '../../lib/bigint.ts';
 import { counted } from '../../lib/text/counted.ts';
 import { verdictLines } from './verdict-lines.ts';

@@ -1,4 +1,4 @@
-import type { ForeignKeyChange } from '../../inspect/foreign/key-history.ts';
+import type { ForeignKeyChange } from '../../inspect/source/foreign/key-history.ts';
 import { localTime } from '../../lib/sys/time-text.ts';
 
 /** `~` stands before a time that is close, and `>` before one after which the entry was written. */

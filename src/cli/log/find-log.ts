@@ -1,11 +1,11 @@
 import { existsSync, lstatSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import * as Args from '@oclif/core/args';
-import { refuseLostLog } from '../../inspect/commit-hint.ts';
-import { dataDirectoryOf, type LogLocation } from '../../inspect/locate.ts';
-import { locateAnyLog } from '../../inspect/locate-any.ts';
-import type { Writer } from '../../inspect/read-log.ts';
-import { sourceOf } from '../../inspect/source-of.ts';
+import { refuseLostLog } from '../../inspect/source/commit-hint.ts';
+import { dataDirectoryOf, type LogLocation } from '../../inspect/source/locate.ts';
+import { locateAnyLog } from '../../inspect/source/locate-any.ts';
+import type { Writer } from '../../inspect/source/read-log.ts';
+import { sourceOf } from '../../inspect/source/source-of.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
 import { shellWord } from '../../lib/text/shell-word.ts';

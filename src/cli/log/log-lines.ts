@@ -1,8 +1,8 @@
-import type { LogSummary, StateFileReport, Verdict } from '../../inspect/log-source.ts';
-import { PREVIEW_CHARACTERS_MAX } from '../../inspect/preview.ts';
-import type { InspectRow } from '../../inspect/rows.ts';
-import type { SnapshotReport } from '../../inspect/snapshot-file.ts';
-import type { VerifyProblem, VerifyReport } from '../../inspect/verify.ts';
+import { PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
+import type { InspectRow } from '../../inspect/entry/rows.ts';
+import type { LogSummary, StateFileReport, Verdict } from '../../inspect/source/log-source.ts';
+import type { SnapshotReport } from '../../inspect/source/snapshot-file.ts';
+import type { VerifyProblem, VerifyReport } from '../../inspect/source/verify.ts';
 import { sum } from '../../lib/sum.ts';
 import { counted } from '../../lib/text/counted.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';

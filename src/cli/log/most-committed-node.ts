@@ -1,6 +1,6 @@
 import { dirname, resolve } from 'node:path';
-import { readCommitHint } from '../../inspect/commit-hint.ts';
-import { locateLog } from '../../inspect/locate.ts';
+import { readCommitHint } from '../../inspect/source/commit-hint.ts';
+import { locateLog } from '../../inspect/source/locate.ts';
 import { present } from '../../lib/assert.ts';
 import { maxBigInt } from '../../lib/bigint.ts';
 import { readCluster, requireCluster } from '../../operate/local/cluster-file.ts';

@@ -1,6 +1,6 @@
-import type { DiffSummary } from '../../inspect/diff.ts';
-import { identityOf } from '../../inspect/identity-of.ts';
-import type { NamedLog } from '../../inspect/log-cursor.ts';
+import type { DiffSummary } from '../../inspect/report/diff.ts';
+import { identityOf } from '../../inspect/source/identity-of.ts';
+import type { NamedLog } from '../../inspect/source/log-cursor.ts';
 import { maxBigInt } from '../../lib/bigint.ts';
 
 /** Adds the keys of the first release (f11d6a8) that do not depend on who votes. */

@@ -1,5 +1,5 @@
 import * as Flags from '@oclif/core/flags';
-import { Secrets } from '../../inspect/secrets.ts';
+import { Secrets } from '../../inspect/entry/secrets.ts';
 
 /** For output that keeps the exact bytes. */
 export const maskFlag = {

@@ -1,8 +1,8 @@
-import type { DatedRange } from '../../inspect/foreign/log-times.ts';
-import type { LogLocation } from '../../inspect/locate.ts';
-import { logProgress } from '../../inspect/progress.ts';
-import { Selection, type SelectionRequest } from '../../inspect/selection.ts';
-import { sourceOf } from '../../inspect/source-of.ts';
+import { Selection, type SelectionRequest } from '../../inspect/entry/selection.ts';
+import type { DatedRange } from '../../inspect/source/foreign/log-times.ts';
+import type { LogLocation } from '../../inspect/source/locate.ts';
+import { logProgress } from '../../inspect/source/progress.ts';
+import { sourceOf } from '../../inspect/source/source-of.ts';
 import { formatZonedTime } from '../../lib/sys/time-text.ts';
 import { usage } from '../values.ts';
 import { withProgressBar } from './progress.ts';

@@ -1,5 +1,5 @@
 import * as Flags from '@oclif/core/flags';
-import type { MatchCount, SelectionRequest, SelectionWords } from '../../inspect/selection.ts';
+import type { MatchCount, SelectionRequest, SelectionWords } from '../../inspect/entry/selection.ts';
 import { counted } from '../../lib/text/counted.ts';
 import { shellWord } from '../../lib/text/shell-word.ts';
 import { harmlessLine } from '../../lib/text/terminal-escape.ts';

@@ -1,7 +1,7 @@
-import type { SpaceReport } from '../../inspect/log-source.ts';
-import { PREVIEW_CHARACTERS_MAX, shortText } from '../../inspect/preview.ts';
-import type { GroupStats, KeyStats, LogStats, PrefixStats } from '../../inspect/stats.ts';
-import type { Tally } from '../../inspect/tally.ts';
+import { PREVIEW_CHARACTERS_MAX, shortText } from '../../inspect/entry/preview.ts';
+import type { GroupStats, KeyStats, LogStats, PrefixStats } from '../../inspect/report/stats.ts';
+import type { Tally } from '../../inspect/report/tally.ts';
+import type { SpaceReport } from '../../inspect/source/log-source.ts';
 import { sum } from '../../lib/sum.ts';
 import { counted, nounFor } from '../../lib/text/counted.ts';
 import { formatBytes } from '../../lib/text/format.ts';

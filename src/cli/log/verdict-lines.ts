@@ -1,5 +1,5 @@
-import type { DiffLogSummary, DiffSummary } from '../../inspect/diff.ts';
-import type { DeposedEntries } from '../../inspect/diff-verdict.ts';
+import type { DiffLogSummary, DiffSummary } from '../../inspect/report/diff.ts';
+import type { DeposedEntries } from '../../inspect/report/diff-verdict.ts';
 import { counted, nounFor } from '../../lib/text/counted.ts';
 
 /** How each log relates to the newest one; nothing if all are the same. Logs with the same verdict share a line. */

@@ -8,10 +8,10 @@ import { withProgressBar } from '../../cli/log/progress.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
-import { type BisectChange, type BisectResult, bisectLog, compileWhen } from '../../inspect/bisect.ts';
-import { logProgress } from '../../inspect/progress.ts';
-import { requireLog } from '../../inspect/require-log.ts';
-import { sourceOf } from '../../inspect/source-of.ts';
+import { type BisectChange, type BisectResult, bisectLog, compileWhen } from '../../inspect/replay/bisect.ts';
+import { logProgress } from '../../inspect/source/progress.ts';
+import { requireLog } from '../../inspect/source/require-log.ts';
+import { sourceOf } from '../../inspect/source/source-of.ts';
 import { RaftError } from '../../lib/errors.ts';
 
 export class LogBisect extends BaseCommand {

@@ -8,12 +8,12 @@ import { withProgressBar } from '../../cli/log/progress.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { prose } from '../../cli/prose.ts';
 import { lineFor } from '../../cli/terminal.ts';
-import { readKeyHistory } from '../../inspect/blame.ts';
-import { toText } from '../../inspect/key-state.ts';
-import { lockTexts } from '../../inspect/lock-changes.ts';
-import { logProgress } from '../../inspect/progress.ts';
-import { requireLog } from '../../inspect/require-log.ts';
-import { sourceOf } from '../../inspect/source-of.ts';
+import { readKeyHistory } from '../../inspect/replay/blame.ts';
+import { toText } from '../../inspect/replay/key-state.ts';
+import { lockTexts } from '../../inspect/replay/lock-changes.ts';
+import { logProgress } from '../../inspect/source/progress.ts';
+import { requireLog } from '../../inspect/source/require-log.ts';
+import { sourceOf } from '../../inspect/source/source-of.ts';
 import { RaftError } from '../../lib/errors.ts';
 
 /** Shows who changed a key when. */

@@ -5,9 +5,9 @@ import { maskFlag, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { noMatchLine, selectionFlags } from '../../cli/log/selection.ts';
 import { selectionIn } from '../../cli/log/selection-in.ts';
 import { prose } from '../../cli/prose.ts';
-import { requireLog } from '../../inspect/require-log.ts';
-import { dumpLog } from '../../inspect/rows.ts';
-import { MatchCount } from '../../inspect/selection.ts';
+import { dumpLog } from '../../inspect/entry/rows.ts';
+import { MatchCount } from '../../inspect/entry/selection.ts';
+import { requireLog } from '../../inspect/source/require-log.ts';
 
 /** Prints every entry of a log as JSON. */
 export class LogDump extends BaseCommand {

@@ -11,12 +11,12 @@ import { prose } from '../../cli/prose.ts';
 import { signalExitCode } from '../../cli/signals.ts';
 import { hasFullScreen } from '../../cli/terminal.ts';
 import { STREAM, usage } from '../../cli/values.ts';
-import { followLog } from '../../inspect/follow.ts';
-import type { LogLocation } from '../../inspect/locate.ts';
-import { requireLog } from '../../inspect/require-log.ts';
-import { type InspectRow, inspectLog, inspectRow, withSecrets } from '../../inspect/rows.ts';
-import type { Secrets } from '../../inspect/secrets.ts';
-import { MatchCount, Selector } from '../../inspect/selection.ts';
+import { type InspectRow, inspectLog, inspectRow, withSecrets } from '../../inspect/entry/rows.ts';
+import type { Secrets } from '../../inspect/entry/secrets.ts';
+import { MatchCount, Selector } from '../../inspect/entry/selection.ts';
+import { followLog } from '../../inspect/source/follow.ts';
+import type { LogLocation } from '../../inspect/source/locate.ts';
+import { requireLog } from '../../inspect/source/require-log.ts';
 import type { InspectRequest } from '../../tui/inspect-on-screen.ts';
 
 /** Shows a log: on the whole terminal, or as a table. */

@@ -10,11 +10,11 @@ import { spaceLines, statsLines } from '../../cli/log/stats-lines.ts';
 import { prose } from '../../cli/prose.ts';
 import { copyOfInput, requireRedirected } from '../../cli/standard-streams.ts';
 import { STREAM } from '../../cli/values.ts';
-import { spaceInFile } from '../../inspect/foreign/space.ts';
-import { logProgress } from '../../inspect/progress.ts';
-import { requireLog } from '../../inspect/require-log.ts';
-import { sourceOf } from '../../inspect/source-of.ts';
-import { statsOf } from '../../inspect/stats.ts';
+import { statsOf } from '../../inspect/report/stats.ts';
+import { spaceInFile } from '../../inspect/source/foreign/space.ts';
+import { logProgress } from '../../inspect/source/progress.ts';
+import { requireLog } from '../../inspect/source/require-log.ts';
+import { sourceOf } from '../../inspect/source/source-of.ts';
 import { KEY_BYTES_MAX } from '../../lib/limits.ts';
 
 export class LogStats extends BaseCommand {

@@ -14,9 +14,9 @@ import { threadsFlag } from '../../cli/old-flags.ts';
 import { prose } from '../../cli/prose.ts';
 import { copyOfInput, requireRedirected } from '../../cli/standard-streams.ts';
 import { STREAM } from '../../cli/values.ts';
-import { checkStateFile } from '../../inspect/foreign/state-file.ts';
-import type { CheckedState } from '../../inspect/log-source.ts';
-import { sourceOf } from '../../inspect/source-of.ts';
+import { checkStateFile } from '../../inspect/source/foreign/state-file.ts';
+import type { CheckedState } from '../../inspect/source/log-source.ts';
+import { sourceOf } from '../../inspect/source/source-of.ts';
 import { exitCodeOf } from '../../lib/errors.ts';
 import { shellWord } from '../../lib/text/shell-word.ts';
 

@@ -8,7 +8,7 @@ import { prose } from '../../cli/prose.ts';
 import { refuseTerminal } from '../../cli/standard-streams.ts';
 import { STREAM, usage } from '../../cli/values.ts';
 import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
-import { inspectSnapshot } from '../../inspect/snapshot-file.ts';
+import { inspectSnapshot } from '../../inspect/source/snapshot-file.ts';
 import { present } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';

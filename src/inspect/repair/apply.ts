@@ -12,9 +12,9 @@ import { shellWord } from '../../lib/text/shell-word.ts';
 import { encodeRawFrame } from '../../logfmt/frame.ts';
 import { decodeState, encodeState } from '../../logfmt/records.ts';
 import { logIndex } from '../../raft/model/brands.ts';
-import { dataDirectoryOf, type LogLocation, type SegmentFile } from '../locate.ts';
-import { LogFile, readBytes } from '../log-file.ts';
-import type { OnProgress } from '../progress.ts';
+import { dataDirectoryOf, type LogLocation, type SegmentFile } from '../source/locate.ts';
+import { LogFile, readBytes } from '../source/log-file.ts';
+import type { OnProgress } from '../source/progress.ts';
 import type { Donor } from './donor.ts';
 import { type Piece, type RepairPlan, replaceNode } from './plan.ts';
 

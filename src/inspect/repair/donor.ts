@@ -1,5 +1,5 @@
 import { crc32 } from '../../logfmt/crc.ts';
-import { LogCursor, type NamedLog } from '../log-cursor.ts';
+import { LogCursor, type NamedLog } from '../source/log-cursor.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { EntryMark } from './survey.ts';
 

@@ -2,8 +2,8 @@ import { maxBigInt } from '../../lib/bigint.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { shellWord } from '../../lib/text/shell-word.ts';
 import { FRAME_BYTES_MIN } from '../../logfmt/frame.ts';
-import { dataDirectoryOf, type SegmentFile } from '../locate.ts';
-import { hasSnapshotBefore } from '../read-log.ts';
+import { dataDirectoryOf, type SegmentFile } from '../source/locate.ts';
+import { hasSnapshotBefore } from '../source/read-log.ts';
 import type { Donor } from './donor.ts';
 import type { EntryMark, Hole, KeptRange, SpareBytes, Survey } from './survey.ts';
 

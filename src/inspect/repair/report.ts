@@ -1,8 +1,8 @@
 import { dirname } from 'node:path';
 import { assertNever } from '../../lib/assert.ts';
-import { type LogLocation, segmentsIn } from '../locate.ts';
-import { readLog } from '../read-log.ts';
-import { type InspectRow, inspectRow } from '../rows.ts';
+import { type InspectRow, inspectRow } from '../entry/rows.ts';
+import { type LogLocation, segmentsIn } from '../source/locate.ts';
+import { readLog } from '../source/read-log.ts';
 import type { RepairAction, RepairPlan } from './plan.ts';
 
 /** A plan, as `raft log repair --json` prints it. Every uint64 is a decimal string. */

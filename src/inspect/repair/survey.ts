@@ -2,10 +2,10 @@ import { REPAIR_STEPS_MAX } from '../../lib/limits.ts';
 import { crc32 } from '../../logfmt/crc.ts';
 import type { Problem, ProblemKind } from '../../logfmt/damage.ts';
 import { FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
-import { readCommitHint } from '../commit-hint.ts';
-import type { LogLocation, SegmentFile } from '../locate.ts';
-import type { LogProgress } from '../progress.ts';
-import { readLog } from '../read-log.ts';
+import { readCommitHint } from '../source/commit-hint.ts';
+import type { LogLocation, SegmentFile } from '../source/locate.ts';
+import type { LogProgress } from '../source/progress.ts';
+import { readLog } from '../source/read-log.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 
 /** Identifies an entry, to compare it with that of another log. */

@@ -3,7 +3,7 @@ import { readFile, rename } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { constants, gunzip, gzip } from 'node:zlib';
-import { inspectSnapshot, loadSnapshot } from '../../inspect/snapshot-file.ts';
+import { inspectSnapshot, loadSnapshot } from '../../inspect/source/snapshot-file.ts';
 import { present } from '../../lib/assert.ts';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';

@@ -1,4 +1,4 @@
-import { Replay } from '../../inspect/replay.ts';
+import { Replay } from '../../inspect/replay/replay.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { otherVersion } from '../../lib/other-version.ts';
 import { isKvSnapshot } from '../../raft/kv/kv-snapshot.ts';

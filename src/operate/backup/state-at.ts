@@ -1,4 +1,4 @@
-import { TimeSearch } from '../../inspect/time-search.ts';
+import { TimeSearch } from '../../inspect/replay/time-search.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { formatZonedTime } from '../../lib/sys/time-text.ts';
 import { shellWord } from '../../lib/text/shell-word.ts';

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import { commitHintIn } from '../../inspect/commit-hint.ts';
-import { LOG_DIRECTORY, type LogLocation, locateLog, segmentsIn } from '../../inspect/locate.ts';
-import { readBytes } from '../../inspect/log-file.ts';
-import { isUnfinishedTail, readLog } from '../../inspect/read-log.ts';
-import { inspectSnapshot, installingIn, snapshotsIn } from '../../inspect/snapshot-file.ts';
+import { commitHintIn } from '../../inspect/source/commit-hint.ts';
+import { LOG_DIRECTORY, type LogLocation, locateLog, segmentsIn } from '../../inspect/source/locate.ts';
+import { readBytes } from '../../inspect/source/log-file.ts';
+import { isUnfinishedTail, readLog } from '../../inspect/source/read-log.ts';
+import { inspectSnapshot, installingIn, snapshotsIn } from '../../inspect/source/snapshot-file.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { otherVersion } from '../../lib/other-version.ts';

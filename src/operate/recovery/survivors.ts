@@ -1,4 +1,4 @@
-import { type DiffSummary, diffLogs } from '../../inspect/diff.ts';
+import { type DiffSummary, diffLogs } from '../../inspect/report/diff.ts';
 import { compareBigInts, maxBigInt, minBigInt } from '../../lib/bigint.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { canBeCompleted, canVote, canWin, isOutdated, mayHaveRunAlone } from './can-vote.ts';

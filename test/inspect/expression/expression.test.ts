@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { EntryValues, WHERE_SUBJECT } from '../../../src/inspect/expression/entry-values.ts';
-import { Expression } from '../../../src/inspect/expression/expression.ts';
+import { EntryValues, WHERE_SUBJECT } from '../../../src/inspect/entry/expression/entry-values.ts';
+import { Expression } from '../../../src/inspect/entry/expression/expression.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
 import { encodeFrames, rawFrameAt } from '../../../src/logfmt/frame.ts';
 import { scaled } from '../../support/scale.ts';

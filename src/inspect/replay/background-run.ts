@@ -1,0 +1,63 @@
+import { asRaftError, type RaftError, type RaftErrorCode } from '../../lib/errors.ts';
+import { ShortSteps } from '../browse/short-steps.ts';
+
+/** The time between two calls of `onProgress`. */
+const PROGRESS_INTERVAL_MS = 100;
+
+const PERMANENT_CODES: ReadonlySet<RaftErrorCode> = new Set(['damaged', 'unsupported', 'too-large']);
+
+/** Whether an error lies in the log itself. Other errors, such as a missing file, may be gone at the next attempt. */
+export function isPermanentLogError({ code }: RaftError): boolean {
+  return PERMANENT_CODES.has(code);
+}
+
+/** The callbacks of `BackgroundRun.resume`. None is called after `close`. */
+export interface RunHandlers<Step> {
+  /** Whether to take another step. The answer may change while the run is under way. */
+  needsMore(): boolean;
+  onStep(step: IteratorResult<Step, void>): void;
+  onProgress(): void;
+  /** Called when no more steps are needed, or with the error of a step or of `onStep`. */
+  onPause(error: RaftError | undefined): void;
+}
+
+/** One pass over a log that advances only on demand, and in time slices so that the screen stays responsive. */
+export class BackgroundRun<Step> {
+  readonly #abort = new AbortController();
+  readonly #steps: AsyncGenerator<Step, void>;
+  #isRunning = false;
+
+  constructor(open: (signal: AbortSignal) => AsyncGenerator<Step, void>) {
+    this.#steps = open(this.#abort.signal);
+  }
+
+  /** Takes steps for as long as they are needed. Does nothing if the run is already under way. */
+  async resume(handlers: RunHandlers<Step>): Promise<void> {
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    const error = await this.#takeSteps(handlers).then(() => undefined, asRaftError);
+    this.#isRunning = false;
+    if (!this.#abort.signal.aborted) handlers.onPause(error);
+  }
+
+  /** Stops the run for good, and closes its open file. */
+  close(): void {
+    this.#abort.abort();
+    this.#steps.return().catch(() => {});
+  }
+
+  async #takeSteps(handlers: RunHandlers<Step>): Promise<void> {
+    const { signal } = this.#abort;
+    const slice = new ShortSteps();
+    let reportedMs = performance.now();
+    while (!signal.aborted && handlers.needsMore()) {
+      if (slice.isOver) await slice.giveWay();
+      const step = await this.#steps.next();
+      if (signal.aborted) return;
+      handlers.onStep(step);
+      if (signal.aborted || performance.now() - reportedMs < PROGRESS_INTERVAL_MS) continue;
+      reportedMs = performance.now();
+      handlers.onProgress();
+    }
+  }
+}

@@ -1,0 +1,142 @@
+import { textOf } from '../../lib/bytes.ts';
+import { EntryValues } from '../entry/expression/entry-values.ts';
+import { Expression, type ExpressionSubject } from '../entry/expression/expression.ts';
+import { type InspectRow, inspectRow, withSecrets } from '../entry/rows.ts';
+import type { Secrets } from '../entry/secrets.ts';
+import { MASK } from '../systems/foreign-entry.ts';
+import { assumptionWords } from '../systems/foreign-replay.ts';
+import { toText } from './key-state.ts';
+import type { ReplayedEntry, ReplayGaps, ReplayReadOptions, ReplaySource } from './log-replay.ts';
+import type { ReplayedChange } from './replay.ts';
+
+const WHEN_SUBJECT: ExpressionSubject = {
+  flag: '--when',
+  variables: {
+    state: 'map<string, string>',
+    index: 'int',
+    term: 'int',
+    kind: 'string',
+    op: 'string',
+    key: 'string',
+    value: 'string',
+  },
+  example: 'state["greeting"] == "hello" && size(state) > 10',
+};
+
+/** The variables of `WHEN_SUBJECT`: an entry, and the key-value state after it. */
+interface Moment extends Pick<EntryValues, 'index' | 'term' | 'kind' | 'op' | 'key' | 'value'> {
+  readonly state: ReadonlyMap<string, string>;
+}
+
+export interface BisectOptions extends ReplayReadOptions {
+  /** Whether the result masks secrets. By default it does not. The condition always sees the real values. */
+  readonly secrets?: Secrets | undefined;
+}
+
+export interface BisectChange extends ReplayedChange {
+  /** The change as the operators of another system would describe it. */
+  readonly words?: string;
+}
+
+export type BisectResult =
+  /** The condition is true after this entry and false before it. */
+  (
+    | {
+        readonly type: 'found';
+        readonly row: InspectRow;
+        readonly changes: readonly BisectChange[];
+        readonly keys: number;
+      }
+    /** No entry makes the condition true: it always is, or it never is. */
+    | {
+        readonly type: 'none';
+        readonly lastIndex: bigint;
+        readonly holdsThroughout: boolean;
+        /** It was true where the state became known. */
+        readonly heldBefore: boolean;
+      }
+  ) & {
+    /** What is not known about the state, each as a sentence. */
+    readonly gaps: readonly string[];
+  };
+
+/** Parses a condition for `bisectLog`. Errors: `usage`. */
+export function compileWhen(text: string): Promise<Expression<Moment>> {
+  return Expression.compile<Moment>(text, WHEN_SUBJECT);
+}
+
+/**
+ * Finds the first entry in the log that makes a condition true. It replays the log from the start: a condition can
+ * become true and false many times, so a binary search would not find the first time.
+ */
+export async function bisectLog(
+  source: ReplaySource,
+  when: Expression<Moment>,
+  { secrets, ...options }: BisectOptions = {},
+): Promise<BisectResult> {
+  const replay = await source.replay({ ...options, goal: 'changes', needsRestored: true });
+  // The replay is up to a batch ahead, so the condition needs its own state. After a gap, a key is known from its next change on.
+  const state = new Map(replay.startValues);
+  const holdsWithoutEntry = (index: bigint) =>
+    when.holds({ state, index, term: 0n, kind: '', op: '', key: '', value: '' });
+  const holdsAfter = ({ index, term, kind, op, key, value }: EntryValues) =>
+    when.holds({ state, index, term, kind, op, key, value });
+  let lastIndex = 0n;
+  let held = holdsWithoutEntry(replay.start.index);
+  let holdsThroughout = held;
+  let heldBefore = held;
+  for await (const batch of replay.batches) {
+    for (const entry of batch) {
+      const { found, frame, effect, restored } = entry;
+      if (restored !== undefined) {
+        state.clear();
+        for (const { key, value } of restored) state.set(key, toText(value));
+        held = holdsWithoutEntry(frame.index - 1n);
+        holdsThroughout &&= held;
+        heldBefore ||= held;
+      }
+      for (const { key, after, isUnsure } of effect.changes) {
+        if (after !== null) state.set(key, toText(after));
+        else if (isUnsure !== true) state.delete(key);
+      }
+      lastIndex = frame.index;
+      const holds = EntryValues.allOf(frame).some(holdsAfter);
+      if (holds && !held) {
+        const row = inspectRow(secrets === undefined ? found : withSecrets(found, secrets));
+        const changes = describeChanges(entry, secrets);
+        return { type: 'found', row, changes, keys: state.size, gaps: describeGaps(replay.gaps) };
+      }
+      held = holds;
+      holdsThroughout &&= holds;
+    }
+  }
+  return { type: 'none', lastIndex, holdsThroughout, heldBefore, gaps: describeGaps(replay.gaps) };
+}
+
+function describeGaps({ startIndex, isStartUnknown, resumptions }: ReplayGaps): readonly string[] {
+  const gaps: string[] = [];
+  if (isStartUnknown)
+    gaps.push(`The state after index ${startIndex} is not known. Only keys that changed later count.`);
+  if (resumptions.length > 0)
+    gaps.push(`Entries are missing before index ${resumptions.at(-1)}. What they changed is not known.`);
+  return gaps;
+}
+
+function describeChanges(
+  { found, frame, effect }: ReplayedEntry,
+  secrets: Secrets | undefined,
+): readonly BisectChange[] {
+  const isSecretEntry = secrets?.isSecret(frame, found.segment) === true;
+  return effect.changes.map((change) => {
+    const hasSecret = change.isSecret === true || isSecretEntry;
+    const isMasked = hasSecret && secrets?.areMasked === true;
+    if (secrets !== undefined) secrets.hasShown ||= hasSecret && !isMasked;
+    const show = (value: Uint8Array | string | null) =>
+      value === null ? null : toText(isMasked ? MASK : value);
+    const values = { key: change.key, before: show(change.before), after: show(change.after) };
+    if (change.describe === undefined) return values;
+    const { words, more } = change.describe();
+    const parts = [isMasked ? textOf(MASK) : words, more, assumptionWords(change)];
+    return { ...values, words: parts.filter(Boolean).join(', ') };
+  });
+}

@@ -1,0 +1,65 @@
+import { RaftError } from '../../lib/errors.ts';
+import { payloadOf, timeOf } from '../entry/payload.ts';
+import type { LogLocation } from '../source/locate.ts';
+import { readLog } from '../source/read-log.ts';
+import { beginReplay, type Replay, type ReplayOptions } from './replay.ts';
+import { TimeSearch } from './time-search.ts';
+
+/** A replay that has begun, and the index at which it has to end. */
+export interface BoundedReplay {
+  readonly replay: Replay;
+  readonly at: bigint;
+  /** A caveat if the last entries up to `at` have no time of their own. */
+  readonly note: string | undefined;
+}
+
+/**
+ * Begins a replay that ends with the last entry before a later one. Errors: `usage` if the clock went back, so that
+ * there are several such entries, or if no entry has a time; `unsupported` if a snapshot has replaced that part of the
+ * log.
+ */
+export async function beginReplayToTime(
+  location: LogLocation,
+  time: Date,
+  options: Omit<ReplayOptions, 'at'> = {},
+): Promise<BoundedReplay> {
+  const search = await searchLog(location, time, options);
+  const at = search.findIndex('--at') ?? 0n;
+  const { timedIndex } = search;
+  const replay = await beginReplay(location, { at });
+  const note =
+    at > timedIndex
+      ? `The entries from index ${timedIndex + 1n} to ${at} have no time of their own, and may be later.`
+      : undefined;
+  if (replay.startTimeMs <= time.getTime()) return { replay, at, note };
+  throw new RaftError(
+    'unsupported',
+    `The state at this time is unknown: a snapshot has replaced the log up to index ${replay.startIndex}, which is later.`,
+    { suggestions: ['Use a later time, or an index: --at INDEX'] },
+  );
+}
+
+async function searchLog(
+  location: LogLocation,
+  time: Date,
+  { progress, ...options }: Omit<ReplayOptions, 'at'>,
+): Promise<TimeSearch> {
+  const search = new TimeSearch(time.getTime());
+  let lastIndex = 0n;
+  let hasTimes = false;
+  for await (const found of readLog(location, options)) {
+    progress?.(found);
+    if (found.item.type === 'problem') continue;
+    lastIndex = found.item.frame.index;
+    const entryMs = timeOf(payloadOf(found.item.frame));
+    if (entryMs === undefined) continue;
+    hasTimes = true;
+    search.see(lastIndex, entryMs);
+  }
+  if (!hasTimes)
+    throw new RaftError('usage', `No entry of ${location.path} has a time.`, {
+      suggestions: ['Use an index: --at INDEX'],
+    });
+  search.seeEnd(lastIndex);
+  return search;
+}

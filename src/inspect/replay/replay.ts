@@ -1,0 +1,259 @@
+import { assertNever, present } from '../../lib/assert.ts';
+import { concatBytes } from '../../lib/bytes.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { INDEX_MAX } from '../../lib/limits.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
+import { KvMachine } from '../../raft/kv/kv.ts';
+import { KvHistory } from '../../raft/kv/kv-history.ts';
+import { SessionMachine } from '../../raft/machine/sessions.ts';
+import { type LogIndex, logIndex, term } from '../../raft/model/brands.ts';
+import { decodePayload, levelOf, type Payload, timeOf } from '../../raft/model/entry.ts';
+import type { Snapshot } from '../../raft/model/snapshot.ts';
+import type { Change } from '../../raft/state-machine.ts';
+import { kvCommandOf } from '../entry/expression/entry-values.ts';
+import { dataDirectoryOf, type LogLocation } from '../source/locate.ts';
+import type { SegmentItem } from '../source/log-file.ts';
+import type { LogProgress } from '../source/progress.ts';
+import { type ReadOptions, readLog } from '../source/read-log.ts';
+import { loadSnapshot, snapshotsIn } from '../source/snapshot-file.ts';
+import type { LogEntry } from '../systems/foreign-entry.ts';
+import { type LockChange, LockChanges } from './lock-changes.ts';
+
+interface ReplayedItem {
+  readonly value: string;
+  /** The entry that wrote the value. */
+  readonly index: LogIndex;
+}
+
+/** A change of the state by an entry. */
+export interface ReplayedChange {
+  readonly key: string;
+  /** Null if the key did not exist. */
+  readonly before: string | null;
+  readonly after: string | null;
+}
+
+/** What an entry did. */
+export interface ReplayedEffect {
+  readonly changes: readonly ReplayedChange[];
+  readonly lock?: LockChange | undefined;
+}
+
+const NO_EFFECT: ReplayedEffect = { changes: [] };
+
+/** Keeps the changes of one entry, however many they are. */
+class EntryChanges extends KvHistory {
+  readonly added: Change[] = [];
+
+  override add(change: Change): void {
+    this.added.push(change);
+  }
+}
+
+/** The key-value machine with its sessions, as on a node: a repeated command is applied once. */
+export class Replay {
+  readonly #history = new EntryChanges();
+  readonly #kv = new KvMachine(this.#history);
+  readonly #machine = new SessionMachine(this.#kv);
+  readonly #values = new Map<string, string>();
+  readonly #locks: LockChanges;
+  readonly #isWanted: (key: string) => boolean;
+  #level: number;
+  /** The replay began with the state after this index; 0n if it began with nothing. */
+  readonly startIndex: bigint;
+  /** The term of that entry. */
+  readonly startTerm: bigint;
+  /** The latest time up to `startIndex`; 0 if there is none. */
+  readonly startTimeMs: number;
+
+  /** With a `key`, it tells only of the key and the lock of this name. A transaction can depend on all others. */
+  constructor(snapshot?: Snapshot, key?: string) {
+    this.#isWanted = (name) => key === undefined || name === key;
+    this.startIndex = BigInt(snapshot?.info.index ?? 0);
+    this.startTerm = BigInt(snapshot?.info.term ?? 0);
+    this.startTimeMs = snapshot?.info.timeMs ?? 0;
+    this.#level = snapshot?.info.level ?? 0;
+    if (snapshot !== undefined) this.#machine.restore(snapshot.state, snapshot.info.index);
+    for (const [name, { value }] of this.#kv.items) if (this.#isWanted(name)) this.#values.set(name, value);
+    this.#locks = new LockChanges(this.#kv.leaseTable);
+  }
+
+  get level(): number {
+    return this.#level;
+  }
+
+  /** As a node would compute it. */
+  get hash(): number {
+    return this.#kv.hash();
+  }
+
+  /** The state for a snapshot. */
+  state(): Uint8Array {
+    return concatBytes([...present(this.#machine.snapshot(), 'a state that can be saved')]);
+  }
+
+  /** See `LockChanges`. */
+  get heldLocks(): readonly LockChange[] {
+    return this.#locks.held.filter(({ name }) => this.#isWanted(name));
+  }
+
+  /** This map changes with every entry. */
+  get values(): ReadonlyMap<string, string> {
+    return this.#values;
+  }
+
+  /** The state, sorted by key. */
+  *items(): Generator<readonly [string, ReplayedItem], void> {
+    for (const key of [...this.#values.keys()].sort()) {
+      const { value, index } = present(this.#kv.items.get(key), 'a replayed key');
+      yield [key, { value, index }];
+    }
+  }
+
+  /** Applies the next entry. Errors: `unsupported` for an unknown kind of entry. */
+  apply(frame: LogEntry): ReplayedEffect {
+    const index = logIndex(Number(frame.index));
+    const payload = decodePayload(frame.command);
+    const level = levelOf(payload, this.#level);
+    switch (payload.kind) {
+      case 'noop':
+        this.#machine.beginTerm(index, level);
+        return NO_EFFECT;
+      case 'level':
+        this.#level = Math.max(this.#level, payload.level);
+        return NO_EFFECT;
+      case 'configuration':
+        return NO_EFFECT;
+      case 'command':
+        this.#machine.apply(index, payload.command, level, timeOf(payload));
+        break;
+      case 'session':
+        this.#machine.applyInSession(
+          { index, term: term(Number(frame.term)) },
+          payload,
+          level,
+          timeOf(payload),
+        );
+        break;
+      case 'unknown':
+        throw new RaftError('unsupported', `Entry ${index} has an unknown kind.`, {
+          suggestions: ['A newer version wrote it: use that version.'],
+        });
+      default:
+        return assertNever(payload, 'kind of entry');
+    }
+    const changes = this.#history.added.splice(0).filter(({ key }) => this.#isWanted(key));
+    const lock = this.#locks.after(index, () => leaseIn(payload));
+    return {
+      changes: changes.map((change) => this.#note(change)),
+      lock: lock && this.#isWanted(lock.name) ? lock : undefined,
+    };
+  }
+
+  #note({ key, value }: Change): ReplayedChange {
+    const before = this.#values.get(key) ?? null;
+    if (value === null) this.#values.delete(key);
+    else this.#values.set(key, value);
+    return { key, before, after: value };
+  }
+}
+
+function leaseIn(payload: Payload): number | undefined {
+  const command = kvCommandOf(payload);
+  return command !== null && 'lease' in command ? command.lease : undefined;
+}
+
+export interface ReplayOptions extends ReadOptions {
+  /** The last index to apply. The default is the whole log. */
+  readonly at?: bigint | undefined;
+  readonly progress?: LogProgress | undefined;
+}
+
+/** An entry that was applied. */
+export interface ReplayStep {
+  readonly found: SegmentItem;
+  readonly frame: LogEntry;
+  readonly effect: ReplayedEffect;
+}
+
+/**
+ * Begins the replay of a log, up to the index `at` if given, and of one `key` if given: with nothing, or if the log does
+ * not begin with index 1, with the oldest snapshot from which it continues. Errors: `unsupported` if there is none.
+ */
+export async function beginReplay(
+  location: LogLocation,
+  { at, key }: Pick<ReplayOptions, 'at'> & { readonly key?: string | undefined } = {},
+): Promise<Replay> {
+  const [{ firstIndex = 1n }] = location.segments;
+  if (firstIndex === 1n) return new Replay(undefined, key);
+  const directory = dataDirectoryOf(location);
+  for (const file of directory === undefined ? [] : await snapshotsIn(directory)) {
+    if (file.index + 1n < firstIndex || (at !== undefined && file.index > at)) continue;
+    const snapshot = await loadSnapshot(file.path);
+    if (snapshot !== undefined) return new Replay(snapshot, key);
+  }
+  throw noBeginning(location, firstIndex);
+}
+
+/**
+ * Applies a log from where the replay begins, and yields after each entry. Errors: `damaged` if an entry is damaged or
+ * missing; `unsupported` if the log begins later, because the state before is unknown.
+ */
+export function replayLog(
+  location: LogLocation,
+  replay: Replay,
+  options: ReplayOptions = {},
+): AsyncGenerator<ReplayStep, void> {
+  return replayItems(readLog(location, options), { location, replay, ...options });
+}
+
+/** Like `replayLog`, for items from another source. */
+export async function* replayItems(
+  items: AsyncIterable<SegmentItem>,
+  {
+    location,
+    replay,
+    at,
+    progress,
+  }: Omit<ReplayOptions, keyof ReadOptions> & { readonly location: LogLocation; readonly replay: Replay },
+): AsyncGenerator<ReplayStep, void> {
+  const first = replay.startIndex + 1n;
+  let expected = first;
+  for await (const found of items) {
+    if (at !== undefined && expected > at) return;
+    const { item } = found;
+    if (item.type === 'problem') {
+      if (item.problem.kind === 'zero-tail' || !item.problem.fatal) continue;
+      throw notWhole(location, expected, `${item.problem.kind}: ${item.problem.detail}`);
+    }
+    const { frame } = item;
+    if (frame.index < first) continue;
+    if (expected === first && frame.index !== first) throw noBeginning(location, frame.index);
+    if (frame.index !== expected || frame.index > BigInt(INDEX_MAX))
+      throw notWhole(location, expected, `the next entry has index ${frame.index}`);
+    if (frame.term > BigInt(Number.MAX_SAFE_INTEGER))
+      throw notWhole(location, expected, `its term ${frame.term} is over the limit of a node`);
+    const effect = replay.apply(frame);
+    progress?.(found);
+    yield { found, frame, effect };
+    expected++;
+  }
+}
+
+function notWhole(location: LogLocation, index: bigint, why: string): RaftError {
+  const where = index === 1n ? '' : ` beyond index ${index - 1n}`;
+  return new RaftError('damaged', `${location.path} cannot be replayed${where}: ${why}.`, {
+    suggestions: [
+      `raft log verify ${shellWord(location.path)}   # lists all damage`,
+      `raft log repair ${shellWord(location.path)}   # shows what can be done`,
+    ],
+  });
+}
+
+function noBeginning(location: LogLocation, first: bigint): RaftError {
+  return new RaftError(
+    'unsupported',
+    `${location.path} begins with index ${first}, so the state before that is unknown.`,
+    { suggestions: ['Use the whole data directory, or a later index.'] },
+  );
+}

@@ -1,0 +1,61 @@
+import type { PayloadKind } from '../../raft/model/entry.ts';
+import { EntryValues } from '../entry/expression/entry-values.ts';
+import { callerOf, commandBytes, kindOf, timeOf } from '../entry/payload.ts';
+import { readableText } from '../entry/readable.ts';
+import type { LogEntry } from '../systems/foreign-entry.ts';
+
+/** An entry as a row of a table. Columns that do not apply are null. */
+export interface ExportRow {
+  readonly index: bigint;
+  readonly term: bigint;
+  readonly segment: string;
+  readonly offset: number;
+  readonly size: number;
+  readonly kind: PayloadKind;
+  readonly session: string | null;
+  readonly sequence: bigint | null;
+  readonly op: string | null;
+  readonly key: string | null;
+  readonly value: string | null;
+  readonly text: string | null;
+  /** The exact bytes in the file. This is a view of the chunk that was read. */
+  readonly command: Uint8Array;
+  /** The value that a `cas` compares with; null if the key must not exist. */
+  readonly expect: string | null;
+  /** The leader's clock, for no-ops and commands in a session. */
+  readonly time: Date | null;
+  /** The client that sent a command. */
+  readonly caller: string | null;
+}
+
+/** New columns go to the end, so that the others keep their positions in CSV. */
+export const EXPORT_COLUMNS = [
+  ...(['index', 'term', 'segment', 'offset', 'size', 'kind', 'session', 'sequence'] as const),
+  ...(['op', 'key', 'value', 'text', 'command', 'expect', 'time', 'caller'] as const),
+] as const satisfies readonly (keyof ExportRow)[];
+
+export function exportRow(frame: LogEntry, segment: string): ExportRow {
+  const values = new EntryValues(frame);
+  const { payload } = values;
+  const timeMs = timeOf(payload);
+  const isKv = values.op !== '';
+  const inSession = payload.kind === 'session';
+  return {
+    index: frame.index,
+    term: frame.term,
+    segment,
+    offset: frame.offset,
+    size: commandBytes(frame),
+    kind: kindOf(payload),
+    session: inSession ? values.session : null,
+    sequence: inSession ? values.sequence : null,
+    op: isKv ? values.op : null,
+    key: isKv && values.key !== '' ? values.key : null,
+    value: values.written,
+    text: readableText(payload) ?? null,
+    command: frame.command,
+    expect: values.expect,
+    time: timeMs === undefined ? null : new Date(timeMs),
+    caller: callerOf(frame) ?? null,
+  };
+}

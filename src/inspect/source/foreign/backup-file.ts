@@ -1,0 +1,76 @@
+import { createReadStream } from 'node:fs';
+import { createGunzip } from 'node:zlib';
+import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
+import type { SavedReplay } from '../../systems/foreign-replay.ts';
+import { restoreFileLines } from '../../systems/hashicorp/advice.ts';
+import { BackupCheck } from '../../systems/hashicorp/backup.ts';
+import { SavedRows } from '../../systems/hashicorp/saved-rows.ts';
+import { factIn } from '../../systems/log-format.ts';
+import type { CheckedState } from '../log-source.ts';
+import { fileBytes, type OnProgress } from '../progress.ts';
+import { unreadableLog } from '../unreadable.ts';
+
+const GZIP = [0x1f, 0x8b] as const;
+
+export function isGzip(bytes: Uint8Array): boolean {
+  return GZIP.every((byte, i) => bytes[i] === byte);
+}
+
+/** Checks a compressed backup of Consul, Nomad or Vault; undefined if the file is something else. */
+export async function checkBackup(
+  path: string,
+  quotedPath: string,
+  onProgress?: OnProgress,
+): Promise<CheckedState | undefined> {
+  const check = new BackupCheck();
+  const totalBytes = await fileBytes(path);
+  const readingProblem = await readCompressed(path, check, (bytes) => onProgress?.(bytes, totalBytes));
+  if (!check.isBackup) return undefined;
+  const report = check.report(readingProblem);
+  const advice = report.ok ? restoreFileLines(check.program, quotedPath) : ['Use another backup.'];
+  return { report: { file: path, ...report }, system: check.program ?? 'hashicorp/raft', advice };
+}
+
+/**
+ * The keys in a compressed backup of Consul, Nomad or Vault; undefined if the file is something else or damaged. Errors:
+ * `not-permitted`, `disk-failed`.
+ */
+export async function keysInBackup(
+  path: string,
+  isWanted: (key: string) => boolean,
+): Promise<SavedReplay | undefined> {
+  const rows = new SavedRows(isWanted);
+  const check = new BackupCheck((bytes) => rows.add(bytes));
+  const { ok, facts } = check.report(await readCompressed(path, check, () => {}));
+  const { replay } = rows;
+  if (!check.isBackup || !ok || replay === undefined) return undefined;
+  const [index, term] = ['index', 'term'].map((name) => BigInt(factIn(facts, name) ?? 0));
+  return { replay, index: index ?? 0n, term: term ?? 0n };
+}
+
+/** Returns why not all of it could be read. Errors: `not-permitted`, `disk-failed`. */
+async function readCompressed(
+  path: string,
+  check: BackupCheck,
+  onBytes: (bytes: number) => void,
+): Promise<string | undefined> {
+  const file = createReadStream(path);
+  const contents = createGunzip({ chunkSize: SCAN_CHUNK_BYTES });
+  // Only the errors of the decompression say something about the backup.
+  file.once('error', (error) => contents.destroy(unreadableLog(path, error)));
+  try {
+    for await (const chunk of file.pipe(contents)) {
+      check.add(chunk);
+      onBytes(file.bytesRead);
+      if (!check.isBackup) return undefined;
+    }
+    return undefined;
+  } catch (error) {
+    const code = error instanceof Error && 'code' in error ? error.code : undefined;
+    if (code === 'Z_BUF_ERROR') return 'its end is missing';
+    if (code === 'Z_DATA_ERROR') return 'its compressed data are damaged';
+    throw error;
+  } finally {
+    file.destroy();
+  }
+}

@@ -1,0 +1,36 @@
+import { stat } from 'node:fs/promises';
+import type { LogEntry } from '../../systems/foreign-entry.ts';
+import type { TimeHint } from '../../systems/foreign-replay.ts';
+import type { LogLocation } from '../locate.ts';
+import type { LogProgress } from '../progress.ts';
+import { LogTimes } from './log-times.ts';
+import { ForeignScan } from './scan.ts';
+
+/** Reads the log of another system, and finds out what dates its entries. */
+export async function readTimes(
+  location: LogLocation,
+  progress?: LogProgress,
+): Promise<{ readonly times: LogTimes; readonly lastIndex: bigint }> {
+  const clock = location.segments[0].format?.clock?.();
+  const times = new LogTimes();
+  let last: LogEntry | undefined;
+  const scan = new ForeignScan(location, {
+    entry: (frame) => {
+      last = frame;
+      const hint = clock === undefined ? ownTime(frame) : clock.see(frame);
+      if (hint !== undefined) times.see(frame.index, hint);
+    },
+    problem: () => {},
+  });
+  for (const segment of location.segments) {
+    for await (const _ of scan.read(segment, location))
+      if (last !== undefined) progress?.({ segment, item: { type: 'entry', frame: last } });
+    if (last !== undefined) times.seeFile(last.index, (await stat(segment.path)).mtimeMs);
+  }
+  return { times, lastIndex: last?.index ?? 0n };
+}
+
+function ownTime({ foreign }: LogEntry): TimeHint | undefined {
+  const timeMs = foreign?.payload.timeMs;
+  return timeMs === undefined ? undefined : { timeMs, is: 'exact' };
+}

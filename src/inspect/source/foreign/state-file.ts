@@ -1,0 +1,104 @@
+import { readdir, stat } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
+import { RaftError } from '../../../lib/errors.ts';
+import { ETCD_SNAPSHOT_BYTES_MAX, SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
+import { counted } from '../../../lib/text/counted.ts';
+import { shellWord } from '../../../lib/text/shell-word.ts';
+import { readBuckets } from '../../../logfmt/containers/bbolt-buckets.ts';
+import { BOLT_HEAD_BYTES, isBolt } from '../../../logfmt/containers/bbolt-pages.ts';
+import { findDataEnd } from '../../../logfmt/resync.ts';
+import { Window } from '../../../logfmt/window.ts';
+import type { KeyState } from '../../replay/key-state.ts';
+import { FOREIGN_FORMATS, STATE_FORMATS } from '../../systems/formats.ts';
+import type { StateFormat } from '../../systems/log-format.ts';
+import { readBytes } from '../log-file.ts';
+import type { CheckedState } from '../log-source.ts';
+import type { OnProgress } from '../progress.ts';
+import { checkBackup, isGzip, keysInBackup } from './backup-file.ts';
+import { readFile } from './server-files.ts';
+
+/** The log of hashicorp/raft, which is a bbolt file, too. */
+const LOG_FILE = 'raft.db';
+const LOG_BUCKET = 'logs';
+
+/** Of files with other names, only backups and databases are expected. A log can be empty, or only have room for entries. */
+const LOG_NAME = /\.(log|wal)$|^raft\.db$/;
+
+/**
+ * Checks a file that is the database of another system, or a backup of it; undefined for other files. `quotedPath` is for the
+ * advice. Errors: `not-permitted`, `disk-failed`.
+ */
+export async function checkStateFile(
+  path: string,
+  quotedPath: string,
+  onProgress?: OnProgress,
+): Promise<CheckedState | undefined> {
+  const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
+  if (isGzip(head)) return await checkBackup(path, quotedPath, onProgress);
+  if (!isBolt(head)) return (await checkSnapshot(path)) ?? (await checkEmpty(path, head));
+  const names = await bucketsIn(path);
+  const format = STATE_FORMATS.find(({ isState }) => isState(names));
+  if (format === undefined && !names.includes(LOG_BUCKET) && basename(path) !== LOG_FILE) {
+    const problems = ['the list of its buckets is damaged, so it is unknown which program has written it'];
+    const advice = ['If it is a backup, use another one.'];
+    return { report: { file: path, ok: false, facts: [], problems }, system: 'bbolt', advice };
+  }
+  const report = format && (await readFile(path, (fileBytes) => format.check(fileBytes)));
+  if (report === undefined || format === undefined) return undefined;
+  const { system } = format;
+  const filesThere = await readdir(dirname(path)).catch(() => []);
+  const advice = report.ok ? format.usage?.(quotedPath, report) : format.advice(quotedPath, filesThere);
+  return { report: { file: path, ...report }, system, advice: advice ?? [] };
+}
+
+/** A snapshot that a system keeps beside its log: undefined for other files. */
+async function checkSnapshot(path: string): Promise<CheckedState | undefined> {
+  const format = FOREIGN_FORMATS.find(({ names }) => names?.isSnapshot !== undefined);
+  const index = format?.names?.snapshotIndex(basename(path));
+  if (format === undefined || index === undefined) return undefined;
+  const ok = format.names?.isSnapshot?.(await readBytes(path, 0, ETCD_SNAPSHOT_BYTES_MAX)) === true;
+  const facts = [{ name: 'index', value: String(index) }];
+  const problems = ok ? [] : [`${format.system} does not accept it, and uses an older one`];
+  return { report: { file: path, ok, facts, problems }, system: format.system, advice: [] };
+}
+
+async function bucketsIn(path: string): Promise<readonly string[]> {
+  return [...((await readFile(path, () => readBuckets(() => {})))?.buckets.keys() ?? [])];
+}
+
+/** How to read a file that is the database of another system, or a backup of it. Undefined for other files. */
+export async function stateFormatOf(path: string): Promise<StateFormat | undefined> {
+  const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
+  const names = isBolt(head) ? await bucketsIn(path) : [];
+  return STATE_FORMATS.find(({ isState }) => isState(names));
+}
+
+/** The keys in the database of another system, or in a backup of it. Undefined for other files. Errors: `damaged`. */
+export async function keysInFile(
+  path: string,
+  isWanted: (key: string) => boolean,
+): Promise<KeyState | undefined> {
+  const readKeys = (await stateFormatOf(path))?.readKeys;
+  const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
+  if (readKeys === undefined && !isGzip(head)) return undefined;
+  const saved =
+    readKeys === undefined
+      ? await keysInBackup(path, isWanted)
+      : await readFile(path, () => readKeys(isWanted));
+  if (saved !== undefined) return { index: saved.index, term: saved.term, items: saved.replay.items() };
+  throw new RaftError('damaged', `${path} is damaged, or it changes all the time.`, {
+    suggestions: [`raft log verify ${shellWord(path)}`],
+  });
+}
+
+/** A backup that was never written, or that a file system has lost: undefined if the file has data. */
+async function checkEmpty(path: string, head: Uint8Array): Promise<CheckedState | undefined> {
+  if (LOG_NAME.test(basename(path)) || head.some((byte) => byte !== 0)) return undefined;
+  const found = await stat(path).catch(() => undefined);
+  if (found?.isFile() !== true) return undefined;
+  const dataEnd = await readFile(path, (bytes) => findDataEnd(new Window(bytes, SCAN_CHUNK_BYTES), 0));
+  if (dataEnd !== 0) return undefined;
+  const problems = [found.size === 0 ? 'it is empty' : `it has only zeros, ${counted(found.size, 'byte')}`];
+  const advice = ['If it is a backup, use another one.'];
+  return { report: { file: path, ok: false, facts: [], problems }, system: 'unknown', advice };
+}

@@ -1,0 +1,138 @@
+import { isPreallocated } from '../../logfmt/damage.ts';
+import type { Position } from '../../logfmt/frame.ts';
+import { kindOf, payloadOf } from '../entry/payload.ts';
+import type { TermRun } from '../report/diff-verdict.ts';
+import type { LogEntry } from '../systems/foreign-entry.ts';
+import type { LogLocation } from './locate.ts';
+import type { SegmentItem } from './log-file.ts';
+import type { LogProgress } from './progress.ts';
+import type { Writer } from './read-log.ts';
+import { sourceOf } from './source-of.ts';
+
+/** A log that is read together with others. */
+export interface NamedLog {
+  /** The name that the user gave. */
+  readonly name: string;
+  readonly location: LogLocation;
+  readonly writer: Writer;
+  readonly progress?: LogProgress | undefined;
+}
+
+/** Steps through the entries of a log by rising index. It skips entries out of order, because they are damage. */
+export class LogCursor {
+  readonly log: NamedLog;
+  readonly #commitHint: bigint;
+  readonly #items: AsyncGenerator<SegmentItem, void>;
+  #current: LogEntry | undefined;
+  #first: Position | undefined;
+  #last: Position | undefined;
+  #entries = 0;
+  #problems = 0;
+  #endsInDamage = false;
+  #repeatedIndex: bigint | undefined;
+  #isDamaged = false;
+  readonly #terms: TermRun[] = [];
+
+  private constructor(log: NamedLog, commitHint: bigint) {
+    this.log = log;
+    this.#commitHint = commitHint;
+    this.#items = sourceOf(log.location).read({ writer: log.writer });
+  }
+
+  static async open(log: NamedLog): Promise<LogCursor> {
+    const cursor = new LogCursor(log, await sourceOf(log.location).committedThrough());
+    await cursor.advance();
+    return cursor;
+  }
+
+  /** The current entry; undefined after the last one. */
+  get current(): LogEntry | undefined {
+    return this.#current;
+  }
+
+  /** Whether the server of this log has written the current entry itself, instead of its leader. */
+  get isOwnCurrent(): boolean {
+    const hasOwn = this.log.location.segments[0].format?.hasOwnFirstConfiguration === true;
+    const current = this.#current;
+    return hasOwn && current?.index === 1n && kindOf(payloadOf(current)) === 'configuration';
+  }
+
+  get first(): Position | undefined {
+    return this.#first;
+  }
+
+  get last(): Position | undefined {
+    return this.#last;
+  }
+
+  get entries(): number {
+    return this.#entries;
+  }
+
+  get problems(): number {
+    return this.#problems;
+  }
+
+  /** Its server would not start on what was read so far. */
+  get isDamaged(): boolean {
+    return this.#isDamaged;
+  }
+
+  get terms(): readonly TermRun[] {
+    return this.#terms;
+  }
+
+  /** The lowest index that appears twice so far. Nothing shows which of the two entries is valid. */
+  get repeatedIndex(): bigint | undefined {
+    return this.#repeatedIndex;
+  }
+
+  /** The entries up to this index are known to be committed; 0 if none is. It can fall until the whole log is read. */
+  get committedThrough(): bigint {
+    const repeated = this.#repeatedIndex;
+    return repeated === undefined || repeated > this.#commitHint ? this.#commitHint : repeated - 1n;
+  }
+
+  /** Whether the log has ended, and not in damage that may hide more entries. */
+  get hasEnded(): boolean {
+    return this.#current === undefined && this.log.location.end === 'last' && !this.#endsInDamage;
+  }
+
+  async advance(): Promise<void> {
+    this.#current = undefined;
+    while (this.#current === undefined) {
+      const { done, value } = await this.#items.next();
+      if (done === true) return;
+      this.log.progress?.(value);
+      const { item } = value;
+      if (item.type === 'entry') {
+        if (item.isOverwritten !== true) this.#take(item.frame);
+      } else if (!isPreallocated(item.problem)) {
+        this.#problems++;
+        this.#endsInDamage ||= item.problem.fatal;
+        this.#isDamaged ||= item.problem.fatal;
+      }
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#items.return();
+  }
+
+  #take(frame: LogEntry): void {
+    const { index, term } = frame;
+    if (this.#last !== undefined && index <= this.#last.index) {
+      if (this.#repeatedIndex === undefined || index < this.#repeatedIndex) this.#repeatedIndex = index;
+      return;
+    }
+    if (this.#last !== undefined && term < this.#last.term) return;
+    this.#endsInDamage = false;
+    this.#current = frame;
+    this.#first ??= { index, term };
+    this.#last = { index, term };
+    this.#entries++;
+    const run = this.#terms.at(-1);
+    if (run?.term === term) run.to = index;
+    else this.#terms.push({ term, from: index, to: index });
+  }
+}

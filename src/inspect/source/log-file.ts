@@ -1,0 +1,147 @@
+import { type FileHandle, open } from 'node:fs/promises';
+import { EMPTY_BYTES } from '../../lib/bytes.ts';
+import { asRaftError } from '../../lib/errors.ts';
+import type { Problem } from '../../logfmt/damage.ts';
+import { FOLD_CHUNK_BYTES, type FrameFold } from '../../logfmt/fold.ts';
+import { rawFrameAt } from '../../logfmt/frame.ts';
+import { type ScanOptions, type ScanResult, scanLog } from '../../logfmt/scan.ts';
+import type { LogEntry } from '../systems/foreign-entry.ts';
+import type { TimeHint } from '../systems/foreign-replay.ts';
+import type { SegmentFile } from './locate.ts';
+import { unreadableLog } from './unreadable.ts';
+
+/** An entry or a damaged place of a log file. */
+export type LogItem =
+  /** The command is a view of a buffer that is not reused. */
+  | {
+      readonly type: 'entry';
+      readonly frame: LogEntry;
+      /** Only in logs of other systems: a later entry of the log has replaced it. */
+      readonly isOverwritten?: true;
+      /** Only if the log has no times, and the selection needed them. */
+      readonly time?: TimeHint | undefined;
+    }
+  | { readonly type: 'problem'; readonly problem: Problem };
+
+export interface SegmentItem {
+  readonly segment: SegmentFile;
+  readonly item: LogItem;
+}
+
+export type FileScanOptions = Omit<ScanOptions, 'fileBytes'>;
+
+export interface ScanHelp {
+  /** Two scans must not use it at the same time. */
+  readonly fold?: FrameFold | undefined;
+  /** Called after each chunk with the number of bytes read so far. */
+  readonly onBytes?: ((doneBytes: number) => void) | undefined;
+}
+
+/** Small chunks keep memory flat when every frame becomes an item. */
+const ITEM_CHUNK_BYTES = 128 * 1024;
+
+/**
+ * A log file, opened for reading. It takes no lock, so a node may be writing to the file: an unfinished write looks
+ * like a torn or zero tail.
+ */
+export class LogFile {
+  readonly path: string;
+  readonly #handle: FileHandle;
+
+  private constructor(path: string, handle: FileHandle) {
+    this.path = path;
+    this.#handle = handle;
+  }
+
+  /** Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
+  static async open(path: string): Promise<LogFile> {
+    try {
+      return new LogFile(path, await open(path, 'r'));
+    } catch (error) {
+      throw unreadableLog(path, error);
+    }
+  }
+
+  /** The length and the modification time: one of them changes with every write. */
+  async version(): Promise<{ readonly bytes: number; readonly modifiedMs: number }> {
+    const { size, mtimeMs } = await this.#handle.stat();
+    return { bytes: size, modifiedMs: mtimeMs };
+  }
+
+  /** Scans the whole file for damage, without creating an item for each entry. */
+  async scan(options: FileScanOptions, { fold, onBytes }: ScanHelp = {}): Promise<ScanResult> {
+    const { bytes: fileBytes } = await this.version();
+    const chunk = fold === undefined ? {} : { chunkBytes: FOLD_CHUNK_BYTES };
+    const scan = scanLog({ ...options, fileBytes, fold, ...chunk });
+    let buffer = EMPTY_BYTES;
+    let step = scan.next();
+    while (!step.done) {
+      const { position, length } = step.value;
+      const room = fold?.room(length);
+      if (room === undefined && buffer.length < length) buffer = Buffer.allocUnsafe(length);
+      step = scan.next(await this.#readInto(room ?? buffer, position, length));
+      onBytes?.(position);
+    }
+    onBytes?.(fileBytes);
+    return step.value;
+  }
+
+  /** The items of the file in chunks. Returns the result of the scan. */
+  async *items(options: FileScanOptions): AsyncGenerator<readonly LogItem[], ScanResult> {
+    const { bytes: fileBytes } = await this.version();
+    let items: LogItem[] = [];
+    const scan = scanLog(
+      { chunkBytes: ITEM_CHUNK_BYTES, ...options, fileBytes },
+      {
+        frame: (offset, _index, _term, _size, bytes, at) => {
+          items.push({ type: 'entry', frame: rawFrameAt(bytes, at, offset) });
+        },
+        problem: (problem) => {
+          items.push({ type: 'problem', problem });
+        },
+      },
+    );
+    let step = scan.next();
+    while (!step.done) {
+      // A new buffer for each chunk, because the items are views of it.
+      step = scan.next(await this.read(step.value.position, step.value.length));
+      if (items.length > 0) yield items;
+      items = [];
+    }
+    return step.value;
+  }
+
+  /** Up to `length` bytes at `position`; fewer at the end of the file. */
+  async read(position: number, length: number): Promise<Uint8Array> {
+    return this.#readInto(Buffer.allocUnsafeSlow(length), position, length);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#handle.close();
+  }
+
+  async #readInto(buffer: Uint8Array, position: number, length: number): Promise<Uint8Array> {
+    let filled = 0;
+    try {
+      while (filled < length) {
+        const { bytesRead } = await this.#handle.read(buffer, filled, length - filled, position + filled);
+        if (bytesRead === 0) break;
+        filled += bytesRead;
+      }
+    } catch (error) {
+      throw unreadableLog(this.path, error);
+    }
+    return buffer.subarray(0, filled);
+  }
+}
+
+/** Up to `length` bytes of a file; none if it does not exist. Errors: `not-permitted`, `disk-failed`. */
+export async function readBytes(path: string, position: number, length: number): Promise<Uint8Array> {
+  try {
+    await using file = await LogFile.open(path);
+    return await file.read(position, length);
+  } catch (error) {
+    if (asRaftError(error).code === 'no-such-file') return EMPTY_BYTES;
+    throw error;
+  }
+}
