@@ -13,8 +13,8 @@ import { asRaftError } from '../lib/errors.ts';
 import { jsonLine } from '../lib/text/json-line.ts';
 import { foundIn } from '../operate/found-cluster.ts';
 import { requireCluster } from '../operate/local/cluster-file.ts';
+import { watchCluster } from '../operate/monitor/watch-cluster.ts';
 import { type Fault, withFaults } from '../operate/recording/with-faults.ts';
-import { watchCluster } from '../operate/watch-cluster.ts';
 import { Chaos, type ChaosReport } from '../testing/chaos/chaos.ts';
 import { healthyCluster } from '../testing/chaos/healthy-cluster.ts';
 

@@ -13,7 +13,7 @@ import type { FoundCluster } from '../operate/found-cluster.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { removedLines } from '../operate/local/cluster-status.ts';
 import { readLinkFaults } from '../operate/local/link-faults.ts';
-import { lookAtCluster } from '../operate/watch-cluster.ts';
+import { lookAtCluster } from '../operate/monitor/watch-cluster.ts';
 
 export class Status extends BaseCommand {
   static override summary = 'Show the state of every node, and the problems of the cluster.';

@@ -11,8 +11,8 @@ import { withCommands } from '../cli/status-report.ts';
 import { hasFullScreen } from '../cli/terminal.ts';
 import { usage } from '../cli/values.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
+import { type WatchClusterOptions, watchCluster } from '../operate/monitor/watch-cluster.ts';
 import { readRecording } from '../operate/recording/read-recording.ts';
-import { type WatchClusterOptions, watchCluster } from '../operate/watch-cluster.ts';
 import type { TopEnd } from '../tui/top-on-screen.ts';
 
 const INTERVAL_MS = 1_000;

@@ -13,7 +13,7 @@ import type { LockHolder } from '../raft/model/lock.ts';
 import { RESERVATION_PREFIX, reservedBy } from '../raft/model/reservation.ts';
 import type { FoundCluster } from './found-cluster.ts';
 import { whyNotStop } from './health/may-stop.ts';
-import { observeCluster } from './watch-cluster.ts';
+import { observeCluster } from './monitor/watch-cluster.ts';
 
 const RETRY_MS = 250;
 

@@ -3,7 +3,7 @@ import { formatBytes, formatCount, formatDuration, formatPercent, UNKNOWN } from
 import { parseStopReason } from '../lib/text/legacy-messages.ts';
 import { nameOf, roleWord } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../operate/health/overview.ts';
-import { phaseSince } from '../operate/timeline/phase.ts';
+import { phaseSince } from '../operate/monitor/timeline/phase.ts';
 import { eventLines } from './event-lines.ts';
 import { allProblemLines } from './health-lines.ts';
 import { EMPTY_LINE, fittedLine, type Line, line, span } from './line.ts';

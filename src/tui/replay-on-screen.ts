@@ -1,10 +1,10 @@
 import { formatRecentTime } from '../lib/sys/time-text.ts';
 import { formatDuration } from '../lib/text/format.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
+import { Timeline } from '../operate/monitor/timeline/timeline.ts';
 import { watched } from '../operate/recording/lanes.ts';
 import type { Recording } from '../operate/recording/read-recording.ts';
 import { storyOf } from '../operate/recording/story.ts';
-import { Timeline } from '../operate/timeline/timeline.ts';
 import { terminalSize } from './full-screen.ts';
 import type { Key } from './keys.ts';
 import { type Line, line, span } from './line.ts';

@@ -1,8 +1,8 @@
 import { asRaftError } from '../lib/errors.ts';
 import { nameOf } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
-import { Timeline } from '../operate/timeline/timeline.ts';
-import type { TopActions } from '../operate/top-actions.ts';
+import { Timeline } from '../operate/monitor/timeline/timeline.ts';
+import type { TopActions } from '../operate/monitor/top-actions.ts';
 import { terminalSize } from './full-screen.ts';
 import { type InspectEnd, inspectOnScreen } from './inspect-on-screen.ts';
 import { type Line, line } from './line.ts';

@@ -1,7 +1,7 @@
 import { assertNever } from '../lib/assert.ts';
 import { nameOf } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
-import type { Timeline } from '../operate/timeline/timeline.ts';
+import type { Timeline } from '../operate/monitor/timeline/timeline.ts';
 import type { Key } from './keys.ts';
 import { zoomedBy } from './lane-lines.ts';
 import { nextSortKey, shownNodes } from './node-order.ts';

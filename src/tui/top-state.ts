@@ -1,4 +1,4 @@
-import type { TopActions } from '../operate/top-actions.ts';
+import type { TopActions } from '../operate/monitor/top-actions.ts';
 import type { Key } from './keys.ts';
 import type { SortKey } from './node-order.ts';
 import type { Size } from './size.ts';

@@ -2,7 +2,7 @@ import { formatRecentTime } from '../lib/sys/time-text.ts';
 import { counted } from '../lib/text/counted.ts';
 import { harmlessLine } from '../lib/text/terminal-escape.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
-import { Timeline } from '../operate/timeline/timeline.ts';
+import { Timeline } from '../operate/monitor/timeline/timeline.ts';
 import { eventLines } from './event-lines.ts';
 import {
   changeLines,

@@ -9,7 +9,7 @@ import {
   type StateMachine,
 } from '../../src/index.ts';
 import type { Problem } from '../../src/operate/health/overview.ts';
-import { watchCluster } from '../../src/operate/watch-cluster.ts';
+import { watchCluster } from '../../src/operate/monitor/watch-cluster.ts';
 import type { LogIndex } from '../../src/raft/model/brands.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 

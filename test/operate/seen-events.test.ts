@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../../src/operate/health/overview.ts';
-import { SeenEvents } from '../../src/operate/seen-events.ts';
+import { SeenEvents } from '../../src/operate/monitor/seen-events.ts';
 import { HEALTHY } from '../tui/overviews.ts';
 
 const START_MS = HEALTHY.atMs;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ClusterEvent } from '../../src/operate/health/overview.ts';
-import { watchCluster } from '../../src/operate/watch-cluster.ts';
+import { watchCluster } from '../../src/operate/monitor/watch-cluster.ts';
 import { HEALTHY } from '../tui/overviews.ts';
 
 it('keeps the events of another system, and tells an outage once', async () => {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { present } from '../../src/lib/assert.ts';
 import type { ClusterOverview } from '../../src/operate/health/overview.ts';
-import { watchCluster } from '../../src/operate/watch-cluster.ts';
+import { watchCluster } from '../../src/operate/monitor/watch-cluster.ts';
 import { eventually } from '../support/eventually.ts';
 import { RealCluster } from '../support/real-cluster.ts';
 

@@ -11,7 +11,7 @@ import { findProcess, signalNode, waitForState } from '../../operate/local/node-
 import { portInUse, portOf } from '../../operate/local/prepare.ts';
 import { waitForAnswers } from '../../operate/local/readiness.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
-import type { TopActions } from '../../operate/top-actions.ts';
+import type { TopActions } from '../../operate/monitor/top-actions.ts';
 import { transferLeadership } from '../../operate/transfer-leadership.ts';
 
 /** How long a signal may take to have its effect, in milliseconds. */

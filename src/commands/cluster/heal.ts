@@ -7,7 +7,7 @@ import { requireCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { setLinkFaults } from '../../operate/local/link-faults.ts';
 import { until } from '../../operate/local/until.ts';
-import { lookAtCluster } from '../../operate/watch-cluster.ts';
+import { lookAtCluster } from '../../operate/monitor/watch-cluster.ts';
 
 /** The longest time that this may take, in milliseconds. */
 const GREETING_MS = 2_500;

@@ -1,10 +1,12 @@
 import { counted } from '../../lib/text/counted.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import { expiresSoon, type Validity } from '../../net/tls/validity.ts';
-import { differentClocks } from '../health/clock-rule.ts';
 import { type Finding, names } from '../health/finding.ts';
 import type { Problem } from '../health/overview.ts';
-import { runRules } from '../health/run-rules.ts';
+import { differentClocks } from '../health/rules/clock-rule.ts';
+import { runRules } from '../health/rules/run-rules.ts';
+import { isRunning, type Member, type Observation } from './observation.ts';
+import type { Rule, RuleContext } from './rule.ts';
 import {
   cutOff,
   followersApart,
@@ -16,10 +18,8 @@ import {
   removedMembers,
   splitBrain,
   unlistedAddresses,
-} from './availability-rules.ts';
-import { differentData, fullDatabase, nearlyFullDatabase, unusedSpace } from './database-rules.ts';
-import { isRunning, type Member, type Observation } from './observation.ts';
-import type { Rule, RuleContext } from './rule.ts';
+} from './rules/availability-rules.ts';
+import { differentData, fullDatabase, nearlyFullDatabase, unusedSpace } from './rules/database-rules.ts';
 import {
   differentVersions,
   frequentElections,
@@ -27,7 +27,7 @@ import {
   readyLearners,
   slowDisks,
   slowNetwork,
-} from './speed-rules.ts';
+} from './rules/speed-rules.ts';
 
 const WARNING_MS = 30 * DAY_MS;
 

@@ -4,7 +4,7 @@ import { diagnose } from './diagnose.ts';
 import { gaugeOf, gaugesIn, growthOf } from './metrics.ts';
 import { isRunning, type Member, type Observation } from './observation.ts';
 import type { RuleContext } from './rule.ts';
-import { diskTimes, lastTwo, roundTrip } from './speed-rules.ts';
+import { diskTimes, lastTwo, roundTrip } from './rules/speed-rules.ts';
 
 /** What is known from earlier looks at the cluster. */
 export interface Past {

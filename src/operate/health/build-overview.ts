@@ -1,17 +1,17 @@
-import { tooManyLeaders } from './availability-rules.ts';
 import { clusterEvents } from './cluster-events.ts';
 import { diagnose } from './diagnose.ts';
-import { isStateFull } from './full-state-rule.ts';
 import { lastMinute } from './last-minute.ts';
 import { cutLinks } from './links.ts';
-import { withoutLostLogs } from './lost-log-rule.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import type { ClusterOverview, NodeOverview } from './overview.ts';
 import { isMajority, largestGroup } from './reach.ts';
-import type { SuggestionContext } from './run-rules.ts';
-import { longestWay } from './slow-network-rule.ts';
+import { tooManyLeaders } from './rules/availability-rules.ts';
+import { isStateFull } from './rules/full-state-rule.ts';
+import { withoutLostLogs } from './rules/lost-log-rule.ts';
+import type { SuggestionContext } from './rules/run-rules.ts';
+import { longestWay } from './rules/slow-network-rule.ts';
+import { unreachableMajority } from './rules/unreachable-majority-rule.ts';
 import { toleratedFailures } from './tolerance.ts';
-import { unreachableMajority } from './unreachable-majority-rule.ts';
 import { upgradeProgress } from './upgrade.ts';
 import { hasJustBegun, hasWriteQuorum, isConfirming } from './write-quorum.ts';
 

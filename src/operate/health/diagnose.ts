@@ -1,3 +1,6 @@
+import type { Rule } from './finding.ts';
+import type { Observation } from './observation.ts';
+import type { Problem } from './overview.ts';
 import {
   copiedNodes,
   movedNodes,
@@ -6,7 +9,7 @@ import {
   outOfReach,
   refusedCertificates,
   wrongAddresses,
-} from './address-rules.ts';
+} from './rules/address-rules.ts';
 import {
   firstRelease,
   frequentElections,
@@ -15,19 +18,16 @@ import {
   noLeader,
   partition,
   stuckChange,
-} from './availability-rules.ts';
-import { expiringCertificates } from './certificate-rule.ts';
-import { clocksFarOff, differentClocks } from './clock-rule.ts';
-import { differentStates } from './difference-rule.ts';
-import type { Rule } from './finding.ts';
-import { fullState } from './full-state-rule.ts';
-import { largeWrites } from './large-writes-rule.ts';
-import { brokenLinks } from './link-rule.ts';
-import { outdatedMajority, outdatedNodes } from './lost-data-rules.ts';
-import { lostLogs } from './lost-log-rule.ts';
-import { notAdded } from './not-added-rule.ts';
-import type { Observation } from './observation.ts';
-import type { Problem } from './overview.ts';
+} from './rules/availability-rules.ts';
+import { expiringCertificates } from './rules/certificate-rule.ts';
+import { clocksFarOff, differentClocks } from './rules/clock-rule.ts';
+import { differentStates } from './rules/difference-rule.ts';
+import { fullState } from './rules/full-state-rule.ts';
+import { largeWrites } from './rules/large-writes-rule.ts';
+import { brokenLinks } from './rules/link-rule.ts';
+import { outdatedMajority, outdatedNodes } from './rules/lost-data-rules.ts';
+import { lostLogs } from './rules/lost-log-rule.ts';
+import { notAdded } from './rules/not-added-rule.ts';
 import {
   failingDisks,
   fullDisks,
@@ -35,13 +35,13 @@ import {
   overload,
   slowDisks,
   starvedProcesses,
-} from './performance-rules.ts';
-import { restartingNodesDown, restartingNodesUp } from './restart-rule.ts';
-import { runRules, type SuggestionContext } from './run-rules.ts';
-import { silentLeader } from './silent-leader-rule.ts';
-import { slowNetwork } from './slow-network-rule.ts';
-import { majorityOutOfReach } from './unreachable-majority-rule.ts';
-import { manyWatches } from './watches-rule.ts';
+} from './rules/performance-rules.ts';
+import { restartingNodesDown, restartingNodesUp } from './rules/restart-rule.ts';
+import { runRules, type SuggestionContext } from './rules/run-rules.ts';
+import { silentLeader } from './rules/silent-leader-rule.ts';
+import { slowNetwork } from './rules/slow-network-rule.ts';
+import { majorityOutOfReach } from './rules/unreachable-majority-rule.ts';
+import { manyWatches } from './rules/watches-rule.ts';
 
 /** The rules, causes before their effects. */
 const RULES: readonly Rule[] = [

@@ -1,7 +1,7 @@
 import { voterSets } from '../../client/protocol/leadership.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
-import { withoutLostLogs } from './lost-log-rule.ts';
 import type { Observation, ObservedNode } from './observation.ts';
+import { withoutLostLogs } from './rules/lost-log-rule.ts';
 import { canLose, reliableVoters } from './tolerance.ts';
 
 /** A follower that lacks an entry for this long is catching up, in milliseconds. */

@@ -5,7 +5,7 @@ import { isAccepted } from './links.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import { isStalling } from './process-load.ts';
 import { canVote } from './reach.ts';
-import { nodesRestartingOften } from './restart-rule.ts';
+import { nodesRestartingOften } from './rules/restart-rule.ts';
 import { STUCK_WRITE_MS } from './slow-writes.ts';
 import { canConfirm } from './write-quorum.ts';
 

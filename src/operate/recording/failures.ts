@@ -1,6 +1,6 @@
 import type { ClusterOverview } from '../health/overview.ts';
-import type { Phase } from '../timeline/phase.ts';
-import type { Lane, Period } from '../timeline/timeline.ts';
+import type { Phase } from '../monitor/timeline/phase.ts';
+import type { Lane, Period } from '../monitor/timeline/timeline.ts';
 import { partitionsIn } from './partitions.ts';
 import { ELECTION_MS_MAX, type Reign } from './reigns.ts';
 

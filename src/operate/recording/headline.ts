@@ -2,7 +2,7 @@ import { sum } from '../../lib/sum.ts';
 import { counted } from '../../lib/text/counted.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import type { Lane } from '../timeline/timeline.ts';
+import type { Lane } from '../monitor/timeline/timeline.ts';
 import { exactWords } from './failure-words.ts';
 import { interruptionsIn, type Span } from './interruptions.ts';
 import { reignsIn } from './reigns.ts';

@@ -1,5 +1,5 @@
 import type { ClusterOverview } from '../health/overview.ts';
-import type { Lane } from '../timeline/timeline.ts';
+import type { Lane } from '../monitor/timeline/timeline.ts';
 import { ELECTION_MS_MAX, type Reign, reignsIn, SHORT_MS } from './reigns.ts';
 
 /** In milliseconds since 1970. */

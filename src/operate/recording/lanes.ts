@@ -1,7 +1,7 @@
 import type { ClusterOverview } from '../health/overview.ts';
-import type { Phase } from '../timeline/phase.ts';
-import type { Step } from '../timeline/steps.ts';
-import { type Lane, type Period, SILENT_END_MS, Timeline } from '../timeline/timeline.ts';
+import type { Phase } from '../monitor/timeline/phase.ts';
+import type { Step } from '../monitor/timeline/steps.ts';
+import { type Lane, type Period, SILENT_END_MS, Timeline } from '../monitor/timeline/timeline.ts';
 
 /** What the nodes did from the first overview on, with what was known only later. */
 export function watched(

@@ -1,5 +1,5 @@
-import type { Phase } from '../timeline/phase.ts';
-import type { Lane, Period } from '../timeline/timeline.ts';
+import type { Phase } from '../monitor/timeline/phase.ts';
+import type { Lane, Period } from '../monitor/timeline/timeline.ts';
 
 /** A time during which one node led. */
 export interface Reign extends Period {

@@ -1,8 +1,8 @@
 import { counted } from '../../lib/text/counted.ts';
 import { nameOf, writeWords } from '../health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../health/overview.ts';
-import { phaseOf } from '../timeline/phase.ts';
-import type { Lane } from '../timeline/timeline.ts';
+import { phaseOf } from '../monitor/timeline/phase.ts';
+import type { Lane } from '../monitor/timeline/timeline.ts';
 import { type Change, changeWords, exactWords, failureWords, listed } from './failure-words.ts';
 import { type Away, type Failure, failuresIn, isAway } from './failures.ts';
 import { type Interruptions, interruptionsIn, overlaps, type Span } from './interruptions.ts';

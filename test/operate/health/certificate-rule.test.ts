@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose } from '../../../src/operate/health/diagnose.ts';
 import { observe } from '../../../src/operate/health/observation.ts';
-import type { SuggestionContext } from '../../../src/operate/health/run-rules.ts';
+import type { SuggestionContext } from '../../../src/operate/health/rules/run-rules.ts';
 import { statsWith, threeNodes } from './reports.ts';
 
 const DAY_MS = 86_400_000;

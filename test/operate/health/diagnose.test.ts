@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { diagnose } from '../../../src/operate/health/diagnose.ts';
 import { type AddressAnswer, observe } from '../../../src/operate/health/observation.ts';
 import type { Problem } from '../../../src/operate/health/overview.ts';
-import type { SuggestionContext } from '../../../src/operate/health/run-rules.ts';
+import type { SuggestionContext } from '../../../src/operate/health/rules/run-rules.ts';
 import { nodeId, term } from '../../../src/raft/model/brands.ts';
 import { member } from '../../commands/statuses.ts';
 import { latency, statsWith, threeNodes } from './reports.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../../../src/operate/health/overview.ts';
-import { lastMinuteOf, phaseCells, stepCells } from '../../../src/operate/timeline/cells.ts';
-import type { Phase } from '../../../src/operate/timeline/phase.ts';
-import { Timeline } from '../../../src/operate/timeline/timeline.ts';
+import { lastMinuteOf, phaseCells, stepCells } from '../../../src/operate/monitor/timeline/cells.ts';
+import type { Phase } from '../../../src/operate/monitor/timeline/phase.ts';
+import { Timeline } from '../../../src/operate/monitor/timeline/timeline.ts';
 import { HEALTHY } from '../../tui/overviews.ts';
 
 const START_MS = 1_800_000_000_000;

@@ -3,7 +3,7 @@ import { eventsIn } from '../../../src/operate/etcd/events.ts';
 import { metricsIn } from '../../../src/operate/etcd/metrics.ts';
 import { observe } from '../../../src/operate/etcd/observation.ts';
 import { buildOverview } from '../../../src/operate/etcd/overview.ts';
-import { recalled } from '../../../src/operate/timeline/recalled.ts';
+import { recalled } from '../../../src/operate/monitor/timeline/recalled.ts';
 
 /** One member that started at 1 s, and leads or does not. */
 function seenAt(atMs: number, leaderId: string | null) {

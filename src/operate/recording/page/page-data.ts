@@ -1,7 +1,7 @@
 import { SECOND_MS } from '../../../lib/time.ts';
 import type { ClusterOverview } from '../../health/overview.ts';
-import type { Phase } from '../../timeline/phase.ts';
-import type { Step } from '../../timeline/steps.ts';
+import type { Phase } from '../../monitor/timeline/phase.ts';
+import type { Step } from '../../monitor/timeline/steps.ts';
 import type { RecordingHeader } from '../format.ts';
 import { headlineOf } from '../headline.ts';
 import { interruptionsIn, type Span } from '../interruptions.ts';

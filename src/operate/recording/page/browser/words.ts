@@ -1,4 +1,4 @@
-import type { Phase } from '../../../timeline/phase.ts';
+import type { Phase } from '../../../monitor/timeline/phase.ts';
 import type { PageData } from '../page-data.ts';
 
 interface PhaseWords {

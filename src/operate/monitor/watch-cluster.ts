@@ -1,14 +1,14 @@
 import { join } from 'node:path';
-import { NodeProbe } from '../client/node-probe.ts';
-import { Poller } from '../client/repeated-request.ts';
-import { asRaftError, RaftError } from '../lib/errors.ts';
-import type { KnownNode } from '../lib/find-node.ts';
-import { sleep } from '../lib/sys/sleep.ts';
-import { shellWord } from '../lib/text/shell-word.ts';
-import type { FoundCluster, Watcher } from './found-cluster.ts';
-import { buildOverview } from './health/build-overview.ts';
-import { clockReading } from './health/clock-reading.ts';
-import { HealingLinks } from './health/healing-links.ts';
+import { NodeProbe } from '../../client/node-probe.ts';
+import { Poller } from '../../client/repeated-request.ts';
+import { asRaftError, RaftError } from '../../lib/errors.ts';
+import type { KnownNode } from '../../lib/find-node.ts';
+import { sleep } from '../../lib/sys/sleep.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
+import type { FoundCluster, Watcher } from '../found-cluster.ts';
+import { buildOverview } from '../health/build-overview.ts';
+import { clockReading } from '../health/clock-reading.ts';
+import { HealingLinks } from '../health/healing-links.ts';
 import {
   type AddressAnswer,
   type Observation,
@@ -16,15 +16,15 @@ import {
   observe,
   type PeerProbe,
   type ProbeFailure,
-} from './health/observation.ts';
-import type { ClusterOverview } from './health/overview.ts';
-import { type PeerProbeRequest, peerProbesFor } from './health/peer-probes.ts';
-import { nodesRestartingOften } from './health/restart-rule.ts';
-import { SteadyProblems } from './health/steady-problems.ts';
-import { lastErrorOf } from './local/last-error.ts';
-import { readLinkFaults } from './local/link-faults.ts';
-import { TLS_DIR } from './local/names.ts';
-import { findProcess } from './local/node-process.ts';
+} from '../health/observation.ts';
+import type { ClusterOverview } from '../health/overview.ts';
+import { type PeerProbeRequest, peerProbesFor } from '../health/peer-probes.ts';
+import { nodesRestartingOften } from '../health/rules/restart-rule.ts';
+import { SteadyProblems } from '../health/steady-problems.ts';
+import { lastErrorOf } from '../local/last-error.ts';
+import { readLinkFaults } from '../local/link-faults.ts';
+import { TLS_DIR } from '../local/names.ts';
+import { findProcess } from '../local/node-process.ts';
 import { SeenEvents } from './seen-events.ts';
 import { lastMinuteOf } from './timeline/cells.ts';
 import { Timeline } from './timeline/timeline.ts';

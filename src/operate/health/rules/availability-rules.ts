@@ -1,7 +1,7 @@
-import { voterSets } from '../../client/protocol/leadership.ts';
-import type { MemberStatus, NodeReport } from '../../client/protocol/schema.ts';
-import { MINUTE_MS } from '../../lib/time.ts';
-import { quorumSize } from '../../raft/model/configuration.ts';
+import { voterSets } from '../../../client/protocol/leadership.ts';
+import type { MemberStatus, NodeReport } from '../../../client/protocol/schema.ts';
+import { MINUTE_MS } from '../../../lib/time.ts';
+import { quorumSize } from '../../../raft/model/configuration.ts';
 import {
   describeFailure,
   describeMissing,
@@ -10,14 +10,14 @@ import {
   names,
   restartSuggestions,
   type Suggestion,
-} from './finding.ts';
-import { isSteady, reaches } from './links.ts';
+} from '../finding.ts';
+import { isSteady, reaches } from '../links.ts';
+import type { Observation, ObservedNode } from '../observation.ts';
+import { canVote, isMajority, largestGroup } from '../reach.ts';
+import { slowWrites } from '../slow-writes.ts';
+import { hasJustBegun } from '../write-quorum.ts';
 import { outdatedMajority } from './lost-data-rules.ts';
-import type { Observation, ObservedNode } from './observation.ts';
-import { canVote, isMajority, largestGroup } from './reach.ts';
-import { slowWrites } from './slow-writes.ts';
 import { unreachableMajority } from './unreachable-majority-rule.ts';
-import { hasJustBegun } from './write-quorum.ts';
 
 /** This many leaders in a minute are reported as a problem. */
 const ELECTIONS_A_MINUTE = 5;

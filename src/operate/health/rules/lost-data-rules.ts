@@ -1,6 +1,6 @@
-import { type Finding, names } from './finding.ts';
-import type { Observation, ObservedNode } from './observation.ts';
-import { hasLostData, isMajority } from './reach.ts';
+import { type Finding, names } from '../finding.ts';
+import type { Observation, ObservedNode } from '../observation.ts';
+import { hasLostData, isMajority } from '../reach.ts';
 
 /** So many voters were told of a loss that the rest can never elect a leader, as after a rollback of all nodes. */
 export function outdatedMajority({ leader, nodes, source }: Observation): readonly Finding[] {

@@ -1,6 +1,6 @@
-import { EVENTS_MAX } from './health/cluster-events.ts';
-import { nameOf } from './health/describe-overview.ts';
-import type { ClusterEvent, ClusterOverview, NodeOverview } from './health/overview.ts';
+import { EVENTS_MAX } from '../health/cluster-events.ts';
+import { nameOf } from '../health/describe-overview.ts';
+import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
 import { phaseSince } from './timeline/phase.ts';
 import { SILENT_END_MS } from './timeline/timeline.ts';
 

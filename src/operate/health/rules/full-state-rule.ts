@@ -1,7 +1,7 @@
-import type { NodeReport } from '../../client/protocol/schema.ts';
-import { largerHeap } from '../../lib/state-limit.ts';
-import type { Finding, Suggestion } from './finding.ts';
-import type { Observation } from './observation.ts';
+import type { NodeReport } from '../../../client/protocol/schema.ts';
+import { largerHeap } from '../../../lib/state-limit.ts';
+import type { Finding, Suggestion } from '../finding.ts';
+import type { Observation } from '../observation.ts';
 
 /** Whether a leader refuses commands that add to its state. Earlier releases do not tell. */
 export function isStateFull({ stats: { state } }: NodeReport): boolean {

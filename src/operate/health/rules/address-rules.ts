@@ -1,9 +1,9 @@
-import type { NodeReport } from '../../client/protocol/schema.ts';
-import type { DenialCause } from '../../lib/denial.ts';
-import { withoutScheme } from '../../lib/node-url.ts';
+import type { NodeReport } from '../../../client/protocol/schema.ts';
+import type { DenialCause } from '../../../lib/denial.ts';
+import { withoutScheme } from '../../../lib/node-url.ts';
+import { type Finding, findDenial, names, type Suggestion } from '../finding.ts';
+import type { Observation, ObservedNode } from '../observation.ts';
 import { isCutOff } from './availability-rules.ts';
-import { type Finding, findDenial, names, type Suggestion } from './finding.ts';
-import type { Observation, ObservedNode } from './observation.ts';
 
 /**
  * Another cluster uses the addresses of this one, or some nodes belong to a different cluster and refuse the others.

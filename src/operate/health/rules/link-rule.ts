@@ -1,11 +1,11 @@
-import { withoutScheme } from '../../lib/node-url.ts';
+import { withoutScheme } from '../../../lib/node-url.ts';
+import { type Finding, names, type Suggestion } from '../finding.ts';
+import { reaches } from '../links.ts';
+import type { Observation, ObservedNode } from '../observation.ts';
+import { isStalling } from '../process-load.ts';
+import { canVote } from '../reach.ts';
+import { canReplaceLeader } from '../tolerance.ts';
 import { HEAL, isCutOff, tryConnection } from './availability-rules.ts';
-import { type Finding, names, type Suggestion } from './finding.ts';
-import { reaches } from './links.ts';
-import type { Observation, ObservedNode } from './observation.ts';
-import { isStalling } from './process-load.ts';
-import { canVote } from './reach.ts';
-import { canReplaceLeader } from './tolerance.ts';
 
 /** Only the first links are named, because they are repaired one at a time. */
 const NAMED_MAX = 3;

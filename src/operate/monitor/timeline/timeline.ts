@@ -1,5 +1,5 @@
-import { SECOND_MS } from '../../lib/time.ts';
-import type { ClusterOverview, NodeOverview } from '../health/overview.ts';
+import { SECOND_MS } from '../../../lib/time.ts';
+import type { ClusterOverview, NodeOverview } from '../../health/overview.ts';
 import { isAnswering, type Period, phaseOf, phaseSince } from './phase.ts';
 import { recalled } from './recalled.ts';
 import { coarser, type Step } from './steps.ts';

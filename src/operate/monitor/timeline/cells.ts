@@ -1,5 +1,5 @@
-import { SECOND_MS } from '../../lib/time.ts';
-import type { ClusterOverview } from '../health/overview.ts';
+import { SECOND_MS } from '../../../lib/time.ts';
+import type { ClusterOverview } from '../../health/overview.ts';
 import type { Phase } from './phase.ts';
 import type { Step } from './steps.ts';
 import type { Period, Timeline } from './timeline.ts';

@@ -1,7 +1,7 @@
-import { type Finding, names } from '../health/finding.ts';
-import { gaugeOf } from './metrics.ts';
-import { isFull, isRunning, type Member, type Observation, type RunningMember } from './observation.ts';
-import { anyOf, leaderLast, type Rule, type RuleContext } from './rule.ts';
+import { type Finding, names } from '../../health/finding.ts';
+import { gaugeOf } from '../metrics.ts';
+import { isFull, isRunning, type Member, type Observation, type RunningMember } from '../observation.ts';
+import { anyOf, leaderLast, type Rule, type RuleContext } from '../rule.ts';
 
 /** The part of the quota from which on a database is reported. */
 const NEAR = 0.8;

@@ -1,6 +1,6 @@
-import { describeFailure, type Finding, type Suggestion } from './finding.ts';
-import type { Observation, ObservedNode } from './observation.ts';
-import { canVote, isMajority } from './reach.ts';
+import { describeFailure, type Finding, type Suggestion } from '../finding.ts';
+import type { Observation, ObservedNode } from '../observation.ts';
+import { canVote, isMajority } from '../reach.ts';
 
 /** The leader takes no new connections, or none from here. It still leads: the others hear from it over those that they have. */
 export function silentLeader(

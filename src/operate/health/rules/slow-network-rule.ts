@@ -1,7 +1,7 @@
-import { DEFAULT_TIMING } from '../../raft/timing.ts';
-import type { Finding } from './finding.ts';
-import { isRunning, type Observation, type ObservedNode, type RunningNode } from './observation.ts';
-import { STARTED_MS } from './slow-writes.ts';
+import { DEFAULT_TIMING } from '../../../raft/timing.ts';
+import type { Finding } from '../finding.ts';
+import { isRunning, type Observation, type ObservedNode, type RunningNode } from '../observation.ts';
+import { STARTED_MS } from '../slow-writes.ts';
 
 /** An election timeout should have time for this many round trips, and must have time for at least so many. */
 const ROUND_TRIPS = 10;

@@ -1,7 +1,7 @@
-import { shellWord } from '../../lib/text/shell-word.ts';
-import { type Finding, isDamaged, names, restartSuggestions, type Suggestion } from './finding.ts';
-import type { Observation, ObservedNode } from './observation.ts';
-import { canVote, isMajority } from './reach.ts';
+import { shellWord } from '../../../lib/text/shell-word.ts';
+import { type Finding, isDamaged, names, restartSuggestions, type Suggestion } from '../finding.ts';
+import type { Observation, ObservedNode } from '../observation.ts';
+import { canVote, isMajority } from '../reach.ts';
 
 /** Whether a node runs without its log: it was deleted or replaced since its start. */
 function hasLostLog({ report }: ObservedNode): boolean {

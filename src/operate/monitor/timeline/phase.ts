@@ -1,5 +1,5 @@
-import { nameOf } from '../health/describe-overview.ts';
-import type { ClusterOverview, NodeOverview } from '../health/overview.ts';
+import { nameOf } from '../../health/describe-overview.ts';
+import type { ClusterOverview, NodeOverview } from '../../health/overview.ts';
 
 /**
  * What a node does, as far as it can be seen. `no-contact`: it runs, but neither follows the leader nor is the one that the

@@ -1,6 +1,6 @@
-import { nameOf } from '../health/describe-overview.ts';
-import { leaderships } from '../health/leaderships.ts';
-import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
+import { nameOf } from '../../health/describe-overview.ts';
+import { leaderships } from '../../health/leaderships.ts';
+import type { ClusterEvent, ClusterOverview, NodeOverview } from '../../health/overview.ts';
 import { isAnswering, type Period, type Phase, phaseOf, phaseSince } from './phase.ts';
 
 /** What counts first at a time about which there are several signs: a leader whose process was paused did not lead. */

@@ -1,6 +1,6 @@
-import { describeMissing, type Finding, names, type Suggestion } from './finding.ts';
-import type { Observation, ObservedNode, ProbeFailure } from './observation.ts';
-import { isMajority } from './reach.ts';
+import { describeMissing, type Finding, names, type Suggestion } from '../finding.ts';
+import type { Observation, ObservedNode, ProbeFailure } from '../observation.ts';
+import { isMajority } from '../reach.ts';
 
 /** A node may run and serve others although this is all that comes back from it. */
 const MAY_RUN: readonly ProbeFailure['type'][] = ['unreachable', 'unresolved', 'forbidden'];

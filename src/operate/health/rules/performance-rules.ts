@@ -1,12 +1,12 @@
-import { counted } from '../../lib/text/counted.ts';
-import { formatDuration } from '../../lib/text/format.ts';
+import { counted } from '../../../lib/text/counted.ts';
+import { formatDuration } from '../../../lib/text/format.ts';
+import { type Finding, names } from '../finding.ts';
+import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
+import { isBusy, isLate, MANY_PROPOSALS } from '../process-load.ts';
+import { STARTED_MS, STUCK_WRITE_MS, slowWrites } from '../slow-writes.ts';
+import { canHandOver } from '../tolerance.ts';
+import { hasWriteQuorum, takesNoEntries } from '../write-quorum.ts';
 import { tryConnection } from './availability-rules.ts';
-import { type Finding, names } from './finding.ts';
-import { isRunning, type Observation, type ObservedNode } from './observation.ts';
-import { isBusy, isLate, MANY_PROPOSALS } from './process-load.ts';
-import { STARTED_MS, STUCK_WRITE_MS, slowWrites } from './slow-writes.ts';
-import { canHandOver } from './tolerance.ts';
-import { hasWriteQuorum, takesNoEntries } from './write-quorum.ts';
 
 /** A node is behind if it lacks entries of this age, or has this many entries left to apply. */
 const BEHIND_MS = 2_000;

@@ -1,7 +1,7 @@
-import type { Finding } from './finding.ts';
-import { isRunning, type Observation, type ObservedNode } from './observation.ts';
-import { isLate, usesWholeCore } from './process-load.ts';
-import { canHandOver } from './tolerance.ts';
+import type { Finding } from '../finding.ts';
+import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
+import { isLate, usesWholeCore } from '../process-load.ts';
+import { canHandOver } from '../tolerance.ts';
 
 /** With 200 watches, a leader answers a fifth of the writes that it answers without. */
 const MANY_WATCHES = 100;

@@ -1,8 +1,8 @@
-import { formatDuration } from '../../lib/text/format.ts';
-import { DAY_MS, MINUTE_MS } from '../../lib/time.ts';
-import { type ClockReading, leastDifferenceMs } from './clock-reading.ts';
-import { type Finding, findDenial, names, type Suggestion } from './finding.ts';
-import type { Observation, ObservedNode } from './observation.ts';
+import { formatDuration } from '../../../lib/text/format.ts';
+import { DAY_MS, MINUTE_MS } from '../../../lib/time.ts';
+import { type ClockReading, leastDifferenceMs } from '../clock-reading.ts';
+import { type Finding, findDenial, names, type Suggestion } from '../finding.ts';
+import type { Observation, ObservedNode } from '../observation.ts';
 
 /** Clocks that are synchronized differ by a few milliseconds. */
 const DIFFERENCE_MS = 1_000;

@@ -1,8 +1,8 @@
-import { counted } from '../../lib/text/counted.ts';
-import { DAY_MS } from '../../lib/time.ts';
-import { expiresSoon } from '../../net/tls/validity.ts';
-import { type Finding, names } from './finding.ts';
-import { isRunning, type Observation } from './observation.ts';
+import { counted } from '../../../lib/text/counted.ts';
+import { DAY_MS } from '../../../lib/time.ts';
+import { expiresSoon } from '../../../net/tls/validity.ts';
+import { type Finding, names } from '../finding.ts';
+import { isRunning, type Observation } from '../observation.ts';
 
 /** Certificates of nodes that expire soon. They are one problem, because one command renews them all. */
 export function expiringCertificates({ nodes }: Observation): readonly Finding[] {

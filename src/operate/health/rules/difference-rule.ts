@@ -1,5 +1,5 @@
-import { type Finding, names } from './finding.ts';
-import { isRunning, type Observation, type ObservedNode } from './observation.ts';
+import { type Finding, names } from '../finding.ts';
+import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
 
 /** Nodes whose state differs, although they have applied the same commands. */
 export function differentStates({ nodes }: Observation): readonly Finding[] {

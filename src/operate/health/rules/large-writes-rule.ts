@@ -1,7 +1,7 @@
-import { formatBytes } from '../../lib/text/format.ts';
-import { type Finding, names, type Suggestion } from './finding.ts';
-import { isRunning, type Observation } from './observation.ts';
-import { slowWrites } from './slow-writes.ts';
+import { formatBytes } from '../../../lib/text/format.ts';
+import { type Finding, names, type Suggestion } from '../finding.ts';
+import { isRunning, type Observation } from '../observation.ts';
+import { slowWrites } from '../slow-writes.ts';
 
 /** Nodes whose writes take long because of their size. They are one problem, because all nodes write the same commands. */
 export function largeWrites({ nodes }: Observation): readonly Finding[] {

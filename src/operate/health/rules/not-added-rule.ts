@@ -1,5 +1,5 @@
-import type { Finding, Suggestion } from './finding.ts';
-import { isRunning, type Observation, type RunningNode } from './observation.ts';
+import type { Finding, Suggestion } from '../finding.ts';
+import { isRunning, type Observation, type RunningNode } from '../observation.ts';
 
 /** A new node that asks to be added is a member soon after its start. */
 const STARTED_MS = 10_000;

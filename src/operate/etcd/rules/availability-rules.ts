@@ -1,9 +1,15 @@
-import { describeFailure, describeMissing, type Finding, names, type Suggestion } from '../health/finding.ts';
-import { availabilityOf, isDown, isOutOfReach, writesOf } from './availability.ts';
-import { serverCertificateAdvice } from './certificate-trouble.ts';
-import { isRunning, type Member, type Observation } from './observation.ts';
-import { anyOf, type Rule } from './rule.ts';
-import { getsNothing } from './traffic.ts';
+import {
+  describeFailure,
+  describeMissing,
+  type Finding,
+  names,
+  type Suggestion,
+} from '../../health/finding.ts';
+import { availabilityOf, isDown, isOutOfReach, writesOf } from '../availability.ts';
+import { serverCertificateAdvice } from '../certificate-trouble.ts';
+import { isRunning, type Member, type Observation } from '../observation.ts';
+import { anyOf, type Rule } from '../rule.ts';
+import { getsNothing } from '../traffic.ts';
 
 const WHICH_ONE: Suggestion = {
   text: 'raft status DIR DIR   # with copies of all data directories, if none comes back: which one to continue from',

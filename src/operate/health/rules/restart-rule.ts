@@ -1,7 +1,7 @@
-import { formatDuration } from '../../lib/text/format.ts';
-import type { Restarts } from '../../raft/stats.ts';
-import { describeFailure, type Finding, restartSuggestions, type Suggestion } from './finding.ts';
-import type { Observation, ObservedNode } from './observation.ts';
+import { formatDuration } from '../../../lib/text/format.ts';
+import type { Restarts } from '../../../raft/stats.ts';
+import { describeFailure, type Finding, restartSuggestions, type Suggestion } from '../finding.ts';
+import type { Observation, ObservedNode } from '../observation.ts';
 
 /** An operator may restart a node twice. */
 const RESTARTS_MIN = 3;

@@ -1,7 +1,7 @@
-import { shellWord } from '../../lib/text/shell-word.ts';
-import type { Finding, Suggestion } from './finding.ts';
-import type { ObservedNode } from './observation.ts';
-import type { Problem } from './overview.ts';
+import { shellWord } from '../../../lib/text/shell-word.ts';
+import type { Finding, Suggestion } from '../finding.ts';
+import type { ObservedNode } from '../observation.ts';
+import type { Problem } from '../overview.ts';
 
 export interface SuggestionContext {
   /** Whether `raft cluster` can start and stop its nodes. */

@@ -1,8 +1,8 @@
-import { counted } from '../../lib/text/counted.ts';
-import { type Finding, names } from '../health/finding.ts';
-import { gaugeOf, growthOf, type Reading, type Times, timesOf } from './metrics.ts';
-import { isRunning, type Member, type Observation, type RunningMember } from './observation.ts';
-import { anyOf, type Rule } from './rule.ts';
+import { counted } from '../../../lib/text/counted.ts';
+import { type Finding, names } from '../../health/finding.ts';
+import { gaugeOf, growthOf, type Reading, type Times, timesOf } from '../metrics.ts';
+import { isRunning, type Member, type Observation, type RunningMember } from '../observation.ts';
+import { anyOf, type Rule } from '../rule.ts';
 
 /** With half of all writes slower than this, elections and timeouts begin. The histogram of etcd has no limit at 40 ms. */
 const SLOW_DISK_MS = 32;
