@@ -3,13 +3,13 @@ import * as Flags from '@oclif/core/flags';
 import { clusterTable } from '../../cli/cluster-rows.ts';
 import { dirFlags, wholeNumber } from '../../cli/flags.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
-import { joinNode } from '../../cli/node/join-node.ts';
 import { prose } from '../../cli/prose.ts';
 import { usage } from '../../cli/values.ts';
 import { CHANGE_TIMEOUT_MS, MEMBERS_MAX } from '../../lib/limits.ts';
 import { markEstablished, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { ClusterNode } from '../../operate/local/cluster-format.ts';
 import { clusterDocument } from '../../operate/local/cluster-status.ts';
+import { joinNode } from '../../operate/local/join-node.ts';
 
 export class ClusterAdd extends MembershipCommand {
   static override summary = 'Add nodes to a running local cluster.';

@@ -1,9 +1,9 @@
 import { BaseCommand } from '../../cli/base-command.ts';
 import { clusterTable } from '../../cli/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags.ts';
-import { signalNodes } from '../../cli/node/actions.ts';
 import { namesFrom, someNodes } from '../../cli/node/arguments.ts';
 import { prose } from '../../cli/prose.ts';
+import { signalNodes } from '../../operate/local/node-actions.ts';
 
 export class ClusterPause extends BaseCommand {
   static override summary = 'Pause nodes of a local cluster with SIGSTOP.';

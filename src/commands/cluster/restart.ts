@@ -2,11 +2,11 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { clusterTable } from '../../cli/cluster-rows.ts';
 import { dirFlags, seconds } from '../../cli/flags.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
-import { restartInTurn } from '../../cli/node/rolling-restart.ts';
 import { prose } from '../../cli/prose.ts';
 import { signalExitCode } from '../../cli/signals.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { clusterDocument } from '../../operate/local/cluster-status.ts';
+import { restartInTurn } from '../../operate/local/rolling-restart.ts';
 
 const WAIT_MS = 30_000;
 

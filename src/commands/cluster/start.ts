@@ -1,9 +1,9 @@
 import { BaseCommand } from '../../cli/base-command.ts';
 import { clusterTable } from '../../cli/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags.ts';
-import { startStopped } from '../../cli/node/actions.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
 import { prose } from '../../cli/prose.ts';
+import { startStopped } from '../../operate/local/node-actions.ts';
 
 export class ClusterStart extends BaseCommand {
   static override summary = 'Start nodes of a local cluster that are not running.';

@@ -3,14 +3,14 @@ import type { WithProgress } from '../../client/admin/change-members.ts';
 import { requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
 import { createClient } from '../../client/client.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
-import { foundIn } from '../../operate/found-cluster.ts';
-import { markEstablished } from '../../operate/local/cluster-file.ts';
-import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
-import { type Child, launchNodes } from '../../operate/local/launch.ts';
-import { addNode, dropNodes, type NewNode } from '../../operate/local/node-list.ts';
-import { olderOutput } from '../../operate/local/output.ts';
-import { waitForJoin } from '../../operate/local/readiness.ts';
-import { stopNodes } from '../../operate/local/stop-nodes.ts';
+import { foundIn } from '../found-cluster.ts';
+import { markEstablished } from './cluster-file.ts';
+import type { Cluster, ClusterNode } from './cluster-format.ts';
+import { type Child, launchNodes } from './launch.ts';
+import { addNode, dropNodes, type NewNode } from './node-list.ts';
+import { olderOutput } from './output.ts';
+import { waitForJoin } from './readiness.ts';
+import { stopNodes } from './stop-nodes.ts';
 
 /** How long to wait for a leader, in milliseconds. */
 const LEADER_WAIT_MS = 5_000;

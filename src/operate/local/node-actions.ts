@@ -1,18 +1,18 @@
 import { appendFileSync } from 'node:fs';
 import { RaftError } from '../../lib/errors.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
-import { foundIn } from '../../operate/found-cluster.ts';
-import { markEstablished, requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
-import type { Cluster } from '../../operate/local/cluster-format.ts';
-import { type ClusterDocument, clusterDocument, removedLines } from '../../operate/local/cluster-status.ts';
-import { isPortFree } from '../../operate/local/free-ports.ts';
-import { launchNodes } from '../../operate/local/launch.ts';
-import { findProcess, signalNode, waitForState } from '../../operate/local/node-process.ts';
-import { portInUse, portOf } from '../../operate/local/prepare.ts';
-import { waitForAnswers } from '../../operate/local/readiness.ts';
-import { stopNodes } from '../../operate/local/stop-nodes.ts';
-import type { TopActions } from '../../operate/monitor/top-actions.ts';
-import { transferLeadership } from '../../operate/transfer-leadership.ts';
+import { foundIn } from '../found-cluster.ts';
+import type { TopActions } from '../monitor/top-actions.ts';
+import { transferLeadership } from '../transfer-leadership.ts';
+import { markEstablished, requireCluster, selectNodes } from './cluster-file.ts';
+import type { Cluster } from './cluster-format.ts';
+import { type ClusterDocument, clusterDocument, removedLines } from './cluster-status.ts';
+import { isPortFree } from './free-ports.ts';
+import { launchNodes } from './launch.ts';
+import { findProcess, signalNode, waitForState } from './node-process.ts';
+import { portInUse, portOf } from './prepare.ts';
+import { waitForAnswers } from './readiness.ts';
+import { stopNodes } from './stop-nodes.ts';
 
 /** How long a signal may take to have its effect, in milliseconds. */
 const STATE_WAIT_MS = 5_000;

@@ -3,12 +3,12 @@ import { askStatuses } from '../../client/ask-statuses.ts';
 import { asRaftError, RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { shellWord } from '../../lib/text/shell-word.ts';
-import { foundIn } from '../../operate/found-cluster.ts';
-import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
-import { stopNodes } from '../../operate/local/stop-nodes.ts';
-import { until } from '../../operate/local/until.ts';
-import { mayStop, returnPermit, type StopOptions, type StopPermit } from '../../operate/may-stop.ts';
-import { startStopped } from './actions.ts';
+import { foundIn } from '../found-cluster.ts';
+import { mayStop, returnPermit, type StopOptions, type StopPermit } from '../may-stop.ts';
+import type { Cluster, ClusterNode } from './cluster-format.ts';
+import { startStopped } from './node-actions.ts';
+import { stopNodes } from './stop-nodes.ts';
+import { until } from './until.ts';
 
 /** A majority of two is two, so that none may stop. */
 const VOTERS_MIN = 3;
