@@ -8,7 +8,7 @@ import { BenchmarkProgress, benchmarkText, lossOfLeader } from '../cli/trials/be
 import { usage } from '../cli/values.ts';
 import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { isLoopbackUrl } from '../lib/peer-url.ts';
-import { measureOptimum, PROBE_MS, runBenchmark } from '../operate/benchmark.ts';
+import { measureOptimum, PROBE_MS, runBenchmark } from '../testing/bench/benchmark.ts';
 
 const CONNECTIONS = 64;
 const DURATION_MS = 10_000;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { checkClusterId, deriveClusterId } from '../../src/node/cluster-id.ts';
 import { openDataDirectory } from '../../src/node/data-directory.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
-import { FakeDisk } from '../../src/testing/sim/disk.ts';
+import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
 
 const MEMBERS = [{ id: nodeId('1'), url: 'http://127.0.0.1:1' }];
 const refused = expect.objectContaining({ code: 'usage' });

@@ -6,7 +6,7 @@ import { type LogIndex, logIndex, term } from '../../src/raft/model/brands.ts';
 import { configurationOf } from '../../src/raft/model/configuration.ts';
 import { type Entry, encodePayload } from '../../src/raft/model/entry.ts';
 import { Applier, emptyPosition } from '../../src/raft/runtime/applier.ts';
-import { SimClock } from '../../src/testing/sim/clock.ts';
+import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { UNUSED_SNAPSHOTS, UNUSED_STORE, unused } from '../support/unused-store.ts';
 
 /** An applier whose log store gives its entries when the test says so. */

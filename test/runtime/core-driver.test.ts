@@ -7,7 +7,7 @@ import type { CoreState } from '../../src/raft/core/state.ts';
 import { type NodeId, nodeId } from '../../src/raft/model/brands.ts';
 import { CoreDriver } from '../../src/raft/runtime/core-driver.ts';
 import { Recorder } from '../../src/raft/runtime/telemetry/recorder.ts';
-import { SimClock } from '../../src/testing/sim/clock.ts';
+import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { describeMessage, describePersist } from '../core/describe.ts';
 import { bareAnswer, messageOf, optionsOf } from '../core/parse.ts';
 import { restoredCore } from '../support/restored-core.ts';

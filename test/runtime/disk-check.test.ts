@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { RaftError } from '../../src/lib/errors.ts';
 import { DiskCheck } from '../../src/raft/runtime/maintenance/disk-check.ts';
-import { SimClock } from '../../src/testing/sim/clock.ts';
+import { SimClock } from '../../src/testing/sim/world/clock.ts';
 
 const IDLE_MS = 60_000;
 

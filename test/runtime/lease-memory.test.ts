@@ -5,7 +5,7 @@ import { LeaseExpiry } from '../../src/raft/kv/lease-expiry.ts';
 import { LeaseTable } from '../../src/raft/kv/lease-table.ts';
 import { LockWaits } from '../../src/raft/kv/lock-waits.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
-import { SimClock } from '../../src/testing/sim/clock.ts';
+import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { measureHeap } from '../support/heap.ts';
 import { unused } from '../support/unused-store.ts';
 

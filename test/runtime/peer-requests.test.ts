@@ -3,7 +3,7 @@ import { nodeId } from '../../src/raft/model/brands.ts';
 import { SnapshotTransfer } from '../../src/raft/runtime/maintenance/snapshot-transfer.ts';
 import { PeerRequests } from '../../src/raft/runtime/peer-requests.ts';
 import { Recorder } from '../../src/raft/runtime/telemetry/recorder.ts';
-import { SimClock } from '../../src/testing/sim/clock.ts';
+import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { restoredCore } from '../support/restored-core.ts';
 import { UNUSED_SNAPSHOTS, unused } from '../support/unused-store.ts';
 

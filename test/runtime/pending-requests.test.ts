@@ -3,7 +3,7 @@ import { utf8 } from '../../src/lib/bytes.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 import { PendingRequests } from '../../src/raft/runtime/pending-requests.ts';
 import { Recorder } from '../../src/raft/runtime/telemetry/recorder.ts';
-import { SimClock } from '../../src/testing/sim/clock.ts';
+import { SimClock } from '../../src/testing/sim/world/clock.ts';
 
 /** A client that waits for one command, which was proposed. */
 function proposed() {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { Recorder } from '../../src/raft/runtime/telemetry/recorder.ts';
-import { SimClock } from '../../src/testing/sim/clock.ts';
+import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { restoredCore } from '../support/restored-core.ts';
 
 it('a node measures its disk, its peers and its own pauses, each in the time that it took', async () => {

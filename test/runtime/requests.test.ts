@@ -15,7 +15,7 @@ import { PendingRequests } from '../../src/raft/runtime/pending-requests.ts';
 import { Requests } from '../../src/raft/runtime/requests.ts';
 import { Recorder } from '../../src/raft/runtime/telemetry/recorder.ts';
 import type { CommandOptions } from '../../src/raft/service.ts';
-import { SimClock } from '../../src/testing/sim/clock.ts';
+import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { sessionId } from '../machine/sessions.ts';
 import { restoredCore } from '../support/restored-core.ts';
 import { UNUSED_SNAPSHOTS, UNUSED_STORE, unused } from '../support/unused-store.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { present } from '../../src/lib/assert.ts';
 import { textOf, utf8 } from '../../src/lib/bytes.ts';
 import type { Disk, DiskFile } from '../../src/raft/storage/disk.ts';
-import { FakeDisk } from '../../src/testing/sim/disk.ts';
+import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
 
 const SECTOR_BYTES = 512;
 const SEEDS = Array.from({ length: 200 }, (_, seed) => seed);

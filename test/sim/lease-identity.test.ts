@@ -2,8 +2,8 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import type { StoreOptions } from '../../src/client/coordination/store.ts';
 import { textOf, utf8 } from '../../src/lib/bytes.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
+import { SimCoordinator } from '../../src/testing/sim/clients/coordinator.ts';
 import { SimCluster } from '../../src/testing/sim/cluster.ts';
-import { SimCoordinator } from '../../src/testing/sim/coordinator.ts';
 import type { SimNode } from '../../src/testing/sim/node.ts';
 import { nextLeader, outcomeOf, serverOf, valueAt } from '../support/sim-scenario.ts';
 

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { textOf, utf8 } from '../../src/lib/bytes.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
+import { SimCoordinator } from '../../src/testing/sim/clients/coordinator.ts';
 import type { SimCluster } from '../../src/testing/sim/cluster.ts';
-import { SimCoordinator } from '../../src/testing/sim/coordinator.ts';
 import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';
 import { calmCluster, nextLeader, outcomeOf, serverOf, valueAt } from '../support/sim-scenario.ts';
 

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { RaftError } from '../../src/lib/errors.ts';
 import { createPrng, nextInteger, type Prng } from '../../src/lib/prng.ts';
 import type { PeerAddress } from '../../src/raft/model/configuration.ts';
+import { rememberedIndex } from '../../src/testing/sim/clients/operator.ts';
 import type { SimCluster } from '../../src/testing/sim/cluster.ts';
 import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';
-import { rememberedIndex } from '../../src/testing/sim/operator.ts';
 import { seeds } from '../support/scale.ts';
 import {
   expectAllThere,

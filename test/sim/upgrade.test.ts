@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { utf8 } from '../../src/lib/bytes.ts';
 import { logIndex, nodeId } from '../../src/raft/model/brands.ts';
-import { AppliedCheck } from '../../src/testing/sim/applied-check.ts';
+import { AppliedCheck } from '../../src/testing/sim/checks/applied-check.ts';
 import { SimCluster } from '../../src/testing/sim/cluster.ts';
+import { createMachineOf, NEXT_RELEASE, OLD_RELEASE } from '../../src/testing/sim/faults/releases.ts';
 import { type Applied, type SimNode, statusOf } from '../../src/testing/sim/node.ts';
-import { createMachineOf, NEXT_RELEASE, OLD_RELEASE } from '../../src/testing/sim/releases.ts';
 import { nextLeader, outcomeOf, runUntil, serverOf, valueAt } from '../support/sim-scenario.ts';
 
 const SET = utf8('{"op":"set","key":"color","value":"blue"}');

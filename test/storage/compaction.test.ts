@@ -6,7 +6,7 @@ import { configurationOf } from '../../src/raft/model/configuration.ts';
 import type { SnapshotInfo } from '../../src/raft/model/snapshot.ts';
 import type { Disk } from '../../src/raft/storage/disk.ts';
 import type { OpenedStorage } from '../../src/raft/storage/open-storage.ts';
-import { FakeDisk } from '../../src/testing/sim/disk.ts';
+import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
 import { latch } from '../support/latch.ts';
 import { seeds } from '../support/scale.ts';
 import { DISKS, open } from './directories.ts';

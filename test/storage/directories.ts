@@ -2,7 +2,7 @@ import { present } from '../../src/lib/assert.ts';
 import type { Disk } from '../../src/raft/storage/disk.ts';
 import { NodeDisk } from '../../src/raft/storage/node-disk.ts';
 import { type OpenedStorage, openStorage } from '../../src/raft/storage/open-storage.ts';
-import { FakeDisk } from '../../src/testing/sim/disk.ts';
+import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { entriesOf, hardStateOf, STORAGE_OPTIONS } from './workload.ts';
 

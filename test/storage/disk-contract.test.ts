@@ -7,7 +7,7 @@ import { present } from '../../src/lib/assert.ts';
 import { utf8 } from '../../src/lib/bytes.ts';
 import type { Disk, DiskFile } from '../../src/raft/storage/disk.ts';
 import { NodeDisk } from '../../src/raft/storage/node-disk.ts';
-import { FakeDisk } from '../../src/testing/sim/disk.ts';
+import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
 
 const directories: string[] = [];
 

@@ -3,8 +3,8 @@ import { present } from '../../src/lib/assert.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 import type { LogStore } from '../../src/raft/ports.ts';
 import { openStorage } from '../../src/raft/storage/open-storage.ts';
-import { FakeDisk } from '../../src/testing/sim/disk.ts';
-import type { DiskOperation } from '../../src/testing/sim/disk-operation.ts';
+import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
+import type { DiskOperation } from '../../src/testing/sim/world/disk-operation.ts';
 import { entriesOf, hardStateOf, readAll, SMALL_LIMITS, STORAGE_OPTIONS } from './workload.ts';
 
 const FIRST = 'log/00000000000000000001.log';

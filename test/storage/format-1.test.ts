@@ -4,7 +4,7 @@ import { textOf } from '../../src/lib/bytes.ts';
 import { encodeJsonFile, jsonChecksum } from '../../src/logfmt/json-file.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { openStorage } from '../../src/raft/storage/open-storage.ts';
-import { FakeDisk } from '../../src/testing/sim/disk.ts';
+import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
 import { inFormat1 } from '../support/format-1.ts';
 import { seeds } from '../support/scale.ts';
 import { withTenEntries } from './directories.ts';

@@ -8,7 +8,7 @@ import type { SnapshotInfo } from '../../src/raft/model/snapshot.ts';
 import type { Disk } from '../../src/raft/storage/disk.ts';
 import { installingPath, receivedPath } from '../../src/raft/storage/layout.ts';
 import { type OpenedStorage, openStorage } from '../../src/raft/storage/open-storage.ts';
-import { FakeDisk } from '../../src/testing/sim/disk.ts';
+import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
 import { entriesOf, hardStateOf, STORAGE_OPTIONS } from './workload.ts';
 
 const INFO: SnapshotInfo = {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { encodeOutdated } from '../../src/logfmt/outdated-record.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import type { Disk } from '../../src/raft/storage/disk.ts';
-import { FakeDisk } from '../../src/testing/sim/disk.ts';
+import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
 import { flipBit, open, tamper, withTenEntries } from './directories.ts';
 import { hardStateOf } from './workload.ts';
 

@@ -3,7 +3,7 @@ import { utf8 } from '../../src/lib/bytes.ts';
 import { decodePeers, encodePeers } from '../../src/logfmt/peers-record.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { DiskPeerMemory } from '../../src/raft/storage/peer-memory.ts';
-import { FakeDisk } from '../../src/testing/sim/disk.ts';
+import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
 
 const ONE = nodeId('1');
 const TWO = nodeId('18446744073709551615');

@@ -3,7 +3,7 @@ import { createPrng, nextInteger } from '../../src/lib/prng.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 import type { Disk } from '../../src/raft/storage/disk.ts';
 import { type OpenedStorage, openStorage } from '../../src/raft/storage/open-storage.ts';
-import { type DiskFault, type DiskInterruption, FakeDisk } from '../../src/testing/sim/disk.ts';
+import { type DiskFault, type DiskInterruption, FakeDisk } from '../../src/testing/sim/world/disk.ts';
 import { seeds } from '../support/scale.ts';
 import {
   after,

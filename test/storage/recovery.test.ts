@@ -5,7 +5,7 @@ import { encodeState } from '../../src/logfmt/records.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 import type { Disk } from '../../src/raft/storage/disk.ts';
 import { openStorage } from '../../src/raft/storage/open-storage.ts';
-import { FakeDisk } from '../../src/testing/sim/disk.ts';
+import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
 import { contentOf, DISKS, flipBit, open, tamper, withTenEntries } from './directories.ts';
 import { entriesOf, hardStateOf, readAll, STORAGE_OPTIONS } from './workload.ts';
 

@@ -6,7 +6,7 @@ import { configurationOf } from '../../src/raft/model/configuration.ts';
 import type { SnapshotInfo } from '../../src/raft/model/snapshot.ts';
 import { snapshotPath } from '../../src/raft/storage/layout.ts';
 import { SnapshotFiles } from '../../src/raft/storage/snapshots.ts';
-import { FakeDisk } from '../../src/testing/sim/disk.ts';
+import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
 
 const voters = [{ id: nodeId('1'), url: 'http://127.0.0.1:7600', incarnation: null }];
 

@@ -4,7 +4,7 @@ import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import type { Hello, PeerMemory } from '../../src/raft/ports.ts';
 import { LocalNetwork } from '../../src/raft/transport/local-wire.ts';
 import { PeerTransport, type PeerTransportOptions } from '../../src/raft/transport/peer-transport.ts';
-import { SimClock } from '../../src/testing/sim/clock.ts';
+import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { helloOf, memoryOf } from './hellos.ts';
 
 const GRANTED: Response = { type: 'preVoteResponse', term: term(1), voteGranted: true };

@@ -4,7 +4,7 @@ import {
   type BenchmarkResult,
   type Optimum,
   statusText,
-} from '../../operate/benchmark.ts';
+} from '../../testing/bench/benchmark.ts';
 import type { BarProgress, DescribeRate } from '../progress-bar.ts';
 
 const BAR_CHARACTERS = 40;

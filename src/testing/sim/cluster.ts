@@ -16,14 +16,14 @@ import type { LogLimits } from '../../raft/storage/segmented-log.ts';
 import { DEFAULT_TIMING } from '../../raft/timing.ts';
 import { PeerTransport } from '../../raft/transport/peer-transport.ts';
 import { StreamWire, serveStream } from '../../raft/transport/stream-wire.ts';
-import { SimClock } from './clock.ts';
-import { FakeDisk } from './disk.ts';
-import { simulatedForward } from './forward.ts';
-import { HelloFilter } from './hello-filter.ts';
-import { type SimNetworkOptions, Uplinks } from './network.ts';
+import { simulatedForward } from './clients/forward.ts';
+import { HelloFilter } from './faults/hello-filter.ts';
 import { type Applied, nameIncarnation, type SimNode, statusOf } from './node.ts';
-import { SimStreams } from './streams.ts';
 import { type Tap, tapStore, tapTransport } from './taps.ts';
+import { SimClock } from './world/clock.ts';
+import { FakeDisk } from './world/disk.ts';
+import { type SimNetworkOptions, Uplinks } from './world/network.ts';
+import { SimStreams } from './world/streams.ts';
 
 /** Copies count their lives from here, so that each process has a unique number. */
 const COPY_LIVES = 1_000_000;

@@ -2,7 +2,7 @@ import type { RaftError } from '../../lib/errors.ts';
 import type { LogIndex, NodeId } from '../../raft/model/brands.ts';
 import type { Server } from '../../raft/server.ts';
 import type { Timing } from '../../raft/timing.ts';
-import type { FakeDisk } from './disk.ts';
+import type { FakeDisk } from './world/disk.ts';
 
 /** A command that one node applied. */
 export interface Applied {

@@ -1,5 +1,5 @@
-import type { DisasterOutcome } from './disaster.ts';
-import type { Fault } from './fault-plan.ts';
+import type { DisasterOutcome } from './faults/disaster.ts';
+import type { Fault } from './faults/fault-plan.ts';
 
 /** A property that was violated. */
 export interface Violation {

@@ -1,0 +1,99 @@
+import { HttpForward } from '../../../client/forward.ts';
+import { present } from '../../../lib/assert.ts';
+import { bytesOf, concatBytes, EMPTY_BYTES } from '../../../lib/bytes.ts';
+import { asRaftError } from '../../../lib/errors.ts';
+import type { Exchange, ExchangeRequest } from '../../../net/http/exchange.ts';
+import {
+  type AnyRoute,
+  errorResponse,
+  type RouteResponse,
+  type RouteStream,
+} from '../../../net/http/route.ts';
+import { userRoutes } from '../../../node/routes/routes.ts';
+import type { NodeId } from '../../../raft/model/brands.ts';
+import type { Clock, Forward } from '../../../raft/ports.ts';
+import type { Server } from '../../../raft/server.ts';
+import type { SendPacket } from '../world/streams.ts';
+
+export interface ForwardParts {
+  readonly clusterId: string;
+  /** The address and the clock of the node that forwards. */
+  readonly from: string;
+  readonly clock: Clock;
+  readonly carry: SendPacket;
+  urlOf(id: NodeId): string | undefined;
+  serverAt(url: string): Server | undefined;
+}
+
+const NEVER = new AbortController().signal;
+
+const routesOf = new WeakMap<Server, readonly AnyRoute[]>();
+
+/** The production code that forwards requests, and the routes that take them. Only the bytes of HTTP are left out. */
+export function simulatedForward(parts: ForwardParts): Forward {
+  return new HttpForward({
+    ...parts,
+    credentials: undefined,
+    exchange: (url, request) => exchange(parts, url, request),
+  });
+}
+
+function exchange(
+  { clusterId, from, clock, carry, serverAt }: ForwardParts,
+  to: string,
+  request: ExchangeRequest,
+): Promise<Exchange> {
+  return new Promise((resolve) => {
+    const end = (result: Exchange): void => {
+      cancelTimer();
+      request.signal?.removeEventListener('abort', giveUp);
+      resolve(result);
+    };
+    const giveUp = () => end({ type: 'failed', sent: true, cause: 'time', reason: 'no response' });
+    const cancelTimer = clock.after(request.timeoutMs, giveUp);
+    request.signal?.addEventListener('abort', giveUp);
+    carry(from, to, request.body?.length ?? 0, async () => {
+      const server = serverAt(to);
+      const result: Exchange = server?.isRunning
+        ? await serve(server, clusterId, request)
+        : { type: 'failed', sent: false, cause: 'connection', reason: 'connection refused' };
+      if (serverAt(to) === server) carry(to, from, 0, () => end(result));
+    });
+  });
+}
+
+async function serve(service: Server, clusterId: string, request: ExchangeRequest): Promise<Exchange> {
+  const node = { clusterId, incarnation: '', version: '', pid: 0, machine: 'simulated' };
+  const routes = routesOf.get(service) ?? userRoutes({ service, node });
+  routesOf.set(service, routes);
+  const route = present(
+    routes.find(({ path }) => path === request.path),
+    request.path,
+  );
+  const response = await handle(route, request).catch((error: unknown) => errorResponse(asRaftError(error)));
+  const { status } = response;
+  if ('body' in response)
+    return { type: 'answered', status, headers: response.headers ?? {}, body: bytesOf(response.body) };
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of response.chunks) chunks.push(bytesOf(chunk));
+  return { type: 'answered', status, headers: {}, body: concatBytes(chunks) };
+}
+
+async function handle(
+  route: AnyRoute,
+  { headers, body = EMPTY_BYTES }: ExchangeRequest,
+): Promise<RouteResponse | RouteStream> {
+  if ('handle' in route)
+    return await route.handle({
+      headers,
+      caller: undefined,
+      signal: new AbortController().signal,
+      body,
+      query: new URLSearchParams(),
+      headersOnly: false,
+    });
+  const chunks = (async function* () {
+    yield body;
+  })();
+  return route.handleStream({ headers, caller: undefined, signal: NEVER, chunks });
+}

@@ -1,0 +1,109 @@
+import { present } from '../../../lib/assert.ts';
+import { sleepOnClock } from '../../../lib/time.ts';
+import type { Clock } from '../../../raft/ports.ts';
+
+interface Event {
+  readonly atMs: number;
+  /** Breaks ties: the event that was scheduled first runs first. */
+  readonly sequence: number;
+  readonly callback: () => void;
+  isCancelled: boolean;
+}
+
+/** A simulated clock. Time advances only in `run`, from event to event. */
+export class SimClock implements Clock {
+  /** A binary heap with the next event first. */
+  readonly #events: Event[] = [];
+  #nowMs = 0;
+  #sequence = 0;
+
+  nowMs(): number {
+    return this.#nowMs;
+  }
+
+  wallMs(): number {
+    return Math.floor(this.#nowMs);
+  }
+
+  after(delayMs: number, callback: () => void): () => void {
+    const event: Event = {
+      atMs: this.#nowMs + delayMs,
+      sequence: this.#sequence++,
+      callback,
+      isCancelled: false,
+    };
+    this.#push(event);
+    return () => {
+      event.isCancelled = true;
+    };
+  }
+
+  sleep(ms: number): Promise<void> {
+    return sleepOnClock(this, ms);
+  }
+
+  soon(callback: () => void): void {
+    this.after(0, callback);
+  }
+
+  /**
+   * Runs all events until `untilMs`, or until `isDone`. After each event, it waits for all promises that the event
+   * settled, so that the order of events determines the order of everything else.
+   */
+  async run(untilMs: number, isDone: () => boolean = () => false): Promise<void> {
+    // Let pending promises run first: with a disk that takes no time, they have not scheduled their events yet.
+    await new Promise((resolve) => setImmediate(resolve));
+    while (!isDone()) {
+      const next = this.#events[0];
+      if (next === undefined || next.atMs > untilMs) break;
+      this.#pop();
+      if (next.isCancelled) continue;
+      this.#nowMs = next.atMs;
+      next.callback();
+      await settled();
+    }
+    if (!isDone() && this.#nowMs < untilMs) this.#nowMs = untilMs;
+  }
+
+  #push(event: Event): void {
+    const heap = this.#events;
+    let position = heap.length;
+    heap.push(event);
+    while (position > 0) {
+      const parent = (position - 1) >> 1;
+      const above = present(heap[parent], 'event');
+      if (!isBefore(event, above)) break;
+      heap[position] = above;
+      position = parent;
+    }
+    heap[position] = event;
+  }
+
+  #pop(): void {
+    const heap = this.#events;
+    const last = heap.pop();
+    if (last === undefined || heap.length === 0) return;
+    let position = 0;
+    for (;;) {
+      let child = 2 * position + 1;
+      const left = heap[child];
+      if (left === undefined) break;
+      const right = heap[child + 1];
+      if (right !== undefined && isBefore(right, left)) child++;
+      const below = present(heap[child], 'event');
+      if (!isBefore(below, last)) break;
+      heap[position] = below;
+      position = child;
+    }
+    heap[position] = last;
+  }
+}
+
+function isBefore(a: Event, b: Event): boolean {
+  return a.atMs !== b.atMs ? a.atMs < b.atMs : a.sequence < b.sequence;
+}
+
+/** Resolves when all pending promise callbacks have run. A tick that one of them queues comes after them all. */
+function settled(): Promise<void> {
+  return new Promise((resolve) => process.nextTick(resolve));
+}
