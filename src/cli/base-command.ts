@@ -13,11 +13,11 @@ import {
   repeatClusterFlags,
   type ServerFlags,
   serverVariable,
-} from './cluster-flags.ts';
+} from './cluster/cluster-flags.ts';
 import { type Failure, failureJson, failureOf, failureText, requestedExitCode } from './failure.ts';
-import { type EndingSignal, onEndingSignal, signalExitCode } from './signals.ts';
+import { refuseBrokenText } from './flags/values.ts';
+import { type EndingSignal, onEndingSignal, signalExitCode } from './io/signals.ts';
 import { withUsage } from './unknown-command.ts';
-import { refuseBrokenText } from './values.ts';
 
 /** Flags or arguments by name, as oclif parses them. */
 type Parsed = Readonly<Record<string, unknown>>;
@@ -205,7 +205,7 @@ export abstract class BaseCommand extends Command {
 
   async #withDirectory(error: unknown): Promise<unknown> {
     if (!(error instanceof OtherClusterError) || this.#hasNoDirectory) return error;
-    const { withDirectory } = await import('./other-cluster.ts');
+    const { withDirectory } = await import('./cluster/other-cluster.ts');
     return withDirectory(error, this.#clusterFlags.dir);
   }
 

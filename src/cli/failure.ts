@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { exitCodeOf, type LeaderHint, RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { withProgramName } from '../operate/local/names.ts';
-import { linesFor } from './terminal.ts';
+import { linesFor } from './io/terminal.ts';
 
 /** How a failed command is reported. */
 export interface Failure {

@@ -1,11 +1,11 @@
 import { BaseCommand } from '../cli/base-command.ts';
-import { findCluster, withClient } from '../cli/find-cluster.ts';
-import { seconds, serverFlags, size, wholeNumber } from '../cli/flags.ts';
-import { withLiveBar } from '../cli/progress-bar.ts';
-import { prose } from '../cli/prose.ts';
-import { signalExitCode } from '../cli/signals.ts';
+import { findCluster, withClient } from '../cli/cluster/find-cluster.ts';
+import { seconds, serverFlags, size, wholeNumber } from '../cli/flags/flags.ts';
+import { usage } from '../cli/flags/values.ts';
+import { withLiveBar } from '../cli/io/progress-bar.ts';
+import { prose } from '../cli/io/prose.ts';
+import { signalExitCode } from '../cli/io/signals.ts';
 import { BenchmarkProgress, benchmarkText, lossOfLeader } from '../cli/trials/benchmark-report.ts';
-import { usage } from '../cli/values.ts';
 import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { isLoopbackUrl } from '../lib/peer-url.ts';
 import { measureOptimum, PROBE_MS, runBenchmark } from '../testing/bench/benchmark.ts';

@@ -1,11 +1,12 @@
 import { availableParallelism } from 'node:os';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base-command.ts';
-import { seconds, wholeNumber } from '../cli/flags.ts';
-import { type LiveBar, withLiveBar } from '../cli/progress-bar.ts';
-import { prose } from '../cli/prose.ts';
-import { recordingFile } from '../cli/recording.ts';
-import { signalExitCode } from '../cli/signals.ts';
+import { recordingFile } from '../cli/cluster/recording.ts';
+import { seconds, wholeNumber } from '../cli/flags/flags.ts';
+import { parseRange, usage } from '../cli/flags/values.ts';
+import { type LiveBar, withLiveBar } from '../cli/io/progress-bar.ts';
+import { prose } from '../cli/io/prose.ts';
+import { signalExitCode } from '../cli/io/signals.ts';
 import { openMachine } from '../cli/trials/load-machine.ts';
 import { runSeeds, type SeedReport, type SeedsRequest } from '../cli/trials/run-seeds.ts';
 import {
@@ -15,7 +16,6 @@ import {
   simulationSummary,
 } from '../cli/trials/simulation-report.ts';
 import { VIOLATION_EXIT_CODE } from '../cli/trials/violation-exit-code.ts';
-import { parseRange, usage } from '../cli/values.ts';
 import { asRaftError, RaftError } from '../lib/errors.ts';
 import { shellWord } from '../lib/text/shell-word.ts';
 

@@ -1,19 +1,19 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base-command.ts';
-import { etcdFlags, findAnyCluster } from '../cli/find-etcd.ts';
-import { seconds, serverFlags } from '../cli/flags.ts';
+import { etcdFlags, findAnyCluster } from '../cli/cluster/find-etcd.ts';
+import { headerNow, Recorder, recordingFile, writePage } from '../cli/cluster/recording.ts';
+import { withCommands } from '../cli/cluster/status-report.ts';
+import { seconds, serverFlags } from '../cli/flags/flags.ts';
+import { usage } from '../cli/flags/values.ts';
+import { prose } from '../cli/io/prose.ts';
+import { signalExitCode } from '../cli/io/signals.ts';
+import { hasFullScreen } from '../cli/io/terminal.ts';
 import { lookUpIn } from '../cli/node/look-up.ts';
-import { prose } from '../cli/prose.ts';
-import { headerNow, Recorder, recordingFile, writePage } from '../cli/recording.ts';
-import { signalExitCode } from '../cli/signals.ts';
-import { withCommands } from '../cli/status-report.ts';
-import { hasFullScreen } from '../cli/terminal.ts';
-import { usage } from '../cli/values.ts';
+import type { TopEnd } from '../cli/tui/top/top-on-screen.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { topActions } from '../operate/local/node-actions.ts';
 import { type WatchClusterOptions, watchCluster } from '../operate/monitor/watch-cluster.ts';
 import { readRecording } from '../operate/recording/read-recording.ts';
-import type { TopEnd } from '../tui/top-on-screen.ts';
 
 const INTERVAL_MS = 1_000;
 
@@ -72,7 +72,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
       await recorder.during(async () => {
         if (hasFullScreen() && !this.jsonEnabled() && !flags.once) {
           // Ink takes long to load.
-          const { topOnScreen } = await import('../tui/top-on-screen.ts');
+          const { topOnScreen } = await import('../cli/tui/top/top-on-screen.ts');
           const { cluster } = found;
           const actions = cluster === undefined || flags['read-only'] ? undefined : topActions(cluster);
           const tools = cluster && lookUpIn(cluster);
@@ -92,7 +92,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
 
   /** Prints one frame, or with --json all overviews. */
   async #printAll(overviews: AsyncIterable<ClusterOverview>, isOnce: boolean): Promise<void> {
-    const { topText } = await import('../tui/top-view.ts');
+    const { topText } = await import('../cli/tui/top/top-view.ts');
     for await (const overview of overviews) {
       if (this.jsonEnabled()) await this.writeJson(overview);
       else this.print(topText(overview, { columns: process.stdout.columns || TEXT_COLUMNS }));
@@ -117,11 +117,11 @@ recording has the names and addresses of the nodes, but no keys and values.`;
       return;
     }
     if (hasFullScreen() && !this.jsonEnabled()) {
-      const { replayOnScreen } = await import('../tui/replay-on-screen.ts');
+      const { replayOnScreen } = await import('../cli/tui/top/replay-on-screen.ts');
       if ((await replayOnScreen(recording)) === 'interrupted') this.exit(signalExitCode('SIGINT'));
       return;
     }
-    const { topText } = await import('../tui/top-view.ts');
+    const { topText } = await import('../cli/tui/top/top-view.ts');
     for (const overview of overviews)
       if (this.jsonEnabled()) await this.writeJson(overview);
       else await this.write(`${topText(overview, { columns: process.stdout.columns || TEXT_COLUMNS })}\n\n`);

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { clusterFlagsIn, repeatClusterFlags } from '../../src/cli/cluster-flags.ts';
+import { clusterFlagsIn, repeatClusterFlags } from '../../src/cli/cluster/cluster-flags.ts';
 import { commands } from '../support/calls.ts';
 
 describe('a suggested command', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CommandInput } from '../../src/cli/command-input.ts';
+import { CommandInput } from '../../src/cli/kv/command-input.ts';
 import type { NodeStatus } from '../../src/client/protocol/schema.ts';
 import { utf8 } from '../../src/lib/bytes.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LiveArea } from '../../src/cli/live-area.ts';
+import { LiveArea } from '../../src/cli/io/live-area.ts';
 import { progressLines } from '../../src/cli/members/change-progress.ts';
 import { configReport, configText } from '../../src/cli/members/config-report.ts';
 import { nameIn, requireKnown, requireLeader, viewOf } from '../../src/client/admin/cluster-view.ts';

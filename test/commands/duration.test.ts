@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseSeconds } from '../../src/cli/duration.ts';
+import { parseSeconds } from '../../src/cli/flags/duration.ts';
 
 it.each([
   ['5', 5_000],

@@ -1,7 +1,7 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { writeNewFile } from '../../src/cli/new-file.ts';
+import { writeNewFile } from '../../src/cli/io/new-file.ts';
 import { TempDir } from '../inspect/temp-dir.ts';
 
 async function* pieces() {

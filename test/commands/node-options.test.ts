@@ -2,8 +2,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { parsePeers } from '../../src/cli/flags/values.ts';
 import { type NodeFlags, nodeSettings } from '../../src/cli/node/options.ts';
-import { parsePeers } from '../../src/cli/values.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 
 const PEERS = parsePeers('1=http://127.0.0.1:7600,2=http://10.0.0.2:7600');

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { failureJson, failureOf, failureText } from '../../src/cli/failure.ts';
-import { prose } from '../../src/cli/prose.ts';
+import { prose } from '../../src/cli/io/prose.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { createLineLogger } from '../../src/lib/sys/line-logger.ts';
 import { jsonLine } from '../../src/lib/text/json-line.ts';

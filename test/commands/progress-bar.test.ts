@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { progressLine } from '../../src/cli/io/progress-bar.ts';
 import { mibPerSecond } from '../../src/cli/log/progress.ts';
-import { progressLine } from '../../src/cli/progress-bar.ts';
 
 it('a bar says how much is done, how fast, and how long it will take', () => {
   const mib = 1024 * 1024;

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
-import { repeatClusterFlags } from '../../src/cli/cluster-flags.ts';
+import { repeatClusterFlags } from '../../src/cli/cluster/cluster-flags.ts';
 import { problemOf } from '../support/calls.ts';
 
 const SOURCES = join(import.meta.dirname, '../../src');

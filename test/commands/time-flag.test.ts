@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { describeTimeFlags, parseTime } from '../../src/cli/log/time-flag.ts';
+import { describeTimeFlags, parseTime } from '../../src/cli/flags/time-flag.ts';
 import { formatZonedTime } from '../../src/lib/sys/time-text.ts';
 
 afterEach(() => vi.unstubAllEnvs());

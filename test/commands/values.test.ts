@@ -8,7 +8,7 @@ import {
   parseNodeUrls,
   parsePeers,
   parseWholeNumber,
-} from '../../src/cli/values.ts';
+} from '../../src/cli/flags/values.ts';
 import { MEMBERS_MAX } from '../../src/lib/limits.ts';
 
 const refused = { code: 'usage', message: expect.stringMatching(/\.$/) };

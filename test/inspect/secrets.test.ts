@@ -1,5 +1,11 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { copiedFrom } from '../../src/cli/tui/inspector/copied.ts';
+import { detailOf } from '../../src/cli/tui/inspector/detail-view.ts';
+import { type InspectorState, initialState } from '../../src/cli/tui/inspector/inspector-state.ts';
+import { readScreen } from '../../src/cli/tui/inspector/screen-content.ts';
+import { StoryLoader } from '../../src/cli/tui/inspector/story-loader.ts';
+import { textOfLine } from '../../src/cli/tui/screen/line.ts';
 import { dumpLog } from '../../src/inspect/entry/rows.ts';
 import { Secrets } from '../../src/inspect/entry/secrets.ts';
 import { Selection } from '../../src/inspect/entry/selection.ts';
@@ -10,12 +16,6 @@ import { ForeignIndexer } from '../../src/inspect/source/foreign/indexer.ts';
 import type { LogLocation } from '../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import { sourceOf } from '../../src/inspect/source/source-of.ts';
-import { copiedFrom } from '../../src/tui/copied.ts';
-import { detailOf } from '../../src/tui/detail-view.ts';
-import { type InspectorState, initialState } from '../../src/tui/inspector-state.ts';
-import { textOfLine } from '../../src/tui/line.ts';
-import { readScreen } from '../../src/tui/screen-content.ts';
-import { StoryLoader } from '../../src/tui/story-loader.ts';
 import { collect } from './temp-dir.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures');

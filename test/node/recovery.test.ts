@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFailed } from 'vitest';
-import { planText } from '../../src/cli/recovery.ts';
+import { planText } from '../../src/cli/backup/recovery.ts';
 import { createServer, KvMachine, LocalHub, localPeer, type Server } from '../../src/index.ts';
 import { present } from '../../src/lib/assert.ts';
 import { concatBytes, utf8 } from '../../src/lib/bytes.ts';

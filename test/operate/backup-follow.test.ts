@@ -4,7 +4,7 @@ import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { requireState } from '../../src/cli/snapshot-argument.ts';
+import { requireState } from '../../src/cli/backup/snapshot-argument.ts';
 import { Replay } from '../../src/inspect/replay/replay.ts';
 import { present } from '../../src/lib/assert.ts';
 import { asRaftError } from '../../src/lib/errors.ts';

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { parseKeep } from '../../src/cli/backup/arguments.ts';
 import { eventText } from '../../src/cli/backup/backup-lines.ts';
-import { requireState } from '../../src/cli/snapshot-argument.ts';
+import { requireState } from '../../src/cli/backup/snapshot-argument.ts';
 import { concatBytes, textOf, utf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';

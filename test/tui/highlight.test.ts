@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { highlighted } from '../../src/cli/tui/inspector/highlight.ts';
+import { span } from '../../src/cli/tui/screen/line.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
-import { highlighted } from '../../src/tui/highlight.ts';
-import { span } from '../../src/tui/line.ts';
 import { entriesOf } from '../inspect/entries.ts';
 import { TempDir } from '../inspect/temp-dir.ts';
 import { Inspected } from './inspected.ts';

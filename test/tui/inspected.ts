@@ -1,4 +1,21 @@
-import { timeNear } from '../../src/cli/log/time-flag.ts';
+import { timeNear } from '../../src/cli/flags/time-flag.ts';
+import { reduce } from '../../src/cli/tui/inspector/inspector-reducer.ts';
+import {
+  type InspectorEvent,
+  type InspectorState,
+  initialState,
+} from '../../src/cli/tui/inspector/inspector-state.ts';
+import { drawnOn, frameOf } from '../../src/cli/tui/inspector/inspector-view.ts';
+import { RowFilter } from '../../src/cli/tui/inspector/row-filter.ts';
+import {
+  type InspectorData,
+  readScreen,
+  type ScreenContent,
+} from '../../src/cli/tui/inspector/screen-content.ts';
+import { StateLoader } from '../../src/cli/tui/inspector/state-loader.ts';
+import { placeOfChange, StoryLoader } from '../../src/cli/tui/inspector/story-loader.ts';
+import { type Line, textOfLine } from '../../src/cli/tui/screen/line.ts';
+import type { Size } from '../../src/cli/tui/screen/size.ts';
 import { FilteredLog } from '../../src/inspect/browse/filtered-log.ts';
 import { findTime } from '../../src/inspect/browse/find-time.ts';
 import { LogIndexer } from '../../src/inspect/browse/log-indexer.ts';
@@ -6,15 +23,6 @@ import { findRow } from '../../src/inspect/browse/search.ts';
 import type { Selection, SelectionWords } from '../../src/inspect/entry/selection.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
 import { RaftError } from '../../src/lib/errors.ts';
-import { reduce } from '../../src/tui/inspector-reducer.ts';
-import { type InspectorEvent, type InspectorState, initialState } from '../../src/tui/inspector-state.ts';
-import { drawnOn, frameOf } from '../../src/tui/inspector-view.ts';
-import { type Line, textOfLine } from '../../src/tui/line.ts';
-import { RowFilter } from '../../src/tui/row-filter.ts';
-import { type InspectorData, readScreen, type ScreenContent } from '../../src/tui/screen-content.ts';
-import type { Size } from '../../src/tui/size.ts';
-import { StateLoader } from '../../src/tui/state-loader.ts';
-import { placeOfChange, StoryLoader } from '../../src/tui/story-loader.ts';
 import { keysFrom } from './keys-from.ts';
 
 /** Entries that alone are wanted. */

@@ -1,9 +1,9 @@
 import { rename } from 'node:fs/promises';
 import { expect, it } from 'vitest';
+import { keepIndexed } from '../../src/cli/tui/inspector/keep-indexed.ts';
 import { LogIndexer } from '../../src/inspect/browse/log-indexer.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
-import { keepIndexed } from '../../src/tui/keep-indexed.ts';
 import { TempDir } from '../inspect/temp-dir.ts';
 import { plainLog } from '../logfmt/logs.ts';
 

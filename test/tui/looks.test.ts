@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { LOOKS } from '../../src/tui/looks.ts';
+import { LOOKS } from '../../src/cli/tui/screen/looks.ts';
 
 type Rgb = readonly number[];
 

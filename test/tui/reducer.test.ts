@@ -1,9 +1,9 @@
 import { appendFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
+import { layoutOf } from '../../src/cli/tui/inspector/inspector-state.ts';
+import { KEY_HELP } from '../../src/cli/tui/screen/keys.ts';
+import { textOfLine } from '../../src/cli/tui/screen/line.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
-import { layoutOf } from '../../src/tui/inspector-state.ts';
-import { KEY_HELP } from '../../src/tui/keys.ts';
-import { textOfLine } from '../../src/tui/line.ts';
 import { entriesOf } from '../inspect/entries.ts';
 import { TempDir } from '../inspect/temp-dir.ts';
 import { fixturePath, plainLog } from '../logfmt/logs.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { textOfLine } from '../../src/cli/tui/screen/line.ts';
+import { reduceTop } from '../../src/cli/tui/top/top-reducer.ts';
+import { initialTopState, type TopEvent, type TopState } from '../../src/cli/tui/top/top-state.ts';
+import { topFrame } from '../../src/cli/tui/top/top-view.ts';
 import type { ClusterOverview } from '../../src/operate/health/overview.ts';
-import { textOfLine } from '../../src/tui/line.ts';
-import { reduceTop } from '../../src/tui/top-reducer.ts';
-import { initialTopState, type TopEvent, type TopState } from '../../src/tui/top-state.ts';
-import { topFrame } from '../../src/tui/top-view.ts';
 import { keysFrom } from './keys-from.ts';
 import { HEALTHY, JOINT, LEADER_DIED, MAJORITY_LOST } from './overviews.ts';
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { textOfLine } from '../../src/cli/tui/screen/line.ts';
+import { textWidth } from '../../src/cli/tui/screen/width.ts';
+import { initialTopState } from '../../src/cli/tui/top/top-state.ts';
+import { topFrame, topText } from '../../src/cli/tui/top/top-view.ts';
 import type { ClusterOverview } from '../../src/operate/health/overview.ts';
-import { textOfLine } from '../../src/tui/line.ts';
-import { initialTopState } from '../../src/tui/top-state.ts';
-import { topFrame, topText } from '../../src/tui/top-view.ts';
-import { textWidth } from '../../src/tui/width.ts';
 import { expectFrame } from './expect-frame.ts';
 import { HALF_UPGRADED, HEALTHY, JOINT, LEADER_DIED, MAJORITY_LOST } from './overviews.ts';
 

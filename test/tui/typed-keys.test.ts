@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { typedKeys } from '../../src/tui/typed-keys.ts';
+import { typedKeys } from '../../src/cli/tui/screen/typed-keys.ts';
 
 const ESC = '\u001b';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
+import { sparkline } from '../../src/cli/tui/top/sparkline.ts';
 import { formatRecentTime } from '../../src/lib/sys/time-text.ts';
 import { formatBytes, formatCount, formatDuration } from '../../src/lib/text/format.ts';
-import { sparkline } from '../../src/tui/sparkline.ts';
 
 it.each([
   [null, '-'],

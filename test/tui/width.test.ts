@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { cutText, textWidth, wrapCommand, wrapText, wrapWords } from '../../src/tui/width.ts';
+import { cutText, textWidth, wrapCommand, wrapText, wrapWords } from '../../src/cli/tui/screen/width.ts';
 
 describe('the width of a text on a terminal', () => {
   it.each([

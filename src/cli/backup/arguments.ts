@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import { schemeWith } from '../../lib/node-url.ts';
-import { type ServerFlags, tlsVariable } from '../cluster-flags.ts';
-import { durationMs } from '../duration.ts';
-import { parseDirectory, parseNodeUrls, usage } from '../values.ts';
+import { type ServerFlags, tlsVariable } from '../cluster/cluster-flags.ts';
+import { durationMs } from '../flags/duration.ts';
+import { parseDirectory, parseNodeUrls, usage } from '../flags/values.ts';
 
 export const backupArgument = {
   backup: Args.string({

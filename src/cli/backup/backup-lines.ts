@@ -8,8 +8,8 @@ import type { BackupContents, Moment } from '../../operate/backup/contents.ts';
 import type { BackupEvent } from '../../operate/backup/events.ts';
 import type { KeyDifference } from '../../operate/backup/restore-keys.ts';
 import type { BackupVerdict } from '../../operate/backup/verify.ts';
+import { type Column, renderTable } from '../io/table.ts';
 import { valueText } from '../log/change-lines.ts';
-import { type Column, renderTable } from '../table.ts';
 
 const COLUMNS: readonly Column[] = [
   { title: 'state' },

@@ -1,7 +1,7 @@
 import { localTime } from '../../lib/sys/time-text.ts';
 import { harmlessLine } from '../../lib/text/terminal-escape.ts';
 import type { LockState } from '../../raft/model/lock.ts';
-import { type Column, renderTable } from '../table.ts';
+import { type Column, renderTable } from '../io/table.ts';
 
 const COLUMNS: readonly Column[] = [
   ...['lock', 'slot', 'holder', 'since'].map((title) => ({ title })),

@@ -12,8 +12,8 @@ import { shellWord } from '../../lib/text/shell-word.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR, dirFlag } from '../../operate/local/names.ts';
 import { LOCK_FILE } from '../../raft/storage/layout.ts';
-import { copyOfInput, requireRedirected } from '../standard-streams.ts';
-import { STREAM } from '../values.ts';
+import { STREAM } from '../flags/values.ts';
+import { copyOfInput, requireRedirected } from '../io/standard-streams.ts';
 
 const LOG_DESCRIPTION =
   'A log file (- for standard input), a data directory (also of etcd, Consul, Nomad or Vault), or a node of the cluster in this directory.';

@@ -1,4 +1,4 @@
-import { ProgressBar } from '../progress-bar.ts';
+import { ProgressBar } from '../io/progress-bar.ts';
 
 const MIB = 1024 * 1024;
 

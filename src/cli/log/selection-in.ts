@@ -4,9 +4,9 @@ import type { LogLocation } from '../../inspect/source/locate.ts';
 import { logProgress } from '../../inspect/source/progress.ts';
 import { sourceOf } from '../../inspect/source/source-of.ts';
 import { formatZonedTime } from '../../lib/sys/time-text.ts';
-import { usage } from '../values.ts';
+import { describeTimeFlags } from '../flags/time-flag.ts';
+import { usage } from '../flags/values.ts';
 import { withProgressBar } from './progress.ts';
-import { describeTimeFlags } from './time-flag.ts';
 
 /**
  * The entries of a log that some flags select. `note` is told how times were understood, and what is known about entries

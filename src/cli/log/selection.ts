@@ -3,8 +3,8 @@ import type { MatchCount, SelectionRequest, SelectionWords } from '../../inspect
 import { counted } from '../../lib/text/counted.ts';
 import { shellWord } from '../../lib/text/shell-word.ts';
 import { harmlessLine } from '../../lib/text/terminal-escape.ts';
-import { usage } from '../values.ts';
-import { parseTime, timeFlag } from './time-flag.ts';
+import { parseTime, timeFlag } from '../flags/time-flag.ts';
+import { usage } from '../flags/values.ts';
 
 const UINT64_MAX = 2n ** 64n - 1n;
 

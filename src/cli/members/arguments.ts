@@ -7,8 +7,8 @@ import { findNode } from '../../lib/find-node.ts';
 import { schemeWith } from '../../lib/node-url.ts';
 import { type NodeId, nodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
+import { parseMemberUrl, usage } from '../flags/values.ts';
 import { namesFrom } from '../node/arguments.ts';
-import { parseMemberUrl, usage } from '../values.ts';
 
 /** The ids of the nodes that the user gives, each once. Throws `usage` for an unknown one. */
 export function resolveIds(view: ClusterView, argv: readonly unknown[]): readonly NodeId[] {

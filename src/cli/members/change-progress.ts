@@ -4,7 +4,7 @@ import type { Membership } from '../../client/protocol/membership-plan.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
-import type { LiveArea } from '../live-area.ts';
+import type { LiveArea } from '../io/live-area.ts';
 import { PHASES } from './config-report.ts';
 
 const POLL_MS = 150;

@@ -1,7 +1,7 @@
 import { type ClusterView, nameIn, noLeaderWords } from '../../client/admin/cluster-view.ts';
 import { compareNodes } from '../../client/protocol/compare-nodes.ts';
 import type { ConfigurationStatus, MemberStatus, NodeStatus } from '../../client/protocol/schema.ts';
-import { type Column, renderTable } from '../table.ts';
+import { type Column, renderTable } from '../io/table.ts';
 
 /** A member in `raft config get --json`. Without a leader, `heard`, `matchIndex` and `lag` are null. */
 interface MemberRow {

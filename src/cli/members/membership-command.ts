@@ -14,11 +14,11 @@ import { counted } from '../../lib/text/counted.ts';
 import { field } from '../../net/http/json.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
 import { BaseCommand } from '../base-command.ts';
-import { findCluster } from '../find-cluster.ts';
-import { seconds, serverFlags, wholeNumber } from '../flags.ts';
-import { LiveArea } from '../live-area.ts';
-import { signalExitCode } from '../signals.ts';
-import { linesFor } from '../terminal.ts';
+import { findCluster } from '../cluster/find-cluster.ts';
+import { seconds, serverFlags, wholeNumber } from '../flags/flags.ts';
+import { LiveArea } from '../io/live-area.ts';
+import { signalExitCode } from '../io/signals.ts';
+import { linesFor } from '../io/terminal.ts';
 import { changePhases, followChange } from './change-progress.ts';
 
 /** The flags of the `raft config` commands that change members. */

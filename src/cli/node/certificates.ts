@@ -6,7 +6,7 @@ import { certificatesIn, hostsOf, isRoot, type PemFile, readPem } from '../../ne
 import { mistakeIn } from '../../net/tls/pem-mistake.ts';
 import { callerIn, type Role } from '../../net/tls/roles.ts';
 import { DEFAULT_CLUSTER_DIR, TLS_DIR } from '../../operate/local/names.ts';
-import { renderTable } from '../table.ts';
+import { renderTable } from '../io/table.ts';
 
 /** The directory of the certificate authority if none is given. */
 export const DEFAULT_TLS_DIR = 'tls';

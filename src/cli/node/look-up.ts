@@ -2,8 +2,8 @@ import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { NodeNames } from '../../operate/local/node-names.ts';
 import { recentLines } from '../../operate/local/output.ts';
+import { timeNear } from '../flags/time-flag.ts';
 import { type FoundLog, findLog } from '../log/find-log.ts';
-import { timeNear } from '../log/time-flag.ts';
 import { withLocalTime } from './output-line.ts';
 
 /** What the files of a local cluster tell about its nodes, for `raft top`. */

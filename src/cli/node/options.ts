@@ -10,7 +10,7 @@ import type { NodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { DEFAULT_TIMING } from '../../raft/timing.ts';
-import { type HostPort, hostPortOf, refusePlain, usage } from '../values.ts';
+import { type HostPort, hostPortOf, refusePlain, usage } from '../flags/values.ts';
 
 /** `advertise` is undefined if it was not given. */
 type Settings = Startup & Pick<NodeOptions, 'peers'>;

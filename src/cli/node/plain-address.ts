@@ -1,5 +1,5 @@
 import type { NodeOptions } from '../../node/start-node.ts';
-import { usage } from '../values.ts';
+import { usage } from '../flags/values.ts';
 import { certificateCommands, certificateOfNode, isEncrypted } from './start.ts';
 
 interface PlainStart {

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { shellWord } from '../../lib/text/shell-word.ts';
-import { hostPortOf } from '../values.ts';
+import { hostPortOf } from '../flags/values.ts';
 import { authorityDirectory } from './certificates.ts';
 import { isLoopback } from './options.ts';
 

@@ -5,7 +5,7 @@ import {
   type Optimum,
   statusText,
 } from '../../testing/bench/benchmark.ts';
-import type { BarProgress, DescribeRate } from '../progress-bar.ts';
+import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
 
 const BAR_CHARACTERS = 40;
 

@@ -6,7 +6,7 @@ import { shellWord } from '../../lib/text/shell-word.ts';
 import { INDEX_ZERO } from '../../raft/model/brands.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
 import type { UserMachine } from '../../testing/sim/user-machine.ts';
-import { usage } from '../values.ts';
+import { usage } from '../flags/values.ts';
 
 const EXPORTS = 'docs/TESTING.md describes the two exports, createMachine() and command(random).';
 

@@ -1,5 +1,5 @@
 import { counted } from '../../lib/text/counted.ts';
-import type { BarProgress, DescribeRate } from '../progress-bar.ts';
+import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
 import type { MachineModule } from './load-machine.ts';
 import { commandFor, type Scenario, type SeedReport, type SeedsRequest } from './run-seeds.ts';
 

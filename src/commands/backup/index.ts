@@ -2,10 +2,10 @@ import * as Flags from '@oclif/core/flags';
 import { backupArgument, parseKeep } from '../../cli/backup/arguments.ts';
 import { eventText } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { findCluster } from '../../cli/find-cluster.ts';
-import { serverFlags } from '../../cli/flags.ts';
-import { prose } from '../../cli/prose.ts';
-import { signalExitCode } from '../../cli/signals.ts';
+import { findCluster } from '../../cli/cluster/find-cluster.ts';
+import { serverFlags } from '../../cli/flags/flags.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { signalExitCode } from '../../cli/io/signals.ts';
 import { localTime } from '../../lib/sys/time-text.ts';
 import { followCluster } from '../../operate/backup/follow.ts';
 

@@ -1,7 +1,7 @@
 import { backupArgument } from '../../cli/backup/arguments.ts';
 import { contentsText } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { prose } from '../../cli/prose.ts';
+import { prose } from '../../cli/io/prose.ts';
 import { exitCodeOf } from '../../lib/errors.ts';
 import { contentsOf } from '../../operate/backup/contents.ts';
 import { withBackup } from '../../operate/backup/directory.ts';

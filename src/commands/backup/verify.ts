@@ -1,8 +1,8 @@
 import { backupArgument } from '../../cli/backup/arguments.ts';
 import { verdictText } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
+import { prose } from '../../cli/io/prose.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
-import { prose } from '../../cli/prose.ts';
 import { exitCodeOf } from '../../lib/errors.ts';
 import { withBackup } from '../../operate/backup/directory.ts';
 import { verifyBackup } from '../../operate/backup/verify.ts';

@@ -1,10 +1,10 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { clusterTable } from '../../cli/cluster-rows.ts';
-import { dirFlags, wholeNumber } from '../../cli/flags.ts';
+import { clusterTable } from '../../cli/cluster/cluster-rows.ts';
+import { dirFlags, wholeNumber } from '../../cli/flags/flags.ts';
+import { usage } from '../../cli/flags/values.ts';
+import { prose } from '../../cli/io/prose.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
-import { prose } from '../../cli/prose.ts';
-import { usage } from '../../cli/values.ts';
 import { CHANGE_TIMEOUT_MS, MEMBERS_MAX } from '../../lib/limits.ts';
 import { markEstablished, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { ClusterNode } from '../../operate/local/cluster-format.ts';

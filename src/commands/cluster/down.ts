@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { dirFlags } from '../../cli/flags.ts';
-import { prose } from '../../cli/prose.ts';
+import { dirFlags } from '../../cli/flags/flags.ts';
+import { prose } from '../../cli/io/prose.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
 import { clusterDocument } from '../../operate/local/cluster-status.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';

@@ -1,9 +1,9 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { dirFlags, wholeNumber } from '../../cli/flags.ts';
+import { dirFlags, wholeNumber } from '../../cli/flags/flags.ts';
+import { prose } from '../../cli/io/prose.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
 import { outputLine } from '../../cli/node/output-line.ts';
-import { prose } from '../../cli/prose.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { NodeNames } from '../../operate/local/node-names.ts';
 import { byTime, followOutputs, type OutputLine, OutputReader } from '../../operate/local/output.ts';

@@ -1,9 +1,9 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { dirFlags } from '../../cli/flags.ts';
-import { networkLines } from '../../cli/network-lines.ts';
+import { networkLines } from '../../cli/cluster/network-lines.ts';
+import { dirFlags } from '../../cli/flags/flags.ts';
+import { usage } from '../../cli/flags/values.ts';
+import { prose } from '../../cli/io/prose.ts';
 import { namesFrom, someNodes } from '../../cli/node/arguments.ts';
-import { prose } from '../../cli/prose.ts';
-import { usage } from '../../cli/values.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { cutsWhere, setLinkFaults } from '../../operate/local/link-faults.ts';
 

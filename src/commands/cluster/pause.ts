@@ -1,8 +1,8 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { clusterTable } from '../../cli/cluster-rows.ts';
-import { dirFlags } from '../../cli/flags.ts';
+import { clusterTable } from '../../cli/cluster/cluster-rows.ts';
+import { dirFlags } from '../../cli/flags/flags.ts';
+import { prose } from '../../cli/io/prose.ts';
 import { namesFrom, someNodes } from '../../cli/node/arguments.ts';
-import { prose } from '../../cli/prose.ts';
 import { signalNodes } from '../../operate/local/node-actions.ts';
 
 export class ClusterPause extends BaseCommand {

@@ -1,9 +1,9 @@
 import * as Flags from '@oclif/core/flags';
-import { dirFlags } from '../../cli/flags.ts';
+import { dirFlags } from '../../cli/flags/flags.ts';
+import { usage } from '../../cli/flags/values.ts';
+import { prose } from '../../cli/io/prose.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { namesFrom, someNodes } from '../../cli/node/arguments.ts';
-import { prose } from '../../cli/prose.ts';
-import { usage } from '../../cli/values.ts';
 import { changeMembers, type PlanMembers } from '../../client/admin/change-members.ts';
 import { membershipOf, withoutMember } from '../../client/protocol/membership-plan.ts';
 import { CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';

@@ -1,9 +1,9 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { clusterTable } from '../../cli/cluster-rows.ts';
-import { dirFlags, seconds } from '../../cli/flags.ts';
+import { clusterTable } from '../../cli/cluster/cluster-rows.ts';
+import { dirFlags, seconds } from '../../cli/flags/flags.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { signalExitCode } from '../../cli/io/signals.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
-import { prose } from '../../cli/prose.ts';
-import { signalExitCode } from '../../cli/signals.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { clusterDocument } from '../../operate/local/cluster-status.ts';
 import { restartInTurn } from '../../operate/local/rolling-restart.ts';

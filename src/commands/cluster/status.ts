@@ -1,8 +1,8 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { clusterTable } from '../../cli/cluster-rows.ts';
-import { dirFlags } from '../../cli/flags.ts';
-import { networkLines } from '../../cli/network-lines.ts';
-import { prose } from '../../cli/prose.ts';
+import { clusterTable } from '../../cli/cluster/cluster-rows.ts';
+import { networkLines } from '../../cli/cluster/network-lines.ts';
+import { dirFlags } from '../../cli/flags/flags.ts';
+import { prose } from '../../cli/io/prose.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
 import { clusterDocument } from '../../operate/local/cluster-status.ts';
 import { readLinkFaults } from '../../operate/local/link-faults.ts';

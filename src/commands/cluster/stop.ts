@@ -1,8 +1,8 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { clusterTable } from '../../cli/cluster-rows.ts';
-import { dirFlags } from '../../cli/flags.ts';
+import { clusterTable } from '../../cli/cluster/cluster-rows.ts';
+import { dirFlags } from '../../cli/flags/flags.ts';
+import { prose } from '../../cli/io/prose.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
-import { prose } from '../../cli/prose.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { clusterDocument } from '../../operate/local/cluster-status.ts';
 import { STOP_GRACE_MS, stopNodes } from '../../operate/local/stop-nodes.ts';

@@ -1,9 +1,9 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
+import { usage } from '../../cli/flags/values.ts';
+import { prose } from '../../cli/io/prose.ts';
 import { membersFrom, resolveAddress } from '../../cli/members/arguments.ts';
 import { changeFlags, MembershipCommand } from '../../cli/members/membership-command.ts';
-import { prose } from '../../cli/prose.ts';
-import { usage } from '../../cli/values.ts';
 import { nameIn } from '../../client/admin/cluster-view.ts';
 import { membershipOf, withAddress } from '../../client/protocol/membership-plan.ts';
 

@@ -1,9 +1,9 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { findCluster } from '../../cli/find-cluster.ts';
-import { serverFlags } from '../../cli/flags.ts';
+import { findCluster } from '../../cli/cluster/find-cluster.ts';
+import { serverFlags } from '../../cli/flags/flags.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { linesFor } from '../../cli/io/terminal.ts';
 import { configReport, configText } from '../../cli/members/config-report.ts';
-import { prose } from '../../cli/prose.ts';
-import { linesFor } from '../../cli/terminal.ts';
 import { viewCluster } from '../../client/admin/cluster-view.ts';
 import { exitCodeOf, RaftError } from '../../lib/errors.ts';
 

@@ -1,7 +1,7 @@
+import { prose } from '../../cli/io/prose.ts';
 import { resolveIds } from '../../cli/members/arguments.ts';
 import { changeFlags, MembershipCommand } from '../../cli/members/membership-command.ts';
 import { someNodes } from '../../cli/node/arguments.ts';
-import { prose } from '../../cli/prose.ts';
 import { membershipOf, withPromoted } from '../../client/protocol/membership-plan.ts';
 
 export class ConfigPromote extends MembershipCommand {

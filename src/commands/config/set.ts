@@ -1,8 +1,8 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
+import { prose } from '../../cli/io/prose.ts';
 import { membersFrom, refuseRepeated, resolveAddress } from '../../cli/members/arguments.ts';
 import { changeFlags, MembershipCommand } from '../../cli/members/membership-command.ts';
-import { prose } from '../../cli/prose.ts';
 import type { ClusterView } from '../../client/admin/cluster-view.ts';
 
 export class ConfigSet extends MembershipCommand {

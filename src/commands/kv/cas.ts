@@ -1,14 +1,14 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
+import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { SEE_HELP } from '../../cli/failure.ts';
-import { withClient } from '../../cli/find-cluster.ts';
-import { serverFlags, timeoutFlags } from '../../cli/flags.ts';
-import { keyArgument, sendKv, textField, valueFrom } from '../../cli/kv.ts';
-import { onceFlag } from '../../cli/old-flags.ts';
-import { prose } from '../../cli/prose.ts';
-import { lineFor } from '../../cli/terminal.ts';
-import { usage } from '../../cli/values.ts';
+import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { onceFlag } from '../../cli/flags/old-flags.ts';
+import { usage } from '../../cli/flags/values.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { lineFor } from '../../cli/io/terminal.ts';
+import { keyArgument, sendKv, textField, valueFrom } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { field } from '../../net/http/json.ts';
 

@@ -1,10 +1,10 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { withClient } from '../../cli/find-cluster.ts';
-import { serverFlags, timeoutFlags } from '../../cli/flags.ts';
-import { keyArgument, sendKv } from '../../cli/kv.ts';
-import { onceFlag } from '../../cli/old-flags.ts';
-import { prose } from '../../cli/prose.ts';
-import { lineFor } from '../../cli/terminal.ts';
+import { withClient } from '../../cli/cluster/find-cluster.ts';
+import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { onceFlag } from '../../cli/flags/old-flags.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { lineFor } from '../../cli/io/terminal.ts';
+import { keyArgument, sendKv } from '../../cli/kv/kv.ts';
 import { field } from '../../net/http/json.ts';
 
 export class KvDelete extends BaseCommand {

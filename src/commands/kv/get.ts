@@ -1,10 +1,10 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { withClient } from '../../cli/find-cluster.ts';
-import { serverFlags, timeoutFlags } from '../../cli/flags.ts';
-import { askKv, keyArgument, numberField, textField } from '../../cli/kv.ts';
-import { prose } from '../../cli/prose.ts';
-import { linesFor } from '../../cli/terminal.ts';
+import { withClient } from '../../cli/cluster/find-cluster.ts';
+import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { linesFor } from '../../cli/io/terminal.ts';
+import { askKv, keyArgument, numberField, textField } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { field } from '../../net/http/json.ts';
 

@@ -1,10 +1,10 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { withClient } from '../../cli/find-cluster.ts';
-import { serverFlags, timeoutFlags, wholeNumber } from '../../cli/flags.ts';
-import { prose } from '../../cli/prose.ts';
-import { lineFor } from '../../cli/terminal.ts';
+import { withClient } from '../../cli/cluster/find-cluster.ts';
+import { serverFlags, timeoutFlags, wholeNumber } from '../../cli/flags/flags.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { lineFor } from '../../cli/io/terminal.ts';
 import { type ListedItem, listItems } from '../../client/kv-list.ts';
 
 export class KvList extends BaseCommand {

@@ -1,12 +1,12 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { withClient } from '../../cli/find-cluster.ts';
-import { leaseTime, serverFlags, timeoutFlags } from '../../cli/flags.ts';
-import { keyArgument, sendKv, transact, valueFrom } from '../../cli/kv.ts';
-import { onceFlag } from '../../cli/old-flags.ts';
-import { prose } from '../../cli/prose.ts';
-import { lineFor } from '../../cli/terminal.ts';
+import { withClient } from '../../cli/cluster/find-cluster.ts';
+import { leaseTime, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { onceFlag } from '../../cli/flags/old-flags.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { lineFor } from '../../cli/io/terminal.ts';
+import { keyArgument, sendKv, transact, valueFrom } from '../../cli/kv/kv.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 

@@ -1,14 +1,14 @@
 import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import { BaseCommand } from '../../cli/base-command.ts';
+import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { SEE_HELP } from '../../cli/failure.ts';
-import { withClient } from '../../cli/find-cluster.ts';
-import { leaseTime, serverFlags, timeoutFlags } from '../../cli/flags.ts';
-import { transact } from '../../cli/kv.ts';
-import { prose } from '../../cli/prose.ts';
-import { fileContent, isInputPiped } from '../../cli/standard-input.ts';
-import { refuseUnreadTransaction, transactionFlags, transactionIn } from '../../cli/transaction-flags.ts';
-import { usage } from '../../cli/values.ts';
+import { leaseTime, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { usage } from '../../cli/flags/values.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { fileContent, isInputPiped } from '../../cli/io/standard-input.ts';
+import { transact } from '../../cli/kv/kv.ts';
+import { refuseUnreadTransaction, transactionFlags, transactionIn } from '../../cli/kv/transaction-flags.ts';
 
 export class KvTxn extends BaseCommand {
   static override summary = 'Change several keys at once, if all conditions hold.';

@@ -1,11 +1,11 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { withClient } from '../../cli/find-cluster.ts';
-import { serverFlags, timeoutFlags, wholeNumber } from '../../cli/flags.ts';
-import { prose } from '../../cli/prose.ts';
-import { lineFor } from '../../cli/terminal.ts';
-import { usage } from '../../cli/values.ts';
+import { withClient } from '../../cli/cluster/find-cluster.ts';
+import { serverFlags, timeoutFlags, wholeNumber } from '../../cli/flags/flags.ts';
+import { usage } from '../../cli/flags/values.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { lineFor } from '../../cli/io/terminal.ts';
 import type { WatchEvent } from '../../client/protocol/schema.ts';
 import type { WatchNotice, WatchTarget } from '../../client/watch.ts';
 import { assertNever } from '../../lib/assert.ts';

@@ -1,9 +1,9 @@
 import * as Args from '@oclif/core/args';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { findCluster } from '../../cli/find-cluster.ts';
-import { serverFlags, timeoutFlags } from '../../cli/flags.ts';
-import { prose } from '../../cli/prose.ts';
-import { linesFor } from '../../cli/terminal.ts';
+import { findCluster } from '../../cli/cluster/find-cluster.ts';
+import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { linesFor } from '../../cli/io/terminal.ts';
 import { transferLeadership } from '../../operate/transfer-leadership.ts';
 
 export class LeaderTransfer extends BaseCommand {

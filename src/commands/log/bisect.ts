@@ -1,13 +1,13 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { dirFlags } from '../../cli/flags.ts';
+import { dirFlags } from '../../cli/flags/flags.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { lineFor } from '../../cli/io/terminal.ts';
 import { valueText } from '../../cli/log/change-lines.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { inspectHeading, inspectLine } from '../../cli/log/log-lines.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
-import { prose } from '../../cli/prose.ts';
-import { lineFor } from '../../cli/terminal.ts';
 import { type BisectChange, type BisectResult, bisectLog, compileWhen } from '../../inspect/replay/bisect.ts';
 import { logProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';

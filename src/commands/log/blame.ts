@@ -1,13 +1,13 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { dirFlags } from '../../cli/flags.ts';
-import { keyArgument } from '../../cli/kv.ts';
+import { dirFlags } from '../../cli/flags/flags.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { lineFor } from '../../cli/io/terminal.ts';
+import { keyArgument } from '../../cli/kv/kv.ts';
 import { ChangeLines, valueText } from '../../cli/log/change-lines.ts';
 import { findLog, optionalLogArgument } from '../../cli/log/find-log.ts';
 import { mostCommittedNode } from '../../cli/log/most-committed-node.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
-import { prose } from '../../cli/prose.ts';
-import { lineFor } from '../../cli/terminal.ts';
 import { readKeyHistory } from '../../inspect/replay/blame.ts';
 import { toText } from '../../inspect/replay/key-state.ts';
 import { lockTexts } from '../../inspect/replay/lock-changes.ts';

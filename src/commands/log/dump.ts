@@ -1,10 +1,10 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { dirFlags } from '../../cli/flags.ts';
+import { dirFlags } from '../../cli/flags/flags.ts';
+import { prose } from '../../cli/io/prose.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { maskFlag, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { noMatchLine, selectionFlags } from '../../cli/log/selection.ts';
 import { selectionIn } from '../../cli/log/selection-in.ts';
-import { prose } from '../../cli/prose.ts';
 import { dumpLog } from '../../inspect/entry/rows.ts';
 import { MatchCount } from '../../inspect/entry/selection.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';

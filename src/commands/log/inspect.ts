@@ -1,23 +1,23 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { dirFlags } from '../../cli/flags.ts';
+import { dirFlags } from '../../cli/flags/flags.ts';
+import { timeNear } from '../../cli/flags/time-flag.ts';
+import { STREAM, usage } from '../../cli/flags/values.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { signalExitCode } from '../../cli/io/signals.ts';
+import { hasFullScreen } from '../../cli/io/terminal.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { commandRoom, inspectHeading, inspectLine } from '../../cli/log/log-lines.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { noMatchLine, selectionFlags, selectionWords } from '../../cli/log/selection.ts';
 import { selectionIn } from '../../cli/log/selection-in.ts';
-import { timeNear } from '../../cli/log/time-flag.ts';
-import { prose } from '../../cli/prose.ts';
-import { signalExitCode } from '../../cli/signals.ts';
-import { hasFullScreen } from '../../cli/terminal.ts';
-import { STREAM, usage } from '../../cli/values.ts';
+import type { InspectRequest } from '../../cli/tui/inspector/inspect-on-screen.ts';
 import { type InspectRow, inspectLog, inspectRow, withSecrets } from '../../inspect/entry/rows.ts';
 import type { Secrets } from '../../inspect/entry/secrets.ts';
 import { MatchCount, Selector } from '../../inspect/entry/selection.ts';
 import { followLog } from '../../inspect/source/follow.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
-import type { InspectRequest } from '../../tui/inspect-on-screen.ts';
 
 /** Shows a log: on the whole terminal, or as a table. */
 export class LogInspect extends BaseCommand {
@@ -95,7 +95,7 @@ and works while a node is writing: an unfinished write does not count as damage.
 
   async #onScreen(request: InspectRequest): Promise<void> {
     // Ink takes long to load, and rewrites what it prints into a pipe.
-    const { inspectOnScreen } = await import('../../tui/inspect-on-screen.ts');
+    const { inspectOnScreen } = await import('../../cli/tui/inspector/inspect-on-screen.ts');
     if ((await inspectOnScreen(request)) === 'interrupted') this.exit(signalExitCode('SIGINT'));
   }
 

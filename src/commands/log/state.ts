@@ -1,14 +1,14 @@
 import { existsSync } from 'node:fs';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { dirFlags } from '../../cli/flags.ts';
+import { dirFlags } from '../../cli/flags/flags.ts';
+import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
+import { usage } from '../../cli/flags/values.ts';
+import { prose } from '../../cli/io/prose.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { indexOrTimeFlag } from '../../cli/log/selection.ts';
-import { describeTimeFlags } from '../../cli/log/time-flag.ts';
-import { prose } from '../../cli/prose.ts';
-import { usage } from '../../cli/values.ts';
 import { previewOf } from '../../inspect/entry/preview.ts';
 import type { Secrets } from '../../inspect/entry/secrets.ts';
 import type { KeyStateItem } from '../../inspect/replay/key-state.ts';

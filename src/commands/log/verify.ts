@@ -1,5 +1,9 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { dirFlags } from '../../cli/flags.ts';
+import { dirFlags } from '../../cli/flags/flags.ts';
+import { threadsFlag } from '../../cli/flags/old-flags.ts';
+import { STREAM } from '../../cli/flags/values.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { copyOfInput, requireRedirected } from '../../cli/io/standard-streams.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import {
   snapshotLine,
@@ -10,10 +14,6 @@ import {
   verifyLines,
 } from '../../cli/log/log-lines.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
-import { threadsFlag } from '../../cli/old-flags.ts';
-import { prose } from '../../cli/prose.ts';
-import { copyOfInput, requireRedirected } from '../../cli/standard-streams.ts';
-import { STREAM } from '../../cli/values.ts';
 import { checkStateFile } from '../../inspect/source/foreign/state-file.ts';
 import type { CheckedState } from '../../inspect/source/log-source.ts';
 import { sourceOf } from '../../inspect/source/source-of.ts';

@@ -1,10 +1,10 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { findCluster } from '../../cli/find-cluster.ts';
-import { leaseTime, longTime, serverFlags } from '../../cli/flags.ts';
-import { prose } from '../../cli/prose.ts';
-import { lineFor } from '../../cli/terminal.ts';
+import { findCluster } from '../../cli/cluster/find-cluster.ts';
+import { leaseTime, longTime, serverFlags } from '../../cli/flags/flags.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { lineFor } from '../../cli/io/terminal.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import { mayStop, releaseStop } from '../../operate/may-stop.ts';
 

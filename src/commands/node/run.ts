@@ -2,13 +2,7 @@ import { writeSync } from 'node:fs';
 import { resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { directory, schemeIn, tlsFlag, wholeNumber } from '../../cli/flags.ts';
-import { notifyReady } from '../../cli/node/notify-ready.ts';
-import { nodeSettings } from '../../cli/node/options.ts';
-import { checkPlainAddress } from '../../cli/node/plain-address.ts';
-import { rejoinCommand } from '../../cli/node/start.ts';
-import { prose } from '../../cli/prose.ts';
-import { signalExitCode } from '../../cli/signals.ts';
+import { directory, schemeIn, tlsFlag, wholeNumber } from '../../cli/flags/flags.ts';
 import {
   type HostPort,
   parseHostPort,
@@ -16,7 +10,13 @@ import {
   parseMemberUrl,
   parseNodeUrls,
   parsePeers,
-} from '../../cli/values.ts';
+} from '../../cli/flags/values.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { signalExitCode } from '../../cli/io/signals.ts';
+import { notifyReady } from '../../cli/node/notify-ready.ts';
+import { nodeSettings } from '../../cli/node/options.ts';
+import { checkPlainAddress } from '../../cli/node/plain-address.ts';
+import { rejoinCommand } from '../../cli/node/start.ts';
 import { type Logger, unfailing } from '../../lib/logger.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
 import { shellWord } from '../../lib/text/shell-word.ts';

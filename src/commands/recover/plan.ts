@@ -1,8 +1,8 @@
 import * as Args from '@oclif/core/args';
+import { findPlan, nextCommands, planJson, planText } from '../../cli/backup/recovery.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { dirFlags } from '../../cli/flags.ts';
-import { prose } from '../../cli/prose.ts';
-import { findPlan, nextCommands, planJson, planText } from '../../cli/recovery.ts';
+import { dirFlags } from '../../cli/flags/flags.ts';
+import { prose } from '../../cli/io/prose.ts';
 
 export class RecoverPlan extends BaseCommand {
   static override summary = 'Show what survives the loss of a majority, and which node to start from.';

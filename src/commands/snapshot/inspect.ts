@@ -1,6 +1,6 @@
+import { momentFlags, requireState, snapshotArgument } from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { momentFlags, requireState, snapshotArgument } from '../../cli/snapshot-argument.ts';
-import { renderTable } from '../../cli/table.ts';
+import { renderTable } from '../../cli/io/table.ts';
 import { type SnapshotStats, snapshotStats } from '../../inspect/report/snapshot-stats.ts';
 import { counted } from '../../lib/text/counted.ts';
 import { formatBytes } from '../../lib/text/format.ts';

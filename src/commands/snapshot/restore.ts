@@ -3,14 +3,19 @@ import { join, resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { clusterNamed } from '../../cli/backup/arguments.ts';
 import { differenceLine } from '../../cli/backup/backup-lines.ts';
+import {
+  momentFlags,
+  momentWords,
+  requireState,
+  snapshotArgument,
+} from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
+import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { SEE_HELP } from '../../cli/failure.ts';
-import { findCluster } from '../../cli/find-cluster.ts';
-import { directory, serverFlags, timeoutFlags } from '../../cli/flags.ts';
+import { directory, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { parsePeers, usage } from '../../cli/flags/values.ts';
+import { prose } from '../../cli/io/prose.ts';
 import { certificateCommands, startCommand } from '../../cli/node/start.ts';
-import { prose } from '../../cli/prose.ts';
-import { momentFlags, momentWords, requireState, snapshotArgument } from '../../cli/snapshot-argument.ts';
-import { parsePeers, usage } from '../../cli/values.ts';
 import { createClient } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';

@@ -1,12 +1,12 @@
 import { stat } from 'node:fs/promises';
 import * as Args from '@oclif/core/args';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { findCluster } from '../../cli/find-cluster.ts';
-import { serverFlags, timeoutFlags } from '../../cli/flags.ts';
-import { writeNewFile } from '../../cli/new-file.ts';
-import { prose } from '../../cli/prose.ts';
-import { refuseTerminal } from '../../cli/standard-streams.ts';
-import { STREAM, usage } from '../../cli/values.ts';
+import { findCluster } from '../../cli/cluster/find-cluster.ts';
+import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { STREAM, usage } from '../../cli/flags/values.ts';
+import { writeNewFile } from '../../cli/io/new-file.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { refuseTerminal } from '../../cli/io/standard-streams.ts';
 import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
 import { inspectSnapshot } from '../../inspect/source/snapshot-file.ts';
 import { present } from '../../lib/assert.ts';

@@ -1,8 +1,8 @@
 import * as Args from '@oclif/core/args';
 import { BaseCommand } from '../../cli/base-command.ts';
+import { parseDirectory } from '../../cli/flags/values.ts';
+import { prose } from '../../cli/io/prose.ts';
 import { DEFAULT_TLS_DIR } from '../../cli/node/certificates.ts';
-import { prose } from '../../cli/prose.ts';
-import { parseDirectory } from '../../cli/values.ts';
 import { shellWord } from '../../lib/text/shell-word.ts';
 import { Authority } from '../../net/tls/authority.ts';
 

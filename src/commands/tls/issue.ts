@@ -1,7 +1,9 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { directory, wholeNumber } from '../../cli/flags.ts';
+import { directory, wholeNumber } from '../../cli/flags/flags.ts';
+import { parseHosts, parseId, usage } from '../../cli/flags/values.ts';
+import { prose } from '../../cli/io/prose.ts';
 import {
   authorityDirectory,
   certificateTable,
@@ -9,8 +11,6 @@ import {
   DEFAULT_DAYS,
   readOwnCertificates,
 } from '../../cli/node/certificates.ts';
-import { prose } from '../../cli/prose.ts';
-import { parseHosts, parseId, usage } from '../../cli/values.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { Authority } from '../../net/tls/authority.ts';
 import { type Caller, CLIENT_ROLES } from '../../net/tls/roles.ts';

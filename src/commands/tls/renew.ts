@@ -1,14 +1,14 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
+import { parseDirectory } from '../../cli/flags/values.ts';
+import { prose } from '../../cli/io/prose.ts';
 import {
   authorityDirectory,
   certificateTable,
   DEFAULT_TLS_DIR,
   readOwnCertificates,
 } from '../../cli/node/certificates.ts';
-import { prose } from '../../cli/prose.ts';
-import { parseDirectory } from '../../cli/values.ts';
 import { Authority } from '../../net/tls/authority.ts';
 
 export class TlsRenew extends BaseCommand {

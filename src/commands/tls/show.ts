@@ -1,9 +1,9 @@
 import * as Args from '@oclif/core/args';
 import { BaseCommand } from '../../cli/base-command.ts';
+import { STREAM } from '../../cli/flags/values.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { readStandardInput } from '../../cli/io/standard-input.ts';
 import { certificateRows, certificateTable } from '../../cli/node/certificates.ts';
-import { prose } from '../../cli/prose.ts';
-import { readStandardInput } from '../../cli/standard-input.ts';
-import { STREAM } from '../../cli/values.ts';
 import { pemOf, readPem } from '../../net/tls/pem.ts';
 
 export class TlsShow extends BaseCommand {

@@ -1,8 +1,8 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { withClient } from '../../cli/find-cluster.ts';
-import { serverFlags, timeoutFlags } from '../../cli/flags.ts';
-import { prose } from '../../cli/prose.ts';
-import { linesFor } from '../../cli/terminal.ts';
+import { withClient } from '../../cli/cluster/find-cluster.ts';
+import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { prose } from '../../cli/io/prose.ts';
+import { linesFor } from '../../cli/io/terminal.ts';
 
 export class UpgradeFinish extends BaseCommand {
   static override summary = 'Turn on the features of a new version, after all nodes were upgraded.';

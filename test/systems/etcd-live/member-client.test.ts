@@ -2,7 +2,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { credentialsIn } from '../../../src/cli/find-cluster.ts';
+import { credentialsIn } from '../../../src/cli/cluster/find-cluster.ts';
 import { Authority } from '../../../src/net/tls/authority.ts';
 import { MemberClient } from '../../../src/operate/etcd/member-client.ts';
 import { REQUESTS } from '../../../src/operate/etcd/requests.ts';

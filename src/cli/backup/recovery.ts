@@ -1,0 +1,176 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { findNode } from '../../lib/find-node.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
+import { readCluster } from '../../operate/local/cluster-file.ts';
+import type { Cluster } from '../../operate/local/cluster-format.ts';
+import { DEFAULT_CLUSTER_DIR, dirFlag } from '../../operate/local/names.ts';
+import type { Survivor } from '../../operate/recovery/read-survivor.ts';
+import { planRecovery, type RecoveryPlan } from '../../operate/recovery/survivors.ts';
+import { parseDirectory, usage } from '../flags/values.ts';
+import { renderTable } from '../io/table.ts';
+import { diffSummaryLines } from '../log/diff-lines.ts';
+
+export interface FoundPlan {
+  readonly plan: RecoveryPlan;
+  /** The local cluster that the survivors belong to, if they do. */
+  readonly cluster: Cluster | undefined;
+}
+
+/** Plans with the named nodes or directories; by default, with all nodes of the local cluster that have data. */
+export async function findPlan(names: readonly string[], dir: string | undefined): Promise<FoundPlan> {
+  const cluster = await readCluster(dir ?? DEFAULT_CLUSTER_DIR).catch(() => undefined);
+  if (names.length === 0 && cluster === undefined)
+    throw usage('Name the data directories of the surviving nodes, or a local cluster with --dir DIR.', [
+      'raft recover plan /var/lib/raft',
+    ]);
+  const chosen =
+    names.length > 0
+      ? names.map(parseDirectory).map((name) => ({
+          name,
+          directory: (cluster && findNode(cluster.nodes, name))?.dataDir ?? name,
+        }))
+      : (cluster?.nodes ?? [])
+          .filter(({ dataDir }) => existsSync(join(dataDir, 'node.json')))
+          .map(({ name, dataDir }) => ({ name, directory: dataDir }));
+  const plan = await planRecovery(chosen);
+  const isOwn = names.length === 0 || cluster?.clusterId === plan.survivors[0].identity.clusterId;
+  return { plan, cluster: isOwn ? cluster : undefined };
+}
+
+/** `raft recover plan --json`. Every uint64 is a decimal string. */
+export function planJson(plan: RecoveryPlan): object {
+  const { survivors, safeThrough, isMajority, repairable, strayed, differences } = plan;
+  return {
+    startFrom: survivors[0].name,
+    safeThrough: String(safeThrough),
+    isMajority,
+    repairable: repairable.map(({ name }) => name),
+    strayed: strayed.map(({ name }) => name),
+    survivors: survivors.map(({ name, directory, lastIndex, lastTerm, committedThrough, damage }) => ({
+      name,
+      directory,
+      lastIndex: String(lastIndex),
+      lastTerm: String(lastTerm),
+      committedThrough: String(committedThrough),
+      damage: damage ?? null,
+    })),
+    differences,
+  };
+}
+
+export function planText(plan: RecoveryPlan): string {
+  const { survivors, voting, isMajority, repairable, differences } = plan;
+  const table = renderTable(
+    [
+      { title: 'node' },
+      { title: 'last entry', align: 'right' },
+      { title: 'term', align: 'right' },
+      { title: 'committed', align: 'right' },
+      { title: 'log' },
+    ],
+    survivors.map((survivor) => [
+      survivor.name,
+      String(survivor.lastIndex),
+      String(survivor.lastTerm),
+      String(survivor.committedThrough),
+      survivor.damage ??
+        (voting.includes(survivor) ? 'ok' : 'ok, but the node has lost data and cannot vote'),
+    ]),
+  );
+  const advice = isMajority
+    ? ['These nodes are a majority of the voters, so no recovery is needed. Start them, and nothing is lost.']
+    : repairable.length > 0
+      ? [
+          `${listed(repairable)} can be repaired with the log of ${survivors[0].name}. Then a majority can vote again, and nothing is lost.`,
+        ]
+      : [...whyBest(plan), ...whatIsKept(plan)];
+  const isCompared = differences.logs.length > 1;
+  return [table, '', ...advice, ...(isCompared ? ['', diffSummaryLines(differences)] : [])].join('\n');
+}
+
+/** The commands with which the cluster goes on; none if it only has to be started, or nothing is left to start from. */
+export function nextCommands({ plan, cluster }: FoundPlan, names: readonly string[]): readonly string[] {
+  const { survivors, voting, isMajority, repairable } = plan;
+  const [best] = survivors;
+  if (isMajority || best.damage !== undefined) return [];
+  const down = cluster === undefined ? [] : ['raft cluster down'];
+  if (repairable.length === 0)
+    return [...down, `raft recover apply${names.map((name) => ` ${shellWord(name)}`).join('')}`];
+  const repairs = repairable.map(
+    ({ directory }) => `raft log repair ${shellWord(directory)} --from ${shellWord(best.directory)} --apply`,
+  );
+  if (cluster === undefined) return repairs;
+  const lost = survivors.filter((each) => !voting.includes(each) && !repairable.includes(each));
+  const nameOf = ({ identity, name }: Survivor) => findNode(cluster.nodes, identity.id)?.name ?? name;
+  const rejoins = lost.map((each) => `raft node rejoin ${shellWord(nameOf(each))}${dirFlag(cluster.dir)}`);
+  return [...down, ...repairs, 'raft cluster start', ...rejoins];
+}
+
+/** How to get at what a damaged directory still has. */
+export function salvageCommands({
+  directory,
+  location,
+  snapshotPath,
+  readableThrough,
+}: Survivor): readonly string[] {
+  if (readableThrough === 0n) return [];
+  return location === undefined && snapshotPath !== undefined
+    ? [`raft snapshot inspect ${shellWord(snapshotPath)}   # can be restored like a backup`]
+    : [
+        `raft log state ${shellWord(directory)} --at ${readableThrough} --json   # the keys and values before the damage`,
+      ];
+}
+
+function listed(survivors: readonly Survivor[]): string {
+  return survivors.map(({ name }) => name).join(', ');
+}
+
+function whyBest({ survivors: [best, ...others], strayed }: RecoveryPlan): readonly string[] {
+  if (best.damage !== undefined) return [];
+  const longer = others.filter(({ damage, lastIndex }) => damage !== undefined && lastIndex > best.lastIndex);
+  return [
+    ...strayed.map(
+      ({ name }) =>
+        `${name} does not count: it has lost the cluster's data, and may have taken other writes since.`,
+    ),
+    `Start from ${best.name}: no other intact log has newer entries.`,
+    ...longer.map(
+      ({ name, lastIndex, directory }) =>
+        `The log of ${name} has entries up to ${lastIndex}, but is damaged. First try to repair it: raft log repair ${shellWord(directory)} --from ${shellWord(best.directory)} --apply`,
+    ),
+  ];
+}
+
+function whatIsKept(plan: RecoveryPlan): readonly string[] {
+  const { survivors, safeThrough, committedThrough, strayed } = plan;
+  const [best] = survivors;
+  const { name, lastIndex, damage } = best;
+  if (damage !== undefined)
+    return [
+      `${name} has the best log, but it is damaged and cannot start a new cluster. Use a backup (raft snapshot restore).`,
+      ...salvageCommands(best).map((command) => `  ${command}`),
+    ];
+  return [
+    plan.differences.conflicts > 0
+      ? `The logs contradict each other. Only the writes in ${name}'s log are preserved.`
+      : `All acknowledged writes up to entry ${safeThrough} are preserved.`,
+    ...(plan.differences.conflicts > 0 && strayed.length > 0
+      ? [
+          `To keep the writes of ${listed(strayed)} instead, as for a cluster that was set up again on purpose:`,
+          `  raft recover plan ${strayed.map((each) => shellWord(each.name)).join(' ')}`,
+        ]
+      : []),
+    ...(committedThrough > safeThrough
+      ? [
+          `${name} ${lastIndex > safeThrough ? 'may lack' : 'lacks'} entries ${safeThrough + 1n} to ${committedThrough}, which were committed.`,
+        ]
+      : []),
+    ...(lastIndex > safeThrough
+      ? [
+          `Entries ${safeThrough + 1n} to ${lastIndex} of ${name} are kept, whether they were acknowledged or not.`,
+        ]
+      : []),
+    `Writes after entry ${lastIndex} are lost, unless another log has them.`,
+  ];
+}

@@ -1,0 +1,97 @@
+import { stat } from 'node:fs/promises';
+import * as Args from '@oclif/core/args';
+import { loadSnapshot } from '../../inspect/source/snapshot-file.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { unreadable } from '../../lib/fs-errors.ts';
+import { INDEX_MAX } from '../../lib/limits.ts';
+import { formatZonedTime } from '../../lib/sys/time-text.ts';
+import { readerOf } from '../../logfmt/read-stream.ts';
+import { readSnapshot } from '../../logfmt/snapshot.ts';
+import type { Snapshot } from '../../raft/model/snapshot.ts';
+import { wholeNumber } from '../flags/flags.ts';
+import { describeTimeFlags } from '../flags/time-flag.ts';
+import { STREAM, usage } from '../flags/values.ts';
+import { standardInput } from '../io/standard-input.ts';
+import { requireRedirected } from '../io/standard-streams.ts';
+import { indexOrTimeFlag } from '../log/selection.ts';
+
+export const snapshotArgument = {
+  file: Args.string({
+    description: 'A file from raft snapshot save, a directory from raft backup, or - for standard input.',
+    required: true,
+    ignoreStdin: true,
+  }),
+};
+
+export const momentFlags = {
+  at: indexOrTimeFlag('Of a backup, take the state at this time or index. Default: the last one.'),
+  index: wholeNumber({
+    min: 1,
+    max: INDEX_MAX,
+    description: 'Of a backup, take the state after this index.',
+    helpValue: 'INDEX',
+    exclusive: ['at'],
+  }),
+};
+
+export interface MomentFlags {
+  readonly at: bigint | Date | undefined;
+  readonly index: number | undefined;
+}
+
+/** The state in a snapshot, or in a backup at a moment. */
+export async function requireState(
+  path: string,
+  { index, at }: MomentFlags,
+  note: (text: string) => void,
+): Promise<Snapshot> {
+  const moment = index ?? at;
+  const found = path === STREAM ? undefined : await stat(path).catch(() => undefined);
+  if (found?.isDirectory() !== true) {
+    const snapshot = await requireSnapshot(path);
+    if (moment === undefined) return snapshot;
+    throw usage(`${path} has one state only. --at and --index need a directory from raft backup.`);
+  }
+  if (moment instanceof Date) refuseFuture(moment.getTime());
+  const understood = describeTimeFlags({ at });
+  if (understood !== undefined) note(understood);
+  const { lastIndexOf, withBackup } = await import('../../operate/backup/directory.ts');
+  const { indexAt, stateAt } = await import('../../operate/backup/state-at.ts');
+  const { snapshot, last } = await withBackup(path, async (backup) => {
+    const last = lastIndexOf(backup);
+    const wanted = moment instanceof Date ? await indexAt(backup, moment.getTime()) : Number(moment ?? last);
+    return { snapshot: await stateAt(backup, wanted), last };
+  });
+  if (moment instanceof Date && snapshot.info.index === last)
+    note(`The backup ends with ${momentWords(snapshot)}. It cannot show whether anything was written later.`);
+  return snapshot;
+}
+
+function refuseFuture(timeMs: number): void {
+  // A time with seconds stands for the end of that second.
+  if (timeMs < Date.now() + 1_000) return;
+  throw usage(`${formatZonedTime(timeMs)} is in the future.`, [
+    'Name the day, as in --at "yesterday 23:59", or leave out --at for the last state.',
+  ]);
+}
+
+/** `index 12 of 2026-12-21 14:05:00 +01:00` */
+export function momentWords({ info: { index, timeMs } }: Snapshot): string {
+  return `index ${index}${timeMs === null ? '' : ` of ${formatZonedTime(timeMs)}`}`;
+}
+
+/** A snapshot from a file or from standard input. Errors: `damaged`, and those of `unreadable`. */
+async function requireSnapshot(path: string): Promise<Snapshot> {
+  const snapshot = await (path === STREAM ? fromInput() : loadSnapshot(path)).catch((cause: unknown) => {
+    throw cause instanceof RaftError ? cause : unreadable(path, cause);
+  });
+  if (snapshot !== undefined) return snapshot;
+  throw new RaftError('damaged', `${path} is not a snapshot, or it is damaged.`, {
+    suggestions: ['raft snapshot save FILE   # saves the state of a running cluster'],
+  });
+}
+
+async function fromInput(): Promise<Snapshot | undefined> {
+  requireRedirected('A snapshot');
+  return await readSnapshot(readerOf(standardInput()));
+}

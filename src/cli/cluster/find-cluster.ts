@@ -1,0 +1,71 @@
+import { resolve } from 'node:path';
+import { createClient } from '../../client/client.ts';
+import type { RaftClient } from '../../client/client-types.ts';
+import { asRaftError } from '../../lib/errors.ts';
+import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { type Scheme, schemeWith } from '../../lib/node-url.ts';
+import type { Credentials } from '../../net/tls/credentials.ts';
+import { type FoundCluster, foundIn } from '../../operate/found-cluster.ts';
+import { requireCluster } from '../../operate/local/cluster-file.ts';
+import { parseNodeUrls, usage } from '../flags/values.ts';
+import { type ServerFlags, serverVariable, tlsVariable } from './cluster-flags.ts';
+
+/**
+ * Finds the cluster by `--server`, `--dir`, RAFT_SERVER or the default directory, in this order. Throws `no-such-file`
+ * if there is none.
+ */
+export async function findCluster(flags: ServerFlags): Promise<FoundCluster> {
+  const variable = serverVariable(flags);
+  const tls = flags.tls ?? tlsVariable();
+  const servers =
+    flags.server ?? (variable === undefined ? undefined : urlsOfVariable(variable, schemeWith(tls)));
+  if (servers !== undefined) return { servers, cluster: undefined, credentials: await credentialsIn(tls) };
+  const cluster = await requireCluster(
+    flags.dir,
+    'Or choose another one: --dir DIR, or --server URL if it has no cluster directory.',
+  );
+  const found = foundIn(cluster);
+  return flags.tls === undefined ? found : { ...found, credentials: await credentialsIn(flags.tls) };
+}
+
+/** Reads a certificate. Errors: `no-such-file`, `not-permitted`, `configuration`. */
+export async function credentialsIn(files: readonly string[] | undefined): Promise<Credentials | undefined> {
+  if (files === undefined) return undefined;
+  // Most commands do without TLS.
+  const { Credentials } = await import('../../net/tls/credentials.ts');
+  return new Credentials(files);
+}
+
+/** The addresses in RAFT_SERVER. Errors: `usage`. */
+export function urlsOfVariable(text: string, scheme: Scheme): readonly string[] {
+  try {
+    return parseNodeUrls(text, scheme);
+  } catch (error) {
+    throw usage(`RAFT_SERVER: ${asRaftError(error).message}`, ['unset RAFT_SERVER']);
+  }
+}
+
+/** The variables with which another process finds the cluster that these flags name. */
+export async function clusterVariables(flags: ServerFlags): Promise<NodeJS.ProcessEnv> {
+  if ((flags.dir ?? flags.server ?? flags.tls) === undefined) return {};
+  const { servers, credentials } = await findCluster(flags);
+  return {
+    RAFT_SERVER: servers.join(','),
+    RAFT_TLS: credentials?.files.map((file) => resolve(file)).join(','),
+  };
+}
+
+/** Calls `use` with a client of the cluster, and closes the client afterwards. */
+export async function withClient<T>(
+  flags: ServerFlags & { readonly timeout?: number | undefined },
+  use: (client: RaftClient) => Promise<T>,
+): Promise<T> {
+  const { servers, credentials, clusterId } = await findCluster(flags);
+  const timeoutMs = flags.timeout ?? CLIENT_TIMEOUT_MS;
+  const client = createClient({ servers, credentials, clusterId, timeoutMs });
+  try {
+    return await use(client);
+  } finally {
+    client.close();
+  }
+}

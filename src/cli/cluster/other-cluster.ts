@@ -1,0 +1,30 @@
+import { resolve } from 'node:path';
+import { askStatuses } from '../../client/ask-statuses.ts';
+import type { OtherClusterError } from '../../client/other-cluster-error.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { readCluster } from '../../operate/local/cluster-file.ts';
+import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
+import { findProcess } from '../../operate/local/node-process.ts';
+
+/** The same error, with what is known about the cluster of a directory: usually it is stopped, and its ports are reused. */
+export async function withDirectory(error: OtherClusterError, dir = DEFAULT_CLUSTER_DIR): Promise<RaftError> {
+  const cluster = await readCluster(dir).catch(() => undefined);
+  if (cluster === undefined) return error;
+  const processes = await Promise.all(cluster.nodes.map((node) => findProcess(node)));
+  if (processes.some(({ state }) => state !== 'stopped')) return error;
+  const [other] = await askStatuses([error.server], { credentials: cluster.credentials });
+  const who = other === undefined ? 'a node' : `${other.name || `node ${other.id}`}, process ${other.pid},`;
+  return new RaftError(
+    'configuration',
+    `The cluster in ${resolve(dir)} is stopped, and another one uses its addresses: ${who} answers at ${error.server}. Nothing was changed.`,
+    {
+      suggestions: [
+        ...(other === undefined
+          ? []
+          : [`ps -o args= -p ${other.pid}   # shows the directory of the other cluster`]),
+        'raft cluster up   # starts this cluster, once the other one is stopped',
+      ],
+      cause: error,
+    },
+  );
+}

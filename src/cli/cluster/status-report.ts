@@ -1,0 +1,76 @@
+import type { MemberStatus } from '../../client/protocol/schema.ts';
+import { counted } from '../../lib/text/counted.ts';
+import {
+  nameOf,
+  nameOfId,
+  roleWord,
+  toleranceWords,
+  writeWords,
+} from '../../operate/health/describe-overview.ts';
+import type { ClusterOverview, Problem } from '../../operate/health/overview.ts';
+import { upgradeWords } from '../../operate/health/upgrade.ts';
+import { type Column, renderTable } from '../io/table.ts';
+
+const COLUMNS: readonly Column[] = [
+  { title: 'node' },
+  { title: 'role' },
+  { title: 'part' },
+  ...['term', 'last', 'commit', 'applied', 'lag'].map((title): Column => ({ title, align: 'right' })),
+  { title: 'address' },
+];
+
+/** The text of `raft status`: a table of the nodes, whether writes are possible, and the problems. */
+export function statusText(overview: ClusterOverview): string {
+  const rows = overview.nodes.map((node) => {
+    const numbers = [node.term, node.lastIndex, node.commitIndex, node.lastApplied, node.lagEntries];
+    return [
+      nameOf(node),
+      roleWord(node, overview.leader),
+      node.part ?? '-',
+      ...numbers.map((value) => (value === null ? '-' : String(value))),
+      node.url,
+    ];
+  });
+  const health = [writeWords(overview), ...(overview.canWrite ? [toleranceWords(overview)] : [])].join(' ');
+  const problems = overview.problems.flatMap(problemLines);
+  const more = [...configurationLine(overview), ...upgradeWords(overview), ...problems];
+  const title = overview.system === undefined ? [] : [overview.system.title];
+  return [...title, renderTable(COLUMNS, rows), health, ...more].join('\n');
+}
+
+/** The overview with suggested commands as `pasteable` writes them. */
+export function withCommands(
+  overview: ClusterOverview,
+  pasteable: (text: string) => string,
+): ClusterOverview {
+  const problems = overview.problems.map((problem) => ({
+    ...problem,
+    suggestions: problem.suggestions.map(pasteable),
+  }));
+  return { ...overview, problems };
+}
+
+function problemLines({ message, suggestions }: Problem): readonly string[] {
+  return ['', message, ...suggestions.map((suggestion) => `  ${suggestion}`)];
+}
+
+function configurationLine({ configuration, nodes }: ClusterOverview): readonly string[] {
+  if (configuration === null) return [];
+  const { index, phase, waitsFor } = configuration;
+  const counts = PARTS.map(([part, word]) => ({
+    word,
+    count: nodes.filter((node) => node.part === part).length,
+  }))
+    .filter(({ count }) => count > 0)
+    .map(({ word, count }) => counted(count, word));
+  const waiting =
+    waitsFor.length === 0 ? '' : ` It waits for ${waitsFor.map((id) => nameOfId({ nodes }, id)).join(', ')}.`;
+  return [`Configuration ${index}, ${phase}: ${counts.join(', ')}.${waiting}`];
+}
+
+const PARTS: readonly (readonly [part: MemberStatus['part'], word: string])[] = [
+  ['voter', 'voter'],
+  ['learner', 'learner'],
+  ['joining', 'joining voter'],
+  ['leaving', 'leaving voter'],
+];

@@ -1,0 +1,194 @@
+import {
+  closeSync,
+  createReadStream,
+  existsSync,
+  fstatSync,
+  openSync,
+  ReadStream,
+  readFileSync,
+  readlinkSync,
+  readSync,
+} from 'node:fs';
+import { concatBytes, EMPTY_BYTES, startsWith, utf8 } from '../../lib/bytes.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { unreadable } from '../../lib/fs-errors.ts';
+import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
+import { linesIn } from '../../lib/text/lines.ts';
+import { encodingOf } from '../../lib/text/saved-text.ts';
+import { shellWord } from '../../lib/text/shell-word.ts';
+import { SAVE_AS_UTF8 } from '../../raft/kv/typed-command.ts';
+import { STREAM, usage } from '../flags/values.ts';
+
+const CARRIAGE_RETURN = 0x0d;
+const LINE_FEED = 0x0a;
+
+/** Standard input as it arrives. */
+export function standardInput(): AsyncGenerator<Uint8Array> {
+  return chunksOf(process.stdin);
+}
+
+/** All of standard input. Throws `too-large` if it does not fit in a command. */
+export function readStandardInput(): Promise<Uint8Array> {
+  return readAll(process.stdin, 'Standard input');
+}
+
+/** The content of a file, or of standard input if that is `-`. Errors: `no-such-file`, `not-permitted`, `too-large` if it does not fit in a command. */
+export async function fileContent(path: string): Promise<Uint8Array> {
+  if (path === STREAM) return await readStandardInput();
+  try {
+    return await readAll(createReadStream(path), path);
+  } catch (cause) {
+    if (cause instanceof RaftError) throw cause;
+    throw unreadable(path, cause);
+  }
+}
+
+async function readAll(stream: AsyncIterable<unknown>, what: string): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  let length = 0;
+  for await (const chunk of chunksOf(stream)) {
+    length += chunk.length;
+    if (length > COMMAND_BYTES_MAX) throw tooLong(what);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}
+
+/** Whether standard input is a pipe, whose content cannot be seen without consuming it. */
+export function isInputPiped(): boolean {
+  return fstatSync(0).isFIFO();
+}
+
+/**
+ * The beginning of standard input as text, without consuming it. Empty unless it is a file that nobody has read from: the
+ * rest of a file belongs to its reader, such as a `while read` loop.
+ */
+export function peekAtInput(): string {
+  try {
+    if (!fstatSync(0).isFile() || isInputPartlyRead()) return '';
+    const buffer = new Uint8Array(COMMAND_BYTES_MAX);
+    const head = buffer.subarray(0, readSync(0, buffer, { position: 0 }));
+    return new TextDecoder(encodingOf(head)).decode(head);
+  } catch {
+    // It is open for writing only, as under nohup.
+    return '';
+  }
+}
+
+/** Only Linux tells the position in a file. */
+function isInputPartlyRead(): boolean {
+  const info = '/proc/self/fdinfo/0';
+  return existsSync(info) && !/^pos:\s*0$/m.test(readFileSync(info, 'latin1'));
+}
+
+/** How much of a file is read before its first line is used, in bytes. */
+const AHEAD_BYTES = 64 * 1024 * 1024;
+
+export interface InputLines {
+  readonly lines: readonly Uint8Array[];
+  /** Whether these are known to be the last ones. */
+  readonly isEnd: boolean;
+}
+
+/**
+ * The lines of standard input as bytes, without LF or CR LF, in groups that arrive together: all lines of a file, unless
+ * it is very long. A byte-order mark is removed, and UTF-16 becomes UTF-8. Errors: `usage` for damaged UTF-16, `too-large`
+ * for a line that does not fit in a command.
+ */
+export async function* standardInputLines(): AsyncGenerator<InputLines> {
+  const limit = {
+    bytesMax: COMMAND_BYTES_MAX,
+    tooLong: (line: number) => tooLong(`Line ${line} of standard input`),
+  };
+  let aheadBytes = isFile(process.stdin) ? AHEAD_BYTES : 0;
+  let held: Uint8Array[] = [];
+  for await (const lines of linesIn(inUtf8(standardInput()), limit)) {
+    for (const line of lines) {
+      held.push(withoutReturn(line));
+      aheadBytes -= line.length;
+    }
+    if (aheadBytes > 0) continue;
+    yield { lines: held, isEnd: false };
+    held = [];
+  }
+  if (held.length > 0) yield { lines: held, isEnd: true };
+}
+
+/**
+ * A shell command that prints standard input again in UTF-8, from a line on. It has a placeholder if standard input
+ * is not a file.
+ */
+export function printInputFrom(line: number): string {
+  try {
+    const path = isFile(process.stdin) ? readlinkSync('/proc/self/fd/0') : undefined;
+    const encoding = path === undefined ? 'utf-8' : encodingOf(headOf(path));
+    const file = path === undefined ? 'FILE' : shellWord(path);
+    if (encoding !== 'utf-8') return `iconv -f ${encoding.toUpperCase()} -t UTF-8 ${file} | tail -n +${line}`;
+    return `tail -n +${line} ${file}`;
+  } catch {
+    // This system does not tell which file it is.
+    return `tail -n +${line} FILE`;
+  }
+}
+
+function headOf(path: string): Uint8Array {
+  const file = openSync(path, 'r');
+  try {
+    const head = new Uint8Array(HEAD_BYTES);
+    return head.subarray(0, readSync(file, head));
+  } finally {
+    closeSync(file);
+  }
+}
+
+function isFile(stream: object): boolean {
+  // Node reads a pipe or a terminal as a socket.
+  return stream instanceof ReadStream;
+}
+
+function withoutReturn(line: Uint8Array): Uint8Array {
+  return line.at(-1) === CARRIAGE_RETURN ? line.subarray(0, -1) : line;
+}
+
+/** Enough to tell the encoding of a text. */
+const HEAD_BYTES = 4;
+const UTF8_MARK = Uint8Array.of(0xef, 0xbb, 0xbf);
+
+/** The same text in UTF-8 without a byte-order mark. Bytes that are not text are passed through. */
+async function* inUtf8(chunks: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let head: Uint8Array = EMPTY_BYTES;
+  // Do not wait for more input if a short line was typed.
+  while (head.length < HEAD_BYTES && !head.includes(LINE_FEED)) {
+    const { done, value } = await chunks.next();
+    if (done === true) break;
+    head = concatBytes([head, value]);
+  }
+  const encoding = encodingOf(head);
+  if (encoding === 'utf-8') {
+    yield startsWith(head, UTF8_MARK) ? head.subarray(UTF8_MARK.length) : head;
+    yield* chunks;
+    return;
+  }
+  const decoder = new TextDecoder(encoding, { fatal: true });
+  try {
+    yield utf8(decoder.decode(head, { stream: true }));
+    for await (const chunk of chunks) yield utf8(decoder.decode(chunk, { stream: true }));
+    yield utf8(decoder.decode());
+  } catch (cause) {
+    if (!(cause instanceof TypeError)) throw cause;
+    throw usage('Standard input begins as UTF-16, but is not valid UTF-16.', [SAVE_AS_UTF8]);
+  }
+}
+
+async function* chunksOf(input: AsyncIterable<unknown>): AsyncGenerator<Uint8Array> {
+  for await (const chunk of input) {
+    if (chunk instanceof Uint8Array) yield chunk;
+  }
+}
+
+function tooLong(what: string): RaftError {
+  return new RaftError(
+    'too-large',
+    `${what} is longer than ${COMMAND_BYTES_MAX} bytes, the limit for a command.`,
+  );
+}

@@ -1,0 +1,72 @@
+import * as Args from '@oclif/core/args';
+import type { RaftClient } from '../../client/client-types.ts';
+import { answerIn, otherMachine } from '../../client/kv-answer.ts';
+import { strictTextOf } from '../../lib/bytes.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { nounFor } from '../../lib/text/counted.ts';
+import { encodingOf } from '../../lib/text/saved-text.ts';
+import { field } from '../../net/http/json.ts';
+import { encodeKvRequest, type KvAnswer, type KvRequest } from '../../raft/kv/protocol.ts';
+import { SAVE_AS_UTF8 } from '../../raft/kv/typed-command.ts';
+import { conditionWords, type Transaction } from '../../raft/model/transaction.ts';
+import type { Consistency } from '../../raft/service.ts';
+import { STREAM, usage } from '../flags/values.ts';
+import { readStandardInput } from '../io/standard-input.ts';
+
+export const keyArgument = Args.string({ description: 'The key.', required: true, ignoreStdin: true });
+
+/** Sends a key-value command. Throws `machine-error` if the state machine refuses it. */
+export async function sendKv<Command extends KvRequest>(
+  client: RaftClient,
+  command: Command,
+): Promise<{ readonly answer: KvAnswer<Command['op']>; readonly index: number }> {
+  const { index, response } = await client.command(encodeKvRequest(command));
+  return { answer: answerIn(response) as KvAnswer<Command['op']>, index };
+}
+
+/** Applies a transaction. Throws `answered-no` if a condition does not hold. */
+export async function transact(
+  client: RaftClient,
+  transaction: Transaction,
+): Promise<{ readonly index: number }> {
+  const result = await client.transaction(transaction);
+  if (result.applied) return result;
+  const failed = result.failed.map(conditionWords).join('; ');
+  throw new RaftError(
+    'answered-no',
+    `Nothing was changed. Failed ${nounFor(result.failed.length, 'condition')}: ${failed}.`,
+  );
+}
+
+/** Queries the key-value store without a log entry. */
+export async function askKv<Query extends KvRequest>(
+  client: RaftClient,
+  query: Query,
+  consistency: Consistency,
+): Promise<KvAnswer<Query['op']>> {
+  return answerIn(await client.query(encodeKvRequest(query), { consistency })) as KvAnswer<Query['op']>;
+}
+
+/** A value from the command line, or all of standard input if it is `-`. */
+export async function valueFrom(argument: string): Promise<string> {
+  if (argument !== STREAM) return argument;
+  const bytes = await readStandardInput();
+  const text = strictTextOf(bytes);
+  if (text !== undefined) return text;
+  if (encodingOf(bytes) !== 'utf-8') throw usage('Standard input is UTF-16.', [SAVE_AS_UTF8]);
+  throw usage('Standard input is not UTF-8. The key-value store holds text only.', [
+    'Convert the text (iconv -f LATIN1 -t UTF-8), or encode binary data (base64).',
+  ]);
+}
+
+export function textField(answer: unknown, name: string): string {
+  const value = field(answer, name);
+  if (typeof value !== 'string') throw otherMachine();
+  return value;
+}
+
+export function numberField(answer: unknown, name: string): number {
+  const value = field(answer, name);
+  if (typeof value !== 'number') throw otherMachine();
+  return value;
+}

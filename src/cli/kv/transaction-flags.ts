@@ -1,0 +1,71 @@
+import * as Flags from '@oclif/core/flags';
+import { utf8 } from '../../lib/bytes.ts';
+import { INDEX_MAX } from '../../lib/limits.ts';
+import { savedTextOf } from '../../lib/text/saved-text.ts';
+import { jsonIn } from '../../net/http/json.ts';
+import { parseTxn } from '../../raft/kv/txn-command.ts';
+import type { Condition, Transaction, Write } from '../../raft/model/transaction.ts';
+import { parseWholeNumber, usage } from '../flags/values.ts';
+import { peekAtInput } from '../io/standard-input.ts';
+
+const REPEATED = { multiple: true, multipleNonGreedy: true } as const;
+
+function condition(helpValue: string, description: string, parse: (text: string) => Condition) {
+  return Flags.custom<Condition>({ parse: async (text) => parse(text) })({
+    helpValue,
+    description,
+    ...REPEATED,
+  });
+}
+
+function change(helpValue: string, description: string, parse: (text: string) => Write) {
+  return Flags.custom<Write>({ parse: async (text) => parse(text) })({ helpValue, description, ...REPEATED });
+}
+
+export const transactionFlags = {
+  if: condition('KEY=VALUE', 'The key must have this value.', pairIn),
+  'if-index': condition('KEY=INDEX', 'The key must have been last written at this index.', (text) => {
+    const [key, index] = numberedIn(text);
+    return { key, index };
+  }),
+  'if-exists': condition('KEY', 'The key must exist.', (key) => ({ key, exists: true })),
+  'if-absent': condition('KEY', 'The key must not exist.', (key) => ({ key, exists: false })),
+  'if-lock': condition('NAME=TOKEN', 'The lock must still be held with this fencing token.', (text) => {
+    const [lock, token] = numberedIn(text);
+    return { lock, token };
+  }),
+  put: change('KEY=VALUE', 'Set this key.', (text) => ({ op: 'put', ...pairIn(text) })),
+  delete: change('KEY', 'Delete this key.', (key) => ({ op: 'delete', key })),
+};
+
+/** A transaction in JSON. Errors: `usage`. */
+export function transactionIn(bytes: Uint8Array): Transaction {
+  const json = jsonIn(utf8(savedTextOf(bytes)?.trim() ?? ''));
+  const parsed = typeof json === 'object' ? parseTxn({ ...json }) : undefined;
+  if (parsed?.ok === true) return parsed.command;
+  throw usage(`Invalid transaction: ${parsed?.problem.message ?? 'it is not an object in JSON'}.`, [
+    'For example: {"conditions":[{"key":"a","value":"1"}],"changes":[{"op":"put","key":"a","value":"2"}]}',
+  ]);
+}
+
+/** A transaction in JSON, even an invalid one, or a first line that `etcdctl txn` takes as a comparison or a request. */
+const TRANSACTION_START = /^\s*(\{.*"(changes|conditions)"\s*:|[a-z]+\(".*?"\) *[=<>!])|^\r?\n(put|del) /s;
+
+/** Errors: `usage` if a transaction was redirected to a command that does not read it. */
+export function refuseUnreadTransaction(): void {
+  if (!TRANSACTION_START.test(peekAtInput())) return;
+  throw usage('Standard input has a transaction, but is read only with "-". Nothing was changed.', [
+    'raft kv txn -   # reads a transaction in JSON, and adds the flags to it',
+  ]);
+}
+
+/** The key ends at the first `=`. */
+function pairIn(text: string, at = text.indexOf('=')): { readonly key: string; readonly value: string } {
+  if (at < 1) throw usage(`Expected a name, "=" and a value, not "${text}".`);
+  return { key: text.slice(0, at), value: text.slice(at + 1) };
+}
+
+function numberedIn(text: string): readonly [name: string, number: number] {
+  const { key, value } = pairIn(text, text.lastIndexOf('='));
+  return [key, parseWholeNumber(value, { min: 1, max: INDEX_MAX })];
+}

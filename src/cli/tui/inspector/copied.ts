@@ -1,0 +1,57 @@
+import type { IndexedRow } from '../../../inspect/browse/log-index.ts';
+import { entryIn, readRowBytes } from '../../../inspect/browse/row-content.ts';
+import { kvCommandOf } from '../../../inspect/entry/expression/entry-values.ts';
+import { payloadOf } from '../../../inspect/entry/payload.ts';
+import { textOfEntry } from '../../../inspect/entry/readable.ts';
+import { Secrets } from '../../../inspect/entry/secrets.ts';
+import { indented } from '../../../inspect/entry/value-lines.ts';
+import { strictTextOf } from '../../../lib/bytes.ts';
+import { nounFor } from '../../../lib/text/counted.ts';
+import { harmlessLine } from '../../../lib/text/terminal-escape.ts';
+import type { InspectorState } from './inspector-state.ts';
+import { stepsIn } from './story-loader.ts';
+
+/** A text for the clipboard. */
+export interface Copied {
+  readonly what: string;
+  readonly text: string;
+}
+
+/**
+ * The value that an entry writes, all of it, or its command; undefined if it has neither. Errors: `not-permitted`,
+ * `disk-failed`.
+ */
+export async function copiedFrom(
+  row: IndexedRow,
+  { areSecretsMasked, keyNumber }: Pick<InspectorState, 'areSecretsMasked' | 'keyNumber'>,
+): Promise<Copied | undefined> {
+  if (row.type === 'damage') return undefined;
+  const found = entryIn({ ...(await readRowBytes(row)), row });
+  if (found === undefined) return undefined;
+  const payload = payloadOf(new Secrets(areSecretsMasked).shown(found, row.segment));
+  if (payload.kind === 'foreign') {
+    const steps = stepsIn(payload);
+    const key = steps[keyNumber % steps.length]?.key;
+    const { value = '', text = value } = payload.changes.find((each) => each.key === key) ?? {};
+    return text === '' ? { what: 'the entry', text: payload.words } : { what: `the value of ${key}`, text };
+  }
+  if (payload.kind === 'configuration')
+    return { what: 'the configuration', text: indented(payload.configuration).join('\n') };
+  if (!('command' in payload)) return undefined;
+  const command = kvCommandOf(payload);
+  if (command !== null && 'value' in command && command.value !== null)
+    return { what: `the value of ${command.key}`, text: command.value };
+  const isText = strictTextOf(payload.command) !== undefined;
+  return isText
+    ? { what: 'the command', text: textOfEntry(payload) }
+    : { what: 'the command in hexadecimal', text: Buffer.from(payload.command).toString('hex') };
+}
+
+/** Says what was copied, and what the terminal needs for it. */
+export function copiedWords(copied: Copied | undefined): string {
+  if (copied === undefined) return 'Nothing to copy here.';
+  const length = `${copied.text.length.toLocaleString('en')} ${nounFor(copied.text.length, 'character')}`;
+  const needs =
+    process.env.TMUX === undefined ? 'the terminal must allow OSC 52' : 'tmux needs set -g set-clipboard on';
+  return `Copied ${length}: ${harmlessLine(copied.what)} (${needs})`;
+}

@@ -1,0 +1,131 @@
+import { kvWords } from '../../../inspect/entry/entry-words.ts';
+import { kvCommandOf } from '../../../inspect/entry/expression/entry-values.ts';
+import { type AnyPayload, timeOf } from '../../../inspect/entry/payload.ts';
+import { indented, jsonIn, valueLines } from '../../../inspect/entry/value-lines.ts';
+import type { KeyChange } from '../../../inspect/systems/foreign-entry.ts';
+import { assertNever } from '../../../lib/assert.ts';
+import { strictTextOf, textOf } from '../../../lib/bytes.ts';
+import { localTime, utcTime } from '../../../lib/sys/time-text.ts';
+import { counted } from '../../../lib/text/counted.ts';
+import { harmlessLine } from '../../../lib/text/terminal-escape.ts';
+import type { Configuration, Member } from '../../../raft/model/configuration.ts';
+import { type Line, line, type Span, span } from '../screen/line.ts';
+
+/** Explains an entry. `caller` is the client that sent it, if that is known. */
+export function describeEntry(payload: AnyPayload, caller: string | undefined): readonly Line[] {
+  const lines = linesFor(payload);
+  return caller === undefined ? lines : [fact('caller', harmlessLine(caller)), ...lines];
+}
+
+function linesFor(payload: AnyPayload): readonly Line[] {
+  switch (payload.kind) {
+    case 'noop':
+      return [
+        line('no-op: the first entry of a leader, which commits entries of earlier terms', 'kind'),
+        ...timeLines(payload),
+      ];
+    case 'configuration':
+      return configurationLines(payload.configuration);
+    case 'session': {
+      const { place } = payload;
+      const { session, sequence, acknowledgedBelow } = place;
+      const opened = 'openedAt' in place ? `index ${place.openedAt}` : `log time ${place.openedAtMs} ms`;
+      return [
+        ...timeLines(payload),
+        fact('session', `${session}, command ${sequence} in it`),
+        fact(
+          'client',
+          `has the responses to commands below ${acknowledgedBelow}; session opened at ${opened}`,
+        ),
+        ...commandLines(payload),
+      ];
+    }
+    case 'command':
+      return commandLines(payload);
+    case 'level':
+      return [
+        line(`level ${payload.level}: older versions of raft cannot read what follows`, 'kind'),
+        ...timeLines(payload),
+      ];
+    case 'foreign':
+      return [fact(payload.shownKind, payload.words)];
+    case 'unknown':
+      return [fact('unknown', `kind ${payload.kindByte}: nodes of this version stop here`)];
+    default:
+      return assertNever(payload, 'kind of entry');
+  }
+}
+
+/** The text of an entry. JSON is indented, also in a value. */
+export function textLines(payload: AnyPayload): readonly string[] {
+  if (payload.kind === 'configuration') return indented(payload.configuration);
+  if (payload.kind === 'foreign') return foreignText(payload.changes);
+  if (!('command' in payload)) return [];
+  const written = writtenJson(payload);
+  if (written !== undefined) return [harmlessLine(`${written.key}:`), ...valueLines(written.value)];
+  return valueLines(textOf(payload.command));
+}
+
+/** Whether the text says more than the bytes at first sight: it is JSON, or has such a value. */
+export function hasJson(payload: AnyPayload): boolean {
+  if (payload.kind === 'foreign')
+    return payload.changes.some(({ value, text }) => text !== undefined || jsonIn(value) !== undefined);
+  if (!('command' in payload)) return false;
+  if (kvCommandOf(payload) !== null) return writtenJson(payload) !== undefined;
+  return jsonIn(strictTextOf(payload.command) ?? '') !== undefined;
+}
+
+/** A key and its new value, if that is JSON. */
+function writtenJson(payload: AnyPayload): { readonly key: string; readonly value: string } | undefined {
+  const command = kvCommandOf(payload);
+  if (command === null || !('value' in command) || command.value === null) return undefined;
+  const { key, value } = command;
+  return jsonIn(value) === undefined ? undefined : { key, value };
+}
+
+/** The values that an entry of another system writes. */
+function foreignText(changes: readonly KeyChange[]): readonly string[] {
+  return changes
+    .filter(({ value }) => value !== '')
+    .flatMap(({ key, value, text = value }) => [harmlessLine(`${key}:`), ...valueLines(text)]);
+}
+
+function commandLines(payload: AnyPayload & { readonly command: Uint8Array }): readonly Line[] {
+  const command = kvCommandOf(payload);
+  if (command !== null) return [fact('key-value', kvWords(command))];
+  const text = strictTextOf(payload.command);
+  if (text === undefined) return [fact('command', `${counted(payload.command.length, 'byte')}, not text`)];
+  const json = jsonIn(text);
+  return [json === undefined ? fact('text', text) : fact('JSON', JSON.stringify(json))];
+}
+
+function configurationLines({ voters, oldVoters, learners }: Configuration): readonly Line[] {
+  const what =
+    oldVoters === null
+      ? 'configuration'
+      : 'joint configuration: decisions need a majority of the old and of the new voters';
+  return [
+    line(what, 'kind'),
+    ...(oldVoters ?? []).map((member) => fact('old voter', memberWords(member))),
+    ...voters.map((member) => fact('voter', memberWords(member))),
+    ...learners.map((member) => fact('learner', memberWords(member))),
+  ];
+}
+
+function timeLines(payload: AnyPayload): readonly Line[] {
+  const timeMs = timeOf(payload);
+  return timeMs === undefined ? [] : [fact('time', `${localTime(timeMs)} (${utcTime(timeMs)})`)];
+}
+
+function memberWords({ id, url, incarnation }: Member): string {
+  return [
+    id,
+    url ?? 'in the same process',
+    ...(incarnation === null ? [] : [`incarnation ${incarnation}`]),
+  ].join('  ');
+}
+
+function fact(name: string, text: string): Line {
+  const label: Span = span(`${name}: `, 'kind');
+  return [label, span(harmlessLine(text))];
+}

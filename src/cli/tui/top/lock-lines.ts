@@ -1,0 +1,27 @@
+import { formatRecentTime } from '../../../lib/sys/time-text.ts';
+import { counted } from '../../../lib/text/counted.ts';
+import { nameOfId } from '../../../operate/health/describe-overview.ts';
+import type { ClusterOverview } from '../../../operate/health/overview.ts';
+import { heldWords, type LockHolder } from '../../../raft/model/lock.ts';
+import { reservedBy } from '../../../raft/model/reservation.ts';
+import { type Line, line, span } from '../screen/line.ts';
+
+/** Who holds which lock since when, in at most `rows` lines. */
+export function lockLines({ locks, atMs, nodes }: ClusterOverview, rows: number): readonly Line[] {
+  if (locks === undefined || rows < 1) return [];
+  const holder = ({ owner, sinceMs, token }: LockHolder) =>
+    `${owner} since ${formatRecentTime(sinceMs, atMs)} (token ${token})`;
+  const titleOf = (name: string) => {
+    const reserved = reservedBy(name);
+    return reserved === undefined ? name : `to stop ${nameOfId({ nodes }, reserved.id)}`;
+  };
+  const lines = locks.first
+    .slice(0, locks.count > rows ? rows - 1 : rows)
+    .map((lock) => [
+      span('Lock '),
+      span(titleOf(lock.name), 'bold'),
+      span(`: ${heldWords(lock, holder)}${lock.waiting === 0 ? '' : `, ${lock.waiting} waiting`}`),
+    ]);
+  const all = line(`${counted(locks.count, 'lock')} in all: raft lock --list`, 'dim');
+  return lines.length === locks.count ? lines : [...lines, all];
+}
