@@ -9,7 +9,7 @@
 import { closeSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { utf8 } from '../src/lib/bytes.ts';
+import { encodeUtf8 } from '../src/lib/bytes.ts';
 import { PtyTerminal } from '../test/support/pty-terminal.ts';
 import { FRAME_BYTES, writeLargeLog } from './large-log.ts';
 
@@ -82,6 +82,6 @@ function note(what: string, ms: number): void {
 /** Puts one damaged frame into the middle. */
 function damage(path: string): void {
   const file = openSync(path, 'r+');
-  writeSync(file, utf8('damage'), 0, 6, middle * FRAME_BYTES + 50);
+  writeSync(file, encodeUtf8('damage'), 0, 6, middle * FRAME_BYTES + 50);
   closeSync(file);
 }

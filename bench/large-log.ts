@@ -1,5 +1,5 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
-import { utf8 } from '../src/lib/bytes.ts';
+import { encodeUtf8 } from '../src/lib/bytes.ts';
 import { encodeFrames, FRAME_HEADER_BYTES } from '../src/logfmt/frame.ts';
 import { logIndex, term } from '../src/raft/model/brands.ts';
 
@@ -17,7 +17,7 @@ export function writeLargeLog(path: string, entries: number): void {
     const batch = Array.from({ length: count }, (_, i) => ({
       index: logIndex(first + i),
       term: term(1 + Math.floor((first + i) / 1_000_000)),
-      command: utf8(`put key${(first + i) % 100_000} `.padEnd(COMMAND_BYTES, 'v')),
+      command: encodeUtf8(`put key${(first + i) % 100_000} `.padEnd(COMMAND_BYTES, 'v')),
     }));
     writeSync(file, encodeFrames(batch));
   }

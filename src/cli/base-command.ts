@@ -3,9 +3,9 @@ import { Command } from '@oclif/core/command';
 import { ExitError } from '@oclif/core/errors';
 import type { FlagInput, Input, ParserOutput } from '@oclif/core/interfaces';
 import { OtherClusterError } from '../client/other-cluster-error.ts';
-import { exitCodeOf } from '../lib/errors.ts';
-import { diskCodeOf } from '../lib/fs-errors.ts';
-import { jsonLine } from '../lib/text/json-line.ts';
+import { getExitCode } from '../lib/errors.ts';
+import { classifyDiskError } from '../lib/fs-errors.ts';
+import { formatJsonLine } from '../lib/text/json-line.ts';
 import { DEFAULT_CLUSTER_DIR, withProgramName } from '../operate/local/names.ts';
 import {
   clusterFlagsIn,
@@ -109,7 +109,7 @@ export abstract class BaseCommand extends Command {
     const code = 'code' in error ? String(error.code) : '';
     const isClosed = code === 'EPIPE' || code === 'ECONNRESET' || (code === 'EIO' && process.stdout.isTTY);
     if (!isClosed) {
-      this.#failedWith = exitCodeOf(diskCodeOf(error));
+      this.#failedWith = getExitCode(classifyDiskError(error));
       this.note(`Error: Could not write the output: ${error.message}.`);
     }
     if (!this.#runsWithoutOutput) this.outputClosed();
@@ -171,7 +171,7 @@ export abstract class BaseCommand extends Command {
   }
 
   protected printJson(value: unknown): void {
-    this.#put(jsonLine(value));
+    this.#put(formatJsonLine(value));
   }
 
   /** Writes to standard output. Waits while its reader is slower, so that a long stream takes little memory. */
@@ -186,7 +186,7 @@ export abstract class BaseCommand extends Command {
 
   /** `printJson` for a stream of documents. */
   protected async writeJson(value: unknown): Promise<void> {
-    await this.write(jsonLine(value));
+    await this.write(formatJsonLine(value));
   }
 
   /** Prints a message on standard error, with commands that can be pasted. */

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { exitCodeOf, type LeaderHint, RaftError, type RaftErrorCode } from '../lib/errors.ts';
+import { getExitCode, type LeaderHint, RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { withProgramName } from '../operate/local/names.ts';
 import { linesFor } from './io/terminal.ts';
 
@@ -28,19 +28,19 @@ export function failureOf(error: unknown): Failure {
       message: withoutOclifFrame(error.message),
       suggestions: error.suggestions,
       ...(error.leader === undefined ? {} : { leader: error.leader }),
-      exitCode: exitCodeOf(error.code),
+      exitCode: getExitCode(error.code),
     };
   }
   if (isOclifError(error)) {
     const message = sentence(withoutOclifFrame(error.message));
-    return { code: 'usage', message, suggestions: [SEE_HELP], exitCode: exitCodeOf('usage') };
+    return { code: 'usage', message, suggestions: [SEE_HELP], exitCode: getExitCode('usage') };
   }
   const message = error instanceof Error ? error.message : inspect(error);
   return {
     code: 'unexpected',
     message: sentence(`Unexpected error: ${message}`),
     suggestions: ['Run the command again with DEBUG=* to see a stack trace.'],
-    exitCode: exitCodeOf('unexpected'),
+    exitCode: getExitCode('unexpected'),
   };
 }
 

@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import type { Interfaces } from '@oclif/core';
 import { flush } from '@oclif/core/flush';
 import { run } from '@oclif/core/run';
-import { jsonLine } from '../lib/text/json-line.ts';
+import { formatJsonLine } from '../lib/text/json-line.ts';
 import { keepUserEnvironment } from './environment.ts';
 import { failureJson, failureOf, failureText, isUnknownCommand, requestedExitCode } from './failure.ts';
 import { commandNames, unknownCommand } from './unknown-command.ts';
@@ -51,7 +51,7 @@ async function explained(error: unknown, args: readonly string[], { root }: Prog
 /** Prints the failure as text or JSON, and returns its exit code. */
 function report(error: unknown, args: readonly string[]): number {
   const failure = failureOf(error);
-  if (args.includes('--json')) process.stdout.write(jsonLine(failureJson(failure)));
+  if (args.includes('--json')) process.stdout.write(formatJsonLine(failureJson(failure)));
   else process.stderr.write(failureText(failure));
   if (process.env.DEBUG !== undefined && error instanceof Error) process.stderr.write(`${error.stack}\n`);
   return failure.exitCode;

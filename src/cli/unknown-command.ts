@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import type { Command } from '@oclif/core/command';
 import { distance as editDistance } from 'fastest-levenshtein';
 import { RaftError } from '../lib/errors.ts';
-import { shellWord } from '../lib/text/shell-word.ts';
+import { quoteShellArg } from '../lib/text/shell-word.ts';
 import { field, jsonIn } from '../net/http/json.ts';
 import { type Failure, SEE_HELP } from './failure.ts';
 
@@ -76,7 +76,7 @@ export async function commandNames(root: URL): Promise<readonly string[]> {
 
 /** The command line with the right name, unless it is long. */
 function corrected(args: readonly string[], { name, replaces }: Guess): string {
-  const rest = args.slice(replaces).map((arg) => ` ${shellWord(arg)}`);
+  const rest = args.slice(replaces).map((arg) => ` ${quoteShellArg(arg)}`);
   return `raft ${name}${rest.join('').length > ARGUMENTS_LENGTH_MAX ? '' : rest.join('')}`;
 }
 

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { assert } from '../lib/assert.ts';
-import { applyFailure, asRaftError, RaftError } from '../lib/errors.ts';
+import { createApplyError, RaftError, toRaftError } from '../lib/errors.ts';
 import { SESSION_COMMANDS_MAX } from '../lib/limits.ts';
 import { parseSessionId, type SessionId } from '../raft/model/brands.ts';
 import type { SessionPlace } from '../raft/model/session-command.ts';
@@ -175,8 +175,8 @@ export class SentCommand {
 
   /** The error for the caller. Whatever the last try returned, an earlier one may have been applied. */
   failure(error: unknown): unknown {
-    const last = asRaftError(error);
-    if (last.code === 'machine-error') return applyFailure(last);
+    const last = toRaftError(error);
+    if (last.code === 'machine-error') return createApplyError(last);
     if (this.#doubt === undefined || last.code === 'session-expired') return error;
     const suggestions = [...new Set([...this.#doubt.suggestions, ...last.suggestions])];
     return new RaftError('outcome-unknown', this.#doubt.message, { suggestions, cause: error });

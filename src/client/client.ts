@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { bytesOf, utf8 } from '../lib/bytes.ts';
+import { encodeUtf8, toBytes } from '../lib/bytes.ts';
 import type { RaftError } from '../lib/errors.ts';
 import {
   CHANGE_TIMEOUT_MS,
@@ -8,8 +8,8 @@ import {
   IDLE_CONNECTION_TIMEOUT_MS,
   SESSION_TRY_TIMEOUT_MS,
 } from '../lib/limits.ts';
-import { baseUrl, baseUrls, schemeWith } from '../lib/node-url.ts';
-import { notUpgraded } from '../lib/not-upgraded.ts';
+import { getDefaultScheme, parseBaseUrl, parseBaseUrls } from '../lib/node-url.ts';
+import { createNotUpgradedError } from '../lib/not-upgraded.ts';
 import { Agents, ExpectedCluster } from '../net/http/agents.ts';
 import type { Exchange } from '../net/http/exchange.ts';
 import { PATHS } from '../net/http/paths.ts';
@@ -82,7 +82,7 @@ interface CommandRequest extends CommandBatch {
  * invalid.
  */
 export function createClient(options: ClientOptions): RaftClient {
-  return new HttpClient(baseUrls(options?.servers, schemeWith(options?.credentials)), options);
+  return new HttpClient(parseBaseUrls(options?.servers, getDefaultScheme(options?.credentials)), options);
 }
 
 class HttpClient extends Coordinator implements RaftClient {
@@ -129,7 +129,7 @@ class HttpClient extends Coordinator implements RaftClient {
   }
 
   async command(bytesOrText: Uint8Array | string, options: CallOptions = {}): Promise<CommandResult> {
-    const body = bytesOf(bytesOrText);
+    const body = toBytes(bytesOrText);
     checkLength(body);
     const tries = new SentCommand(this.#tryTimeoutMs);
     return this.#apply({ path: PATHS.sessionCommand, body, count: 1 }, commandOutcome, tries, options);
@@ -149,7 +149,7 @@ class HttpClient extends Coordinator implements RaftClient {
     bytesOrText: Uint8Array | string,
     options: QueryOptions & StoreOptions = {},
   ): Promise<Uint8Array> {
-    const query = bytesOf(bytesOrText);
+    const query = toBytes(bytesOrText);
     const { consistency = 'linearizable', delayMs = 0 } = options;
     const deadline = new Deadline((options.timeoutMs ?? this.#timeoutMs) + delayMs, options.signal);
     return retryUntilDone(consistency === 'stale' ? 'stale read' : 'read', deadline, async () => {
@@ -171,7 +171,7 @@ class HttpClient extends Coordinator implements RaftClient {
   }
 
   async status(server: string, options: CallOptions = {}): Promise<NodeStatus> {
-    const url = baseUrl(server, this.#agents.scheme);
+    const url = parseBaseUrl(server, this.#agents.scheme);
     const report = await this.#ask(url, this.#deadline(options).leftMs(), options.signal);
     if (report.type === 'status') return report.status;
     throw report.error;
@@ -231,7 +231,7 @@ class HttpClient extends Coordinator implements RaftClient {
   protected async upgradeNeeded(): Promise<RaftError> {
     const servers = [...new Set([...this.#servers, ...this.#members])];
     const reports = await Promise.all(servers.map((server) => this.#ask(server, this.#timeoutMs)));
-    return notUpgraded(namesBelow(LEASE_LEVEL, reports));
+    return createNotUpgradedError(namesBelow(LEASE_LEVEL, reports));
   }
 
   #watch(options: WatchOptions, together: boolean): AsyncIterable<WatchEvent> {
@@ -247,7 +247,7 @@ class HttpClient extends Coordinator implements RaftClient {
     options: CallOptions,
     resultIn: (body: Uint8Array) => T,
   ): Promise<T> {
-    const body = utf8(JSON.stringify(json));
+    const body = encodeUtf8(JSON.stringify(json));
     const deadline = this.#deadline(options);
     return retryUntilDone(call, deadline, async () => {
       const server = await this.#findServerForWrites(deadline);

@@ -1,4 +1,4 @@
-import { bytesOf } from '../lib/bytes.ts';
+import { toBytes } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
 import { COMMAND_BYTES_MAX, SESSION_COMMANDS_MAX } from '../lib/limits.ts';
 import { commandLines, isLine } from './protocol/command-lines.ts';
@@ -47,7 +47,7 @@ export async function* batchesOf(commands: Commands): AsyncGenerator<CommandBatc
 
 async function* linesOf(commands: Commands): AsyncGenerator<Uint8Array, void> {
   for await (const command of commands) {
-    const line = bytesOf(command);
+    const line = toBytes(command);
     checkLength(line);
     if (!isLine(line)) {
       throw new RaftError('bad-request', 'A command in a series cannot contain a line feed.', {

@@ -1,6 +1,6 @@
 import { concatBytes } from '../lib/bytes.ts';
-import { asRaftError, RaftError } from '../lib/errors.ts';
-import { notUpgraded } from '../lib/not-upgraded.ts';
+import { RaftError, toRaftError } from '../lib/errors.ts';
+import { createNotUpgradedError } from '../lib/not-upgraded.ts';
 import { decodeEntries } from '../logfmt/frame.ts';
 import type { Agents } from '../net/http/agents.ts';
 import { errorIn } from '../net/http/error-body.ts';
@@ -36,9 +36,9 @@ export async function fetchLog(agents: Agents, { from, ...request }: LogRequest)
     });
     if (response.status === 200) return await pageIn(response, from);
     const error = errorIn(await response.body()) ?? noNode(server, response.status);
-    throw error.code === 'not-found' ? notUpgraded([server]) : error;
+    throw error.code === 'not-found' ? createNotUpgradedError([server]) : error;
   } catch (error) {
-    throw error instanceof RaftError ? error : unreachable(server, asRaftError(error).message);
+    throw error instanceof RaftError ? error : unreachable(server, toRaftError(error).message);
   }
 }
 

@@ -1,4 +1,4 @@
-import { asRaftError, RaftError } from '../lib/errors.ts';
+import { RaftError, toRaftError } from '../lib/errors.ts';
 import { WATCH_SILENCE_MS } from '../lib/limits.ts';
 import { Agents, ExpectedCluster } from '../net/http/agents.ts';
 import { errorIn } from '../net/http/error-body.ts';
@@ -87,7 +87,7 @@ async function requestSnapshot(
     const other = status < 500 ? noNode(server, status) : unreachable(server, `HTTP status ${status}`);
     return errorIn(await response.body()) ?? other;
   } catch (error) {
-    return error instanceof RaftError ? error : unreachable(server, asRaftError(error).message);
+    return error instanceof RaftError ? error : unreachable(server, toRaftError(error).message);
   }
 }
 
@@ -98,7 +98,7 @@ async function* unbroken(
   try {
     yield* chunks;
   } catch (error) {
-    throw new RaftError('unreachable', `The connection to ${server} broke: ${asRaftError(error).message}.`, {
+    throw new RaftError('unreachable', `The connection to ${server} broke: ${toRaftError(error).message}.`, {
       suggestions: ['Try again.'],
       cause: error,
     });

@@ -1,6 +1,6 @@
 import type { Pool } from 'undici';
-import { present } from '../lib/assert.ts';
-import { utf8 } from '../lib/bytes.ts';
+import { requirePresent } from '../lib/assert.ts';
+import { encodeUtf8 } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
 import {
   CHANGE_WAIT_MS_MAX,
@@ -77,7 +77,7 @@ export class HttpForward implements Forward {
     signal: AbortSignal,
   ): Promise<SeriesResult> {
     const lines = linesAmong(commands);
-    const first = present(commands[0], 'first command');
+    const first = requirePresent(commands[0], 'first command');
     if (lines.length <= 1) return { results: [await this.#command(leader, first, signal)] };
     const headers = commandHeaders(first);
     const request = { path: PATHS.commands, headers, body: commandLines(lines), signal, isCut: true };
@@ -116,7 +116,12 @@ export class HttpForward implements Forward {
 
   /** Errors: those of `RaftService.readIndex`. */
   async readIndex(leader: NodeId, signal: AbortSignal): Promise<LogIndex> {
-    const outcome = await this.#post(leader, { path: PATHS.readIndex, headers: {}, body: utf8(''), signal });
+    const outcome = await this.#post(leader, {
+      path: PATHS.readIndex,
+      headers: {},
+      body: encodeUtf8(''),
+      signal,
+    });
     if (outcome.type === 'failed') throw unreachable(leader, outcome.reason);
     if (outcome.status === 200) return indexResultIn(outcome.body).index;
     throw errorIn(outcome.body) ?? unreachable(leader, `status ${outcome.status}`);
@@ -157,7 +162,7 @@ export class HttpForward implements Forward {
 
   /** Sends a request that changes the members or the leader, and returns the JSON response. */
   async #administer(leader: NodeId, path: string, json: unknown, signal: AbortSignal): Promise<Uint8Array> {
-    const body = utf8(JSON.stringify(json));
+    const body = encodeUtf8(JSON.stringify(json));
     const outcome = await this.#post(leader, {
       path,
       headers: {},

@@ -1,4 +1,4 @@
-import { textOf } from '../lib/bytes.ts';
+import { decodeUtf8 } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
 import { PEER_RESPONSE_BYTES_MAX, PEER_TIMEOUT_MS } from '../lib/limits.ts';
 import { Agents } from '../net/http/agents.ts';
@@ -43,7 +43,7 @@ export async function askIdentity(
       suggestions: ['Check the address, and that the node is running.'],
     });
   }
-  const id = outcome.status === 200 ? parseNodeId(textOf(outcome.body).trim()) : undefined;
+  const id = outcome.status === 200 ? parseNodeId(decodeUtf8(outcome.body).trim()) : undefined;
   if (id === undefined) throw errorIn(outcome.body) ?? noRaftNode(url);
   const header = (name: string): string | null => {
     const value = outcome.headers[name];

@@ -1,5 +1,5 @@
-import { present } from '../lib/assert.ts';
-import { utf8 } from '../lib/bytes.ts';
+import { requirePresent } from '../lib/assert.ts';
+import { encodeUtf8 } from '../lib/bytes.ts';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { WATCH_HEARTBEAT_MS, WATCH_SILENCE_MS, WATCH_STALE_MS } from '../lib/limits.ts';
 import { sleep } from '../lib/sys/sleep.ts';
@@ -184,7 +184,7 @@ class ClusterWatch {
     let goodMs = performance.now();
     const ofEntry: WatchEvent[] = [];
     for await (const text of response.lines()) {
-      const line = jsonIn(utf8(text));
+      const line = jsonIn(encodeUtf8(text));
       if (!isWatchLine(line))
         return { server, error: noNode(server, response.status), source: 'client', isRefused: false };
       switch (line.type) {
@@ -204,7 +204,7 @@ class ClusterWatch {
           continue;
         }
         case 'error':
-          return answered(server, response.status, utf8(text));
+          return answered(server, response.status, encodeUtf8(text));
         default:
           // Newer versions may send other types of lines.
           break;
@@ -277,7 +277,7 @@ class ClusterWatch {
     if (replaced[0] !== undefined && replaced.length * 2 > this.#failures.length) throw replaced[0].error;
     if (this.#phase !== 'starting') return;
     // A node's own error explains more than a connection that timed out.
-    const { error } = present(
+    const { error } = requirePresent(
       this.#failures.findLast(({ source }) => source === 'node') ?? this.#failures.at(-1),
       'a server',
     );

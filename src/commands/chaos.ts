@@ -8,9 +8,9 @@ import { writeNewFile } from '../cli/io/new-file.ts';
 import { prose } from '../cli/io/prose.ts';
 import { chaosActions, chaosSummary } from '../cli/trials/chaos-report.ts';
 import { VIOLATION_EXIT_CODE } from '../cli/trials/violation-exit-code.ts';
-import { present } from '../lib/assert.ts';
-import { asRaftError } from '../lib/errors.ts';
-import { jsonLine } from '../lib/text/json-line.ts';
+import { requirePresent } from '../lib/assert.ts';
+import { toRaftError } from '../lib/errors.ts';
+import { formatJsonLine } from '../lib/text/json-line.ts';
 import { foundIn } from '../operate/found-cluster.ts';
 import { requireCluster } from '../operate/local/cluster-file.ts';
 import { watchCluster } from '../operate/monitor/watch-cluster.ts';
@@ -105,7 +105,7 @@ Ctrl-C ends the faults early.`;
     };
     const watching = flags.record === undefined ? undefined : recorder.during(watch);
     // The nodes are repaired first, whatever happens to the recording.
-    const problem = watching?.then(() => undefined, asRaftError);
+    const problem = watching?.then(() => undefined, toRaftError);
     const report = await (flags.history === undefined
       ? run()
       : writeHistory(flags.history, chaos, run)
@@ -134,8 +134,8 @@ async function writeHistory(
   let report: ChaosReport | undefined;
   const lines = async function* () {
     report = await run();
-    for (const operation of history.operations) yield jsonLine(operation);
+    for (const operation of history.operations) yield formatJsonLine(operation);
   };
   await writeNewFile(file, lines());
-  return present(report, 'the report of a run that has ended');
+  return requirePresent(report, 'the report of a run that has ended');
 }

@@ -13,8 +13,8 @@ import { CommandInput } from '../cli/kv/command-input.ts';
 import { SentLines } from '../cli/kv/sent-lines.ts';
 import type { RaftClient } from '../client/client-types.ts';
 import { refusalIn, throwIfRefused } from '../client/kv-answer.ts';
-import { strictTextOf, utf8 } from '../lib/bytes.ts';
-import { asRaftError } from '../lib/errors.ts';
+import { encodeUtf8, tryDecodeUtf8 } from '../lib/bytes.ts';
+import { toRaftError } from '../lib/errors.ts';
 import type { CommandResult } from '../raft/service.ts';
 
 export class SendCommand extends BaseCommand {
@@ -61,7 +61,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
       await withClient(flags, (client) => this.#sendLines(client, this.#inputFor(client, flags.timeout)));
       return;
     }
-    const command = flags.file === undefined ? utf8(text ?? '') : await fileContent(flags.file);
+    const command = flags.file === undefined ? encodeUtf8(text ?? '') : await fileContent(flags.file);
     if (command.length === 0) throw usage('The command is empty.');
     const result = await withClient(flags, async (client) => {
       const read = await this.#inputFor(client, flags.timeout).read(command);
@@ -92,7 +92,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
         return lines.interrupted();
       };
       await this.whileSent(send, interrupted).catch((error) => {
-        throw lines.failure(asRaftError(error));
+        throw lines.failure(toRaftError(error));
       });
     });
     const refusal = lines.refusal();
@@ -100,7 +100,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
   }
 
   async #show({ index, term, response }: CommandResult): Promise<void> {
-    const text = strictTextOf(response);
+    const text = tryDecodeUtf8(response);
     if (this.jsonEnabled()) {
       const responseBase64 = Buffer.from(response).toString('base64');
       await this.writeJson({ index, term, response: text ?? null, responseBase64 });

@@ -16,8 +16,8 @@ import {
   simulationSummary,
 } from '../cli/trials/simulation-report.ts';
 import { VIOLATION_EXIT_CODE } from '../cli/trials/violation-exit-code.ts';
-import { asRaftError, RaftError } from '../lib/errors.ts';
-import { shellWord } from '../lib/text/shell-word.ts';
+import { RaftError, toRaftError } from '../lib/errors.ts';
+import { quoteShellArg } from '../lib/text/shell-word.ts';
 
 const SEEDS_MAX = 1_000_000;
 const NODES = 5;
@@ -85,7 +85,7 @@ shows the shortest list of faults that was found, and the command that reproduce
     const { record } = flags;
     if (record !== undefined && from !== to)
       throw usage('--record needs one seed.', [
-        `raft simulate --seeds ${from} --record ${shellWord(record)}`,
+        `raft simulate --seeds ${from} --record ${quoteShellArg(record)}`,
       ]);
     const machine = flags.machine === undefined ? undefined : await openMachine(flags.machine);
     // A handler would never run while a machine is in an endless loop.
@@ -101,7 +101,7 @@ shows the shortest list of faults that was found, and the command that reproduce
       const { recordSeed } = await import('../cli/trials/record-seed.ts');
       // The same seed runs again below, for the report.
       await recordSeed(record, { seed: from, ...options });
-      this.note(`To watch it: raft top --replay ${shellWord(record)}`);
+      this.note(`To watch it: raft top --replay ${quoteShellArg(record)}`);
     }
     const jobs = Math.min(flags.jobs ?? availableParallelism(), to - from + 1);
     const failed: SeedReport[] = [];
@@ -142,7 +142,7 @@ shows the shortest list of faults that was found, and the command that reproduce
           await reported(report, bar);
         }
       } catch (thrown) {
-        const error = asRaftError(thrown);
+        const error = toRaftError(thrown);
         if (error.code === 'usage') throw error;
         const suggestions = [...error.suggestions, seeds.rest()];
         throw new RaftError(error.code, error.message, { suggestions, cause: error });

@@ -7,8 +7,8 @@ import { serverFlags } from '../cli/flags/flags.ts';
 import { usage } from '../cli/flags/values.ts';
 import { prose } from '../cli/io/prose.ts';
 import { linesFor } from '../cli/io/terminal.ts';
-import { exitCodeOf } from '../lib/errors.ts';
-import { shellWord } from '../lib/text/shell-word.ts';
+import { getExitCode } from '../lib/errors.ts';
+import { quoteShellArg } from '../lib/text/shell-word.ts';
 import type { FoundCluster } from '../operate/found-cluster.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { removedLines } from '../operate/local/cluster-status.ts';
@@ -52,14 +52,14 @@ If all members are down, give their data directories, or copies of them: it says
     const overview = withCommands(await lookAtCluster(found), (text) => this.pasteable(text));
     const text = this.pasteable(await textOf(overview, found));
     this.printResult(overview, () => linesFor(text));
-    this.exit(overview.leader === null ? exitCodeOf('no-leader') : 0);
+    this.exit(overview.leader === null ? getExitCode('no-leader') : 0);
   }
 
   /** What the logs of members say that cannot be asked. */
   async #compare(directories: readonly string[]): Promise<void> {
     const url = directories.find((each) => /^https?:/.test(each));
     if (url !== undefined)
-      throw usage(`${url} is not a directory.`, [`raft status --server ${shellWord(url)}`]);
+      throw usage(`${url} is not a directory.`, [`raft status --server ${quoteShellArg(url)}`]);
     const argv = [...directories, ...(this.jsonEnabled() ? ['--json'] : [])];
     if (directories.length === 1) await (await import('./log/verify.ts')).LogVerify.run(argv, this.config);
     else await (await import('./log/diff.ts')).LogDiff.run(argv, this.config);

@@ -1,11 +1,11 @@
-/** A bug in this program, never the result of bad input. */
+/** Signals a bug in this program. It is never the result of bad input. */
 export class AssertionFailure extends Error {
   override readonly name = 'AssertionFailure';
 }
 
 /**
  * Throws if `condition` is false, in production too: a faulty node must not continue. `numbers` are appended to the
- * message. Code that runs for each entry passes them there, because a template would build its text even if nothing is wrong.
+ * message. Hot paths pass them separately, because a template string would be built even if the assertion holds.
  */
 export function assert(
   condition: unknown,
@@ -15,13 +15,13 @@ export function assert(
   if (!condition) throw new AssertionFailure([message, ...numbers].join(' '));
 }
 
-/** Ends an exhaustive switch. The compiler proves that it is never reached. */
+/** Marks the default branch of an exhaustive switch. The compiler proves that it is unreachable. */
 export function assertNever(value: never, what = 'case'): never {
   throw new AssertionFailure(`Unknown ${what}: ${JSON.stringify(value)}`);
 }
 
-/** Returns the value, or throws if it is missing. */
-export function present<T>(value: T | undefined | null, what: string): T {
+/** Returns `value`, or throws an `AssertionFailure` if it is null or undefined. */
+export function requirePresent<T>(value: T | undefined | null, what: string): T {
   if (value === undefined || value === null) throw new AssertionFailure(`Missing ${what}`);
   return value;
 }

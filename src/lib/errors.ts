@@ -1,6 +1,6 @@
 /**
- * All errors that users see. The codes are stable, because scripts and other nodes rely on them. The table below gives
- * the exit code and the HTTP status of each.
+ * The code of every error that users see. Codes are stable, because scripts and other nodes rely on them. Each maps
+ * to an exit code and an HTTP status.
  */
 export type RaftErrorCode =
   | 'usage'
@@ -35,14 +35,14 @@ export type RaftErrorCode =
   | 'stopping'
   | 'unexpected';
 
-interface ErrorMeaning {
-  /** Exit code of a command that ends with this error, from sysexits.h if possible. */
+interface ErrorMapping {
+  /** Exit code of a command that fails with this error, from sysexits.h if possible. */
   readonly exitCode: number;
   /** Status of an HTTP response that carries this error. */
   readonly httpStatus: number;
 }
 
-const MEANINGS: Readonly<Record<RaftErrorCode, ErrorMeaning>> = {
+const ERROR_MAPPINGS: Readonly<Record<RaftErrorCode, ErrorMapping>> = {
   usage: { exitCode: 2, httpStatus: 400 },
   'bad-request': { exitCode: 2, httpStatus: 400 },
   'not-found': { exitCode: 2, httpStatus: 404 },
@@ -77,7 +77,7 @@ const MEANINGS: Readonly<Record<RaftErrorCode, ErrorMeaning>> = {
 };
 
 export interface RaftErrorOptions {
-  /** What the user can do next, one line each: if possible, a command to paste. */
+  /** What the user can do next, one line each. Preferably commands that can be pasted. */
   readonly suggestions?: readonly string[];
   readonly cause?: unknown;
   /** The leader, if known. */
@@ -90,7 +90,18 @@ export interface LeaderHint {
   readonly url?: string;
 }
 
-/** An error for users: a stable code, a sentence, and what to do next. */
+/**
+ * An error for users: a stable code, a message, and suggestions for what to do next.
+ *
+ * @example
+ * ```ts
+ * try {
+ *   await client.command('put greeting hello');
+ * } catch (error) {
+ *   if (error instanceof RaftError) console.error(error.code, error.suggestions);
+ * }
+ * ```
+ */
 export class RaftError extends Error {
   override readonly name = 'RaftError';
   readonly code: RaftErrorCode;
@@ -105,19 +116,17 @@ export class RaftError extends Error {
   }
 }
 
-/** The exit code of a command that ends with this error. */
-export function exitCodeOf(code: RaftErrorCode): number {
-  return MEANINGS[code].exitCode;
+export function getExitCode(code: RaftErrorCode): number {
+  return ERROR_MAPPINGS[code].exitCode;
 }
 
-/** The HTTP status of a response that carries this error. */
-export function httpStatusOf(code: RaftErrorCode): number {
-  return MEANINGS[code].httpStatus;
+export function getHttpStatus(code: RaftErrorCode): number {
+  return ERROR_MAPPINGS[code].httpStatus;
 }
 
-/** Whether a string is a known code. Nodes of other versions may return codes that this version does not know. */
+/** Whether `text` is a known error code. Nodes of other versions may return codes that this version does not know. */
 export function isRaftErrorCode(text: string): text is RaftErrorCode {
-  return Object.hasOwn(MEANINGS, text);
+  return Object.hasOwn(ERROR_MAPPINGS, text);
 }
 
 /** Returns the message of an `Error`, or any other thrown value as text. */
@@ -125,17 +134,18 @@ export function getErrorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Converts any thrown value. One that is not a `RaftError` becomes `unexpected`, and is kept as its cause. */
-export function asRaftError(error: unknown): RaftError {
+/** Converts any thrown value to a `RaftError`. Other errors get the code `unexpected`, and become its cause. */
+export function toRaftError(error: unknown): RaftError {
   if (error instanceof RaftError) return error;
   return new RaftError('unexpected', getErrorMessage(error), { cause: error });
 }
 
 /**
- * The error for the caller of a command at which `apply` failed. It is `outcome-unknown`, because the command is
- * committed: servers whose `apply` works have applied it, and the others will. `reason` (`machine-error`) is the cause.
+ * Creates the error for a client whose command made `apply` fail. The code is `outcome-unknown`, because the command
+ * is committed: servers whose `apply` works have applied it, and the others will. `reason` (a `machine-error`)
+ * becomes the cause.
  */
-export function applyFailure(reason: RaftError): RaftError {
+export function createApplyError(reason: RaftError): RaftError {
   return new RaftError('outcome-unknown', reason.message, {
     suggestions: reason.suggestions,
     cause: reason,

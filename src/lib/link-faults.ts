@@ -1,28 +1,26 @@
-/**
- * Faults that a test applies to the network between the nodes of a local cluster. Nodes are named by their base URLs.
- */
+/** Network faults that a test injects between the nodes of a local cluster. Nodes are identified by their base URLs. */
 export interface LinkFaults {
-  /** Messages from one node to another wait until the cut ends. */
-  readonly cuts: readonly Cut[];
-  /** How much later everything arrives, in milliseconds. */
+  /** Blocked links, each in one direction. Messages on them are held until the link is unblocked. */
+  readonly cuts: readonly BlockedLink[];
+  /** Latency added to every message. */
   readonly delayMs: number;
 }
 
-export interface Cut {
+export interface BlockedLink {
   readonly from: string;
   readonly to: string;
 }
 
 export const NO_LINK_FAULTS: LinkFaults = { cuts: [], delayMs: 0 };
 
-/** How often a node looks for new faults, in milliseconds. */
+/** How often a node checks for changed faults. */
 export const LINK_FAULTS_POLL_MS = 100;
 
-export function isCut({ cuts }: LinkFaults, from: string, to: string): boolean {
-  return cuts.some((cut) => cut.from === from && cut.to === to);
+export function isLinkBlocked({ cuts }: LinkFaults, from: string, to: string): boolean {
+  return cuts.some((link) => link.from === from && link.to === to);
 }
 
-/** Reads the text of a `network.json`. Undefined if it is malformed. */
+/** Parses the content of `network.json`. Returns undefined if it is malformed. */
 export function parseLinkFaults(text: string): LinkFaults | undefined {
   try {
     const { cuts, delayMs }: LinkFaults = JSON.parse(text);

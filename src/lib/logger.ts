@@ -4,13 +4,13 @@ export interface Logger {
   warn(message: string): void;
 }
 
-/** Ignores errors of a logger: one that fails, for example on a full disk, must not stop the node. */
-export function unfailing(logger: Logger): Logger {
+/** Wraps a logger so that it never throws. A logging failure, such as a full disk, must not stop the node. */
+export function createSafeLogger(logger: Logger): Logger {
   const attempt = (log: () => void): void => {
     try {
       log();
     } catch {
-      // There is nowhere else to report it.
+      // There is nowhere to report a logging failure.
     }
   };
   return {

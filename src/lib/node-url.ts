@@ -1,63 +1,68 @@
+// Parses the node addresses that users type or paste into base URLs, and catches common mistakes.
+
 import { RaftError } from './errors.ts';
 
-/** Characters that cannot be seen, which web pages and chats put into what is copied from them. */
-const INVISIBLE = /[\u00AD\u200B-\u200F\u202A-\u202E\u2060\uFEFF]/g;
-/** Dashes that word processors write for a hyphen. No host name has one. */
-const DASH = /[\u2010-\u2015\u2212]/g;
+/** Invisible characters that get copied along with text from web pages and chats. */
+const INVISIBLE_CHARACTERS = /[\u00AD\u200B-\u200F\u202A-\u202E\u2060\uFEFF]/g;
+/** Dashes that word processors substitute for a hyphen. No host name contains one. */
+const TYPOGRAPHIC_DASHES = /[\u2010-\u2015\u2212]/g;
 const IPV6_WITHOUT_BRACKETS = /^[\da-f]*:[\da-f]*:[\da-f:]*$/i;
-const PORT_ALONE = /^(?:https?:\/\/)?:?(\d{1,5})\/?$/i;
+const PORT_ONLY = /^(?:https?:\/\/)?:?(\d{1,5})\/?$/i;
 
 export type Scheme = 'http' | 'https';
 
-/** The default scheme: https with a certificate, else http. */
-export function schemeWith(certificate: object | undefined): Scheme {
+/** Returns https if there is a certificate, otherwise http. */
+export function getDefaultScheme(certificate: object | undefined): Scheme {
   return certificate === undefined ? 'http' : 'https';
 }
 
 /**
- * The base URL of a node as people write it, without a slash at the end. `scheme` is for an address without one.
- * Undefined if it is not an address, or if `URL` would parse it as another host.
+ * Parses a node address into a base URL without a trailing slash. `scheme` applies if the address has none. Returns
+ * undefined if the text is not an address, or if `URL` would parse it as a different host.
  */
-export function nodeUrl(text: string, scheme: Scheme = 'http'): string | undefined {
-  const given = cleanAddress(text);
-  refuseNumbers(given);
-  // `URL` would remove a line break, keep quotes in a name, and read the port 7600 as the host 0.0.29.176. Where the port
-  // is missing, as in host:$PORT without a PORT, it would take 80.
-  if (/[\s"'`,;*\\]|:\/*$/.test(given) || PORT_ALONE.test(given)) return undefined;
-  const full = given.includes('://') ? given : `${scheme}://${given}`;
+export function tryParseBaseUrl(text: string, scheme: Scheme = 'http'): string | undefined {
+  const address = cleanAddress(text);
+  throwIfAmbiguousIp(address);
+  // `URL` is too lenient: it drops line breaks, keeps quotes in a host name, parses the port 7600 as the host
+  // 0.0.29.176, and assumes port 80 for `host:$PORT` with an unset PORT.
+  if (/[\s"'`,;*\\]|:\/*$/.test(address) || PORT_ONLY.test(address)) return undefined;
+  const full = address.includes('://') ? address : `${scheme}://${address}`;
   const url = URL.canParse(full) ? new URL(full) : undefined;
   const isBase = /^https?:$/.test(url?.protocol ?? '') && !/[?#@]/.test(full);
   return isBase ? full.replace(/\/+$/, '') : undefined;
 }
 
-/** `127.0.0.1:7600` for `http://127.0.0.1:7600`. */
+/** Strips the scheme: `http://127.0.0.1:7600` becomes `127.0.0.1:7600`. */
 export function withoutScheme(url: string): string {
   return url.replace(/^https?:\/\//, '');
 }
 
-/** The addresses in a list with commas or blanks. */
-export function addressesIn(text: string): readonly string[] {
+/** Splits a list of addresses at commas or whitespace. */
+export function splitAddresses(text: string): readonly string[] {
   return text.trim().split(/\s*,\s*|\s+/);
 }
 
-/** An address without invisible characters that were pasted with it. */
+/** Removes invisible characters from a pasted address, and replaces typographic dashes with hyphens. */
 export function cleanAddress(text: string): string {
-  return text.replace(INVISIBLE, '').replace(DASH, '-').trim();
-}
-
-/** An address that works: an IPv6 address with brackets, or the port if the user has given that alone. */
-export function exampleFor(text: string): string {
-  if (IPV6_WITHOUT_BRACKETS.test(text.trim())) return '[::1]:7600';
-  return `127.0.0.1:${PORT_ALONE.exec(text.trim())?.[1] ?? 7600}`;
+  return text.replace(INVISIBLE_CHARACTERS, '').replace(TYPOGRAPHIC_DASHES, '-').trim();
 }
 
 /**
- * Throws `usage` for numbers that systems read as another address. Some programs pad them with zeros, but 010.0.0.1 is
- * 8.0.0.1 in octal. If one is missing, as in 10.0.1, that is 10.0.0.1; only 127.1 is written so on purpose.
+ * Returns an example of a valid address for the invalid `text`: IPv6 with brackets, or a host with the bare port that
+ * the user gave.
  */
-export function refuseNumbers(address: string): void {
+export function suggestAddress(text: string): string {
+  if (IPV6_WITHOUT_BRACKETS.test(text.trim())) return '[::1]:7600';
+  return `127.0.0.1:${PORT_ONLY.exec(text.trim())?.[1] ?? 7600}`;
+}
+
+/**
+ * Throws `usage` for an IPv4 address that systems would read as a different one. Zero padding means octal: 010.0.0.1
+ * is 8.0.0.1. A missing part is filled in: 10.0.1 is 10.0.0.1. Only forms like 127.1 are shortened on purpose.
+ */
+export function throwIfAmbiguousIp(address: string): void {
   const [, host = ''] = /^(?:https?:\/\/)?([\d.]+)(?:[:/]|$)/i.exec(address) ?? [];
-  if (!PORT_ALONE.test(address) && /^(?!127\.)[1-9]\d*(\.\d+){0,2}$/.test(host))
+  if (!PORT_ONLY.test(address) && /^(?!127\.)[1-9]\d*(\.\d+){0,2}$/.test(host))
     throw new RaftError('usage', `"${host}" is not a complete IP address.`, {
       suggestions: ['Write all four numbers, such as 10.0.0.1.'],
     });
@@ -69,25 +74,25 @@ export function refuseNumbers(address: string): void {
   );
 }
 
-/** As `nodeUrl`, but throws a `RaftError` (`usage`) if the address is invalid. */
-export function baseUrl(text: string, scheme?: Scheme): string {
-  const url = nodeUrl(text, scheme);
+/** Like `tryParseBaseUrl`, but throws `usage` if the address is invalid. */
+export function parseBaseUrl(text: string, scheme?: Scheme): string {
+  const url = tryParseBaseUrl(text, scheme);
   if (url !== undefined) return url;
   throw new RaftError('usage', `"${text}" is not the address of a node.`, {
-    suggestions: [`Use an address such as http://${exampleFor(text)}.`],
+    suggestions: [`Use an address such as http://${suggestAddress(text)}.`],
   });
 }
 
 /**
- * The base URLs of the servers that a user has passed: plain JavaScript can pass anything. Throws a `RaftError` (`usage`) if
- * there is none, or if one is invalid.
+ * Parses a client's `servers` option into base URLs. It is `unknown` because plain JavaScript can pass anything.
+ * Throws `usage` if there is no address, or if one is invalid.
  */
-export function baseUrls(servers: unknown, scheme: Scheme): readonly string[] {
+export function parseBaseUrls(servers: unknown, scheme: Scheme): readonly string[] {
   const urls = [servers ?? []]
     .flat()
-    .flatMap((server) => addressesIn(String(server)))
+    .flatMap((server) => splitAddresses(String(server)))
     .filter((text) => text !== '')
-    .map((text) => baseUrl(text, scheme));
+    .map((text) => parseBaseUrl(text, scheme));
   if (urls.length > 0) return urls;
   throw new RaftError('usage', 'A client needs the address of at least one server.', {
     suggestions: ["createClient({ servers: 'http://127.0.0.1:7600' })"],

@@ -1,10 +1,16 @@
 import { RaftError } from './errors.ts';
 
-/** The error for a feature that needs a higher level: the nodes that have an older release, and those that do not answer. */
-export function notUpgraded(old: readonly string[], silent: readonly string[] = []): RaftError {
+/**
+ * Creates the error for a feature that needs a higher cluster feature level. It names the nodes that run an older
+ * release, and those that do not respond.
+ */
+export function createNotUpgradedError(
+  oldNodes: readonly string[],
+  unresponsiveNodes: readonly string[] = [],
+): RaftError {
   const reasons = [
-    ...(old.length === 0 ? [] : [`${old.join(', ')} must be upgraded first`]),
-    ...(silent.length === 0 ? [] : [`${silent.join(', ')} must run`]),
+    ...(oldNodes.length === 0 ? [] : [`${oldNodes.join(', ')} must be upgraded first`]),
+    ...(unresponsiveNodes.length === 0 ? [] : [`${unresponsiveNodes.join(', ')} must run`]),
   ];
   const message = `Not every node can do this: ${reasons.join('; ')}. Nothing was done.`;
   return new RaftError('unsupported', message, {

@@ -1,8 +1,8 @@
-import { present } from './assert.ts';
+import { requirePresent } from './assert.ts';
 
 /**
- * A small seeded generator (sfc32) whose state is plain data. All random choices of the core and the simulator come
- * from it, so a seed reproduces a run.
+ * A small seeded random number generator (sfc32) whose state is plain data. The core and the simulator take all
+ * randomness from it, so a seed reproduces a run.
  */
 export interface Prng {
   a: number;
@@ -24,7 +24,7 @@ export function createPrng(seed: number | string): Prng {
   return prng;
 }
 
-/** The next integer from 0 to 2^32-1. */
+/** Returns a random integer from 0 to 2^32-1. */
 export function nextUint32(prng: Prng): number {
   const sum = (((prng.a + prng.b) | 0) + prng.counter) | 0;
   prng.counter = (prng.counter + 1) | 0;
@@ -34,17 +34,17 @@ export function nextUint32(prng: Prng): number {
   return sum >>> 0;
 }
 
-/** An integer from `min` to `max`, both included. */
+/** Returns a random integer from `min` to `max`, inclusive. */
 export function nextInteger(prng: Prng, min: number, max: number): number {
   return min + Math.floor((nextUint32(prng) / 0x1_0000_0000) * (max - min + 1));
 }
 
-/** True with this probability (0 to 1). */
+/** Returns true with the given probability (0 to 1). */
 export function nextChance(prng: Prng, probability: number): boolean {
   return nextUint32(prng) / 0x1_0000_0000 < probability;
 }
 
-/** One of at least one. */
-export function nextOf<T>(prng: Prng, choices: readonly T[]): T {
-  return present(choices[nextInteger(prng, 0, choices.length - 1)], 'a choice');
+/** Returns a random element of `choices`, which must not be empty. */
+export function pickRandom<T>(prng: Prng, choices: readonly T[]): T {
+  return requirePresent(choices[nextInteger(prng, 0, choices.length - 1)], 'a choice');
 }

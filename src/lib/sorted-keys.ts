@@ -1,38 +1,38 @@
-/** A chunk with more keys is divided. This takes a few milliseconds. */
+/** `add` splits a chunk that has more keys than this. A split takes a few milliseconds. */
 const CHUNK_KEYS_MAX = 32_768;
 
-/** A chunk with more keys is divided before it is searched or sorted. */
+/** A chunk with more keys than this is split before it is searched or sorted. */
 const SORTED_KEYS_MAX = 512;
 
-/** A chunk is divided at the median of this many of its keys. */
+/** Number of keys sampled to estimate the median at which a chunk is split. */
 const SAMPLE_KEYS = 15;
 
 interface Chunk {
-  /** No key of the chunk is less, and all keys of the chunks before it are. This does not hold for the first chunk. */
+  /** Lower bound of this chunk's keys. All keys of earlier chunks are less. Ignored for the first chunk. */
   readonly first: string;
-  /** In any order. */
+  /** The chunk's keys, not necessarily sorted. */
   readonly keys: string[];
 }
 
 /**
- * A set of keys that gives them in the order of their UTF-16 code units, from any key on. Stores are written to far more
- * often than they are listed, so a new key only joins the chunk that it belongs to. A list or a removal then sorts the part
- * that it needs, as a quicksort would that goes on in one half only.
+ * A set of keys that can be iterated in UTF-16 code unit order, starting at any key. It sorts lazily, because stores
+ * are written far more often than listed: a new key is only appended to its chunk. A listing or removal then sorts
+ * just the part that it needs, like a quicksort that recurses into one half only.
  */
 export class SortedKeys {
-  /** No chunk is empty. */
+  /** The chunks in key order. None is empty. */
   readonly #chunks: Chunk[] = [];
 
-  /** Adds a key. It must not be in the set. */
+  /** Adds a key, which must not already be in the set. */
   add(key: string): void {
-    const at = this.#chunkOf(key);
+    const at = this.#findChunk(key);
     const chunk = this.#chunks[at];
     if (chunk === undefined) this.#chunks.push({ first: key, keys: [key] });
-    else if (chunk.keys.push(key) > CHUNK_KEYS_MAX) this.#chunks.splice(at, 1, ...divided(chunk));
+    else if (chunk.keys.push(key) > CHUNK_KEYS_MAX) this.#chunks.splice(at, 1, ...splitChunk(chunk));
   }
 
   remove(key: string): void {
-    const at = this.#shortChunkOf(key);
+    const at = this.#findSmallChunk(key);
     const keys = this.#chunks[at]?.keys ?? [];
     const position = keys.indexOf(key);
     if (position === -1) return;
@@ -40,17 +40,17 @@ export class SortedKeys {
     if (keys.length === 0) this.#chunks.splice(at, 1);
   }
 
-  /** Iterates over the keys that are not less than `first`, in order. The set must not change meanwhile. */
+  /** Iterates in order over the keys from `first` on. The set must not change during the iteration. */
   *from(first: string): Generator<string> {
     for (let next: string | undefined = first; next !== undefined; ) {
-      const at = this.#shortChunkOf(next);
+      const at = this.#findSmallChunk(next);
       for (const key of this.#chunks[at]?.keys.sort() ?? []) if (key >= first) yield key;
       next = this.#chunks[at + 1]?.first;
     }
   }
 
-  /** The position of the chunk that a key belongs to. */
-  #chunkOf(key: string): number {
+  /** Returns the index of the chunk that `key` belongs to. */
+  #findChunk(key: string): number {
     let low = 1;
     let high = this.#chunks.length;
     while (low < high) {
@@ -61,19 +61,19 @@ export class SortedKeys {
     return low - 1;
   }
 
-  /** Like `#chunkOf`, but divides the chunk until it is short. */
-  #shortChunkOf(key: string): number {
+  /** Like `#findChunk`, but splits the chunk until it has at most `SORTED_KEYS_MAX` keys. */
+  #findSmallChunk(key: string): number {
     for (;;) {
-      const at = this.#chunkOf(key);
+      const at = this.#findChunk(key);
       const chunk = this.#chunks[at];
       if (chunk === undefined || chunk.keys.length <= SORTED_KEYS_MAX) return at;
-      this.#chunks.splice(at, 1, ...divided(chunk));
+      this.#chunks.splice(at, 1, ...splitChunk(chunk));
     }
   }
 }
 
-/** Divides a chunk at about its median. */
-function divided({ first, keys }: Chunk): [Chunk, Chunk] {
+/** Splits a chunk at its approximate median. */
+function splitChunk({ first, keys }: Chunk): [Chunk, Chunk] {
   const sample = Array.from(
     { length: SAMPLE_KEYS },
     (_, i) => keys[Math.floor((i * keys.length) / SAMPLE_KEYS)] ?? '',

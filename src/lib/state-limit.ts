@@ -1,18 +1,21 @@
 import { MACHINE_STATE_BYTES_MAX } from './limits.ts';
 
-/** Besides the state, the heap holds what a snapshot needs of it, requests and recent changes. */
-const HEAP_PER_STATE = 4;
+/** Besides the state, the heap must hold the data of a snapshot in progress, requests and recent changes. */
+const HEAP_TO_STATE_RATIO = 4;
 
 const MIB = 2 ** 20;
 
-/** The limit for a state in a heap of this size. */
-export function stateLimit(heapBytes: number): number {
-  return Math.min(MACHINE_STATE_BYTES_MAX, Math.floor(heapBytes / HEAP_PER_STATE));
+/** Returns the maximum size of the state machine's state for a heap of `heapBytes`. */
+export function computeStateLimit(heapBytes: number): number {
+  return Math.min(MACHINE_STATE_BYTES_MAX, Math.floor(heapBytes / HEAP_TO_STATE_RATIO));
 }
 
-/** The option of Node with which a state may be about twice as large. Undefined if no heap allows more. */
-export function largerHeap(stateBytesMax: number): string | undefined {
+/**
+ * Returns the Node option that would allow a state about twice as large. Undefined if the limit is already
+ * `MACHINE_STATE_BYTES_MAX`.
+ */
+export function suggestLargerHeap(stateBytesMax: number): string | undefined {
   if (stateBytesMax >= MACHINE_STATE_BYTES_MAX) return undefined;
   const stateBytes = Math.min(MACHINE_STATE_BYTES_MAX, 2 * stateBytesMax);
-  return `--max-old-space-size=${Math.ceil((HEAP_PER_STATE * stateBytes) / MIB)}`;
+  return `--max-old-space-size=${Math.ceil((HEAP_TO_STATE_RATIO * stateBytes) / MIB)}`;
 }

@@ -1,13 +1,13 @@
 import { assert } from './assert.ts';
-import { setUint64, uint64At } from './bytes.ts';
+import { getUint64, setUint64 } from './bytes.ts';
 
-/** The latest time that a `Date` can hold. */
+/** The latest time that a `Date` can represent. */
 const TIME_MS_MAX = 8.64e15;
 
-/** A time takes a uint64. */
+/** Size of an encoded timestamp, a uint64. */
 export const TIME_BYTES = 8;
 
-/** Whether a value is a time in whole milliseconds since 1970. */
+/** Whether `value` is a valid Unix time in whole milliseconds. */
 export function isWallTime(value: unknown): value is number {
   return Number.isInteger(value) && Number(value) >= 0 && Number(value) <= TIME_MS_MAX;
 }
@@ -17,8 +17,8 @@ export function setWallTime(bytes: Uint8Array, at: number, timeMs: number): void
   setUint64(bytes, at, timeMs);
 }
 
-/** Undefined if there is no time at `at`. */
-export function wallTimeAt(bytes: Uint8Array, at: number): number | undefined {
-  const timeMs = uint64At(bytes, at);
+/** Reads the timestamp at offset `at`. Returns undefined if it is truncated or out of range. */
+export function getWallTime(bytes: Uint8Array, at: number): number | undefined {
+  const timeMs = getUint64(bytes, at);
   return bytes.length >= at + TIME_BYTES && timeMs <= TIME_MS_MAX ? timeMs : undefined;
 }

@@ -1,5 +1,5 @@
 import { assert } from '../lib/assert.ts';
-import { setUint32, setUint64, uint32At, uint64At } from '../lib/bytes.ts';
+import { getUint32, getUint64, setUint32, setUint64 } from '../lib/bytes.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { logIndex, term } from '../raft/model/brands.ts';
 import type { Entry } from '../raft/model/entry.ts';
@@ -116,16 +116,16 @@ function checkFrame(bytes: Uint8Array, at: number): number | Exclude<DecodedFram
   const available = bytes.length - at;
   if (available < FRAME_HEADER_BYTES)
     return { type: 'incomplete', missingBytes: FRAME_HEADER_BYTES - available };
-  const size = uint32At(bytes, at + FRAME_FIELDS.size);
+  const size = getUint32(bytes, at + FRAME_FIELDS.size);
   if (size === 0) return { type: 'damaged', detail: 'SIZE is 0: every entry has a command' };
   if (size > FRAME_COMMAND_BYTES_MAX) {
     return { type: 'damaged', detail: `SIZE is ${size}, over the limit of ${FRAME_COMMAND_BYTES_MAX} bytes` };
   }
   const length = FRAME_HEADER_BYTES + size;
   if (available < length) return { type: 'incomplete', missingBytes: length - available };
-  if (crc32(bytes, at + FRAME_FIELDS.term, at + length) !== uint32At(bytes, at + FRAME_FIELDS.crc))
+  if (crc32(bytes, at + FRAME_FIELDS.term, at + length) !== getUint32(bytes, at + FRAME_FIELDS.crc))
     return { type: 'damaged', detail: 'the checksum does not match' };
-  if (uint64At(bytes, at + FRAME_FIELDS.term) === 0 || uint64At(bytes, at + FRAME_FIELDS.index) === 0)
+  if (getUint64(bytes, at + FRAME_FIELDS.term) === 0 || getUint64(bytes, at + FRAME_FIELDS.index) === 0)
     return { type: 'damaged', detail: 'TERM or INDEX is 0' };
   return length;
 }
@@ -152,8 +152,8 @@ export function decodeEntries(bytes: Uint8Array): DecodedEntries {
   while (at < bytes.length) {
     const length = checkFrame(bytes, at);
     if (typeof length !== 'number') return { entries, bytes: at, end: length.type };
-    const index = uint64At(bytes, at + FRAME_FIELDS.index);
-    const entryTerm = uint64At(bytes, at + FRAME_FIELDS.term);
+    const index = getUint64(bytes, at + FRAME_FIELDS.index);
+    const entryTerm = getUint64(bytes, at + FRAME_FIELDS.term);
     if (index > Number.MAX_SAFE_INTEGER || entryTerm > Number.MAX_SAFE_INTEGER)
       return { entries, bytes: at, end: 'damaged' };
     const command = bytes.subarray(at + FRAME_FIELDS.command, at + length);

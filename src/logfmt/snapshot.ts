@@ -1,6 +1,6 @@
-import { concatBytes, equalBytes, textOf, utf8 } from '../lib/bytes.ts';
+import { areBytesEqual, concatBytes, decodeUtf8, encodeUtf8 } from '../lib/bytes.ts';
 import { isRecord, type JsonObject } from '../lib/json.ts';
-import { otherVersion } from '../lib/other-version.ts';
+import { createOtherVersionError } from '../lib/other-version.ts';
 import { isWallTime } from '../lib/wall-time.ts';
 import { logIndex, term } from '../raft/model/brands.ts';
 import { decodeConfiguration } from '../raft/model/configuration.ts';
@@ -12,7 +12,7 @@ import { crc32 } from './crc.ts';
  * length (4), content; little-endian. Block 0 is the `SnapshotInfo` in JSON, the others are the state. An empty block
  * ends the file, so that a file that was cut short is noticed.
  */
-const MARK = utf8('raft-snapshot 1\n');
+const MARK = encodeUtf8('raft-snapshot 1\n');
 
 const BLOCK_HEADER_BYTES = 12;
 
@@ -53,7 +53,7 @@ export async function checkSnapshot(read: ReadFile): Promise<SnapshotInfo | unde
 
 /** Calls `visit` with the content of each block. Returns the size of the file, or undefined if it is damaged. */
 async function readBlocks(read: ReadFile, visit: (block: Uint8Array) => void): Promise<number | undefined> {
-  if (!equalBytes(await read(0, MARK.length), MARK)) return undefined;
+  if (!areBytesEqual(await read(0, MARK.length), MARK)) return undefined;
   let position = MARK.length;
   for (let number = 0; ; number++) {
     const length = lengthIn(await read(position, BLOCK_HEADER_BYTES));
@@ -118,14 +118,14 @@ function decodeBlock(number: number, block: Uint8Array): Uint8Array | undefined 
  */
 function encodeInfo({ clusterId, index, term, timeMs, configuration, level = 0 }: SnapshotInfo): Uint8Array {
   const position = level === 0 ? { index } : { level, through: index };
-  return utf8(JSON.stringify({ clusterId, ...position, term, timeMs, configuration }));
+  return encodeUtf8(JSON.stringify({ clusterId, ...position, term, timeMs, configuration }));
 }
 
 /** The bytes had a valid checksum. If they are not a `SnapshotInfo`, another version wrote them: throws `unsupported`. */
 function decodeInfo(bytes: Uint8Array): SnapshotInfo {
-  const json: unknown = JSON.parse(textOf(bytes));
+  const json: unknown = JSON.parse(decodeUtf8(bytes));
   const info = isRecord(json) ? infoIn(json) : undefined;
-  if (info === undefined) throw otherVersion('Could not read a snapshot');
+  if (info === undefined) throw createOtherVersionError('Could not read a snapshot');
   return info;
 }
 
@@ -139,7 +139,7 @@ function infoIn({
   configuration: logged,
 }: JsonObject): SnapshotInfo | undefined {
   if (!isRecord(logged) || typeof clusterId !== 'string') return undefined;
-  const configuration = decodeConfiguration(utf8(JSON.stringify(logged.configuration)));
+  const configuration = decodeConfiguration(encodeUtf8(JSON.stringify(logged.configuration)));
   const isComplete = [level, index, ofEntry, logged.index].every((count) => Number.isSafeInteger(count));
   if (configuration === undefined || !isComplete || (timeMs !== null && !isWallTime(timeMs)))
     return undefined;

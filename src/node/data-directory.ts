@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { asRaftError, RaftError } from '../lib/errors.ts';
+import { RaftError, toRaftError } from '../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../lib/limits.ts';
 import { decodeIdentity, type NodeIdentity } from '../logfmt/identity.ts';
 import type { NodeId } from '../raft/model/brands.ts';
@@ -38,7 +38,7 @@ export async function createDisk(directory: string): Promise<NodeDisk> {
   try {
     return await NodeDisk.create(directory);
   } catch (error) {
-    const { code, message } = asRaftError(error);
+    const { code, message } = toRaftError(error);
     throw new RaftError(
       code === 'not-permitted' ? code : 'cannot-create',
       `Could not create the data directory: ${message}`,

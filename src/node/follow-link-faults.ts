@@ -1,7 +1,7 @@
 import { readFileSync, watchFile } from 'node:fs';
 import { LINK_FAULTS_POLL_MS, NO_LINK_FAULTS, parseLinkFaults } from '../lib/link-faults.ts';
 import type { Logger } from '../lib/logger.ts';
-import { counted } from '../lib/text/counted.ts';
+import { pluralize } from '../lib/text/counted.ts';
 import type { FaultyLinks } from '../raft/transport/faulty-links.ts';
 
 /** Applies the `network.json` of a local cluster, and each change of it, as long as this process runs. */
@@ -19,7 +19,7 @@ export function followLinkFaults(file: string, links: FaultyLinks, logger: Logge
     links.set(faults);
     const { cuts, delayMs } = faults;
     const news = [
-      ...(cuts.length > 0 ? [`${counted(cuts.length, 'link is', 'links are')} cut`] : []),
+      ...(cuts.length > 0 ? [`${pluralize(cuts.length, 'link is', 'links are')} cut`] : []),
       ...(delayMs > 0 ? [`messages take ${delayMs} ms longer`] : []),
     ];
     logger.info(`for a test: ${news.length === 0 ? 'the network is whole again' : news.join(', ')}`);

@@ -3,7 +3,7 @@ import { HttpForward } from '../client/forward.ts';
 import { askIdentity } from '../client/node-identity.ts';
 import { NodeProbe } from '../client/node-probe.ts';
 import type { PeerAnswer } from '../client/protocol/peer-answer.ts';
-import { asRaftError, RaftError } from '../lib/errors.ts';
+import { RaftError, toRaftError } from '../lib/errors.ts';
 import { MEMBERS_MAX } from '../lib/limits.ts';
 import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';
 import { HttpServer } from '../net/http/http-server.ts';
@@ -144,7 +144,7 @@ export class HttpNetwork implements Network {
       ({ socket, head, caller, keep }) =>
         serveStream(socketStream(socket, head, caller?.name), receive, {
           admitted: keep,
-          failed: (error) => logger.warn(`A stream failed unexpectedly: ${asRaftError(error).message}`),
+          failed: (error) => logger.warn(`A stream failed unexpectedly: ${toRaftError(error).message}`),
         }),
     );
     await this.listen();

@@ -1,6 +1,6 @@
 import { askIdentity } from '../client/node-identity.ts';
 import type { Logger } from '../lib/logger.ts';
-import { baseUrl, schemeWith } from '../lib/node-url.ts';
+import { getDefaultScheme, parseBaseUrl } from '../lib/node-url.ts';
 import type { TlsOptions } from '../net/http/tls-connections.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
@@ -44,7 +44,7 @@ export async function httpTransport(server: Server, options: HttpTransportOption
  * and `configuration` if it is not a Raft node.
  */
 export async function httpPeer(url: string, credentials?: Credentials): Promise<PeerAddress> {
-  const base = baseUrl(url, schemeWith(credentials));
+  const base = parseBaseUrl(url, getDefaultScheme(credentials));
   return { id: (await askIdentity(base, credentials)).id, url: base };
 }
 

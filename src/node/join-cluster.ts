@@ -6,7 +6,7 @@ import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import type { Logger } from '../lib/logger.ts';
 import { sleep } from '../lib/sys/sleep.ts';
-import { shellWord, writtenTlsFlag } from '../lib/text/shell-word.ts';
+import { formatTlsFlag, quoteShellArg } from '../lib/text/shell-word.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { MembershipRequest, MembershipResult } from '../raft/service.ts';
@@ -78,7 +78,7 @@ export async function joinCluster(
   context: JoinContext,
 ): Promise<void> {
   if (part === 'none') {
-    const place = `--server ${servers.join(',')}${writtenTlsFlag(context.credentials?.files)}`;
+    const place = `--server ${servers.join(',')}${formatTlsFlag(context.credentials?.files)}`;
     context.logger.info(`waiting to be added: raft config add ${self.url} ${place}`);
     return;
   }
@@ -198,7 +198,7 @@ class JoinAttempts {
   }
 
   #rejoin(): string {
-    return `raft node rejoin --data-dir ${shellWord(this.#context.dataDir)} --server ${this.#servers.join(',')}`;
+    return `raft node rejoin --data-dir ${quoteShellArg(this.#context.dataDir)} --server ${this.#servers.join(',')}`;
   }
 
   /**

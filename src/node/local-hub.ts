@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { present } from '../lib/assert.ts';
+import { requirePresent } from '../lib/assert.ts';
 import { RaftError } from '../lib/errors.ts';
 import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';
 import { systemClock } from '../raft/clock.ts';
@@ -55,7 +55,7 @@ export class LocalHub {
   #forward(): Forward {
     return {
       commands: async (leader, commands, signal) => {
-        const { command, place, caller } = present(commands[0], 'first command');
+        const { command, place, caller } = requirePresent(commands[0], 'first command');
         const options = { signal, place, caller, forwarded: true };
         return { results: [await this.#find(leader).command(command, options)] };
       },

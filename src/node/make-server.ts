@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { getHeapStatistics } from 'node:v8';
-import { stateLimit } from '../lib/state-limit.ts';
+import { computeStateLimit } from '../lib/state-limit.ts';
 import { systemClock } from '../raft/clock.ts';
 import { processUsage } from '../raft/processes.ts';
 import type { ServerOptions } from '../raft/runtime/server-options.ts';
@@ -8,7 +8,7 @@ import { Server } from '../raft/server.ts';
 
 const SEEDS = 2 ** 47;
 
-const stateBytesMax = stateLimit(getHeapStatistics().heap_size_limit);
+const stateBytesMax = computeStateLimit(getHeapStatistics().heap_size_limit);
 
 /** A server with the real clock and a random seed. */
 export function makeServer(options: Omit<ServerOptions, 'clock' | 'usage' | 'seed'>): Server {

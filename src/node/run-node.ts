@@ -1,4 +1,4 @@
-import { asRaftError, RaftError } from '../lib/errors.ts';
+import { RaftError, toRaftError } from '../lib/errors.ts';
 import { replaceDamagedData } from './recovery/replace-damaged-data.ts';
 import { type NodeOptions, type RunningNode, startNode } from './start-node.ts';
 
@@ -21,10 +21,10 @@ export async function runNode(options: NodeOptions, run: RunOptions): Promise<Ra
   let next = options;
   let recoveredMs = Number.NEGATIVE_INFINITY;
   for (;;) {
-    const reason = await runOnce(next, run).catch(asRaftError);
+    const reason = await runOnce(next, run).catch(toRaftError);
     const isRepeated = performance.now() - recoveredMs < RECOVERY_INTERVAL_MS;
     if (reason?.code !== 'damaged' || run.keepsDamaged || isRepeated) return reason;
-    const recovered = await replaceDamagedData(options, reason, run.signal).catch(asRaftError);
+    const recovered = await replaceDamagedData(options, reason, run.signal).catch(toRaftError);
     if (recovered === null || recovered instanceof RaftError) return recovered;
     recoveredMs = performance.now();
     next = recovered;
@@ -39,7 +39,7 @@ async function runOnce(options: NodeOptions, { signal, started }: RunOptions): P
   const node = await startNode(options);
   started(node);
   const refused = new Promise<RaftError>((resolve) => {
-    node.joined.catch((error: unknown) => resolve(asRaftError(error)));
+    node.joined.catch((error: unknown) => resolve(toRaftError(error)));
   });
   const reason = await Promise.race([node.stopped, refused, asked]);
   // A node that was refused is still running.

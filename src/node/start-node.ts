@@ -1,4 +1,4 @@
-import { present } from '../lib/assert.ts';
+import { requirePresent } from '../lib/assert.ts';
 import type { RaftError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
@@ -161,7 +161,7 @@ async function joinUnlessMember(
   const { members } = server.status();
   const own = members.find(({ id }) => id === server.id);
   if (hasEntries && (own === undefined ? members.length > 0 : own.part !== 'learner')) return;
-  const identity = present(await identityIn(dataDir), 'the identity of a running node');
+  const identity = requirePresent(await identityIn(dataDir), 'the identity of a running node');
   const context = {
     dataDir,
     incarnation: identity.incarnation,

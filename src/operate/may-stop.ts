@@ -5,9 +5,9 @@ import { accessIn, requireKnown, requireLeader, viewCluster } from '../client/ad
 import { createClient } from '../client/client.ts';
 import type { RaftClient } from '../client/client-types.ts';
 import { isOutage } from '../client/coordination/store.ts';
-import { asRaftError, RaftError } from '../lib/errors.ts';
+import { RaftError, toRaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
-import { shellWord } from '../lib/text/shell-word.ts';
+import { quoteShellArg } from '../lib/text/shell-word.ts';
 import { nodeId } from '../raft/model/brands.ts';
 import type { LockHolder } from '../raft/model/lock.ts';
 import { RESERVATION_PREFIX, reservedBy } from '../raft/model/reservation.ts';
@@ -59,7 +59,7 @@ export async function mayStop(
     try {
       return await withRequest(found, node, (request) => ask(request, owner, options));
     } catch (error) {
-      const { code, message } = asRaftError(error);
+      const { code, message } = toRaftError(error);
       const isNo = code === 'quorum-at-risk';
       const patienceMs = isNo ? waitMs : Math.max(waitMs, 2 * CLIENT_TIMEOUT_MS);
       if ((!isNo && !isOutage(error)) || performance.now() - beganMs >= patienceMs) throw error;
@@ -158,6 +158,8 @@ function releaseHints(names: readonly string[]): readonly string[] {
   if (names.length === 0) return [];
   return [
     `raft lock --list ${RESERVATION_PREFIX}   # shows who has reserved a stop`,
-    ...names.map((name) => `raft node may-stop ${shellWord(name)} --release   # if that is no longer needed`),
+    ...names.map(
+      (name) => `raft node may-stop ${quoteShellArg(name)} --release   # if that is no longer needed`,
+    ),
   ];
 }

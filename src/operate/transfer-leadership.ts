@@ -11,7 +11,7 @@ import type { Leader } from '../client/client-types.ts';
 import type { NodeStatus } from '../client/protocol/schema.ts';
 import { RaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
-import { shellWord } from '../lib/text/shell-word.ts';
+import { quoteShellArg } from '../lib/text/shell-word.ts';
 import { nodeId } from '../raft/model/brands.ts';
 import type { FoundCluster } from './found-cluster.ts';
 
@@ -43,11 +43,12 @@ function assertCanLead(view: ClusterView, leader: NodeStatus, id: string): void 
   const member = leader.members.find((each) => each.id === id);
   if (member === undefined || member.part === 'learner') {
     throw new RaftError('usage', `${name} cannot lead: it has no vote.`, {
-      suggestions: member === undefined ? [] : [`raft config promote ${shellWord(name)}   # gives it a vote`],
+      suggestions:
+        member === undefined ? [] : [`raft config promote ${quoteShellArg(name)}   # gives it a vote`],
     });
   }
   if (member.isHeard !== false || view.answers.some(({ status }) => status?.id === id)) return;
   throw new RaftError('unreachable', `${name} cannot lead: it does not answer. Nothing was changed.`, {
-    suggestions: [`Start it: raft cluster start ${shellWord(name)}`],
+    suggestions: [`Start it: raft cluster start ${quoteShellArg(name)}`],
   });
 }

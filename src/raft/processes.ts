@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { systemCodeOf } from '../lib/fs-errors.ts';
+import { getSystemErrorCode } from '../lib/fs-errors.ts';
 import type { ProcessIdentity, ProcessTable } from './ports.ts';
 import type { ProcessUsage } from './stats.ts';
 
@@ -63,7 +63,7 @@ export function signalledProcesses(): ProcessTable {
     try {
       process.kill(pid, 0);
     } catch (error) {
-      if (systemCodeOf(error) !== 'EPERM') return undefined;
+      if (getSystemErrorCode(error) !== 'EPERM') return undefined;
     }
     return { pid, startTime: 'unknown', bootId: 'unknown' };
   };

@@ -1,6 +1,6 @@
 import { assert } from '../lib/assert.ts';
-import { asRaftError, RaftError } from '../lib/errors.ts';
-import { unfailing } from '../lib/logger.ts';
+import { RaftError, toRaftError } from '../lib/errors.ts';
+import { createSafeLogger } from '../lib/logger.ts';
 import { isQuorum } from './core/configuration.ts';
 import { lastTerm } from './core/log.ts';
 import { SessionMachine } from './machine/sessions.ts';
@@ -60,7 +60,7 @@ export class Server implements RaftService {
 
   constructor(options: ServerOptions) {
     this.id = options.id;
-    this.#options = { ...options, logger: unfailing(options.logger) };
+    this.#options = { ...options, logger: createSafeLogger(options.logger) };
     this.#recorder = new Recorder(options.clock, options.usage ?? (() => null));
     this.stopped = new Promise((resolve) => {
       this.#resolveStopped = resolve;
@@ -107,7 +107,7 @@ export class Server implements RaftService {
       await this.#starting;
     } catch (error) {
       await network.close();
-      this.#resolveStopped(asRaftError(error));
+      this.#resolveStopped(toRaftError(error));
       throw error;
     }
   }
@@ -126,7 +126,7 @@ export class Server implements RaftService {
       await this.#running?.requests.handOver();
     } catch (error) {
       // Stop anyway: there is no other voter that can lead, or this node lost leadership in the meantime.
-      this.#options.logger.info(`stopping without a leadership transfer: ${asRaftError(error).message}`);
+      this.#options.logger.info(`stopping without a leadership transfer: ${toRaftError(error).message}`);
     }
   }
 

@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
 import type { ClientOptions } from '../../src/client/client-types.ts';
-import { concatBytes, textOf, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { RaftError, type RaftErrorCode } from '../../src/lib/errors.ts';
 import { SESSION_COMMANDS_MAX } from '../../src/lib/limits.ts';
 import { encodeSessions } from '../../src/raft/machine/session-snapshot.ts';
@@ -122,7 +122,7 @@ function clientOf(leader: Leader, options: Omit<ClientOptions, 'servers'> = {}) 
     read: () => client.query('read'),
     say: async (command: string, timeoutMs?: number) => {
       const options = timeoutMs === undefined ? {} : { timeoutMs };
-      return textOf((await client.command(utf8(command), options)).response);
+      return decodeUtf8((await client.command(encodeUtf8(command), options)).response);
     },
   };
 }

@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, describe, expect, it } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
 import type { ClientOptions } from '../../src/client/client-types.ts';
-import { textOf, utf8 } from '../../src/lib/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { RaftError, type RaftErrorCode } from '../../src/lib/errors.ts';
 import { COMMAND_BYTES_MAX, RESPONSE_BYTES_MAX } from '../../src/lib/limits.ts';
 import type { Role } from '../../src/raft/core/effects.ts';
@@ -13,7 +13,7 @@ import { eventually } from '../support/eventually.ts';
 import { silentAddress } from '../support/silent-address.ts';
 import { fakeService, IDLE_STATUS, identity, startNode } from '../transport/nodes.ts';
 
-const COMMAND = utf8('put a 1');
+const COMMAND = encodeUtf8('put a 1');
 /** Ends a request that would otherwise hang, in milliseconds. */
 const PATIENCE_MS = 60_000;
 
@@ -67,14 +67,14 @@ class Node {
     };
     return fakeService({
       command: async (command) => {
-        this.commands.push(textOf(command));
+        this.commands.push(decodeUtf8(command));
         fail();
-        return { index: logIndex(7), term: term(3), response: utf8(`from ${this.id}`) };
+        return { index: logIndex(7), term: term(3), response: encodeUtf8(`from ${this.id}`) };
       },
       query: async (query, consistency) => {
-        this.queries.push(`${consistency} ${textOf(query)}`);
+        this.queries.push(`${consistency} ${decodeUtf8(query)}`);
         fail();
-        return utf8(`from ${this.id}`);
+        return encodeUtf8(`from ${this.id}`);
       },
       changeConfiguration: async () => ({ index: logIndex(8) }),
       status: () => {
@@ -152,7 +152,7 @@ describe('a command', () => {
     const nodes = await cluster();
     elect(nodes[2], nodes);
     const result = await clientOf(nodes).command(COMMAND);
-    expect({ ...result, response: textOf(result.response) }).toEqual({
+    expect({ ...result, response: decodeUtf8(result.response) }).toEqual({
       index: 7,
       term: 3,
       response: 'from 3',
@@ -172,7 +172,7 @@ describe('a command', () => {
   it('goes to the only server that is named, which forwards it', async () => {
     const nodes = await cluster();
     elect(nodes[2], nodes);
-    expect(textOf((await clientOf([nodes[0]]).command(COMMAND)).response)).toBe('from 1');
+    expect(decodeUtf8((await clientOf([nodes[0]]).command(COMMAND)).response)).toBe('from 1');
   });
 
   it('passes over servers that are dead or hang', async () => {
@@ -180,7 +180,7 @@ describe('a command', () => {
     elect(nodes[2], nodes);
     const hanging = await startServer(() => {});
     const client = clientOf([await deadAddress(), hanging, ...nodes]);
-    expect(textOf((await client.command(COMMAND)).response)).toBe('from 3');
+    expect(decodeUtf8((await client.command(COMMAND)).response)).toBe('from 3');
   });
 
   it('follows the leader to another server after a change', async () => {
@@ -190,12 +190,12 @@ describe('a command', () => {
     await client.command(COMMAND);
     elect(nodes[1], nodes, 2);
     nodes[0].failure = 'not-leader';
-    expect(textOf((await client.command(COMMAND)).response)).toBe('from 2');
+    expect(decodeUtf8((await client.command(COMMAND)).response)).toBe('from 2');
     await nodes[1].stop();
     elect(nodes[2], nodes, 3);
     // A question to everyone takes long enough to notice that the connection to the old leader has ended.
     await client.statusAll();
-    expect(textOf((await client.command(COMMAND)).response)).toBe('from 3');
+    expect(decodeUtf8((await client.command(COMMAND)).response)).toBe('from 3');
   });
 
   it('leaves a leader that hangs once another one leads', async () => {
@@ -211,7 +211,7 @@ describe('a command', () => {
     const result = client.command(COMMAND);
     await nodes[0].isAskedForStatus(2);
     elect(nodes[0], nodes, 3);
-    expect(textOf((await result).response)).toBe('from 1');
+    expect(decodeUtf8((await result).response)).toBe('from 1');
   });
 
   it('goes to the leader of the highest term where two say that they lead', async () => {
@@ -219,7 +219,7 @@ describe('a command', () => {
     elect(nodes[2], nodes, 5);
     nodes[0].role = 'leader';
     nodes[0].term = 4;
-    expect(textOf((await clientOf(nodes).command(COMMAND)).response)).toBe('from 3');
+    expect(decodeUtf8((await clientOf(nodes).command(COMMAND)).response)).toBe('from 3');
   });
 
   it('waits while there is no leader, and is sent when there is one', async () => {
@@ -227,7 +227,7 @@ describe('a command', () => {
     const result = clientOf(nodes).command(COMMAND);
     await nodes[1].isAskedForStatus(2);
     elect(nodes[1], nodes);
-    expect(textOf((await result).response)).toBe('from 2');
+    expect(decodeUtf8((await result).response)).toBe('from 2');
   });
 
   it.each(['no-leader', 'not-leader', 'unreachable', 'stopping', 'too-many'] as const)(
@@ -239,7 +239,7 @@ describe('a command', () => {
       const result = clientOf(nodes).command(COMMAND);
       await eventually('it is sent', () => (nodes[0].commands.length > 0 ? true : undefined));
       nodes[0].failure = undefined;
-      expect(textOf((await result).response)).toBe('from 1');
+      expect(decodeUtf8((await result).response)).toBe('from 1');
       expect(nodes[0].commands.length).toBeGreaterThan(1);
     },
   );
@@ -287,8 +287,8 @@ describe('a query', () => {
     const nodes = await cluster();
     elect(nodes[2], nodes);
     const client = clientOf([await deadAddress(), ...nodes]);
-    expect(textOf(await client.query(utf8('get a')))).toBe('from 3');
-    expect(textOf(await client.query(utf8('get a'), { consistency: 'stale' }))).toBe('from 1');
+    expect(decodeUtf8(await client.query(encodeUtf8('get a')))).toBe('from 3');
+    expect(decodeUtf8(await client.query(encodeUtf8('get a'), { consistency: 'stale' }))).toBe('from 1');
     expect(nodes.map((node) => node.queries)).toEqual([['stale get a'], [], ['linearizable get a']]);
   });
 
@@ -304,20 +304,20 @@ describe('a query', () => {
       isFirst = false;
       request.socket.destroy();
     });
-    expect(textOf(await clientOf([dying, ...nodes]).query(utf8('get a')))).toBe('from 2');
+    expect(decodeUtf8(await clientOf([dying, ...nodes]).query(encodeUtf8('get a')))).toBe('from 2');
   });
 
   it('fails at once where the machine does not understand it', async () => {
     const nodes = await cluster();
     elect(nodes[0], nodes);
     nodes[0].failure = 'machine-error';
-    await expect(clientOf(nodes).query(utf8('?'))).rejects.toMatchObject({ code: 'machine-error' });
+    await expect(clientOf(nodes).query(encodeUtf8('?'))).rejects.toMatchObject({ code: 'machine-error' });
   });
 
   it('can be called off while it waits for a leader', async () => {
     const nodes = await cluster();
     const controller = new AbortController();
-    const result = clientOf(nodes).query(utf8('get a'), { signal: controller.signal });
+    const result = clientOf(nodes).query(encodeUtf8('get a'), { signal: controller.signal });
     controller.abort();
     await expect(result).rejects.toMatchObject({ code: 'stopping', message: 'The request was cancelled.' });
   });
@@ -327,7 +327,7 @@ describe('a query', () => {
       if (request.url === '/raft/status') response.end(JSON.stringify({ ...IDLE_STATUS, role: 'leader' }));
       else response.end(Buffer.alloc(RESPONSE_BYTES_MAX + 1));
     });
-    await expect(clientOf([endless]).query(utf8('q'))).rejects.toMatchObject({ code: 'too-large' });
+    await expect(clientOf([endless]).query(encodeUtf8('q'))).rejects.toMatchObject({ code: 'too-large' });
   });
 });
 
@@ -404,12 +404,12 @@ describe.concurrent('without a leader that answers', () => {
 
   it('a query is given up in time, with a sentence that speaks of a read: there is nothing that was not done', async () => {
     const nodes = await cluster();
-    await expect(clientOf(nodes, ANSWERS_MS).query(utf8('get a'))).rejects.toMatchObject({
+    await expect(clientOf(nodes, ANSWERS_MS).query(encodeUtf8('get a'))).rejects.toMatchObject({
       code: 'no-leader',
       message: expect.stringMatching(/^No leader within 2 s: \d of 3 nodes answered[^.]*\.$/),
     });
     const hanging = await startServer(() => {});
-    const stale = clientOf([hanging], 200).query(utf8('get a'), { consistency: 'stale' });
+    const stale = clientOf([hanging], 200).query(encodeUtf8('get a'), { consistency: 'stale' });
     // No leader is needed for that, so that none is missing.
     await expect(stale).rejects.toMatchObject({
       code: 'unreachable',
@@ -518,6 +518,6 @@ describe('a client', () => {
   it('takes addresses with a slash at the end', async () => {
     const nodes = await cluster();
     elect(nodes[0], nodes);
-    expect(textOf((await clientOf([`${nodes[0].url}/`]).command(COMMAND)).response)).toBe('from 1');
+    expect(decodeUtf8((await clientOf([`${nodes[0].url}/`]).command(COMMAND)).response)).toBe('from 1');
   });
 });

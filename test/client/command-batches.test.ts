@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { batchesOf } from '../../src/client/command-batches.ts';
 import { seriesOutcome } from '../../src/client/response-outcome.ts';
-import { textOf, utf8 } from '../../src/lib/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import type { RaftErrorCode } from '../../src/lib/errors.ts';
 import { SESSION_COMMANDS_MAX } from '../../src/lib/limits.ts';
 
@@ -20,7 +20,7 @@ describe('a series of commands', () => {
       await new Promise(() => {});
     }
     for await (const { body } of batchesOf(endless())) {
-      expect(textOf(body)).toBe('a\n');
+      expect(decodeUtf8(body)).toBe('a\n');
       break;
     }
   });
@@ -30,7 +30,7 @@ describe('a series of commands', () => {
       ...Array.from({ length: results }, (_, i) => ({ index: i + 2, term: 1, response: 'ok' })),
       { error: { code, message: 'It failed.', suggestions: [] } },
     ];
-    const body = utf8(lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
+    const body = encodeUtf8(lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
     return seriesOutcome('http://a', { type: 'answered', status: 200, headers: {}, body }, 3).type;
   };
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
 import { fetchClusterSnapshot } from '../../src/client/fetch-snapshot.ts';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { readerOf } from '../../src/logfmt/read-stream.ts';
 import { readSnapshot } from '../../src/logfmt/snapshot.ts';
@@ -43,7 +43,7 @@ async function startCutOffNode(ofLeader: Partial<RaftService>): Promise<string> 
 it('a snapshot is found by the address of a node that is cut off', async () => {
   const configuration = { index: INDEX_ZERO, configuration: configurationOf({ voters: [] }) };
   const info = { clusterId: 'cluster-a', index: logIndex(7), term: term(1), timeMs: null, configuration };
-  const url = await startCutOffNode({ snapshot: async () => ({ info, state: [utf8('state')] }) });
+  const url = await startCutOffNode({ snapshot: async () => ({ info, state: [encodeUtf8('state')] }) });
 
   const snapshot = await readSnapshot(readerOf(fetchClusterSnapshot([url], {}, TIMEOUT_MS)));
 

@@ -3,14 +3,14 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterEach, describe, expect, it } from 'vitest';
 import { HttpForward } from '../../src/client/forward.ts';
-import { textOf, utf8 } from '../../src/lib/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { RESPONSE_BYTES_MAX } from '../../src/lib/limits.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { sessionIdOfBytes } from '../../src/raft/model/session-command.ts';
 
 const LEADER = nodeId('13529762455909600464');
-const COMMAND = { command: utf8('put a 1'), place: undefined };
-const QUERY = utf8('get a');
+const COMMAND = { command: encodeUtf8('put a 1'), place: undefined };
+const QUERY = encodeUtf8('get a');
 
 describe('a request that a follower forwards to the leader', () => {
   const closing: (() => Promise<unknown>)[] = [];
@@ -67,7 +67,7 @@ describe('a request that a follower forwards to the leader', () => {
   });
 
   const IN_SESSION = {
-    command: utf8('put a 1'),
+    command: encodeUtf8('put a 1'),
     place: {
       session: sessionIdOfBytes(new Uint8Array(16)),
       sequence: 7,
@@ -99,7 +99,7 @@ describe('a request that a follower forwards to the leader', () => {
 
   describe('with many commands', () => {
     const series = ['put a 1', 'put b 2', 'put c 3', 'put d\n4', 'put e 5'].map((text) => ({
-      command: utf8(text),
+      command: encodeUtf8(text),
       place: undefined,
     }));
     const done = (index: number) => `${JSON.stringify({ index, term: 3, response: `done ${index}` })}\n`;
@@ -114,7 +114,7 @@ describe('a request that a follower forwards to the leader', () => {
       });
       const { results, failure } = await forward.commands(LEADER, series, signal);
       expect(bodies).toEqual(['/raft/commands put a 1\nput b 2\nput c 3\n']);
-      expect(results.map(({ index, response }) => [index, textOf(response)])).toEqual([
+      expect(results.map(({ index, response }) => [index, decodeUtf8(response)])).toEqual([
         [7, 'done 7'],
         [8, 'done 8'],
         [9, 'done 9'],

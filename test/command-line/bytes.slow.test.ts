@@ -3,7 +3,7 @@ import { closeSync, existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { patient, raft, startNode, type TestNode, temporaryDirectory } from './runner.ts';
 
 const RUN = join(import.meta.dirname, '../../bin/run.js');
@@ -71,9 +71,9 @@ describe('a write whose output gets lost', () => {
     const child = spawn(process.execPath, [RUN, ...at('kv', 'put', 'k', 'v')], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
-    present(child.stdout, 'standard output').destroy();
+    requirePresent(child.stdout, 'standard output').destroy();
     const ended = new Promise((resolve) => child.once('exit', resolve));
-    expect(await text(present(child.stderr, 'standard error'))).toBe('');
+    expect(await text(requirePresent(child.stderr, 'standard error'))).toBe('');
     expect(await ended).toBe(0);
   });
 });

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { NodeStatus } from '../../src/client/protocol/schema.ts';
 import { nodeStatusIn } from '../../src/client/survey.ts';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { readCluster } from '../../src/operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../src/operate/local/cluster-format.ts';
 import { findProcess, type NodeProcess } from '../../src/operate/local/node-process.ts';
@@ -60,11 +60,11 @@ export class TestCluster {
   }
 
   async read(): Promise<Cluster> {
-    return present(await readCluster(this.dir), 'the cluster of the test');
+    return requirePresent(await readCluster(this.dir), 'the cluster of the test');
   }
 
   async node(name: string): Promise<ClusterNode> {
-    return present(
+    return requirePresent(
       (await this.read()).nodes.find((node) => node.name === name),
       name,
     );
@@ -96,7 +96,7 @@ export class TestCluster {
         .sort((one, other) => other.term - one.term)[0];
       return leader !== undefined;
     });
-    return present(leader, 'a leader');
+    return requirePresent(leader, 'a leader');
   }
 
   /** Sends SIGKILL to a node, and waits until it is gone. */
@@ -160,5 +160,5 @@ export function areGone(pids: readonly number[]): boolean {
 
 /** Sends SIGINT to the command's process group, like a terminal at Ctrl-C. */
 export function pressControlC(command: RunningCommand): void {
-  process.kill(-present(command.child.pid, 'the pid of the command'), 'SIGINT');
+  process.kill(-requirePresent(command.child.pid, 'the pid of the command'), 'SIGINT');
 }

@@ -1,7 +1,7 @@
 import { cp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { freePorts } from '../../src/operate/local/free-ports.ts';
 import { fixturePath } from '../logfmt/logs.ts';
 import { type Ended, type RunningCommand, raft, startRaft, temporaryDirectory } from './runner.ts';
@@ -72,7 +72,7 @@ async function nodeWith(name: string): Promise<string> {
 describe('a node whose log is damaged', () => {
   it.each(NAMES)('%s: is told to be, is refused or mended, and starts', async (name) => {
     const node = await nodeWith(name);
-    const { kind, offset, fatal } = present(EXPECTED[name], name);
+    const { kind, offset, fatal } = requirePresent(EXPECTED[name], name);
     const [verified, inspected, planned] = await Promise.all([
       raft(['log', 'verify', node, '--json']),
       raft(['log', 'inspect', node]),

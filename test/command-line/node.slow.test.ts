@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import {
   jsonLines,
   raft,
@@ -108,7 +108,7 @@ describe('commands to a cluster of one', () => {
         stdio: ['pipe', full, 'pipe'],
       });
       closeSync(full);
-      const said = text(present(sending.stderr, 'standard error'));
+      const said = text(requirePresent(sending.stderr, 'standard error'));
       sending.stdin?.end('put first 1\nput last 2\n');
       const [code] = await once(sending, 'exit');
 

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { mkdir, open, symlink } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { shellWord } from '../../src/lib/text/shell-word.ts';
+import { quoteShellArg } from '../../src/lib/text/shell-word.ts';
 import { freePorts } from '../../src/operate/local/free-ports.ts';
 import { ROOT } from '../docs/markdown.ts';
 import { TestCluster } from './cluster-runner.ts';
@@ -155,8 +155,8 @@ function type(line: string): Promise<Typed> {
 
 /** The flags that find the cluster, by their names in the table. */
 async function places(): Promise<Readonly<Record<string, string>>> {
-  const dir = `--dir ${shellWord(cluster.dir)}`;
-  const tls = `--tls ${shellWord(join(cluster.dir, 'tls/admin.pem'))}`;
+  const dir = `--dir ${quoteShellArg(cluster.dir)}`;
+  const tls = `--tls ${quoteShellArg(join(cluster.dir, 'tls/admin.pem'))}`;
   const { url } = await cluster.node('node1').catch(() => ({ url: '' }));
   return { DIR: dir, TLS: `${dir} ${tls}`, SERVER: `--server ${url} ${tls}` };
 }
@@ -173,7 +173,7 @@ function short(command: string): string {
   return command
     .replace(/^raft | {3}#.*$/g, '')
     .replaceAll(/ --(dir|server|tls) ('([^']|'\\'')*'|\S+)/g, '')
-    .replaceAll(shellWord(cluster.dir).slice(0, -1), 'DIR')
+    .replaceAll(quoteShellArg(cluster.dir).slice(0, -1), 'DIR')
     .replaceAll(/(DIR\/\w+)'/g, '$1');
 }
 
@@ -225,7 +225,7 @@ describe('every printed command can be pasted', () => {
     await paste(`raft cluster start ${(await places()).DIR}`);
     const { DIR, SERVER } = await places();
     const authority = join(cluster.dir, 'tls');
-    await paste(`raft tls issue --node 9 --host 127.0.0.1 --ca ${shellWord(authority)}`);
+    await paste(`raft tls issue --node 9 --host 127.0.0.1 --ca ${quoteShellArg(authority)}`);
     const [port] = await freePorts(1);
     const { url } = await cluster.node('node1');
     const flags = {
@@ -252,7 +252,7 @@ describe('every printed command can be pasted', () => {
     expect([add, promote, rejoin].map(short)).toEqual([
       `config add https://127.0.0.1:${port}`,
       "config promote 'my laptop'",
-      `node rejoin --data-dir ${shellWord(join(cwd, 'my data'))}`,
+      `node rejoin --data-dir ${quoteShellArg(join(cwd, 'my data'))}`,
     ]);
   });
 });

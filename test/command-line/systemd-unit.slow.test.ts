@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { exitCodeOf } from '../../src/lib/errors.ts';
+import { getExitCode } from '../../src/lib/errors.ts';
 import { raft, temporaryDirectory } from './runner.ts';
 
 const UNIT = fileURLToPath(new URL('../../deploy/systemd/raft.service', import.meta.url));
@@ -77,7 +77,7 @@ it('systemd does not restart a node whose configuration is wrong', () => {
   const codes = valuesOf('RestartPreventExitStatus').map(Number);
 
   for (const code of ['usage', 'damaged', 'no-such-file', 'not-permitted', 'configuration'] as const)
-    expect(codes).toContain(exitCodeOf(code));
+    expect(codes).toContain(getExitCode(code));
   for (const code of ['unreachable', 'address-in-use', 'disk-failed'] as const)
-    expect(codes).not.toContain(exitCodeOf(code));
+    expect(codes).not.toContain(getExitCode(code));
 });

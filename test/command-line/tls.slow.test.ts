@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
 import { httpCall } from '../../src/client/http-call.ts';
-import { present } from '../../src/lib/assert.ts';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { Agents } from '../../src/net/http/agents.ts';
 import { Authority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
@@ -36,7 +36,7 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 async function post(url: string, token: string, command: string): Promise<number | string> {
   const agents = new Agents({}, new Credentials([join(cluster.dir, 'tls/ca.crt')]));
   const headers = { authorization: `Bearer ${token}` };
-  const call = { method: 'POST', path: '/raft/command', headers, body: utf8(command) } as const;
+  const call = { method: 'POST', path: '/raft/command', headers, body: encodeUtf8(command) } as const;
   const answer = await httpCall(agents, url, { ...call, timeoutMs: 60_000, responseBytesMax: 1_000 });
   agents.destroy();
   return answer.type === 'answered' ? answer.status : answer.reason;
@@ -167,7 +167,7 @@ it('a new node with a certificate takes peers without a scheme, also when its cl
 });
 
 it('a certificate that expires soon is a problem until the suggested command has run', async () => {
-  const { id, name } = present((await cluster.read()).nodes[0], 'a node');
+  const { id, name } = requirePresent((await cluster.read()).nodes[0], 'a node');
   const problem = async () => {
     const { problems } = JSON.parse((await cluster.run('status', '--json')).stdout);
     return problems.find(({ code }: { readonly code: string }) => code === 'certificate-expires');

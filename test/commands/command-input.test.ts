@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { CommandInput } from '../../src/cli/kv/command-input.ts';
 import type { NodeStatus } from '../../src/client/protocol/schema.ts';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 
 describe('commands for a cluster', () => {
   const clusterWith = (machine: string) => {
@@ -17,7 +17,7 @@ describe('commands for a cluster', () => {
   it('are not changed for another state machine', async () => {
     const input = new CommandInput(clusterWith('embedded'), () => {});
     for (const text of ['put "my key" v', 'add 5', ' ', '\uFEFFx']) {
-      const bytes = utf8(text);
+      const bytes = encodeUtf8(text);
       expect(await input.read(bytes)).toBe(bytes);
     }
   });
@@ -26,11 +26,11 @@ describe('commands for a cluster', () => {
     const cluster = clusterWith('kv');
     const notes: string[] = [];
     const input = new CommandInput(cluster, (text) => notes.push(text));
-    await input.read(utf8('put a 1'));
+    await input.read(encodeUtf8('put a 1'));
     expect(cluster.asked()).toBe(0);
-    await input.read(utf8('put a "1"'), 'Line 2: ');
-    await input.read(utf8('put a "2"'), 'Line 3: ');
-    expect(await input.read(utf8(' \t'))).toBeUndefined();
+    await input.read(encodeUtf8('put a "1"'), 'Line 2: ');
+    await input.read(encodeUtf8('put a "2"'), 'Line 3: ');
+    expect(await input.read(encodeUtf8(' \t'))).toBeUndefined();
     expect(notes).toEqual(['Line 2: The quotes are part of the value.']);
     expect(cluster.asked()).toBe(1);
   });

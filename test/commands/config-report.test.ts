@@ -3,7 +3,7 @@ import { LiveArea } from '../../src/cli/io/live-area.ts';
 import { progressLines } from '../../src/cli/members/change-progress.ts';
 import { configReport, configText } from '../../src/cli/members/config-report.ts';
 import { nameIn, requireKnown, requireLeader, viewOf } from '../../src/client/admin/cluster-view.ts';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { member, statusOf } from './statuses.ts';
 
 const MEMBERS = [
@@ -69,7 +69,7 @@ describe('raft config get', () => {
     const view = viewOf([answer(leader), answer(follower('10'))], []);
 
     expect(view.leader?.id).toBeUndefined();
-    expect(configReport(view, present(view.source, 'a source'))).toMatchObject({ leader: null });
+    expect(configReport(view, requirePresent(view.source, 'a source'))).toMatchObject({ leader: null });
 
     const followed = viewOf([answer(leader), answer(follower('10')), answer(follower('2'))], []);
     expect(configReport(followed, leader)).toEqual({
@@ -114,7 +114,7 @@ describe('raft config get', () => {
 
   it('without a leader names the node that reported it', () => {
     const view = viewOf([answer({ ...follower('2'), leaderId: null })], []);
-    const text = configText(configReport(view, present(view.source, 'a source')), view);
+    const text = configText(configReport(view, requirePresent(view.source, 'a source')), view);
 
     expect(text).toContain('No leader. node2 reported this configuration');
     expect(text).toMatch(/^1 +voter +- +- +- /m);

@@ -7,7 +7,7 @@ import { diffLogs } from '../../src/inspect/report/diff.ts';
 import { statsOf } from '../../src/inspect/report/stats.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { verifyLog } from '../../src/inspect/source/verify.ts';
-import { concatBytes, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { entriesOf } from '../inspect/entries.ts';
 import { collect, TempDir } from '../inspect/temp-dir.ts';
@@ -42,7 +42,7 @@ describe('a log of one entry', () => {
 
   it('and one byte behind it has 1 byte of damage', async () => {
     await using dir = await TempDir.make();
-    const location = await locateLog(await dir.write('damaged.log', concatBytes([ONE, utf8('x')])));
+    const location = await locateLog(await dir.write('damaged.log', concatBytes([ONE, encodeUtf8('x')])));
     const rows = (await collect(inspectLog(location))).map(inspectLine).join('\n');
     expect(rows).toContain('(1 byte; a node ');
     const [report] = await collect(verifyLog(location));

@@ -3,7 +3,7 @@ import { failureJson, failureOf, failureText } from '../../src/cli/failure.ts';
 import { prose } from '../../src/cli/io/prose.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { createLineLogger } from '../../src/lib/sys/line-logger.ts';
-import { jsonLine } from '../../src/lib/text/json-line.ts';
+import { formatJsonLine } from '../../src/lib/text/json-line.ts';
 
 describe('JSON', () => {
   it('is one line for any value, including falsy ones and bigints', () => {
@@ -16,7 +16,7 @@ describe('JSON', () => {
       [{ id: 2n ** 64n - 1n, lines: 'a\nb' }, '{"id":"18446744073709551615","lines":"a\\nb"}\n'],
       ['\u009b2J\u007f', '"\\u009b2J\\u007f"\n'],
     ];
-    for (const [value, line] of values) expect(jsonLine(value)).toBe(line);
+    for (const [value, line] of values) expect(formatJsonLine(value)).toBe(line);
   });
 });
 

@@ -1,4 +1,4 @@
-import { startsWith, textOf } from '../../src/lib/bytes.ts';
+import { decodeUtf8, startsWith } from '../../src/lib/bytes.ts';
 import { isConfigurationCommitted, latestConfiguration } from '../../src/raft/core/configuration-log.ts';
 import type { ChangeRefusal, CoreEvent, Effects, Outcome, Persist } from '../../src/raft/core/effects.ts';
 import type { Message } from '../../src/raft/core/messages.ts';
@@ -135,8 +135,8 @@ function describeEntry(entry: Entry): string {
 }
 
 function describeCommand(command: Uint8Array): string {
-  if (!startsWith(command, ENTRY_MARK)) return textOf(command);
-  return `marked ${textOf(command.subarray(ENTRY_MARK.length))}`;
+  if (!startsWith(command, ENTRY_MARK)) return decodeUtf8(command);
+  return `marked ${decodeUtf8(command.subarray(ENTRY_MARK.length))}`;
 }
 
 function describeEvent(event: CoreEvent): string {

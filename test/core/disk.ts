@@ -1,4 +1,4 @@
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import type { LoggedConfiguration } from '../../src/raft/core/configuration.ts';
 import type { HardState, Persist } from '../../src/raft/core/effects.ts';
 import type { TermRun } from '../../src/raft/core/log.ts';
@@ -81,7 +81,7 @@ export function snapshotAt(
   return {
     clusterId: 'sandbox',
     index,
-    term: present(history.at(-1), 'the last entry of a snapshot').term,
+    term: requirePresent(history.at(-1), 'the last entry of a snapshot').term,
     timeMs: null,
     configuration: configurations.at(-1) ?? earlier,
     history,

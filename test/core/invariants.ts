@@ -1,4 +1,4 @@
-import { equalBytes } from '../../src/lib/bytes.ts';
+import { areBytesEqual } from '../../src/lib/bytes.ts';
 import type {
   Committed,
   Effects,
@@ -229,7 +229,7 @@ export class Invariants implements SandboxObserver {
     const known = this.#entries.get(key);
     if (known === undefined) this.#entries.set(key, { command: entry.command, previousTerm });
     else {
-      const same = equalBytes(known.command, entry.command) && known.previousTerm === previousTerm;
+      const same = areBytesEqual(known.command, entry.command) && known.previousTerm === previousTerm;
       check(same, `Log Matching: ${node.id} holds another ${key}`);
     }
   }
@@ -289,7 +289,7 @@ export class Invariants implements SandboxObserver {
     this.seen.committed++;
     this.committed.set(index, { entry, term: node.core.currentTerm });
     check(
-      !this.#rejected.some((command) => equalBytes(command, entry.command)),
+      !this.#rejected.some((command) => areBytesEqual(command, entry.command)),
       `${index} was reported as not done`,
     );
     const nodes = [...this.#nodes().values()];
@@ -331,7 +331,7 @@ export class Invariants implements SandboxObserver {
         this.seen.acknowledged++;
         const entry = this.committed.get(outcome.index)?.entry;
         const command = this.#proposed.get(outcome.proposalId);
-        const isOwn = entry !== undefined && command !== undefined && equalBytes(entry.command, command);
+        const isOwn = entry !== undefined && command !== undefined && areBytesEqual(entry.command, command);
         check(isOwn, `Proposal ${outcome.proposalId} is answered with another's entry`);
         if (outcome.index > this.#acknowledgedThrough) this.#acknowledgedThrough = outcome.index;
         break;
@@ -341,7 +341,7 @@ export class Invariants implements SandboxObserver {
         this.#rejected.push(command);
         for (const { entry } of this.committed.values()) {
           check(
-            !equalBytes(entry.command, command),
+            !areBytesEqual(entry.command, command),
             `Proposal ${outcome.proposalId} is committed, and reported as not done`,
           );
         }
@@ -364,7 +364,7 @@ export class Invariants implements SandboxObserver {
         break;
       case 'unknown': {
         const command = this.#proposed.get(outcome.proposalId) ?? new Uint8Array(0);
-        const isAppended = [...this.#entries.values()].some((entry) => equalBytes(entry.command, command));
+        const isAppended = [...this.#entries.values()].some((entry) => areBytesEqual(entry.command, command));
         check(isAppended, `Proposal ${outcome.proposalId} is in no log, and reported as unknown`);
         break;
       }

@@ -1,4 +1,4 @@
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import type { Message, Request, Response } from '../../src/raft/core/messages.ts';
 import {
   INDEX_ZERO,
@@ -62,7 +62,7 @@ export function messageOf(kind: string, from: NodeId, options: Map<string, strin
         lastIncludedIndex: lastLogIndex,
         lastIncludedTerm: lastLogTerm,
         offset: 0,
-        data: utf8(''),
+        data: encodeUtf8(''),
       };
     case 'timeoutnow':
       return { type: 'timeoutNow', term: ownTerm, leaderId: from };
@@ -106,8 +106,8 @@ export function entriesOf(text: string | undefined): Entry[] {
 
 function payloadOf(text: string): NewPayload {
   if (text === 'noop') return { kind: 'noop', timeMs: 0 };
-  if (text === 'unknown') return { kind: 'unknown', kindByte: UNKNOWN_KIND_BYTE, body: utf8(text) };
-  return { kind: 'command', command: utf8(text) };
+  if (text === 'unknown') return { kind: 'unknown', kindByte: UNKNOWN_KIND_BYTE, body: encodeUtf8(text) };
+  return { kind: 'command', command: encodeUtf8(text) };
 }
 
 function positionOf(text: string | undefined): [LogIndex, Term] {

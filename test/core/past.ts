@@ -1,5 +1,5 @@
-import { present } from '../../src/lib/assert.ts';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { nextChance, nextInteger, type Prng } from '../../src/lib/prng.ts';
 import { INDEX_ZERO, logIndex, type NodeId, term } from '../../src/raft/model/brands.ts';
 import type { Entry } from '../../src/raft/model/entry.ts';
@@ -28,15 +28,15 @@ function leadOnce(prng: Prng, logs: Map<NodeId, readonly Entry[]>, number: numbe
   const candidates = ids.filter(
     (id) => ids.filter((voter) => isUpToDate(logs, id, voter)).length > ids.length / 2,
   );
-  const leader = present(
+  const leader = requirePresent(
     candidates[nextInteger(prng, 0, candidates.length - 1)],
     'somebody who can be elected',
   );
-  const log = [...present(logs.get(leader), 'its log')];
+  const log = [...requirePresent(logs.get(leader), 'its log')];
   const firstNew = log.length;
   for (let count = nextInteger(prng, 1, ENTRIES_PER_TERM_MAX); count > 0; count--) {
     const index = logIndex(log.length + 1);
-    log.push({ index, term: term(number), command: utf8(`past ${number}/${index}`) });
+    log.push({ index, term: term(number), command: encodeUtf8(`past ${number}/${index}`) });
   }
   logs.set(leader, log);
   for (const id of ids) {

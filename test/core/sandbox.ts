@@ -1,5 +1,5 @@
-import { present } from '../../src/lib/assert.ts';
-import { concatBytes, utf8 } from '../../src/lib/bytes.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { createCore } from '../../src/raft/core/create-core.ts';
 import type { Effects, Outgoing, Persist } from '../../src/raft/core/effects.ts';
 import type { Input } from '../../src/raft/core/inputs.ts';
@@ -140,7 +140,7 @@ export class Sandbox {
   }
 
   node(id: NodeId): SandboxNode {
-    return present(this.nodes.get(id), `node ${id}`);
+    return requirePresent(this.nodes.get(id), `node ${id}`);
   }
 
   /** Steps one core and carries its effects out. A node that is down hears nothing. */
@@ -156,14 +156,14 @@ export class Sandbox {
 
   /** Proposes commands as one batch. `begun` is told the id of each before its outcome. */
   propose(id: NodeId, texts: readonly string[], begun: (proposalId: number) => void = () => {}): void {
-    this.#proposeAll(id, texts.map(utf8), begun);
+    this.#proposeAll(id, texts.map(encodeUtf8), begun);
   }
 
   /** Proposes commands that begin with the mark of our own entries, as those in sessions do. */
   proposeMarked(id: NodeId, texts: readonly string[]): void {
     this.#proposeAll(
       id,
-      texts.map((text) => concatBytes([ENTRY_MARK, utf8(text)])),
+      texts.map((text) => concatBytes([ENTRY_MARK, encodeUtf8(text)])),
       () => {},
     );
   }
@@ -258,7 +258,7 @@ export class Sandbox {
     if (node.incoming === null) return;
     const { lastIncludedIndex: index, lastIncludedTerm: term } = node.incoming;
     node.incoming = null;
-    const snapshot = present(this.#snapshots.get(`${index}/${term}`), `snapshot ${index}/${term}`);
+    const snapshot = requirePresent(this.#snapshots.get(`${index}/${term}`), `snapshot ${index}/${term}`);
     this.input(id, { type: 'snapshotReceived', snapshot });
   }
 

@@ -1,5 +1,5 @@
-import { present } from '../../src/lib/assert.ts';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { createPrng, nextChance, nextInteger, type Prng } from '../../src/lib/prng.ts';
 import { logIndex, type NodeId } from '../../src/raft/model/brands.ts';
 import { membersOf } from '../../src/raft/model/configuration.ts';
@@ -281,7 +281,7 @@ function propose(world: World): void {
 }
 
 function proposeAt({ box, invariants }: World, id: NodeId, text: string): void {
-  box.propose(id, [text], (proposalId) => invariants.proposes(proposalId, utf8(text), box.node(id)));
+  box.propose(id, [text], (proposalId) => invariants.proposes(proposalId, encodeUtf8(text), box.node(id)));
 }
 
 function read(world: World): void {
@@ -406,5 +406,5 @@ function upNodes(box: Sandbox): readonly SandboxNode[] {
 }
 
 function pick<T>(prng: Prng, from: readonly T[]): T {
-  return present(from[nextInteger(prng, 0, from.length - 1)], 'a choice');
+  return requirePresent(from[nextInteger(prng, 0, from.length - 1)], 'a choice');
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { dumpLog } from '../../src/inspect/entry/rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
-import { textOf, utf8 } from '../../src/lib/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { decodeEntries, encodeFrames } from '../../src/logfmt/frame.ts';
 import { decodeIdentity, encodeIdentity } from '../../src/logfmt/identity.ts';
 import { decodeCommitHint, decodeState } from '../../src/logfmt/records.ts';
@@ -25,7 +25,7 @@ describe('docs/FORMAT.md', () => {
     ]);
     expect(entries.map(({ command }) => decodePayload(command))).toEqual([
       { kind: 'noop', timeMs: TIME_MS },
-      { kind: 'command', command: utf8('put greeting hello') },
+      { kind: 'command', command: encodeUtf8('put greeting hello') },
     ]);
     expect(encodeFrames(entries)).toEqual(bytes);
   });
@@ -54,7 +54,7 @@ describe('docs/FORMAT.md', () => {
           openedAt: 1,
         },
         timeMs: TIME_MS,
-        command: utf8('put greeting hello'),
+        command: encodeUtf8('put greeting hello'),
       },
     ]);
     expect(encodeFrames(entries)).toEqual(bytes);
@@ -84,8 +84,8 @@ describe('docs/FORMAT.md', () => {
 
   it('shows a node.json with a good checksum', () => {
     const text = exampleIn(FORMAT, 'node.json');
-    const decoded = decodeIdentity(utf8(text));
-    expect(decoded.type === 'value' ? textOf(encodeIdentity(decoded.value)) : decoded.detail).toBe(text);
+    const decoded = decodeIdentity(encodeUtf8(text));
+    expect(decoded.type === 'value' ? decodeUtf8(encodeIdentity(decoded.value)) : decoded.detail).toBe(text);
   });
 
   it('names the kinds of damage that the scanner knows', () => {

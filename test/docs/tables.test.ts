@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { exitCodeOf, httpStatusOf, isRaftErrorCode, type RaftErrorCode } from '../../src/lib/errors.ts';
+import { getExitCode, getHttpStatus, isRaftErrorCode, type RaftErrorCode } from '../../src/lib/errors.ts';
 import * as limits from '../../src/lib/limits.ts';
 import { STREAM_ROUTE } from '../../src/net/http/http-server.ts';
 import { ROLES } from '../../src/net/tls/roles.ts';
@@ -24,7 +24,7 @@ describe('the tables of errors', () => {
     const rows = tableIn(readDocument('docs/HTTP.md'), 'errors');
     expect(rows.length).toBeGreaterThan(20);
     expect(rows.map(([code, status, exitCode]) => [code, status, exitCode])).toEqual(
-      errorCodes().map((code) => [`\`${code}\``, String(httpStatusOf(code)), String(exitCodeOf(code))]),
+      errorCodes().map((code) => [`\`${code}\``, String(getHttpStatus(code)), String(getExitCode(code))]),
     );
   });
 
@@ -33,7 +33,7 @@ describe('the tables of errors', () => {
     const documented = rows.flatMap(([exitCode, , codes = '']) =>
       codeIn(codes).map((code) => [code, exitCode]),
     );
-    const known = errorCodes().map((code) => [code, String(exitCodeOf(code))]);
+    const known = errorCodes().map((code) => [code, String(getExitCode(code))]);
     expect(new Map(documented.map(([code = '', exitCode]) => [code, exitCode]))).toEqual(
       new Map(known.map(([code = '', exitCode]) => [code, exitCode])),
     );

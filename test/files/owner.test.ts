@@ -1,7 +1,7 @@
 import { chown, mkdir, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { writeWhole } from '../../src/lib/sys/whole-file.ts';
+import { writeFileAtomic } from '../../src/lib/sys/whole-file.ts';
 import { Authority } from '../../src/net/tls/authority.ts';
 import { createCluster } from '../../src/operate/local/cluster-file.ts';
 import { NodeDisk } from '../../src/raft/storage/node-disk.ts';
@@ -30,7 +30,7 @@ describe.skipIf(process.getuid?.() !== 0)(
   () => {
     it('belongs to the service: a file', async () => {
       const path = await ofService();
-      await writeWhole(join(path, 'backup'), ['a']);
+      await writeFileAtomic(join(path, 'backup'), ['a']);
       expect(await lostTo(path)).toEqual([]);
     });
 

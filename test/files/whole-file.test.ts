@@ -1,7 +1,7 @@
 import { chmod, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { writeWhole } from '../../src/lib/sys/whole-file.ts';
+import { writeFileAtomic } from '../../src/lib/sys/whole-file.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 it('a file has its name only when it is whole, and the other one stays until then', async () => {
@@ -14,8 +14,8 @@ it('a file has its name only when it is whole, and the other one stays until the
     yield Buffer.from(before);
   }
 
-  await writeWhole(path, pieces('second'));
-  await writeWhole(path, pieces('third'), { replaces: true });
+  await writeFileAtomic(path, pieces('second'));
+  await writeFileAtomic(path, pieces('third'), { replaces: true });
 
   expect(seen).toEqual(['nothing', 'first second']);
   expect(await readFile(path, 'utf8')).toBe('first third');
@@ -26,7 +26,7 @@ it('a file that another command creates meanwhile is not replaced', async () => 
   const dir = temporaryDirectory();
   const path = join(dir, 'x');
 
-  const late = writeWhole(path, ['mine'], { beforeNaming: () => writeFile(path, 'theirs') });
+  const late = writeFileAtomic(path, ['mine'], { beforeRename: () => writeFile(path, 'theirs') });
 
   await expect(late).rejects.toMatchObject({ code: 'EEXIST' });
   expect(await readFile(path, 'utf8')).toBe('theirs');
@@ -37,7 +37,7 @@ it('a file that is refused before it has its name is removed', async () => {
   const dir = temporaryDirectory();
   const refuse = () => Promise.reject(new Error('damaged'));
 
-  await expect(writeWhole(join(dir, 'x'), ['a'], { beforeNaming: refuse })).rejects.toThrow('damaged');
+  await expect(writeFileAtomic(join(dir, 'x'), ['a'], { beforeRename: refuse })).rejects.toThrow('damaged');
 
   expect(await readdir(dir)).toEqual([]);
 });
@@ -47,7 +47,7 @@ it('a replaced file keeps its mode', async () => {
   await writeFile(path, 'a');
   await chmod(path, 0o640);
 
-  await writeWhole(path, ['b'], { replaces: true });
+  await writeFileAtomic(path, ['b'], { replaces: true });
 
   expect((await stat(path)).mode & 0o777).toBe(0o640);
 });

@@ -9,7 +9,7 @@ import { connect as connectSecurely } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { httpCall } from '../../src/client/http-call.ts';
 import { NodeProbe } from '../../src/client/node-probe.ts';
-import { textOf, utf8 } from '../../src/lib/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { Agents } from '../../src/net/http/agents.ts';
 import { errorIn } from '../../src/net/http/error-body.ts';
 import { HttpServer } from '../../src/net/http/http-server.ts';
@@ -98,11 +98,11 @@ interface AskOptions {
 /** What the server answers, or why there was no answer. */
 async function ask(url: string, path: string, { credentials, headers = {} }: AskOptions): Promise<string> {
   const agents = new Agents({}, credentials);
-  const call = { method: 'POST', path, headers, body: utf8('x'), timeoutMs: 10_000 } as const;
+  const call = { method: 'POST', path, headers, body: encodeUtf8('x'), timeoutMs: 10_000 } as const;
   const exchange = await httpCall(agents, url, { ...call, responseBytesMax: 10_000 });
   agents.destroy();
   if (exchange.type === 'failed') return `failed: ${exchange.reason}`;
-  return errorIn(exchange.body)?.message ?? textOf(exchange.body);
+  return errorIn(exchange.body)?.message ?? decodeUtf8(exchange.body);
 }
 
 /** The fingerprint of the certificate that a new connection gets. */

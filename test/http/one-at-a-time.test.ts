@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { textOf } from '../../src/lib/bytes.ts';
+import { decodeUtf8 } from '../../src/lib/bytes.ts';
 import { TEXT } from '../../src/net/http/route.ts';
 import { eventually } from '../support/eventually.ts';
 import { latch } from '../support/latch.ts';
@@ -68,7 +68,7 @@ describe.each([
     const begun = latch();
     const waiting = latch();
     const { port, url } = await start(async (request) => {
-      served.push(textOf(request.body));
+      served.push(decodeUtf8(request.body));
       if (request.body.length === 4) {
         begun.open();
         await waiting.opened;
@@ -124,7 +124,7 @@ describe.each([
     ['in pieces', (request: string) => [request.slice(0, 30), request.slice(30, -1), request.slice(-1)]],
   ])('answers a client that ends its side behind its requests, sent %s', async (_, cut) => {
     const { port, url } = await start(async (request) => {
-      if (textOf(request.body) !== 'quick') await ended.opened;
+      if (decodeUtf8(request.body) !== 'quick') await ended.opened;
       return bodyLength(request);
     });
     let ended = latch();
@@ -158,7 +158,7 @@ describe.each([
   it('begins a request only when the one before it is answered, however they arrive', async () => {
     const served: string[] = [];
     const { port } = await start(async (request) => {
-      const body = textOf(request.body);
+      const body = decodeUtf8(request.body);
       served.push(`begin ${body}`);
       await new Promise((resolve) => setImmediate(resolve));
       served.push(`end ${body}`);
@@ -204,7 +204,7 @@ describe.each([
     const begun = latch();
     const served: string[] = [];
     const { port, url, server } = await start(async (request) => {
-      served.push(textOf(request.body));
+      served.push(decodeUtf8(request.body));
       if (request.body.length === 4) {
         begun.open();
         await waiting.opened;
@@ -228,7 +228,7 @@ describe.each([
     const served: string[] = [];
     const { port } = await start(
       (request) => {
-        served.push(textOf(request.body));
+        served.push(decodeUtf8(request.body));
         return bodyLength(request);
       },
       { idleTimeoutMs: 50, headersTimeoutMs: 50 },

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { checkStateFile } from '../../src/inspect/source/foreign/state-file.ts';
-import { textOf, utf8 } from '../../src/lib/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { TarReader } from '../../src/logfmt/containers/tar.ts';
 import { TempDir } from './temp-dir.ts';
 
@@ -105,10 +105,10 @@ it('a file of 8 GiB or more has its size in front of its header', () => {
       [0, 'state.bin'],
       [124, '0'],
     ]),
-    utf8('contents'),
+    encodeUtf8('contents'),
   ]);
   const reader = new TarReader();
   // Cut at any place.
   const pieces = [archive.subarray(0, 700), archive.subarray(700)].flatMap((part) => [...reader.add(part)]);
-  expect(pieces.map(({ name, bytes }) => `${name}: ${textOf(bytes)}`)).toEqual(['state.bin: contents']);
+  expect(pieces.map(({ name, bytes }) => `${name}: ${decodeUtf8(bytes)}`)).toEqual(['state.bin: contents']);
 });

@@ -1,4 +1,4 @@
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { logIndex, nodeId, type SessionId, term } from '../../src/raft/model/brands.ts';
 import type { Member } from '../../src/raft/model/configuration.ts';
 import { type Entry, encodePayload } from '../../src/raft/model/entry.ts';
@@ -50,13 +50,13 @@ export function sessionOf(number: number): SessionId {
 }
 
 function commandOf(content: Content): Uint8Array {
-  if (typeof content === 'string') return utf8(content);
+  if (typeof content === 'string') return encodeUtf8(content);
   if (content instanceof Uint8Array) return content;
   if ('noop' in content) return encodePayload({ kind: 'noop', timeMs: content.timeMs ?? TIME_MS });
   if ('session' in content) {
     const { sequence, text, timeMs = TIME_MS } = content;
     const place = { session: sessionOf(content.session), sequence, acknowledgedBelow: 1, openedAt: 0 };
-    return encodePayload({ kind: 'session', place, timeMs, command: utf8(text) });
+    return encodePayload({ kind: 'session', place, timeMs, command: encodeUtf8(text) });
   }
   const configuration = {
     voters: content.voters.map(memberOf),

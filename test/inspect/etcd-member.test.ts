@@ -5,7 +5,7 @@ import { checkStateFile } from '../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import type { Verdict } from '../../src/inspect/source/log-source.ts';
 import { sourceOf } from '../../src/inspect/source/source-of.ts';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { WalWriter } from '../support/etcd-wal.ts';
 import { TempDir } from './temp-dir.ts';
 
@@ -207,7 +207,7 @@ describe('a log of etcd without its state', () => {
       writer.begin().put(2, 1).put(3, 1, valueBytes).file(0),
       writer.begin().put(4, 1).put(5, 1).state(1, 3).file(),
     ];
-    for (const [i, bytes] of files.entries()) await dir.write(present(names[i], 'a name'), bytes);
+    for (const [i, bytes] of files.entries()) await dir.write(requirePresent(names[i], 'a name'), bytes);
     return dir;
   }
 
@@ -218,7 +218,7 @@ describe('a log of etcd without its state', () => {
 
   it('lacks a file in the middle', async () => {
     await using dir = await make();
-    rmSync(join(dir.path, present(names[1], 'a name')));
+    rmSync(join(dir.path, requirePresent(names[1], 'a name')));
     expect((await verdictOn(dir.path)).failure).toBe(
       'etcd would not start, because log files between 0000000000000000-0000000000000000.wal and ' +
         '0000000000000002-0000000000000004.wal are missing: "wal: crc mismatch"',
@@ -250,7 +250,7 @@ describe('a log of etcd without its state', () => {
     const bytes = writer.put(2, 1, 1_500).put(3, 1).file();
     bytes.fill(0, 512, 1024);
     expect(from).toBeLessThan(512);
-    await dir.write(present(names[0], 'a name'), bytes);
+    await dir.write(requirePresent(names[0], 'a name'), bytes);
     const { ok, failure, advice } = await verdictOn(dir.path);
     expect(ok).toBe(false);
     expect(failure).toBe('When etcd starts, it deletes entries 2 to 3 from its log.');

@@ -5,7 +5,7 @@ import { followLog } from '../../src/inspect/source/follow.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import type { FollowEvent } from '../../src/inspect/source/own-follower.ts';
 import { verifyLog } from '../../src/inspect/source/verify.ts';
-import { concatBytes, textOf, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeFrame, encodeFrames } from '../../src/logfmt/frame.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 import type { Entry } from '../../src/raft/model/entry.ts';
@@ -13,7 +13,7 @@ import { fixturePath } from '../logfmt/logs.ts';
 import { collect, segmentName, TempDir } from './temp-dir.ts';
 
 function entry(index: number, text: string, entryTerm = 1): Entry {
-  return { index: logIndex(index), term: term(entryTerm), command: utf8(text) };
+  return { index: logIndex(index), term: term(entryTerm), command: encodeUtf8(text) };
 }
 
 /** What was told, in a few words. */
@@ -21,7 +21,7 @@ function words(event: FollowEvent): string {
   if (event.type === 'cut') return `cut at ${event.offset}`;
   const { item } = event;
   if (item.type === 'problem') return `${item.problem.kind} at ${item.problem.offset}`;
-  return `${item.frame.index} ${textOf(item.frame.command)}`;
+  return `${item.frame.index} ${decodeUtf8(item.frame.command)}`;
 }
 
 /** A follower that is asked for one event after the other; each is waited for. */

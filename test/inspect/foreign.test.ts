@@ -15,7 +15,7 @@ import { verifyForeignLog } from '../../src/inspect/source/foreign/verify.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import type { NamedLog } from '../../src/inspect/source/log-cursor.ts';
 import { sourceOf } from '../../src/inspect/source/source-of.ts';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { WalWriter } from '../support/etcd-wal.ts';
 import { collect, TempDir } from './temp-dir.ts';
 
@@ -179,7 +179,7 @@ it('a log of etcd is followed while it is written', async () => {
     const indexes: string[] = [];
     while (indexes.length < count) {
       const { value } = await events.next();
-      const { item } = present(value?.type === 'item' ? value : undefined, 'an item');
+      const { item } = requirePresent(value?.type === 'item' ? value : undefined, 'an item');
       indexes.push(item.type === 'entry' ? String(item.frame.index) : item.problem.kind);
     }
     return indexes;

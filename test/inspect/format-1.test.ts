@@ -4,7 +4,7 @@ import { readKeyHistory } from '../../src/inspect/replay/blame.ts';
 import { beginReplay, replayLog } from '../../src/inspect/replay/replay.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { sourceOf } from '../../src/inspect/source/source-of.ts';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodePayload } from '../../src/raft/model/entry.ts';
 import { format1Entry } from '../support/format-1.ts';
@@ -25,7 +25,7 @@ const CONTENTS = [
   // Only in format 1, a CR alone ends the line.
   'delete y\r',
   NOOP,
-  encodePayload({ kind: 'command', timeMs: TIME_MS, command: utf8('put z 1\r') }),
+  encodePayload({ kind: 'command', timeMs: TIME_MS, command: encodeUtf8('put z 1\r') }),
 ];
 
 it('the log tools apply entries of format 1 by its rules, and show no time for them', async () => {

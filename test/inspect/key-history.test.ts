@@ -10,7 +10,7 @@ import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import { sourceOf } from '../../src/inspect/source/source-of.ts';
 import { ForeignPart, type KeyChange } from '../../src/inspect/systems/foreign-entry.ts';
 import { KeyReplay } from '../../src/inspect/systems/hashicorp/replay.ts';
-import { textOf } from '../../src/lib/bytes.ts';
+import { decodeUtf8 } from '../../src/lib/bytes.ts';
 import { collect, TempDir } from './temp-dir.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures');
@@ -75,7 +75,7 @@ it('the history of a key in Consul has its changes', async () => {
 describe('the keys of etcd', () => {
   const all = () => true;
   const textsOf = (items: Iterable<{ readonly key: string; readonly value: Uint8Array | string }>) =>
-    [...items].map(({ key, value }) => [key, typeof value === 'string' ? value : textOf(value)]);
+    [...items].map(({ key, value }) => [key, typeof value === 'string' ? value : decodeUtf8(value)]);
 
   it('after an entry are those that the log leads to', async () => {
     const { index, items } = await readKeyState(await sourceIn('etcd/kubernetes'), {

@@ -3,7 +3,7 @@ import { inspectLine } from '../../src/cli/log/log-lines.ts';
 import { previewOf } from '../../src/inspect/entry/preview.ts';
 import { dumpLog, inspectLog } from '../../src/inspect/entry/rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
-import { concatBytes, strictTextOf, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, encodeUtf8, tryDecodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { ENTRY_MARK, encodePayload } from '../../src/raft/model/entry.ts';
@@ -19,7 +19,7 @@ describe('dump', () => {
     const lines = fixtureLines<SeedLine>(`seed-log/${name}.ndjson`);
     expect(entries).toEqual(
       lines.map((line) => {
-        const text = strictTextOf(Buffer.from(line.command, 'base64')) ?? null;
+        const text = tryDecodeUtf8(Buffer.from(line.command, 'base64')) ?? null;
         return { ...line, kind: 'command', checksum: 'ok', text };
       }),
     );
@@ -51,8 +51,8 @@ describe('dump', () => {
     await using dir = await TempDir.make();
     const commands = [
       encodePayload({ kind: 'noop', timeMs: 0 }),
-      encodePayload({ kind: 'command', command: concatBytes([ENTRY_MARK, utf8('user')]) }),
-      utf8('put a 1'),
+      encodePayload({ kind: 'command', command: concatBytes([ENTRY_MARK, encodeUtf8('user')]) }),
+      encodeUtf8('put a 1'),
       concatBytes([ENTRY_MARK, Uint8Array.of(200, 1)]),
     ];
     const entries = commands.map((command, i) => ({ index: logIndex(i + 1), term: term(1), command }));
@@ -98,7 +98,7 @@ describe('dump', () => {
     await using dir = await TempDir.make();
     const session = sessionIdOfBytes(new Uint8Array(16).fill(0xab));
     const place = { session, sequence: 2 ** 52, acknowledgedBelow: 1, openedAt: 0 };
-    const command = encodePayload({ kind: 'session', place, timeMs: 0, command: utf8('put a 1') });
+    const command = encodePayload({ kind: 'session', place, timeMs: 0, command: encodeUtf8('put a 1') });
     const location = await locateLog(
       await dir.write('s.log', encodeFrames([{ index: logIndex(1), term: term(1), command }])),
     );
@@ -179,14 +179,14 @@ describe('inspect', () => {
   });
 
   it.each([
-    ['text', utf8('put k v'), 'put k v'],
-    ['text of any script', utf8('значение ☃'), 'значение ☃'],
-    ['control characters, as dots', utf8('a\u001b[31m\n\u0000b\u007f\u202ec'), 'a.[31m..b..c'],
+    ['text', encodeUtf8('put k v'), 'put k v'],
+    ['text of any script', encodeUtf8('значение ☃'), 'значение ☃'],
+    ['control characters, as dots', encodeUtf8('a\u001b[31m\n\u0000b\u007f\u202ec'), 'a.[31m..b..c'],
     ['bytes that are no text', Uint8Array.of(0xff, 0x00, 0x10), '0xff0010'],
-    ['a long text, cut', utf8('x'.repeat(100)), `${'x'.repeat(59)}…`],
-    ['a long text of wide characters, cut between them', utf8('☃'.repeat(100)), `${'☃'.repeat(59)}…`],
-    ['a long text of 4-byte characters', utf8('🙂'.repeat(100)), `${'🙂'.repeat(59)}…`],
-    ['a text of just the length', utf8('y'.repeat(60)), 'y'.repeat(60)],
+    ['a long text, cut', encodeUtf8('x'.repeat(100)), `${'x'.repeat(59)}…`],
+    ['a long text of wide characters, cut between them', encodeUtf8('☃'.repeat(100)), `${'☃'.repeat(59)}…`],
+    ['a long text of 4-byte characters', encodeUtf8('🙂'.repeat(100)), `${'🙂'.repeat(59)}…`],
+    ['a text of just the length', encodeUtf8('y'.repeat(60)), 'y'.repeat(60)],
     ['long bytes, cut', new Uint8Array(1000).fill(0xfe), `0x${'fe'.repeat(60).slice(0, 57)}…`],
     ['nothing', new Uint8Array(0), ''],
   ])('previews %s', (_name, command, preview) => {

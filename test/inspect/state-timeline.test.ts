@@ -7,7 +7,7 @@ import { MovableState } from '../../src/inspect/replay/movable-state.ts';
 import { Replay, replayLog } from '../../src/inspect/replay/replay.ts';
 import { type StateAnswer, StateTimeline } from '../../src/inspect/replay/state-timeline.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { STATE_CHANGES_BYTES_MAX, STATE_ITEMS_SHOWN_MAX } from '../../src/lib/limits.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { fixturePath } from '../logfmt/logs.ts';
@@ -173,7 +173,7 @@ it('tries again where a file could not be read for a while, once one asks for an
 
 /** So many commands of the key-value machine, each with a short key of its own. */
 function* commands(count: number): Generator<readonly [number, Uint8Array], void> {
-  for (let at = 1; at <= count; at++) yield [at, utf8(`put k${at} v`)];
+  for (let at = 1; at <= count; at++) yield [at, encodeUtf8(`put k${at} v`)];
 }
 
 describe('a state that goes back and forth', () => {

@@ -4,7 +4,7 @@ import type { RowOptions } from '../../src/inspect/entry/rows.ts';
 import { Selection } from '../../src/inspect/entry/selection.ts';
 import { statsOf } from '../../src/inspect/report/stats.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { STATS_GROUPS_MAX } from '../../src/lib/limits.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
@@ -136,7 +136,7 @@ describe('statistics', () => {
   it('count the clients and the busiest keys, but no reads of keys', async () => {
     await using dir = await TempDir.make();
     const put = (text: string, caller?: string) =>
-      [1, encodePayload({ kind: 'command', command: utf8(text) }, caller)] as const;
+      [1, encodePayload({ kind: 'command', command: encodeUtf8(text) }, caller)] as const;
     const log = entriesOf([
       put('put user/ann 31', 'ann'),
       put('put user/ann 31 and a half', 'ann'),

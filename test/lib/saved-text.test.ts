@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { savedTextOf } from '../../src/lib/text/saved-text.ts';
+import { decodeTextFile } from '../../src/lib/text/saved-text.ts';
 
 const TEXT = 'Grüße,\r\n☃';
 const marked = Buffer.from(`\uFEFF${TEXT}`, 'utf16le');
@@ -15,7 +15,7 @@ describe('a text', () => {
     ['UTF-16 BE without a mark', Buffer.from(ascii).swap16(), '{"a": 1}\n'],
     ['nothing', Buffer.of(), ''],
   ])('is read in %s', (_, bytes, text) => {
-    expect(savedTextOf(bytes)).toBe(text);
+    expect(decodeTextFile(bytes)).toBe(text);
   });
 
   it.each([
@@ -23,11 +23,11 @@ describe('a text', () => {
     ['UTF-32', Buffer.of(0xff, 0xfe, 0, 0, 0x61, 0, 0, 0)],
     ['half a character of UTF-16', marked.subarray(0, -1)],
   ])('is not guessed from %s', (_, bytes) => {
-    expect(savedTextOf(bytes)).toBeUndefined();
+    expect(decodeTextFile(bytes)).toBeUndefined();
   });
 
   it('is not made of binary data that has zeros', () => {
     const bytes = Buffer.of(1, 0, 2, 0, 3, 0);
-    expect(savedTextOf(bytes)).toBe(bytes.toString());
+    expect(decodeTextFile(bytes)).toBe(bytes.toString());
   });
 });

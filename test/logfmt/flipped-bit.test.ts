@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { concatBytes, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeRawFrame } from '../../src/logfmt/frame.ts';
 import { recordScan } from './logs.ts';
 
@@ -11,12 +11,17 @@ const frame = (index: number, command: Uint8Array, term = 3n) =>
 
 /** Commands that contain what the scan takes as evidence of a torn write, or that one flip turns into it. */
 const COMMANDS: Readonly<Record<string, Uint8Array>> = {
-  'zeros in the middle': concatBytes([utf8('put k '), zeros(1_024), utf8('end')]),
-  'zeros at the end': concatBytes([utf8('put k '), zeros(530)]),
+  'zeros in the middle': concatBytes([encodeUtf8('put k '), zeros(1_024), encodeUtf8('end')]),
+  'zeros at the end': concatBytes([encodeUtf8('put k '), zeros(530)]),
   'only zeros': zeros(1_000),
-  'one set bit in a sector': concatBytes([zeros(700), Uint8Array.of(4), zeros(400), utf8('end')]),
-  'one set bit at the end': concatBytes([utf8('x'.repeat(400)), zeros(150), Uint8Array.of(1)]),
-  'a frame after zeros': concatBytes([zeros(1_000), frame(2, utf8('inner'), 9n), zeros(30), utf8('end')]),
+  'one set bit in a sector': concatBytes([zeros(700), Uint8Array.of(4), zeros(400), encodeUtf8('end')]),
+  'one set bit at the end': concatBytes([encodeUtf8('x'.repeat(400)), zeros(150), Uint8Array.of(1)]),
+  'a frame after zeros': concatBytes([
+    zeros(1_000),
+    frame(2, encodeUtf8('inner'), 9n),
+    zeros(30),
+    encodeUtf8('end'),
+  ]),
 };
 
 describe.each(Object.entries(COMMANDS))('one flipped bit in an entry with %s', (_, command) => {
@@ -26,9 +31,9 @@ describe.each(Object.entries(COMMANDS))('one flipped bit in an entry with %s', (
     { before: 1, after: 2 },
   ])('is never cut in silence, with $before entries before it and $after after it', ({ before, after }) => {
     const frames = [
-      ...Array.from({ length: before }, () => utf8('first')),
+      ...Array.from({ length: before }, () => encodeUtf8('first')),
       command,
-      ...Array.from({ length: after }, () => utf8('later')),
+      ...Array.from({ length: after }, () => encodeUtf8('later')),
     ].map((each, i) => frame(i + 1, each));
     const bytes = concatBytes([...frames, zeros(2 * SECTOR_BYTES)]);
     const start = concatBytes(frames.slice(0, before)).length;
@@ -50,7 +55,9 @@ describe.each(Object.entries(COMMANDS))('one flipped bit in an entry with %s', (
 });
 
 it('a flip in SIZE hides no later entry, although a bit in the bytes that it now covers would fit by chance', () => {
-  const frames = ['put a 1', 'put k v139', 'put c 3', 'put d 4'].map((text, i) => frame(i + 1, utf8(text)));
+  const frames = ['put a 1', 'put k v139', 'put c 3', 'put d 4'].map((text, i) =>
+    frame(i + 1, encodeUtf8(text)),
+  );
   const bytes = concatBytes([...frames, zeros(700_000)]);
   const sizeAt = (frames[0]?.length ?? 0) + 20;
   bytes[sizeAt + 2] = 8;
@@ -59,8 +66,8 @@ it('a flip in SIZE hides no later entry, although a bit in the bytes that it now
 });
 
 it('a write with zeros that really lost a sector is cut without doubt, so that its node can lead', () => {
-  const command = concatBytes([zeros(1_100), utf8('x'.repeat(1_000))]);
-  const bytes = concatBytes([frame(1, utf8('first')), frame(2, command), zeros(SECTOR_BYTES)]);
+  const command = concatBytes([zeros(1_100), encodeUtf8('x'.repeat(1_000))]);
+  const bytes = concatBytes([frame(1, encodeUtf8('first')), frame(2, command), zeros(SECTOR_BYTES)]);
   bytes.fill(0, 3 * SECTOR_BYTES, 4 * SECTOR_BYTES);
 
   expect(recordScan(bytes, { firstIndex: 1n }).result).toMatchObject({

@@ -2,7 +2,7 @@ import { crc32 as zlibCrc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { AssertionFailure } from '../../src/lib/assert.ts';
-import { concatBytes, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../../src/lib/limits.ts';
 import { crc32 } from '../../src/logfmt/crc.ts';
 import {
@@ -34,7 +34,7 @@ function decodeAll(bytes: Uint8Array): RawFrame[] {
 
 describe('the checksum', () => {
   it('is CRC-32 (IEEE): the check value of the catalogues', () => {
-    expect(crc32(utf8('123456789'))).toBe(0xcbf43926);
+    expect(crc32(encodeUtf8('123456789'))).toBe(0xcbf43926);
   });
 
   it('is the same from both implementations, on any range', () => {
@@ -120,13 +120,13 @@ describe('the frame codec', () => {
   });
 
   it('writes indexes beyond 2^32 like the codec of bigints', () => {
-    const command = utf8('x');
+    const command = encodeUtf8('x');
     const entry = { index: logIndex(2 ** 52), term: term(2 ** 40 + 5), command };
     expect(encodeFrame(entry)).toEqual(encodeRawFrame({ index: 2n ** 52n, term: 2n ** 40n + 5n, command }));
   });
 
   it('says how much is missing of a frame that is cut short, at every length', () => {
-    const bytes = encodeRawFrame({ index: 1n, term: 1n, command: utf8('hello') });
+    const bytes = encodeRawFrame({ index: 1n, term: 1n, command: encodeUtf8('hello') });
     for (let length = 0; length < bytes.length; length++) {
       const known = length < FRAME_HEADER_BYTES ? FRAME_HEADER_BYTES : bytes.length;
       expect(decodeFrame(bytes.subarray(0, length))).toEqual({
@@ -144,7 +144,7 @@ describe('the frame codec', () => {
   });
 
   it('keeps what a node cannot count with out of entries', () => {
-    const command = utf8('x');
+    const command = encodeUtf8('x');
     const decoded = (index: bigint, term: bigint) => decodeEntries(encodeRawFrame({ index, term, command }));
     expect(decoded(2n ** 53n, 1n)).toEqual({ entries: [], bytes: 0, end: 'damaged' });
     expect(decoded(1n, 2n ** 53n)).toEqual({ entries: [], bytes: 0, end: 'damaged' });
@@ -152,13 +152,13 @@ describe('the frame codec', () => {
   });
 
   it('refuses to write what no reader would take: that is a bug of the caller', () => {
-    const entry = { index: logIndex(1), term: term(1), command: utf8('x') };
+    const entry = { index: logIndex(1), term: term(1), command: encodeUtf8('x') };
     expect(() => encodeFrame({ ...entry, command: new Uint8Array(0) })).toThrow(AssertionFailure);
     expect(() => encodeFrame({ ...entry, index: logIndex(0) })).toThrow(AssertionFailure);
     expect(() => encodeFrame({ ...entry, term: term(0) })).toThrow(AssertionFailure);
     const tooLong = new Uint8Array(FRAME_COMMAND_BYTES_MAX + 1);
     expect(() => encodeFrame({ ...entry, command: tooLong })).toThrow(AssertionFailure);
-    expect(() => encodeRawFrame({ index: 2n ** 64n, term: 1n, command: utf8('x') })).toThrow(
+    expect(() => encodeRawFrame({ index: 2n ** 64n, term: 1n, command: encodeUtf8('x') })).toThrow(
       AssertionFailure,
     );
   });

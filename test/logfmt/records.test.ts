@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { textOf, utf8 } from '../../src/lib/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { crc32 } from '../../src/logfmt/crc.ts';
 import { decodeIdentity, encodeIdentity, type NodeIdentity } from '../../src/logfmt/identity.ts';
 import { encodeJsonFile, jsonChecksum } from '../../src/logfmt/json-file.ts';
@@ -109,11 +109,11 @@ describe('the commit hint', () => {
 describe('node.json', () => {
   it('gives back the identity, ids of 64 bits exact', () => {
     expect(decodeIdentity(encodeIdentity(identity))).toEqual({ type: 'value', value: identity });
-    expect(JSON.parse(textOf(encodeIdentity(identity)))).toMatchObject({ id: '13529762455909600464' });
+    expect(JSON.parse(decodeUtf8(encodeIdentity(identity)))).toMatchObject({ id: '13529762455909600464' });
   });
 
   it('is the same file when a person has only laid it out differently', () => {
-    const compact = utf8(JSON.stringify(JSON.parse(textOf(encodeIdentity(identity)))));
+    const compact = encodeUtf8(JSON.stringify(JSON.parse(decodeUtf8(encodeIdentity(identity)))));
     expect(decodeIdentity(compact)).toEqual({ type: 'value', value: identity });
   });
 
@@ -123,8 +123,8 @@ describe('node.json', () => {
       // Between its values JSON allows other white space.
       if (decoded.type === 'value') expect(decoded.value).toEqual(identity);
     }
-    const text = textOf(encodeIdentity(identity));
-    expect(decodeIdentity(utf8(text.replace('9002', '9003')))).toMatchObject({
+    const text = decodeUtf8(encodeIdentity(identity));
+    expect(decodeIdentity(encodeUtf8(text.replace('9002', '9003')))).toMatchObject({
       detail: expect.stringContaining('checksum'),
     });
   });
@@ -163,14 +163,14 @@ describe('node.json', () => {
       '100',
     ],
   ])('is refused where %s', (_case, change, detail) => {
-    const json: Record<string, unknown> = JSON.parse(textOf(encodeIdentity(identity)));
+    const json: Record<string, unknown> = JSON.parse(decodeUtf8(encodeIdentity(identity)));
     change(json);
-    const decoded = decodeIdentity(utf8(JSON.stringify(json)));
+    const decoded = decodeIdentity(encodeUtf8(JSON.stringify(json)));
     expect(decoded).toEqual({ type: 'damaged', detail: expect.stringContaining(detail) });
   });
 
   it('is of another version, and not damaged, if its checksum matches a content that is not known', () => {
-    const { checksum: _, ...content } = JSON.parse(textOf(encodeIdentity(identity)));
+    const { checksum: _, ...content } = JSON.parse(decodeUtf8(encodeIdentity(identity)));
     for (const change of [{ formatVersion: 6 }, { extra: 1 }, { peers: {} }]) {
       const later = { ...content, ...change };
       const bytes = encodeJsonFile({ ...later, checksum: jsonChecksum(later) });
@@ -180,7 +180,7 @@ describe('node.json', () => {
 
   it('never makes the decoder throw, on JSON and on bytes', () => {
     fc.assert(
-      fc.property(fc.oneof(fc.json().map(utf8), fc.uint8Array({ maxLength: 200 })), (bytes) => {
+      fc.property(fc.oneof(fc.json().map(encodeUtf8), fc.uint8Array({ maxLength: 200 })), (bytes) => {
         expect(decodeIdentity(bytes).type).toBe('damaged');
       }),
       { numRuns: scaled(400, 2_000) },

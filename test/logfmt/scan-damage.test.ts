@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { concatBytes, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { BATCH_BYTES_MAX, PROBLEMS_KEPT_MAX } from '../../src/lib/limits.ts';
 import { encodeFrames, encodeRawFrame, FRAME_HEADER_BYTES } from '../../src/logfmt/frame.ts';
 import { fixture, fixturePath, plainLog, recordScan } from './logs.ts';
@@ -280,10 +280,13 @@ describe('damage in the middle', () => {
   });
 
   it('is not followed into a frame that stands inside a command, whatever the damage', () => {
-    const inner = encodeRawFrame({ index: 4n, term: 3n, command: utf8('inner') });
+    const inner = encodeRawFrame({ index: 4n, term: 3n, command: encodeUtf8('inner') });
     const outer = plainLog(6, 50).map((entry, i) =>
       i === 2
-        ? { ...entry, command: concatBytes([utf8('before'), inner, utf8('{"after":"the inner frame"}')]) }
+        ? {
+            ...entry,
+            command: concatBytes([encodeUtf8('before'), inner, encodeUtf8('{"after":"the inner frame"}')]),
+          }
         : entry,
     );
     const bytes = encodeFrames(outer);
@@ -332,7 +335,7 @@ describe('order', () => {
   });
 
   it('is exact beyond 2^53', () => {
-    const command = utf8('x');
+    const command = encodeUtf8('x');
     const indexes = [2n ** 53n + 1n, 2n ** 53n + 2n, 2n ** 64n - 2n, 2n ** 64n - 1n];
     const bytes = concatBytes(
       indexes.map((index) => encodeRawFrame({ index, term: 2n ** 63n + 1n, command })),
@@ -352,12 +355,12 @@ describe('order', () => {
 
 describe('files that are no logs', () => {
   it.each([
-    ['text', utf8('The quick brown fox jumps over the lazy dog. '.repeat(200))],
-    ['a short text', utf8('hello')],
+    ['text', encodeUtf8('The quick brown fox jumps over the lazy dog. '.repeat(200))],
+    ['a short text', encodeUtf8('hello')],
     ['a picture', Uint8Array.from({ length: 5000 }, (_, i) => (i * 7919 + (i >> 3)) & 0xff)],
     [
       'text with zeros in it',
-      concatBytes([utf8('abc '.repeat(300)), new Uint8Array(2048), utf8('abc '.repeat(300))]),
+      concatBytes([encodeUtf8('abc '.repeat(300)), new Uint8Array(2048), encodeUtf8('abc '.repeat(300))]),
     ],
   ])('%s is named so once', (_name, bytes) => {
     const { problems } = recordScan(bytes);

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { concatBytes, equalBytes } from '../../src/lib/bytes.ts';
+import { areBytesEqual, concatBytes } from '../../src/lib/bytes.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../../src/lib/limits.ts';
 import {
   encodeFrames,
@@ -101,7 +101,7 @@ describe('any log', () => {
         const end = Math.max(a % bytes.length, b % bytes.length) + 1;
         const cut = concatBytes([bytes.subarray(0, start), bytes.subarray(end)]);
         const starts = recordScan(bytes).frames.map(({ offset }) => offset);
-        fc.pre(!(starts.includes(cut.length) && equalBytes(cut, bytes.subarray(0, cut.length))));
+        fc.pre(!(starts.includes(cut.length) && areBytesEqual(cut, bytes.subarray(0, cut.length))));
         const scan = recordScan(cut, { firstIndex });
         expect(scan.problems.length).toBeGreaterThan(0);
         expectTiling(scan, cut);

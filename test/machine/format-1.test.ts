@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { concatBytes, textOf, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SESSION_LIMITS, type SessionLimits } from '../../src/raft/machine/session-table.ts';
 import { type ApplyResult, SessionMachine } from '../../src/raft/machine/sessions.ts';
@@ -58,13 +58,13 @@ class Log {
   send(session: SessionId, sequence: number, openedAt: number): string {
     const place = { session, sequence, acknowledgedBelow: 1, openedAt };
     return this.apply(
-      encodePayload({ kind: 'session', place, timeMs: TIME_MS, command: utf8('put k late') }),
+      encodePayload({ kind: 'session', place, timeMs: TIME_MS, command: encodeUtf8('put k late') }),
     );
   }
 }
 
 function describeAnswer(answer: ApplyResult): string {
-  if (answer.type === 'answered') return `${answer.index}.${answer.term} ${textOf(answer.response)}`;
+  if (answer.type === 'answered') return `${answer.index}.${answer.term} ${decodeUtf8(answer.response)}`;
   const { refusal } = answer;
   return 'index' in refusal ? `${refusal.reason} ${refusal.index}.${refusal.term}` : refusal.reason;
 }
@@ -76,7 +76,7 @@ describe('entries of format 1', () => {
       log.apply(concatBytes([ENTRY_MARK, Uint8Array.of(3), Buffer.from(body, 'base64')])),
     );
     expect(results).toEqual(SESSIONS.steps.map(([, result]) => result));
-    expect(textOf(log.machine.query(utf8('{"op":"list"}')))).toBe(SESSIONS.items);
+    expect(decodeUtf8(log.machine.query(encodeUtf8('{"op":"list"}')))).toBe(SESSIONS.items);
     for (const refusal of ['no-session', 'acknowledged', 'answer-dropped', 'sessions-full', 'commands-full'])
       expect(results.some((result) => result.startsWith(refusal))).toBe(true);
   });
@@ -119,7 +119,7 @@ describe('a key-value command of format 1', () => {
   it('has the effect and the response that it had', () => {
     const machine = new KvMachine();
     const responses = COMMANDS.map(([command], i) =>
-      textOf(machine.apply(logIndex(i + 1), utf8(command), FORMAT_1_LEVEL)),
+      decodeUtf8(machine.apply(logIndex(i + 1), encodeUtf8(command), FORMAT_1_LEVEL)),
     );
     expect(responses).toEqual(COMMANDS.map(([, response]) => response));
   });

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { KEY_BYTES_MAX } from '../../src/lib/limits.ts';
 import { parseKvCommand } from '../../src/raft/kv/kv-command.ts';
 import { scaled } from '../support/scale.ts';
@@ -26,7 +26,7 @@ describe('a typed command', () => {
     fc.assert(
       fc.property(operation, fc.array(fc.tuple(word, space), { maxLength: 4 }), (op, parts) => {
         const text = op + parts.flat().join('');
-        const parsed = parseKvCommand(utf8(text));
+        const parsed = parseKvCommand(encodeUtf8(text));
         const expected = byGrammar(text);
         if (expected !== undefined) read++;
         expect(parsed.ok ? parsed.command : undefined).toEqual(expected);
@@ -43,13 +43,13 @@ describe('a typed command', () => {
     ['put k v\n\n', { op: 'put', key: 'k', value: 'v\n' }],
     ['get k\r\n', { op: 'get', key: 'k' }],
   ])('%j is one', (text, command) => {
-    expect(parseKvCommand(utf8(text))).toEqual({ ok: true, command });
+    expect(parseKvCommand(encodeUtf8(text))).toEqual({ ok: true, command });
   });
 
   it('has a key of bytes up to the limit, however many letters those are', () => {
-    const isKey = (key: string) => parseKvCommand(utf8(`get ${key}`)).ok;
+    const isKey = (key: string) => parseKvCommand(encodeUtf8(`get ${key}`)).ok;
     for (const letter of ['a', 'ü', '€', '😀']) {
-      const count = Math.floor(KEY_BYTES_MAX / utf8(letter).length);
+      const count = Math.floor(KEY_BYTES_MAX / encodeUtf8(letter).length);
       expect([isKey(letter.repeat(count)), isKey(letter.repeat(count + 1))]).toEqual([true, false]);
     }
   });
@@ -92,7 +92,7 @@ describe('a put in JSON', () => {
         const changed = whole.slice(0, at) + added + whole.slice(at + cut);
         const raw = `{"op":"put","key":"${key}","value":"${value}"}`;
         for (const json of [whole, changed, raw]) {
-          const parsed = parseKvCommand(utf8(json));
+          const parsed = parseKvCommand(encodeUtf8(json));
           const expected = byJson(json);
           if (expected !== undefined) read++;
           expect(parsed.ok ? parsed.command : undefined).toEqual(expected);

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { HISTORY_CHANGES_MAX } from '../../src/lib/limits.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { type HistoryLimits, KvHistory } from '../../src/raft/kv/kv-history.ts';
@@ -18,7 +18,7 @@ function machineAfter(
   const machine = new KvMachine(new KvHistory(limits));
   commands.forEach((command, at) => {
     const text = typeof command === 'string' ? command : JSON.stringify(command);
-    machine.apply(logIndex(at + 1), utf8(text));
+    machine.apply(logIndex(at + 1), encodeUtf8(text));
   });
   return machine;
 }
@@ -89,10 +89,10 @@ describe('the history of the key-value machine', () => {
     const copy = new KvMachine();
     copy.restore(stateOf(machine), logIndex(8));
     expect(copy.changes.oldestIndex).toBe(9);
-    copy.apply(logIndex(9), utf8('put c 3'));
+    copy.apply(logIndex(9), encodeUtf8('put c 3'));
     expect(copy.changes.oldestIndex).toBe(9);
     expect(changesFrom(copy.changes, 9)).toEqual([{ index: 9, type: 'put', key: 'c', value: '3' }]);
-    machine.apply(logIndex(9), utf8('put c 3'));
+    machine.apply(logIndex(9), encodeUtf8('put c 3'));
     expect(stateOf(copy)).toEqual(stateOf(machine));
   });
 
@@ -131,7 +131,7 @@ describe('the history of the key-value machine', () => {
   it('stays small under many changes', () => {
     const machine = new KvMachine();
     const rounds = HISTORY_CHANGES_MAX + 1_000;
-    for (let index = 1; index <= rounds; index++) machine.apply(logIndex(index), utf8('put k v'));
+    for (let index = 1; index <= rounds; index++) machine.apply(logIndex(index), encodeUtf8('put k v'));
     expect(machine.changes.oldestIndex).toBe(rounds - HISTORY_CHANGES_MAX + 1);
   });
 });

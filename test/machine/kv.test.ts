@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { concatBytes, textOf, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { KEY_BYTES_MAX, LIST_BYTES_MAX } from '../../src/lib/limits.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
@@ -15,11 +15,11 @@ function conversation(machine = new KvMachine(), index = 0, level = 0) {
     say(command: string | object): unknown {
       index++;
       const text = typeof command === 'string' ? command : JSON.stringify(command);
-      return JSON.parse(textOf(machine.apply(logIndex(index), utf8(text), level)));
+      return JSON.parse(decodeUtf8(machine.apply(logIndex(index), encodeUtf8(text), level)));
     },
     ask(query: string | object): unknown {
       return JSON.parse(
-        textOf(machine.query(utf8(typeof query === 'string' ? query : JSON.stringify(query)))),
+        decodeUtf8(machine.query(encodeUtf8(typeof query === 'string' ? query : JSON.stringify(query)))),
       );
     },
   };
@@ -78,8 +78,8 @@ describe('the key-value machine', () => {
     expect(say(replace)).toMatchObject({
       error: { message: expect.stringMatching(/with op put, get, delete, cas or list$/) },
     });
-    expect(machine.neededLevel(utf8(JSON.stringify(replace)))).toBe(1);
-    expect(machine.neededLevel(utf8('{"op":"cas","key":"k","expect":null,"value":"v"}'))).toBe(0);
+    expect(machine.neededLevel(encodeUtf8(JSON.stringify(replace)))).toBe(1);
+    expect(machine.neededLevel(encodeUtf8('{"op":"cas","key":"k","expect":null,"value":"v"}'))).toBe(0);
   });
 
   it('compares and sets, where null stands for an absent key', () => {
@@ -136,7 +136,7 @@ describe('the key-value machine', () => {
       expect(say(command), command).toMatchObject({ ok: false, error: { code: expect.any(String) } });
     }
     const notUtf8 = machine.apply(logIndex(99), Uint8Array.of(0xff, 0xfe));
-    expect(JSON.parse(textOf(notUtf8))).toMatchObject({ ok: false, error: { code: 'bad-command' } });
+    expect(JSON.parse(decodeUtf8(notUtf8))).toMatchObject({ ok: false, error: { code: 'bad-command' } });
     expect(stateOf(machine)).toEqual(before);
   });
 
@@ -203,7 +203,7 @@ describe('a snapshot of the key-value machine', () => {
     const one = conversation();
     for (const command of ['put b x', 'put a 2', 'put c 3', 'put b 1', 'delete a']) one.say(command);
     const copy = new KvMachine();
-    copy.apply(logIndex(1), utf8('put gone 1'));
+    copy.apply(logIndex(1), encodeUtf8('put gone 1'));
     copy.restore(stateOf(one.machine), logIndex(5));
     const two = conversation(copy, 5);
     expect(two.ask({ op: 'list' })).toEqual(one.ask({ op: 'list' }));
@@ -237,15 +237,15 @@ describe('a snapshot of the key-value machine', () => {
     say('put b 2');
     const whole = stateOf(machine);
     say('put a 3');
-    const text = textOf(whole);
+    const text = decodeUtf8(whole);
     const damaged = [
       whole.subarray(0, -1),
       whole.subarray(0, text.lastIndexOf('["b"')),
-      utf8(''),
-      utf8('nonsense\n'),
-      utf8(text.replace('raft-kv', 'raft-vk')),
-      utf8(text.replace('["b"', '[7')),
-      utf8(text.replace('"b"', '"b')),
+      encodeUtf8(''),
+      encodeUtf8('nonsense\n'),
+      encodeUtf8(text.replace('raft-kv', 'raft-vk')),
+      encodeUtf8(text.replace('["b"', '[7')),
+      encodeUtf8(text.replace('"b"', '"b')),
     ];
     for (const bytes of damaged) expect(() => machine.restore(bytes, logIndex(9))).toThrow(RaftError);
     expect(ask('get a')).toMatchObject({ value: '3' });

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { concatBytes, textOf, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { KvHistory } from '../../src/raft/kv/kv-history.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
@@ -12,11 +12,13 @@ class Store {
 
   apply(command: object, level = LEASE_LEVEL) {
     const index = logIndex(++this.index);
-    return JSON.parse(textOf(this.machine.apply(index, utf8(JSON.stringify(command)), level, 1_000 * index)));
+    return JSON.parse(
+      decodeUtf8(this.machine.apply(index, encodeUtf8(JSON.stringify(command)), level, 1_000 * index)),
+    );
   }
 
   query(query: object) {
-    return JSON.parse(textOf(this.machine.query(utf8(JSON.stringify(query)))));
+    return JSON.parse(decodeUtf8(this.machine.query(encodeUtf8(JSON.stringify(query)))));
   }
 
   get keys(): readonly string[] {
@@ -144,7 +146,7 @@ describe('a lease', () => {
     store.apply({ op: 'txn', changes: [put('a')], lease: 1 });
     store.apply({ op: 'release', lease: 1 });
 
-    expect([store.machine.hash(), store.machine.stateBytes, textOf(store.snapshot)]).toEqual([
+    expect([store.machine.hash(), store.machine.stateBytes, decodeUtf8(store.snapshot)]).toEqual([
       0,
       0,
       '["raft-kv",1,0]\n',
@@ -198,7 +200,7 @@ it('a store that is restored before each command behaves like one that never is'
         expect(restored.apply(each)).toEqual(steady.apply(each));
         expect(restored.machine.hash()).toBe(steady.machine.hash());
       }
-      expect(textOf(restored.snapshot)).toBe(textOf(steady.snapshot));
+      expect(decodeUtf8(restored.snapshot)).toBe(decodeUtf8(steady.snapshot));
     }),
   );
 });

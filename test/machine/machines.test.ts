@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { createMachine, MACHINE_NAMES } from '../../src/raft/create-machine.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 import { stateOf } from '../support/state-of.ts';
@@ -9,7 +9,7 @@ describe('the machines that are built in', () => {
     for (const name of MACHINE_NAMES) {
       const machine = createMachine(name);
       const first = stateOf(machine);
-      machine.apply(logIndex(1), utf8('put a 1'));
+      machine.apply(logIndex(1), encodeUtf8('put a 1'));
       expect(stateOf(createMachine(name))).toEqual(first);
     }
   });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { concatBytes, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { KvHistory } from '../../src/raft/kv/kv-history.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
@@ -20,7 +20,7 @@ const lock = (name: string, owner: string) => ({ op: 'lock', lock: name, owner, 
 function applyAll(machine: KvMachine, commands: readonly (object | string)[], after: number): void {
   for (const [at, command] of commands.entries()) {
     const text = typeof command === 'string' ? command : JSON.stringify(command);
-    machine.apply(logIndex(after + at + 1), utf8(text), LEASE_LEVEL, Date.UTC(2026, 0) + after);
+    machine.apply(logIndex(after + at + 1), encodeUtf8(text), LEASE_LEVEL, Date.UTC(2026, 0) + after);
   }
 }
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { EchoMachine } from '../../src/raft/machine/machines.ts';
@@ -45,8 +45,8 @@ describe('a command that comes again', () => {
 
   it('is applied each time where it is in no session', () => {
     const { machine, recorder } = new Replica();
-    machine.apply(logIndex(1), utf8('a'));
-    machine.apply(logIndex(2), utf8('a'));
+    machine.apply(logIndex(1), encodeUtf8('a'));
+    machine.apply(logIndex(2), encodeUtf8('a'));
     expect(recorder.commands).toEqual(['a', 'a']);
   });
 });
@@ -111,7 +111,7 @@ describe('answers that take too much room', () => {
   });
 
   it('are copies: a machine that uses its bytes again changes none of them', () => {
-    const bytes = utf8('first');
+    const bytes = encodeUtf8('first');
     const echo = new EchoMachine();
     const machine = new SessionMachine({
       ...echo,
@@ -122,9 +122,12 @@ describe('answers that take too much room', () => {
     });
     const place = { session: sessionId(1), sequence: 1, acknowledgedBelow: 1, openedAt: 0 };
     const position = { index: logIndex(1), term: term(1) };
-    machine.applyInSession(position, { place, command: utf8('a') });
+    machine.applyInSession(position, { place, command: encodeUtf8('a') });
     bytes.fill(0);
-    const again = machine.applyInSession({ ...position, index: logIndex(2) }, { place, command: utf8('a') });
+    const again = machine.applyInSession(
+      { ...position, index: logIndex(2) },
+      { place, command: encodeUtf8('a') },
+    );
     expect(describeAnswer(again)).toBe('first @1.1');
   });
 });
@@ -152,11 +155,11 @@ describe('a snapshot', () => {
     replica.say({ session: 1, sequence: 1 });
     replica.say({ session: 2, sequence: 1, command: 'x'.repeat(50) });
     const snapshot = stateOf(replica.machine);
-    const machine = snapshot.length - utf8(JSON.stringify(replica.recorder.commands)).length;
+    const machine = snapshot.length - encodeUtf8(JSON.stringify(replica.recorder.commands)).length;
     for (let length = 0; length < machine; length++) {
       expect(() => replica.machine.restore(snapshot.subarray(0, length), logIndex(9))).toThrow(RaftError);
     }
-    expect(() => replica.machine.restore(utf8('something else entirely'), logIndex(9))).toThrow(
+    expect(() => replica.machine.restore(encodeUtf8('something else entirely'), logIndex(9))).toThrow(
       /Could not read the snapshot/,
     );
     expect(stateOf(replica.machine)).toEqual(snapshot);

@@ -1,4 +1,4 @@
-import { concatBytes, textOf, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import type { SessionLimits } from '../../src/raft/machine/session-table.ts';
 import { type ApplyResult, SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { logIndex, type SessionId, term } from '../../src/raft/model/brands.ts';
@@ -19,8 +19,8 @@ export class Recorder implements StateMachine {
   commands: string[] = [];
 
   apply(_index: number, command: Uint8Array): Uint8Array {
-    this.commands.push(textOf(command));
-    return concatBytes([utf8(`${this.commands.length}:`), command]);
+    this.commands.push(decodeUtf8(command));
+    return concatBytes([encodeUtf8(`${this.commands.length}:`), command]);
   }
 
   query(query: Uint8Array): Uint8Array {
@@ -28,11 +28,11 @@ export class Recorder implements StateMachine {
   }
 
   snapshot(): Iterable<Uint8Array> {
-    return [utf8(JSON.stringify(this.commands))];
+    return [encodeUtf8(JSON.stringify(this.commands))];
   }
 
   restore(snapshot: Uint8Array): void {
-    this.commands = JSON.parse(textOf(snapshot));
+    this.commands = JSON.parse(decodeUtf8(snapshot));
   }
 }
 
@@ -67,7 +67,7 @@ export class Replica {
   send(sent: Sent): ApplyResult {
     const { session = 1, sequence, acknowledgedBelow = 1, openedAt = 0 } = sent;
     const index = logIndex(++this.#index);
-    const command = utf8(sent.command ?? `${session}/${sequence}`);
+    const command = encodeUtf8(sent.command ?? `${session}/${sequence}`);
     const place = { session: sessionId(session), sequence, acknowledgedBelow, openedAt };
     return this.machine.applyInSession({ index, term: term(1) }, { place, command });
   }
@@ -81,5 +81,5 @@ export class Replica {
 export function describeAnswer(answer: ApplyResult): string {
   return answer.type === 'refused'
     ? answer.refusal.reason
-    : `${textOf(answer.response)} @${answer.index}.${answer.term}`;
+    : `${decodeUtf8(answer.response)} @${answer.index}.${answer.term}`;
 }

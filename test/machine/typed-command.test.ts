@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { textOf, utf8 } from '../../src/lib/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { readTyped } from '../../src/raft/kv/typed-command.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
@@ -13,7 +13,7 @@ describe('a typed command', () => {
     '{"op":"put","key":"my key","value":"\\"v\\""}',
     'put text one\ntwo',
   ])('is sent as it is: %j', (text) => {
-    const bytes = utf8(text);
+    const bytes = encodeUtf8(text);
     const typed = readTyped(bytes);
     expect(typed).toEqual({ type: 'command', bytes });
     expect(typed.type === 'command' && typed.bytes).toBe(bytes);
@@ -32,8 +32,8 @@ describe('a typed command', () => {
     ['delete a ', 'delete a'],
     ['g\0e\0t\0 \0a\0', 'get a'],
   ])('is corrected: %j', (text, right) => {
-    const typed = readTyped(utf8(text));
-    expect(typed.type === 'command' && textOf(typed.bytes)).toBe(right);
+    const typed = readTyped(encodeUtf8(text));
+    expect(typed.type === 'command' && decodeUtf8(typed.bytes)).toBe(right);
   });
 
   it.each([
@@ -44,7 +44,7 @@ describe('a typed command', () => {
     ['put a 1\rput b 2\r', 'CR alone', 'CR LF'],
     ['set a 1', 'expected "put KEY VALUE"', undefined],
   ])('is refused with the cause: %j', (text, cause, fix) => {
-    expect(readTyped(utf8(text))).toEqual({
+    expect(readTyped(encodeUtf8(text))).toEqual({
       type: 'problem',
       message: expect.stringContaining(cause),
       suggestions: fix === undefined ? [] : [expect.stringContaining(fix)],
@@ -58,7 +58,7 @@ describe('a typed command', () => {
     ['put a ', undefined],
     ['{"op":"put","key":"a","value":"1 "}', undefined],
   ])('keeps its value: %j', (text, note) => {
-    expect(readTyped(utf8(text))).toEqual({ type: 'command', bytes: utf8(text), note });
+    expect(readTyped(encodeUtf8(text))).toEqual({ type: 'command', bytes: encodeUtf8(text), note });
   });
 });
 
@@ -76,7 +76,7 @@ describe('before it enters the log, a command', () => {
     ' ',
     'p\0u\0t\0',
   ])('stays as it is: %j', (text) => {
-    const bytes = utf8(text);
+    const bytes = encodeUtf8(text);
     expect(machine.correctCommand(bytes, true)).toBe(bytes);
   });
 
@@ -86,15 +86,15 @@ describe('before it enters the log, a command', () => {
     ['\uFEFFput a 1', 'put a 1'],
     ['delete a ', 'delete a'],
   ])('is corrected, and stays so at the next node: %j', (text, right) => {
-    const bytes = machine.correctCommand(utf8(text), true);
-    expect(textOf(bytes)).toBe(right);
+    const bytes = machine.correctCommand(encodeUtf8(text), true);
+    expect(decodeUtf8(bytes)).toBe(right);
     expect(machine.correctCommand(bytes, true)).toBe(bytes);
   });
 
   it.each(['put "my key" v', "put 'my key' v", 'put “my key” v', 'put a 1\rput b 2'])(
     'is refused if the store would misread it: %j',
     (text) => {
-      expect(() => machine.correctCommand(utf8(text), true)).toThrow(
+      expect(() => machine.correctCommand(encodeUtf8(text), true)).toThrow(
         expect.objectContaining({
           code: 'bad-request',
           message: expect.stringMatching(/^The command was not /),
@@ -104,16 +104,16 @@ describe('before it enters the log, a command', () => {
   );
 
   it.each(['put "a" 1', 'get "a"', 'put a 1\r'])('stays what earlier releases took it for: %j', (text) => {
-    const bytes = utf8(text);
+    const bytes = encodeUtf8(text);
     expect(machine.correctCommand(bytes, false)).toBe(bytes);
   });
 
   it('is not read differently once it is in the log', () => {
-    machine.apply(logIndex(1), utf8('put "my key" v\r'));
+    machine.apply(logIndex(1), encodeUtf8('put "my key" v\r'));
     expect(machine.items.get('"my')?.value).toBe('key" v\r');
   });
 
   it('is also read so as a query', () => {
-    expect(textOf(machine.query(utf8('get a\r')))).toContain('"found":false');
+    expect(decodeUtf8(machine.query(encodeUtf8('get a\r')))).toContain('"found":false');
   });
 });

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { concatBytes, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { COMMAND_BYTES_MAX, FRAME_COMMAND_BYTES_MAX } from '../../src/lib/limits.ts';
 import {
   callerNameIn,
@@ -42,7 +42,7 @@ describe('a command in a session', () => {
   });
 
   it('may itself begin with the mark of our entries', () => {
-    const command = concatBytes([ENTRY_MARK, utf8('user')]);
+    const command = concatBytes([ENTRY_MARK, encodeUtf8('user')]);
     const encoded = encodePayload({ kind: 'session', place: PLACE, timeMs: TIME_MS, command });
     expect(decodePayload(encoded)).toMatchObject({ kind: 'session', command });
   });
@@ -77,7 +77,7 @@ describe('a command in a session', () => {
     expect(encoded.length).toBeLessThanOrEqual(FRAME_COMMAND_BYTES_MAX);
   });
 
-  const good = encodePayload({ kind: 'session', place: PLACE, timeMs: TIME_MS, command: utf8('x') });
+  const good = encodePayload({ kind: 'session', place: PLACE, timeMs: TIME_MS, command: encodeUtf8('x') });
   const changed = (at: number, ...bytes: readonly number[]) => {
     const copy = Uint8Array.from(good);
     copy.set(bytes, at);

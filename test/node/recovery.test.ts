@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFailed } from 'vitest';
 import { planText } from '../../src/cli/backup/recovery.ts';
 import { createServer, KvMachine, LocalHub, localPeer, type Server } from '../../src/index.ts';
-import { present } from '../../src/lib/assert.ts';
-import { concatBytes, utf8 } from '../../src/lib/bytes.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { createPrng, nextInteger, type Prng } from '../../src/lib/prng.ts';
 import { encodePeers } from '../../src/logfmt/peers-record.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
@@ -93,7 +93,9 @@ class History {
       : (this.#leader() ?? [...this.#running.values()][0]);
     const writes = Array.from({ length: count }, async () => {
       const key = `k${this.#count++}`;
-      const result = await server?.command(utf8(`put ${key} v`), { timeoutMs: isPossible ? 5_000 : 20 });
+      const result = await server?.command(encodeUtf8(`put ${key} v`), {
+        timeoutMs: isPossible ? 5_000 : 20,
+      });
       if (result !== undefined) this.acknowledged.push({ key, index: result.index });
     });
     await Promise.allSettled(writes);
@@ -119,12 +121,12 @@ async function keysAfterRecovery(
   new LocalHub().connect(server);
   await server.start();
   await eventually('it leads', () => (server.status().role === 'leader' ? true : undefined));
-  await server.command(utf8('put after yes'));
+  await server.command(encodeUtf8('put after yes'));
   const keys = new Set<string>();
   for (let after = ''; ; ) {
     const query = { op: 'list', prefix: '', limit: 1_000, ...(after === '' ? {} : { after }) };
     const page = JSON.parse(
-      Buffer.from(await server.query(utf8(JSON.stringify(query)), 'linearizable')).toString(),
+      Buffer.from(await server.query(encodeUtf8(JSON.stringify(query)), 'linearizable')).toString(),
     );
     for (const { key } of page.items) keys.add(key);
     after = page.items.at(-1)?.key ?? '';
@@ -350,7 +352,7 @@ describe('a directory is read as its node would find it', () => {
       mkdirSync(join(directory, 'snapshots'), { recursive: true });
       writeFileSync(
         join(directory, snapshotPath(info.index)),
-        concatBytes([...encodeSnapshot(info, [utf8('state')])]),
+        concatBytes([...encodeSnapshot(info, [encodeUtf8('state')])]),
       );
     });
 
@@ -362,7 +364,7 @@ describe('a directory is read as its node would find it', () => {
     const plan = await planAfter((directory) =>
       writeFileSync(join(directory, SEGMENT), readFileSync(join(directory, SEGMENT)).fill(0, 512, 1_024)),
     );
-    const torn = present(plan.survivors[2], 'node 1');
+    const torn = requirePresent(plan.survivors[2], 'node 1');
 
     expect(torn).toMatchObject({ name: '1', damage: undefined, lastIndex: 12n });
     expect(await keysAfterRecovery({ ...plan, survivors: [torn] }, temporaryDirectory())).toContain('after');

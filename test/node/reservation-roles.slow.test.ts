@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { post } from '../../src/client/http-call.ts';
 import { createClient, createServer, httpTransport } from '../../src/index.ts';
-import { present } from '../../src/lib/assert.ts';
-import { bytesOf, textOf } from '../../src/lib/bytes.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { decodeUtf8, toBytes } from '../../src/lib/bytes.ts';
 import { Agents } from '../../src/net/http/agents.ts';
 import { HEADERS, PATHS } from '../../src/net/http/paths.ts';
 import { Authority } from '../../src/net/tls/authority.ts';
@@ -61,7 +61,7 @@ async function reserve(): Promise<number> {
   return await eventually('node 2 is reserved', async () => {
     await client.finishUpgrade();
     const { index } = await client.reserveStop({ id: nodeId('2'), ttlMs: 600_000, owner: 'boss' });
-    return present(index ?? undefined, 'a reservation');
+    return requirePresent(index ?? undefined, 'a reservation');
   }).finally(() => client.close());
 }
 
@@ -69,11 +69,14 @@ describe.each(['leader', 'follower'])('at a %s', (nodeRole) => {
   /** Asks again if the leader changes. */
   function send(role: Role, path: string, body: string | Uint8Array, headers = {}): Promise<string> {
     return eventually('a node answers', async () => {
-      const url = present(urls[servers.findIndex((server) => server.status().role === nodeRole)], nodeRole);
+      const url = requirePresent(
+        urls[servers.findIndex((server) => server.status().role === nodeRole)],
+        nodeRole,
+      );
       const agents = new Agents({}, credentials.get(role));
-      const exchange = await post(agents, url, { path, body: bytesOf(body), headers, timeoutMs: 30_000 }, {});
+      const exchange = await post(agents, url, { path, body: toBytes(body), headers, timeoutMs: 30_000 }, {});
       agents.destroy();
-      const answer = exchange.type === 'answered' ? textOf(exchange.body) : 'unreachable';
+      const answer = exchange.type === 'answered' ? decodeUtf8(exchange.body) : 'unreachable';
       expect(answer).not.toMatch(/no-leader|not-leader|unreachable|outcome-unknown/);
       return answer;
     });

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { requireState } from '../../src/cli/backup/snapshot-argument.ts';
 import { Replay } from '../../src/inspect/replay/replay.ts';
-import { present } from '../../src/lib/assert.ts';
-import { asRaftError } from '../../src/lib/errors.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { toRaftError } from '../../src/lib/errors.ts';
 import { PATHS } from '../../src/net/http/paths.ts';
 import { type RunningNode, startNode } from '../../src/node/start-node.ts';
 import { readBackup } from '../../src/operate/backup/directory.ts';
@@ -93,7 +93,7 @@ function backUp(options: Partial<FollowOptions> = {}): Promise<string> {
     { dir, isOnce: true, stop: new AbortController().signal, report, ...options },
   ).then(
     () => 'ok',
-    (error) => asRaftError(error).code,
+    (error) => toRaftError(error).code,
   );
 }
 
@@ -257,7 +257,7 @@ describe('a backup succeeds only if its last state can be restored', () => {
   it('and replaces entries that do not lead to the state of the cluster', async () => {
     await backUp();
     const [file] = (await readBackup(dir)).entries;
-    const content = await readEntries(present(file, 'a file'));
+    const content = await readEntries(requirePresent(file, 'a file'));
     removeFiles('.entries.gz');
     await writeEntries(dir, { ...content, stateHash: 1 });
 

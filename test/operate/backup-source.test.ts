@@ -3,7 +3,7 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { viewOf } from '../../src/client/admin/cluster-view.ts';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { HEADERS } from '../../src/net/http/paths.ts';
 import { BackupSource } from '../../src/operate/backup/source.ts';
@@ -49,7 +49,7 @@ it.each([
 
 /** A log from index 5 on, with one entry for each letter. */
 const buildEntries = (letters: string) =>
-  [...letters].map((letter, at) => ({ index: logIndex(5 + at), term: term(1), command: utf8(letter) }));
+  [...letters].map((letter, at) => ({ index: logIndex(5 + at), term: term(1), command: encodeUtf8(letter) }));
 
 function serving(letters: string, { hasLeader = true } = {}): RequestListener {
   const headers = hasLeader ? { [HEADERS.commitIndex]: 4 + letters.length } : {};

@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { parseKeep } from '../../src/cli/backup/arguments.ts';
 import { eventText } from '../../src/cli/backup/backup-lines.ts';
 import { requireState } from '../../src/cli/backup/snapshot-argument.ts';
-import { concatBytes, textOf, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
 import {
@@ -46,7 +46,7 @@ let dir: string;
 
 function write(timeMs = 1_000 * (position.index + 1)) {
   const index = logIndex(position.index + 1);
-  const command = utf8(`put n ${index}`);
+  const command = encodeUtf8(`put n ${index}`);
   position = { ...position, index };
   machine.apply(index, command);
   return { index, term: term(1), command: encodePayload({ kind: 'command', timeMs, command }) };
@@ -224,7 +224,7 @@ describe('a backup', () => {
   });
 
   it.each([
-    ['another state', () => machine.apply(logIndex(1), utf8('put unlogged 1'))],
+    ['another state', () => machine.apply(logIndex(1), encodeUtf8('put unlogged 1'))],
     ['another cluster', () => Object.assign(position, { clusterId: 'theirs' })],
     ['does not follow', () => Object.assign(position, { term: 2 })],
   ])('notices intact entries of another history: %s', async (words, diverge) => {
@@ -237,7 +237,7 @@ describe('a backup', () => {
   it.each([2, 3, 4])(
     'does not restore index %d of another history, which only a later hash reveals',
     async (index) => {
-      machine.apply(logIndex(1), utf8('put unlogged 1'));
+      machine.apply(logIndex(1), encodeUtf8('put unlogged 1'));
       await saveThrough(3, { hasHash: false });
       await saveThrough(5);
       expect(await restored(index)).toBe('damaged');
@@ -246,7 +246,7 @@ describe('a backup', () => {
   );
 
   it('does not call another history restorable because a merged file has it, too', async () => {
-    machine.apply(logIndex(1), utf8('put unlogged 1'));
+    machine.apply(logIndex(1), encodeUtf8('put unlogged 1'));
     for (const last of [2, 3, 10_000]) await saveThrough(last);
     await mergeSmallFiles(dir);
     expect(await verdict()).toMatchObject({ ok: false, ranges: ['1-1'] });
@@ -334,9 +334,9 @@ describe('retention', () => {
 
   it('keeps the snapshot before one that the later entries do not continue', async () => {
     await saveThrough(3);
-    machine.apply(logIndex(3), utf8('put unlogged 1'));
+    machine.apply(logIndex(3), encodeUtf8('put unlogged 1'));
     await saveSnapshot();
-    machine.apply(logIndex(3), utf8('delete unlogged'));
+    machine.apply(logIndex(3), encodeUtf8('delete unlogged'));
     await saveThrough(5);
     expect(await prune()).toEqual([]);
   });
@@ -405,7 +405,7 @@ describe('the upkeep', () => {
 
 describe('a restore', () => {
   const apply = (index: number, command: object) =>
-    JSON.parse(textOf(machine.apply(logIndex(index), utf8(JSON.stringify(command)), LEASE_LEVEL)));
+    JSON.parse(decodeUtf8(machine.apply(logIndex(index), encodeUtf8(JSON.stringify(command)), LEASE_LEVEL)));
 
   it('of a cluster ends its locks and sessions, and lets leased keys expire', () => {
     apply(2, { op: 'lock', lock: 'job', owner: 'ann', ttlMs: 5_000 });
@@ -423,8 +423,10 @@ describe('a restore', () => {
       openedAt: 3,
     };
     expect(
-      machine.applyInSession({ index: logIndex(101), term: term(1) }, { place, command: utf8('put a 1') })
-        .type,
+      machine.applyInSession(
+        { index: logIndex(101), term: term(1) },
+        { place, command: encodeUtf8('put a 1') },
+      ).type,
     ).toBe('refused');
   });
 

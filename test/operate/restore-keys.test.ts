@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { concatBytes, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { compareKeys } from '../../src/operate/backup/restore-keys.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
@@ -9,7 +9,7 @@ import type { Snapshot } from '../../src/raft/model/snapshot.ts';
 
 function stateAfter(commands: readonly string[], clusterId = 'a'): Snapshot {
   const machine = new SessionMachine(new KvMachine());
-  for (const [i, command] of commands.entries()) machine.apply(logIndex(i + 1), utf8(command));
+  for (const [i, command] of commands.entries()) machine.apply(logIndex(i + 1), encodeUtf8(command));
   const configuration = { index: INDEX_ZERO, configuration: configurationOf({ voters: [] }) };
   const info = { clusterId, index: logIndex(commands.length), term: term(1), timeMs: null, configuration };
   return { info, state: concatBytes([...(machine.snapshot() ?? [])]), bytes: 0 };

@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import type { ClusterOverview } from '../../src/operate/health/overview.ts';
 import { watchCluster } from '../../src/operate/monitor/watch-cluster.ts';
 import { eventually } from '../support/eventually.ts';
@@ -47,7 +47,7 @@ describe('the overview of three real nodes', () => {
     expect((await first('node-down')).problems[0]?.nodes).toEqual([leader.name]);
     expect(await shown(overviews, ({ canWrite }) => canWrite)).toMatchObject({ toleratedFailures: 0 });
 
-    const other = present(cluster.running()[0], 'a node that runs');
+    const other = requirePresent(cluster.running()[0], 'a node that runs');
     await cluster.kill(other);
     expect(await first('no-quorum')).toMatchObject({ leader: null, canWrite: false });
 

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { raft, startRaft, unusedUrl } from '../command-line/runner.ts';
 import { eventually } from '../support/eventually.ts';
 import { RealCluster } from '../support/real-cluster.ts';
@@ -14,11 +14,11 @@ it('a node that joined, lost its disk, and is started with the same flags ends, 
 
   const { id, dataDir, url } = node;
   const place = ['--id', id, '--data-dir', dataDir, '--listen', new URL(url).host];
-  const again = await raft(['node', 'run', ...place, '--join', present(first, 'a member').url]);
+  const again = await raft(['node', 'run', ...place, '--join', requirePresent(first, 'a member').url]);
   expect(again).toMatchObject({ code: 78, stderr: expect.stringContaining('does not have its data') });
 
-  const [, command] = present(/: raft (node rejoin .*)/.exec(again.stderr), 'a command');
-  const rejoined = startRaft(present(command, 'its arguments').split(' '));
+  const [, command] = requirePresent(/: raft (node rejoin .*)/.exec(again.stderr), 'a command');
+  const rejoined = startRaft(requirePresent(command, 'its arguments').split(' '));
   onTestFinished(() => void rejoined.child.kill('SIGKILL'));
   await rejoined.line(/is now a voter/);
 });
@@ -34,7 +34,7 @@ it('an initial member that is started with --join says that it has no vote, and 
   const advice = /Stop it, then: raft (node rejoin .*)/;
   const [, command] = await eventually('it says so', () => advice.exec(cluster.outputOf(last)) ?? undefined);
   await cluster.stop(last);
-  const rejoined = startRaft(present(command, 'its arguments').split(' '));
+  const rejoined = startRaft(requirePresent(command, 'its arguments').split(' '));
   onTestFinished(() => void rejoined.child.kill('SIGKILL'));
   await rejoined.line(/is now a voter/);
 });

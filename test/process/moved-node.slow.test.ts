@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { type RunningCommand, startRaft, unusedUrl } from '../command-line/runner.ts';
 import { eventually } from '../support/eventually.ts';
 import { RealCluster } from '../support/real-cluster.ts';
@@ -18,8 +18,11 @@ it('a node that moves while another one is off names the command with which the 
   const advice = await lost.line(/Other nodes cannot reach this node/);
   lost.child.kill('SIGTERM');
   await lost.ended;
-  const [, command] = present(/: raft (node run .*--moved .*)$/.exec(advice), 'a command with --moved');
-  run(present(command, 'its arguments').split(' '));
+  const [, command] = requirePresent(
+    /: raft (node run .*--moved .*)$/.exec(advice),
+    'a command with --moved',
+  );
+  run(requirePresent(command, 'its arguments').split(' '));
 
   await cluster.client.command('put k after');
   await eventually('the configuration has the new address', async () => {

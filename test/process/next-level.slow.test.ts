@@ -4,9 +4,9 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
-import { concatBytes, textOf } from '../../src/lib/bytes.ts';
-import { asRaftError, RaftError } from '../../src/lib/errors.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { concatBytes, decodeUtf8 } from '../../src/lib/bytes.ts';
+import { RaftError, toRaftError } from '../../src/lib/errors.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
 import { freePorts } from '../../src/operate/local/free-ports.ts';
 import { restoreNode } from '../../src/operate/recovery/restore-node.ts';
@@ -31,7 +31,8 @@ it.runIf(hasReleaseHistory)(
     if (first === undefined || second === undefined || third === undefined)
       throw new Error('There are three');
     const { client } = cluster;
-    const shout = () => client.command('shout hello').then(({ response }) => textOf(response), asRaftError);
+    const shout = () =>
+      client.command('shout hello').then(({ response }) => decodeUtf8(response), toRaftError);
     const upgrade = async (node: RealNode) => {
       await cluster.stop(node);
       cluster.restart(node, [], next);
@@ -82,7 +83,9 @@ it.runIf(hasReleaseHistory)(
     const members = [{ id, url }];
     const configuration = { index: INDEX_ZERO, configuration: configurationOf({ voters: [] }) };
     const info = { clusterId: 'a', index: logIndex(7), term: term(1), timeMs: null, configuration };
-    const state = concatBytes([...present(new SessionMachine(new KvMachine()).snapshot(), 'a snapshot')]);
+    const state = concatBytes([
+      ...requirePresent(new SessionMachine(new KvMachine()).snapshot(), 'a snapshot'),
+    ]);
     const node = { id, name: 'node9', dataDir };
     await restoreNode({ snapshot: { info, state, bytes: 0 }, clusterId: 'b', members, node });
     const [name = ''] = readdirSync(join(dataDir, 'snapshots'));

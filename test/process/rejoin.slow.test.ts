@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { requireRejoin } from '../../src/node/recovery/rejoin.ts';
 import { eventually } from '../support/eventually.ts';
 import { RealCluster, STEADY_LEADER } from '../support/real-cluster.ts';
@@ -8,7 +8,10 @@ it('a rejoin waits for a voter that runs but is not heard yet, and refuses witho
   const cluster = await RealCluster.start(3, undefined, STEADY_LEADER);
   const leader = await cluster.leader();
   const followers = cluster.nodes.filter((node) => node !== leader);
-  const [returning, late] = [present(followers[0], 'a follower'), present(followers[1], 'another one')];
+  const [returning, late] = [
+    requirePresent(followers[0], 'a follower'),
+    requirePresent(followers[1], 'another one'),
+  ];
   const found = { servers: cluster.nodes.map(({ url }) => url), cluster: undefined, credentials: undefined };
   const check = () => requireRejoin(found, { id: returning.id, machine: null, certificate: undefined });
   const untilMissed = () =>

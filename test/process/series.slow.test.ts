@@ -2,8 +2,8 @@ import { request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { expect, it } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
-import { present } from '../../src/lib/assert.ts';
-import { textOf } from '../../src/lib/bytes.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { decodeUtf8 } from '../../src/lib/bytes.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { eventually } from '../support/eventually.ts';
 import { lossyProxy } from '../support/lossy-proxy.ts';
@@ -26,7 +26,7 @@ it('a series of commands is applied once and in its order, while leaders are kil
   const client = createClient({ servers, timeoutMs: 60_000 });
   const responses: unknown[] = [];
   for await (const { response } of client.commands(steps())) {
-    responses.push(JSON.parse(textOf(response)));
+    responses.push(JSON.parse(decodeUtf8(response)));
     if (responses.length % Math.floor(COMMANDS / KILLS) !== 1) continue;
     const leader = await cluster.leader();
     await cluster.kill(leader);
@@ -36,13 +36,13 @@ it('a series of commands is applied once and in its order, while leaders are kil
 
   expect(responses).toHaveLength(COMMANDS);
   expect(responses.filter((response) => !isSwapped(response))).toEqual([]);
-  expect(textOf(await cluster.client.query('get n'))).toContain(`"value":"${COMMANDS}"`);
+  expect(decodeUtf8(await cluster.client.query('get n'))).toContain(`"value":"${COMMANDS}"`);
 });
 
 it('commands that arrive one by one over HTTP are answered as they come, by any node', async () => {
   const cluster = await RealCluster.start(3);
   const leader = await cluster.leader();
-  const follower = present(
+  const follower = requirePresent(
     cluster.nodes.find(({ id }) => id !== leader.id),
     'follower',
   );

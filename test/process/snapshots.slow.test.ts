@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { createPrng, nextInteger } from '../../src/lib/prng.ts';
 import { eventually } from '../support/eventually.ts';
@@ -26,7 +26,7 @@ it(`nodes that are killed while they take, send and install snapshots lose nothi
   const writers = Writers.start(cluster, CLIENTS);
   const bulk = new Bulk(cluster);
   for (let kill = 0; kill < KILLS; kill++) {
-    const node = present(cluster.nodes[nextInteger(prng, 0, 2)], 'node');
+    const node = requirePresent(cluster.nodes[nextInteger(prng, 0, 2)], 'node');
     await sleep(nextInteger(prng, 0, 300));
     await cluster.kill(node);
     // Every second time, the others delete the log that the node needs.

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
 import { membershipOf } from '../../src/client/protocol/membership-plan.ts';
-import { textOf } from '../../src/lib/bytes.ts';
+import { decodeUtf8 } from '../../src/lib/bytes.ts';
 import { Authority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
@@ -104,7 +104,7 @@ it('a cluster moves to TLS while it serves', async () => {
     const statuses = await Promise.all(cluster.nodes.map(({ url }) => fetch(`${url}/raft/status`)));
     return statuses.every((response) => response.status === 403) || undefined;
   });
-  expect(textOf((await client.command('get encrypted')).response)).toContain('"yes"');
+  expect(decodeUtf8((await client.command('get encrypted')).response)).toContain('"yes"');
   client.close();
 });
 
@@ -124,7 +124,7 @@ it('a leader whose certificate expires hands over before, so that new clients ca
   const servers = cluster.nodes.filter((node) => node !== leader).map(({ url }) => url);
   while (Date.now() < expiresMs + 1000) {
     const client = createClient({ servers, credentials: cluster.credentials, timeoutMs: 30_000 });
-    expect(textOf((await client.command('put color blue')).response)).toContain('"ok":true');
+    expect(decodeUtf8((await client.command('put color blue')).response)).toContain('"ok":true');
     client.close();
   }
   expect((await cluster.leader()).id).not.toBe(leader.id);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { textOf } from '../../src/lib/bytes.ts';
+import { decodeUtf8 } from '../../src/lib/bytes.ts';
 import { hasReleaseHistory, loadRelease, startedByOld } from '../support/old-release.ts';
 import { THIS_PROGRAM } from '../support/real-cluster.ts';
 
@@ -28,7 +28,7 @@ it.runIf(hasReleaseHistory).each([
   ]);
   // What a follower forwards is no text any more, so the leader leaves it alone. The last release forwards the CR, too.
   const end = version === 'this version' ? '' : '\r';
-  const items = JSON.parse(textOf(await cluster.client.query('{"op":"list"}'))).items;
+  const items = JSON.parse(decodeUtf8(await cluster.client.query('{"op":"list"}'))).items;
   expect(items).toMatchObject([
     { key: 'a', value: `1${end}` },
     { key: 'b', value: `2${end}` },

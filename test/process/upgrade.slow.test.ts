@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
 import type { RaftClient } from '../../src/client/client-types.ts';
-import { present } from '../../src/lib/assert.ts';
-import { textOf } from '../../src/lib/bytes.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { decodeUtf8 } from '../../src/lib/bytes.ts';
 import { Authority } from '../../src/net/tls/authority.ts';
 import { LEASE_LEVEL } from '../../src/raft/model/level.ts';
 import { Counters } from '../support/counters.ts';
@@ -93,7 +93,7 @@ it.runIf(hasReleaseHistory).each([
   const client = createClient({ servers: [joined.url] });
   const answer = await client.query('get color', { consistency: 'stale' });
   client.close();
-  expect(textOf(answer)).toContain('"blue"');
+  expect(decodeUtf8(answer)).toContain('"blue"');
 });
 
 it.runIf(hasReleaseHistory)(
@@ -102,7 +102,7 @@ it.runIf(hasReleaseHistory)(
     const { program } = await loadRelease('0.2.0');
     const cluster = await RealCluster.start(3);
     const leader = await cluster.leader();
-    const node = present(
+    const node = requirePresent(
       cluster.nodes.find((each) => each !== leader),
       'a follower',
     );

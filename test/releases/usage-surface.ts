@@ -1,6 +1,6 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { TestCluster } from '../command-line/cluster-runner.ts';
 import { patient, raft } from '../command-line/runner.ts';
 import { type HttpSurface, httpSurface } from './http-surface.ts';
@@ -92,7 +92,7 @@ export async function usageSurface(): Promise<{ readonly usage: UsageSurface; re
 async function onCluster(cluster: TestCluster): Promise<readonly [UsageSurface, HttpSurface, UsageSurface]> {
   const data = await run(DATA, cluster);
   const { leaderUrl } = await cluster.leader();
-  const http = await httpSurface(present(leaderUrl, 'the address of the leader'));
+  const http = await httpSurface(requirePresent(leaderUrl, 'the address of the leader'));
   return [data, http, await run(OPERATION, cluster)];
 }
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { EchoMachine } from '../../src/raft/machine/machines.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { type LogIndex, logIndex, term } from '../../src/raft/model/brands.ts';
@@ -92,6 +92,6 @@ it('a long backlog is applied in parts, so that others get their turn', async ()
 });
 
 function entriesAt(...indexes: readonly number[]): readonly Entry[] {
-  const command = encodePayload({ kind: 'command', command: utf8('a') });
+  const command = encodePayload({ kind: 'command', command: encodeUtf8('a') });
   return indexes.map((index) => ({ index: logIndex(index), term: term(1), command }));
 }

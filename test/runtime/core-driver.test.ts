@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { type Envelope, isRequest, type Request } from '../../src/raft/core/messages.ts';
 import type { CoreState } from '../../src/raft/core/state.ts';
@@ -77,8 +77,8 @@ describe('a driver whose disk is slow', () => {
       '-> 3 AppendEntries term 1, prev 0/0, 1/1:noop, commit 0',
     ]);
     // Proposals wait until the entries before them are committed.
-    node.driver.propose({ proposalId: 1, command: utf8('a') });
-    node.driver.propose({ proposalId: 2, command: utf8('b') });
+    node.driver.propose({ proposalId: 1, command: encodeUtf8('a') });
+    node.driver.propose({ proposalId: 2, command: encodeUtf8('b') });
     expect(await node.run()).toEqual([]);
     node.answer('2');
     expect(await node.run()).toEqual([]);
@@ -231,7 +231,7 @@ class SlowNode {
   }
 
   propose(count: number): void {
-    for (let i = 0; i < count; i++) this.driver.propose({ proposalId: i, command: utf8('a') });
+    for (let i = 0; i < count; i++) this.driver.propose({ proposalId: i, command: encodeUtf8('a') });
   }
 
   /** A peer's message, written as in a transcript. */
@@ -245,19 +245,19 @@ class SlowNode {
   /** A peer answers the last request that it was sent. */
   answer(peer: string, verdict: 'yes' | 'no' = 'yes'): void {
     const from = nodeId(peer);
-    const { requestId, message } = present(this.#requests.get(from), 'a request');
+    const { requestId, message } = requirePresent(this.#requests.get(from), 'a request');
     const response = bareAnswer(message, verdict, this.#core.currentTerm);
     this.driver.enqueue({ type: 'receive', from, requestId, message: response });
   }
 
   finishWrite(): void {
-    const write = present(this.#write, 'a write');
+    const write = requirePresent(this.#write, 'a write');
     this.#write = undefined;
     write.resolve();
   }
 
   failWrite(): void {
-    const write = present(this.#write, 'a write');
+    const write = requirePresent(this.#write, 'a write');
     this.#write = undefined;
     write.reject(diskFailed());
   }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { LOCK_WAITS_MAX } from '../../src/lib/limits.ts';
 import { LeaseExpiry } from '../../src/raft/kv/lease-expiry.ts';
 import { LeaseTable } from '../../src/raft/kv/lease-table.ts';
@@ -20,7 +20,7 @@ it('a leader keeps no deadlines of leases that were released', async () => {
     const entry = { index, timeMs: 0 };
     leaseTable.begin({ ttlMs: 60_000 }, entry);
     expiry.applied(logIndex(index));
-    leaseTable.end(present(leaseTable.leases.get(index), 'the lease'), entry);
+    leaseTable.end(requirePresent(leaseTable.leases.get(index), 'the lease'), entry);
   }
   await clock.run(100);
 

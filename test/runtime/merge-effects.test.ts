@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import type { Persist } from '../../src/raft/core/effects.ts';
 import { type LogIndex, logIndex, term } from '../../src/raft/model/brands.ts';
 import type { Entry } from '../../src/raft/model/entry.ts';
@@ -55,7 +55,7 @@ function persist(of: { term?: number; truncateFrom?: number; entries?: string })
 
 function entryOf(text: string): Entry {
   const [index = 0, ownTerm = 0] = text.split('/').map(Number);
-  return { index: logIndex(index), term: term(ownTerm), command: utf8(text) };
+  return { index: logIndex(index), term: term(ownTerm), command: encodeUtf8(text) };
 }
 
 /** "cut from INDEX; entries", as the disk would see it. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 import { PendingRequests } from '../../src/raft/runtime/pending-requests.ts';
 import { Recorder } from '../../src/raft/runtime/telemetry/recorder.ts';
@@ -46,12 +46,12 @@ it('a command is answered with what the machine said to its own entry', async ()
       type: 'answered',
       index: logIndex(index),
       term: term(1),
-      response: utf8(response),
+      response: encodeUtf8(response),
     });
   pending.decide({ type: 'committed', proposalId, index: logIndex(2), term: term(1) });
   applied(1, 'of another');
   applied(2, 'its own');
-  expect(await answer).toEqual({ index: 2, term: 1, response: utf8('its own') });
+  expect(await answer).toEqual({ index: 2, term: 1, response: encodeUtf8('its own') });
 });
 
 it('a request that comes after the node has stopped, or its client has gone, is not begun', async () => {

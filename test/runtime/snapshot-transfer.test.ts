@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import type { Input } from '../../src/raft/core/inputs.ts';
 import type { InstallSnapshot } from '../../src/raft/core/messages.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
@@ -38,7 +38,7 @@ function receiver() {
       term: term(2),
       leaderId: nodeId(leader),
       offset,
-      data: utf8(data),
+      data: encodeUtf8(data),
       lastIncludedIndex: logIndex(9),
       lastIncludedTerm: term(1),
     };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
-import { textOf, utf8 } from '../../src/lib/bytes.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import type { Disk, DiskFile } from '../../src/raft/storage/disk.ts';
 import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
 
@@ -8,12 +8,12 @@ const SECTOR_BYTES = 512;
 const SEEDS = Array.from({ length: 200 }, (_, seed) => seed);
 
 async function create(disk: Disk, path: string): Promise<DiskFile> {
-  return present(await disk.open(path, { create: true }), path);
+  return requirePresent(await disk.open(path, { create: true }), path);
 }
 
 async function textIn(disk: Disk, path: string): Promise<string | undefined> {
   const file = await disk.open(path, { create: false });
-  return file === undefined ? undefined : textOf(await file.pread(0, await file.size()));
+  return file === undefined ? undefined : decodeUtf8(await file.pread(0, await file.size()));
 }
 
 /** Every different result of `scenario` over many seeds. */
@@ -28,7 +28,7 @@ async function outcomes(
 /** Makes `file` with `before` in it, durable in content and name. */
 async function withFile(disk: Disk, path: string, before: string): Promise<DiskFile> {
   const file = await create(disk, path);
-  await file.pwrite(0, utf8(before));
+  await file.pwrite(0, encodeUtf8(before));
   await file.fdatasync();
   await disk.fsyncDir('.');
   return file;
@@ -47,7 +47,7 @@ describe('a power loss', () => {
   it('keeps, drops or tears by sectors what was not synced, in any order', async () => {
     const found = await outcomes(async (disk) => {
       const file = await withFile(disk.mount(), 'data', 'a'.repeat(2 * SECTOR_BYTES));
-      await file.pwrite(0, utf8('b'.repeat(2 * SECTOR_BYTES)));
+      await file.pwrite(0, encodeUtf8('b'.repeat(2 * SECTOR_BYTES)));
       disk.powerLoss();
       const text = String(await textIn(disk.mount(), 'data'));
       return text.slice(0, SECTOR_BYTES + 1).slice(-2) + text.at(-1);
@@ -58,7 +58,7 @@ describe('a power loss', () => {
   it('leaves zeros or nothing where a file had grown', async () => {
     const found = await outcomes(async (disk) => {
       const file = await withFile(disk.mount(), 'data', '');
-      await file.pwrite(0, utf8('b'.repeat(SECTOR_BYTES)));
+      await file.pwrite(0, encodeUtf8('b'.repeat(SECTOR_BYTES)));
       disk.powerLoss();
       const text = String(await textIn(disk.mount(), 'data'));
       return `${text.length} ${text.slice(0, 1)}`;
@@ -82,7 +82,7 @@ describe('a power loss', () => {
       await withFile(mounted, 'old', 'x');
       await withFile(mounted, 'state', '1');
       const fresh = await create(mounted, 'state.new');
-      await fresh.pwrite(0, utf8('2'));
+      await fresh.pwrite(0, encodeUtf8('2'));
       await fresh.fdatasync();
       await mounted.rename('state.new', 'state');
       await mounted.unlink('old');
@@ -118,7 +118,7 @@ describe('a power loss', () => {
     const file = await withFile(before, 'data', 'x');
     disk.powerLoss();
     await expect(file.pread(0, 1)).rejects.toMatchObject({ code: 'disk-failed' });
-    await expect(file.pwrite(0, utf8('y'))).rejects.toMatchObject({ code: 'disk-failed' });
+    await expect(file.pwrite(0, encodeUtf8('y'))).rejects.toMatchObject({ code: 'disk-failed' });
     await expect(before.list('.')).rejects.toMatchObject({ code: 'disk-failed' });
     expect(await textIn(disk.mount(), 'data')).toBe('x');
   });
@@ -127,7 +127,7 @@ describe('a power loss', () => {
     const run = async (): Promise<string> => {
       const disk = new FakeDisk({ seed: 'again' });
       const file = await create(disk.mount(), 'data');
-      for (let i = 0; i < 20; i++) await file.pwrite(i * 300, utf8(`${i}`.repeat(200)));
+      for (let i = 0; i < 20; i++) await file.pwrite(i * 300, encodeUtf8(`${i}`.repeat(200)));
       await disk.mount().fsyncDir('.');
       disk.powerLoss();
       return String(await textIn(disk.mount(), 'data'));
@@ -139,7 +139,7 @@ describe('a power loss', () => {
     const found = await outcomes(async (disk) => {
       const file = await withFile(disk.mount(), 'data', 'a');
       disk.interrupt({ nth: 1, by: 'powerLoss' });
-      await expect(file.pwrite(0, utf8('b'))).rejects.toMatchObject({ code: 'disk-failed' });
+      await expect(file.pwrite(0, encodeUtf8('b'))).rejects.toMatchObject({ code: 'disk-failed' });
       return String(await textIn(disk.mount(), 'data'));
     });
     expect(found).toEqual(['a', 'b']);
@@ -160,13 +160,13 @@ describe('the death of a process', () => {
   it('keeps what it wrote, but makes none of it durable', async () => {
     const disk = new FakeDisk({ seed: 3 });
     const file = await withFile(disk.mount(), 'data', 'old');
-    await file.pwrite(0, utf8('new'));
+    await file.pwrite(0, encodeUtf8('new'));
     disk.processDeath();
     await expect(file.pread(0, 1)).rejects.toMatchObject({ code: 'disk-failed' });
     expect(await textIn(disk.mount(), 'data')).toBe('new');
     const found = await outcomes(async (other) => {
       const written = await withFile(other.mount(), 'data', 'old');
-      await written.pwrite(0, utf8('new'));
+      await written.pwrite(0, encodeUtf8('new'));
       other.processDeath();
       other.powerLoss();
       return String(await textIn(other.mount(), 'data'));
@@ -179,10 +179,10 @@ describe('a sync', () => {
   it('that fails may have lost the pages, which the next one does not write (fsyncgate)', async () => {
     const found = await outcomes(async (disk) => {
       const file = await withFile(disk.mount(), 'data', 'old');
-      await file.pwrite(0, utf8('new'));
+      await file.pwrite(0, encodeUtf8('new'));
       disk.fail({ kind: 'fdatasync', nth: 1, error: 'EIO' });
       await expect(file.fdatasync()).rejects.toMatchObject({ code: 'disk-failed' });
-      expect(textOf(await file.pread(0, 3))).toBe('new');
+      expect(decodeUtf8(await file.pread(0, 3))).toBe('new');
       await file.fdatasync();
       disk.powerLoss();
       return String(await textIn(disk.mount(), 'data'));
@@ -200,9 +200,9 @@ describe('a sync', () => {
       });
       const file = await create(disk.mount(), 'data');
       await disk.mount().fsyncDir('.');
-      await file.pwrite(0, utf8('1'));
+      await file.pwrite(0, encodeUtf8('1'));
       const sync = file.fdatasync();
-      await file.pwrite(0, utf8('2'));
+      await file.pwrite(0, encodeUtf8('2'));
       finish();
       await sync;
       disk.powerLoss();
@@ -219,7 +219,7 @@ describe('a sync', () => {
         kind === 'fdatasync' && ++syncs > 0 ? new Promise<void>(() => undefined) : undefined,
     });
     const file = await create(disk.mount(), 'data');
-    await file.pwrite(0, utf8('x'));
+    await file.pwrite(0, encodeUtf8('x'));
     const settled: string[] = [];
     void file.fdatasync().then(() => settled.push('synced'));
     await disk.mount().list('.');
@@ -233,10 +233,10 @@ describe('a fault', () => {
     const disk = new FakeDisk({ seed: 1 });
     const file = await create(disk.mount(), 'data');
     disk.fail({ kind: 'pwrite', nth: 2, error: 'ENOSPC' });
-    await file.pwrite(0, utf8('1'));
-    await expect(file.pwrite(0, utf8('2'))).rejects.toMatchObject({ code: 'disk-full' });
-    await file.pwrite(0, utf8('3'));
-    expect(textOf(await file.pread(0, 1))).toBe('3');
+    await file.pwrite(0, encodeUtf8('1'));
+    await expect(file.pwrite(0, encodeUtf8('2'))).rejects.toMatchObject({ code: 'disk-full' });
+    await file.pwrite(0, encodeUtf8('3'));
+    expect(decodeUtf8(await file.pread(0, 1))).toBe('3');
   });
 
   it('of space comes when all files together would be longer than there is room', async () => {

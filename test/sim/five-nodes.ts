@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SimCluster } from '../../src/testing/sim/cluster.ts';
 import type { SimNode } from '../../src/testing/sim/node.ts';
@@ -16,7 +16,7 @@ export async function withoutNode3(initialSize = 3) {
     limits: {},
     createMachine: () => new KvMachine(),
   });
-  const node = (id: number): SimNode => present(cluster.nodes[id - 1], 'node');
+  const node = (id: number): SimNode => requirePresent(cluster.nodes[id - 1], 'node');
   const settle = () => cluster.clock.run(cluster.clock.nowMs() + 5_000);
   const setVoters = async (...ids: number[]) => {
     await settle();

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { textOf, utf8 } from '../../src/lib/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { createPrng, nextInteger } from '../../src/lib/prng.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
@@ -61,8 +61,10 @@ for (const seed of seeds(5, 300))
 
     // The client repeats its last command.
     const place = { session: sessionId(OLD_ENTRIES - 1), sequence: 1, acknowledgedBelow: 1, openedAt: 0 };
-    const result = await outcomeOf(cluster, serverOf(leader).command(utf8('put k1 again'), { place }));
-    expect(typeof result === 'string' ? result : textOf(result.response)).toBe('{"ok":true,"index":1200}');
+    const result = await outcomeOf(cluster, serverOf(leader).command(encodeUtf8('put k1 again'), { place }));
+    expect(typeof result === 'string' ? result : decodeUtf8(result.response)).toBe(
+      '{"ok":true,"index":1200}',
+    );
     await runUntil(cluster, 10_000, () =>
       cluster.nodes.every((node) => (statusOf(node)?.lastApplied ?? 0) > OLD_ENTRIES),
     );

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { asRaftError } from '../../src/lib/errors.ts';
+import { toRaftError } from '../../src/lib/errors.ts';
 import { createPrng, nextInteger, type Prng } from '../../src/lib/prng.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SimCluster } from '../../src/testing/sim/cluster.ts';
@@ -35,7 +35,7 @@ async function write(leader: SimNode, key: string, bytes: number): Promise<strin
     await serverOf(leader).command(Buffer.from(`put ${key} ${'v'.repeat(bytes)}`));
     return 'written';
   } catch (error) {
-    return asRaftError(error).code;
+    return toRaftError(error).code;
   }
 }
 

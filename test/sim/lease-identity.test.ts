@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { StoreOptions } from '../../src/client/coordination/store.ts';
-import { textOf, utf8 } from '../../src/lib/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SimCoordinator } from '../../src/testing/sim/clients/coordinator.ts';
 import { SimCluster } from '../../src/testing/sim/cluster.ts';
@@ -74,8 +74,8 @@ beforeEach(async () => {
 /** Sees the responses of a leader of 0.2.0. */
 class ClientOfOldLeader extends SimCoordinator {
   override async query(query: Uint8Array, options?: StoreOptions): Promise<Uint8Array> {
-    const answer = JSON.parse(textOf(await super.query(query, options)));
-    return utf8(JSON.stringify({ ...answer, times: undefined, beganMs: undefined }));
+    const answer = JSON.parse(decodeUtf8(await super.query(query, options)));
+    return encodeUtf8(JSON.stringify({ ...answer, times: undefined, beganMs: undefined }));
   }
 }
 
@@ -109,7 +109,7 @@ describe.each([
     await result(bob.lock('job', OPTIONS));
     const isHeld = await queue(new Client(cluster, () => (isConnected ? node : undefined)));
     const next = await replaceData(async () => {
-      await result(bob.command(utf8('put k v')));
+      await result(bob.command(encodeUtf8('put k v')));
       return await result(bob.lock('job', OPTIONS));
     });
     await run(RENEWAL_MS);
@@ -188,8 +188,8 @@ it('leases, locks and waiters outlast a restart from a snapshot', async () => {
   cluster.kill(node);
   await start();
   await run(RENEWAL_MS);
-  const answer = await result(bob.query(utf8(JSON.stringify({ op: 'lease', lease: lease.id }))));
-  expect(JSON.parse(textOf(answer))).toEqual({ ok: true, found: true });
+  const answer = await result(bob.query(encodeUtf8(JSON.stringify({ op: 'lease', lease: lease.id }))));
+  expect(JSON.parse(decodeUtf8(answer))).toEqual({ ok: true, found: true });
 
   expect([lease.signal.aborted, first.signal.aborted]).toEqual([false, false]);
   await result(first.release());

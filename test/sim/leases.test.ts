@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { textOf, utf8 } from '../../src/lib/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 import { SimCoordinator } from '../../src/testing/sim/clients/coordinator.ts';
 import type { SimCluster } from '../../src/testing/sim/cluster.ts';
@@ -28,7 +28,7 @@ beforeEach(() => start(3));
 const now = () => cluster.clock.nowMs();
 const run = (ms: number) => cluster.clock.run(now() + ms);
 const put = (key: string) => ({ op: 'put', key, value: 'v' }) as const;
-const renewal = (id: number) => utf8(`{"op":"renew","leases":[${id}]}`);
+const renewal = (id: number) => encodeUtf8(`{"op":"renew","leases":[${id}]}`);
 
 async function result<T>(promise: Promise<T>): Promise<T> {
   await outcomeOf(cluster, promise);
@@ -114,7 +114,7 @@ describe('a renewal', () => {
     for (const node of cluster.nodes) node.diskMsMax = 40;
     await cluster.clock.run(now() + 2 * ttlMs, () => statusOf(leader)?.lastIndex === id + 1);
 
-    expect(JSON.parse(textOf(await result(bob.query(renewal(id))))).ended).toEqual([id]);
+    expect(JSON.parse(decodeUtf8(await result(bob.query(renewal(id))))).ended).toEqual([id]);
   });
 
   it('is refused to a client that may only read, and without the leader', async () => {

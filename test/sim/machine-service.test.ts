@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { EchoMachine } from '../../src/raft/machine/machines.ts';
 import { SimCluster } from '../../src/testing/sim/cluster.ts';
 import { nextLeader, outcomeOf, serverOf } from '../support/sim-scenario.ts';
@@ -19,10 +19,10 @@ it("a user's machine gets none of the store's rules, and its own attach is not c
 
   // The store would correct the first command, and refuse the second.
   for (const text of [' put\ta\t1', '{"op":"release","lease":1,"lock":"raft/stop/1/1"}']) {
-    const result = await outcomeOf(cluster, server.command(utf8(text), { lacksAdmin: true }));
-    expect(result).toMatchObject({ response: utf8(text) });
+    const result = await outcomeOf(cluster, server.command(encodeUtf8(text), { lacksAdmin: true }));
+    expect(result).toMatchObject({ response: encodeUtf8(text) });
   }
-  const renew = utf8('{"op":"renew","leases":[1]}');
+  const renew = encodeUtf8('{"op":"renew","leases":[1]}');
   for (const consistency of ['stale', 'linearizable'] as const)
     expect(await outcomeOf(cluster, server.query(renew, consistency, { isReadOnly: true }))).toEqual(renew);
   const reservation = server.reserveStop({ id: server.id, ttlMs: 5_000, owner: 'ann' });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { statusOf } from '../../src/testing/sim/node.ts';
 import { calmCluster, nextLeader, outcomeOf, runUntil, serverOf, valueAt } from '../support/sim-scenario.ts';
 import { withoutNode3 } from './five-nodes.ts';
@@ -8,7 +8,7 @@ const WAIT_MS = 10_000;
 
 it('a node that was found to be outdated stays so, however often it starts again', async () => {
   const { cluster, leader } = await calmCluster(3);
-  const node = present(
+  const node = requirePresent(
     cluster.nodes.find((each) => each !== leader),
     'follower',
   );

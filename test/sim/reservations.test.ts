@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import type { SimCluster } from '../../src/testing/sim/cluster.ts';
 import type { SimNode } from '../../src/testing/sim/node.ts';
 import { calmCluster, nextLeader, outcomeOf, serverOf } from '../support/sim-scenario.ts';
@@ -9,7 +9,8 @@ let leader: SimNode;
 let requests = 0;
 
 const run = (ms: number) => cluster.clock.run(cluster.clock.nowMs() + ms);
-const follower = (at: number) => present(cluster.nodes.filter((node) => node !== leader)[at], 'a follower');
+const follower = (at: number) =>
+  requirePresent(cluster.nodes.filter((node) => node !== leader)[at], 'a follower');
 const reservations = () => serverOf(leader).stats().locks?.count;
 
 /** Asks for all at once, and counts those that are granted. */

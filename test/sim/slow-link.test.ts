@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { createPrng, nextInteger } from '../../src/lib/prng.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SimCluster } from '../../src/testing/sim/cluster.ts';
@@ -30,7 +30,7 @@ async function returnOverSlowLink(snapshotLogBytesMin: number): Promise<string[]
   for (const node of cluster.nodes) cluster.start(node);
   const leader = await nextLeader(cluster);
   await clock.run(clock.nowMs() + 2_000);
-  const away = present(
+  const away = requirePresent(
     cluster.nodes.find((node) => node !== leader),
     'follower',
   );

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { createPrng, nextInteger } from '../../src/lib/prng.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import type { Disk } from '../../src/raft/storage/disk.ts';
@@ -68,7 +68,7 @@ it('a node that finds its newest snapshot damaged saves another one', async () =
 });
 
 async function damageNewest(disk: Disk): Promise<void> {
-  const newest = present((await disk.list(SNAPSHOT_DIRECTORY)).at(-1), 'snapshot');
+  const newest = requirePresent((await disk.list(SNAPSHOT_DIRECTORY)).at(-1), 'snapshot');
   const file = await disk.open(`${SNAPSHOT_DIRECTORY}/${newest}`, { create: false });
   await file?.pwrite(100, new Uint8Array(8));
 }

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { logIndex, nodeId } from '../../src/raft/model/brands.ts';
 import { AppliedCheck } from '../../src/testing/sim/checks/applied-check.ts';
 import { SimCluster } from '../../src/testing/sim/cluster.ts';
@@ -7,7 +7,7 @@ import { createMachineOf, NEXT_RELEASE, OLD_RELEASE } from '../../src/testing/si
 import { type Applied, type SimNode, statusOf } from '../../src/testing/sim/node.ts';
 import { nextLeader, outcomeOf, runUntil, serverOf, valueAt } from '../support/sim-scenario.ts';
 
-const SET = utf8('{"op":"set","key":"color","value":"blue"}');
+const SET = encodeUtf8('{"op":"set","key":"color","value":"blue"}');
 
 const SETTLE_MS_MAX = 20_000;
 
@@ -156,9 +156,9 @@ describe('the check of what nodes apply', () => {
   const applied = (changes: Partial<Applied> = {}): Applied => ({
     node: nodeId('1'),
     index: logIndex(5),
-    command: utf8('put a b'),
+    command: encodeUtf8('put a b'),
     level: 0,
-    response: utf8('{"ok":true}'),
+    response: encodeUtf8('{"ok":true}'),
     ...changes,
   });
   const broken = (...all: readonly Applied[]) => {
@@ -172,8 +172,8 @@ describe('the check of what nodes apply', () => {
   });
 
   it.each([
-    { what: 'another command', change: { command: utf8('put a c') } },
-    { what: 'another response', change: { response: utf8('{"ok":false}') } },
+    { what: 'another command', change: { command: encodeUtf8('put a c') } },
+    { what: 'another response', change: { response: encodeUtf8('{"ok":false}') } },
     { what: 'the rules of another level', change: { level: 1 } },
   ])('finds $what at the same index', ({ change }) => {
     expect(broken(applied(), applied(change))).toEqual([undefined, 'State Machine Safety']);
@@ -186,7 +186,7 @@ describe('the check of what nodes apply', () => {
 
   it('finds a command that has an effect below its level', () => {
     expect(broken(applied({ command: SET }))).toEqual(['upgrades']);
-    expect(broken(applied({ command: SET, response: utf8('{"ok":false}') }))).toEqual([undefined]);
+    expect(broken(applied({ command: SET, response: encodeUtf8('{"ok":false}') }))).toEqual([undefined]);
     expect(broken(applied({ command: SET, level: NEXT_RELEASE }))).toEqual([undefined]);
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 import { configurationOf } from '../../src/raft/model/configuration.ts';
@@ -35,7 +35,7 @@ async function withLog(disk: Disk): Promise<OpenedStorage> {
 /** Everything that a leader sends arrives, in parts. */
 async function receive({ snapshots }: OpenedStorage, info: SnapshotInfo, state: string): Promise<void> {
   let offset = 0;
-  for (const part of encodeSnapshot(info, [utf8(state)])) {
+  for (const part of encodeSnapshot(info, [encodeUtf8(state)])) {
     await snapshots.receive(info.index, offset, part);
     offset += part.length;
   }
@@ -53,7 +53,7 @@ describe.each(DISKS)('a log $name', ({ make }) => {
   it('loses whole files once a snapshot has their entries, and starts without them', async () => {
     const disk = await make();
     const first = await withLog(disk);
-    await first.snapshots.save(snapshotAt(20, 2), [utf8('state 20')], { kept: () => 2 });
+    await first.snapshots.save(snapshotAt(20, 2), [encodeUtf8('state 20')], { kept: () => 2 });
     await first.store.persist({ entries: [], compactThrough: logIndex(18) });
     expect(await first.store.read(logIndex(18), 1_000, 1)).toEqual([]);
     await first.store.close();
@@ -71,7 +71,7 @@ describe.each(DISKS)('a log $name', ({ make }) => {
   it('is not read without the snapshot that has its beginning', async () => {
     const disk = await make();
     const { store, snapshots } = await withLog(disk);
-    await snapshots.save(snapshotAt(20, 2), [utf8('state 20')], { kept: () => 2 });
+    await snapshots.save(snapshotAt(20, 2), [encodeUtf8('state 20')], { kept: () => 2 });
     await store.persist({ entries: [], compactThrough: logIndex(20) });
     await store.close();
     await disk.unlink('snapshots/00000000000000000020.snapshot');
@@ -144,7 +144,7 @@ it('a log has no gap, wherever power fails while its beginning is deleted', asyn
     for (let nth = 1; !isDone; nth++) {
       const disk = new FakeDisk({ seed: `${seed}/${nth}` });
       const { store, snapshots } = await withLog(disk.mount());
-      await snapshots.save(snapshotAt(20, 2), [utf8('state 20')], { kept: () => 2 });
+      await snapshots.save(snapshotAt(20, 2), [encodeUtf8('state 20')], { kept: () => 2 });
       disk.interrupt({ nth, by: 'powerLoss' });
       isDone = await store.persist({ entries: [], compactThrough: logIndex(20) }).then(
         () => true,
@@ -160,7 +160,7 @@ describe("a leader's snapshot", () => {
   it("is installed even if the next leader's begins to arrive before that", async () => {
     const opened = await withLog(new FakeDisk({ seed: 1 }).mount());
     await receive(opened, snapshotAt(100, 3), 'state 100');
-    await opened.snapshots.receive(logIndex(200), 0, utf8('the first part'));
+    await opened.snapshots.receive(logIndex(200), 0, encodeUtf8('the first part'));
     await opened.store.persist({
       hardState: hardStateOf(3),
       snapshot: snapshotAt(100, 3),
@@ -172,7 +172,7 @@ describe("a leader's snapshot", () => {
 
   it('that arrives damaged is deleted', async () => {
     const { snapshots, store } = await withLog(new FakeDisk({ seed: 1 }).mount());
-    await snapshots.receive(logIndex(100), 0, utf8('not a snapshot'));
+    await snapshots.receive(logIndex(100), 0, encodeUtf8('not a snapshot'));
     expect(await snapshots.received(logIndex(100))).toBeUndefined();
     expect(await snapshots.newest()).toBeUndefined();
     await store.close();
@@ -246,7 +246,7 @@ describe('a process is killed, and power fails after the next start', () => {
 
   it('a snapshot that the start has found is still there', async () => {
     const save = ({ snapshots }: OpenedStorage) =>
-      snapshots.save(snapshotAt(20, 2), [utf8('state 20')], { kept: () => 2 });
+      snapshots.save(snapshotAt(20, 2), [encodeUtf8('state 20')], { kept: () => 2 });
     const found = new Set<number | undefined>();
     for await (const disk of killedDuring(save)) {
       if ((await open(disk.mount())).recovered.snapshot === undefined) continue;

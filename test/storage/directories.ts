@@ -1,4 +1,4 @@
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import type { Disk } from '../../src/raft/storage/disk.ts';
 import { NodeDisk } from '../../src/raft/storage/node-disk.ts';
 import { type OpenedStorage, openStorage } from '../../src/raft/storage/open-storage.ts';
@@ -17,7 +17,7 @@ export const DISKS = [
 
 /** All bytes of a file. */
 export async function contentOf(disk: Disk, path: string): Promise<Uint8Array> {
-  const file = present(await disk.open(path, { create: false }), path);
+  const file = requirePresent(await disk.open(path, { create: false }), path);
   const content = await file.pread(0, await file.size());
   await file.close();
   return content;
@@ -25,7 +25,7 @@ export async function contentOf(disk: Disk, path: string): Promise<Uint8Array> {
 
 /** Overwrites bytes of a file behind the back of storage, durably. */
 export async function tamper(disk: Disk, path: string, position: number, bytes: Uint8Array): Promise<void> {
-  const file = present(await disk.open(path, { create: true }), path);
+  const file = requirePresent(await disk.open(path, { create: true }), path);
   await file.pwrite(position, bytes);
   await file.fdatasync();
   await file.close();
@@ -33,7 +33,7 @@ export async function tamper(disk: Disk, path: string, position: number, bytes: 
 
 /** Turns one bit over, as rot does. */
 export async function flipBit(disk: Disk, path: string, position: number): Promise<void> {
-  const byte = present((await contentOf(disk, path))[position], 'byte');
+  const byte = requirePresent((await contentOf(disk, path))[position], 'byte');
   await tamper(disk, path, position, Uint8Array.of(byte ^ 0x10));
 }
 

@@ -3,8 +3,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import type { Disk, DiskFile } from '../../src/raft/storage/disk.ts';
 import { NodeDisk } from '../../src/raft/storage/node-disk.ts';
 import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
@@ -23,7 +23,7 @@ afterEach(async () => {
 });
 
 async function create(disk: Disk, path: string): Promise<DiskFile> {
-  return present(await disk.open(path, { create: true }), path);
+  return requirePresent(await disk.open(path, { create: true }), path);
 }
 
 const DISKS = [
@@ -45,45 +45,45 @@ describe.each(DISKS)('$name', ({ make }) => {
 
   it('gives back what was written, and less at the end of the file', async () => {
     const file = await create(await make(), 'data');
-    await file.pwrite(0, utf8('hello world'));
-    await file.pwrite(6, utf8('there'));
+    await file.pwrite(0, encodeUtf8('hello world'));
+    await file.pwrite(6, encodeUtf8('there'));
     await file.fdatasync();
     expect(await file.size()).toBe(11);
-    expect(await file.pread(0, 11)).toEqual(utf8('hello there'));
-    expect(await file.pread(6, 100)).toEqual(utf8('there'));
+    expect(await file.pread(0, 11)).toEqual(encodeUtf8('hello there'));
+    expect(await file.pread(6, 100)).toEqual(encodeUtf8('there'));
     expect(await file.pread(11, 5)).toEqual(new Uint8Array(0));
     expect(await file.pread(500, 5)).toEqual(new Uint8Array(0));
   });
 
   it('keeps what it was given when the caller changes its array afterwards', async () => {
     const file = await create(await make(), 'data');
-    const bytes = utf8('before');
+    const bytes = encodeUtf8('before');
     await file.pwrite(0, bytes);
     bytes.fill(0);
-    expect(await file.pread(0, 6)).toEqual(utf8('before'));
+    expect(await file.pread(0, 6)).toEqual(encodeUtf8('before'));
   });
 
   it('fills with zeros what lies between the old end and a write, and after a cut', async () => {
     const file = await create(await make(), 'data');
-    await file.pwrite(0, utf8('abcdef'));
+    await file.pwrite(0, encodeUtf8('abcdef'));
     await file.truncate(2);
     await file.truncate(4);
     expect(await file.pread(0, 10)).toEqual(Uint8Array.of(97, 98, 0, 0));
-    await file.pwrite(6, utf8('z'));
+    await file.pwrite(6, encodeUtf8('z'));
     expect(await file.pread(0, 10)).toEqual(Uint8Array.of(97, 98, 0, 0, 0, 0, 122));
   });
 
   it('replaces a file by another in one step, while readers of the old one keep it', async () => {
     const disk = await make();
     const old = await create(disk, 'state');
-    await old.pwrite(0, utf8('old'));
+    await old.pwrite(0, encodeUtf8('old'));
     const fresh = await create(disk, 'state.new');
-    await fresh.pwrite(0, utf8('new'));
+    await fresh.pwrite(0, encodeUtf8('new'));
     await disk.rename('state.new', 'state');
     await disk.fsyncDir('.');
     expect(await disk.list('.')).toEqual(['state']);
-    expect(await (await create(disk, 'state')).pread(0, 3)).toEqual(utf8('new'));
-    expect(await old.pread(0, 3)).toEqual(utf8('old'));
+    expect(await (await create(disk, 'state')).pread(0, 3)).toEqual(encodeUtf8('new'));
+    expect(await old.pread(0, 3)).toEqual(encodeUtf8('old'));
   });
 
   it('lists a directory in order, and a missing one as empty', async () => {
@@ -154,7 +154,7 @@ describe('the real disk', () => {
     const file = await create(disk, 'data');
     const open = vi.spyOn(fs, 'open');
     const write = vi.spyOn(fs, 'write');
-    await file.pwriteDurably(2, utf8('durable'));
+    await file.pwriteDurably(2, encodeUtf8('durable'));
     const flags = Number(open.mock.calls[0]?.[1]);
     expect(flags & fs.constants.O_DSYNC).toBe(fs.constants.O_DSYNC);
     expect(write).toHaveBeenCalledTimes(1);
@@ -193,16 +193,16 @@ describe('the real disk', () => {
       write(fd, bytes, from, Math.min(length, 4), at, done);
     };
     vi.spyOn(fs, 'write').mockImplementation(short as typeof fs.write);
-    await file.pwrite(0, utf8('hello world'));
+    await file.pwrite(0, encodeUtf8('hello world'));
     expect(sizes).toEqual([11, 7, 3]);
-    expect(await file.pread(0, 11)).toEqual(utf8('hello world'));
+    expect(await file.pread(0, 11)).toEqual(encodeUtf8('hello world'));
   });
 
   it.runIf(fs.existsSync('/dev/full'))('calls a device without space disk-full', async () => {
     const root = await temporaryDirectory();
     fs.symlinkSync('/dev/full', join(root, 'data'));
     const file = await create(await NodeDisk.create(root), 'data');
-    await expect(file.pwrite(0, utf8('x'))).rejects.toMatchObject({
+    await expect(file.pwrite(0, encodeUtf8('x'))).rejects.toMatchObject({
       code: 'disk-full',
       message: expect.stringContaining(join(root, 'data')),
     });

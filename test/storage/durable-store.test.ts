@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 import type { LogStore } from '../../src/raft/ports.ts';
 import { openStorage } from '../../src/raft/storage/open-storage.ts';
@@ -175,7 +175,7 @@ describe('reading', () => {
   it('stops at bit rot that came after the start', async () => {
     const { disk, store } = await watched();
     await store.persist({ entries: entriesOf({ from: 1, count: 10, term: 1, bytes: 100 }) });
-    const file = present(await disk.mount().open(FIRST, { create: false }), FIRST);
+    const file = requirePresent(await disk.mount().open(FIRST, { create: false }), FIRST);
     await file.pwrite(2 * 124 + 50, Uint8Array.of(0));
     await expect(store.read(logIndex(1), 1000, 1000)).rejects.toMatchObject({
       code: 'damaged',

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
-import { textOf } from '../../src/lib/bytes.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { decodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeJsonFile, jsonChecksum } from '../../src/logfmt/json-file.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { openStorage } from '../../src/raft/storage/open-storage.ts';
@@ -29,7 +29,7 @@ async function opensWhole(disk: FakeDisk): Promise<boolean> {
 }
 
 function formatOf(disk: FakeDisk): unknown {
-  return JSON.parse(textOf(present(disk.files().get('node.json'), 'node.json'))).formatVersion;
+  return JSON.parse(decodeUtf8(requirePresent(disk.files().get('node.json'), 'node.json'))).formatVersion;
 }
 
 it('data of format 1 is converted once', async () => {

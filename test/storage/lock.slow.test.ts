@@ -19,7 +19,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { LOCK_TRUST_MS } from '../../src/lib/limits.ts';
 import type { ProcessIdentity, ProcessTable } from '../../src/raft/ports.ts';
 import { psProcesses, signalledProcesses, systemProcesses } from '../../src/raft/processes.ts';
@@ -57,7 +57,7 @@ async function startChild(
 ): Promise<{ child: ChildProcess; line: string }> {
   const child = spawn(command, parameters, { cwd: directory, stdio: ['ignore', 'pipe', 'inherit'] });
   children.push(child);
-  const [chunk] = await once(present(child.stdout, 'standard output'), 'data');
+  const [chunk] = await once(requirePresent(child.stdout, 'standard output'), 'data');
   return { child, line: String(chunk).trim() };
 }
 
@@ -84,7 +84,7 @@ async function kill(child: ChildProcess): Promise<void> {
 }
 
 function identityOf(child: ChildProcess): ProcessIdentity {
-  return present(processes.find(present(child.pid, 'pid')), 'process');
+  return requirePresent(processes.find(requirePresent(child.pid, 'pid')), 'process');
 }
 
 async function writeLock(identity: ProcessIdentity & Partial<DirectoryInode>): Promise<void> {
@@ -343,7 +343,7 @@ describe('a lock', () => {
       const refused = results.filter((result) => result.status === 'rejected');
       for (const { reason } of refused) expect(reason).toMatchObject({ code: 'already-running' });
       expect(held).toHaveLength(1);
-      const lock = present(held[0], 'lock').value;
+      const lock = requirePresent(held[0], 'lock').value;
       expect(await readLock(directory)).toMatchObject({ token: lock.content.token });
       await lock.release();
     }
@@ -362,7 +362,7 @@ describe.each([
 
   it('has a child until it ends', async () => {
     const child = await startNode();
-    const pid = present(child.pid, 'pid');
+    const pid = requirePresent(child.pid, 'pid');
     expect(table.find(pid)).toEqual(table.find(pid));
     expect(table.find(pid)?.pid).toBe(pid);
     child.kill('SIGKILL');
@@ -390,7 +390,7 @@ it('finds a process by a signal where nothing lists them', async () => {
   const table = signalledProcesses();
   expect(table.find(process.pid)).toEqual(table.self());
   const child = await startNode();
-  const pid = present(child.pid, 'pid');
+  const pid = requirePresent(child.pid, 'pid');
   expect(table.find(pid)?.pid).toBe(pid);
   child.kill('SIGKILL');
   await once(child, 'exit');

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 import { configurationOf } from '../../src/raft/model/configuration.ts';
@@ -22,7 +22,7 @@ const INFO: SnapshotInfo = {
 
 async function receive({ snapshots }: OpenedStorage): Promise<void> {
   let offset = 0;
-  for (const part of encodeSnapshot(INFO, [utf8('state')])) {
+  for (const part of encodeSnapshot(INFO, [encodeUtf8('state')])) {
     await snapshots.receive(INFO.index, offset, part);
     offset += part.length;
   }
@@ -32,7 +32,7 @@ const CASES: readonly { readonly what: string; write(opened: OpenedStorage, disk
   {
     what: 'a snapshot',
     write: async ({ snapshots }) => {
-      await snapshots.save(INFO, [utf8('state')], { kept: () => 2 });
+      await snapshots.save(INFO, [encodeUtf8('state')], { kept: () => 2 });
     },
   },
   {
@@ -61,7 +61,7 @@ describe('data of a level that the program does not know', () => {
     await opened.store.persist({ hardState: hardStateOf(2), entries });
     await write(opened, mounted);
     // A leader was sending another snapshot when the node stopped.
-    await opened.snapshots.receive(logIndex(30), 0, utf8('part'));
+    await opened.snapshots.receive(logIndex(30), 0, encodeUtf8('part'));
     const files = disk.files();
 
     const start = openStorage(disk.mount(), { ...STORAGE_OPTIONS, levelMax: 0 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { decodePeers, encodePeers } from '../../src/logfmt/peers-record.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { DiskPeerMemory } from '../../src/raft/storage/peer-memory.ts';
@@ -50,7 +50,7 @@ describe('what a node remembers of its peers', () => {
     const disk = new FakeDisk({ seed: 1 });
     const mounted = disk.mount();
     const file = await mounted.open('peers', { create: true });
-    await file?.pwrite(0, utf8('{"peers":{"1":"forged"},"checksum":"00000000"}'));
+    await file?.pwrite(0, encodeUtf8('{"peers":{"1":"forged"},"checksum":"00000000"}'));
     const memory = await DiskPeerMemory.open(mounted);
     expect(memory.recall(ONE)).toBeUndefined();
     expect(memory.warning).toContain('its checksum does not match');
@@ -68,7 +68,7 @@ describe('the file of peers', () => {
 
   it('is damaged where anything else stands in it', () => {
     for (const text of ['', '{', '[]', '{"peers":[]}', '{"peers":{"1":{}},"checksum":""}'])
-      expect(decodePeers(utf8(text)), text).toMatchObject({ type: 'damaged' });
+      expect(decodePeers(encodeUtf8(text)), text).toMatchObject({ type: 'damaged' });
     expect(decodePeers(Uint8Array.of(0xff))).toMatchObject({ type: 'damaged' });
   });
 });

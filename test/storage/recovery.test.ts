@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { equalBytes, utf8 } from '../../src/lib/bytes.ts';
+import { areBytesEqual, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames, encodeRawFrame } from '../../src/logfmt/frame.ts';
 import { encodeState } from '../../src/logfmt/records.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
@@ -191,7 +191,7 @@ describe.each(DISKS)('a start $name', ({ make }) => {
   it('refuses bytes behind the last frame that no write leaves', async () => {
     const disk = await make();
     await withTenEntries(disk);
-    await tamper(disk, FIRST, 10 * 74, utf8('these bytes are no frame, whoever wrote them'));
+    await tamper(disk, FIRST, 10 * 74, encodeUtf8('these bytes are no frame, whoever wrote them'));
     await expectRefusal(disk, /offset 740 \(garbage-tail\)/);
   });
 
@@ -205,7 +205,7 @@ describe.each(DISKS)('a start $name', ({ make }) => {
   it('refuses a term beyond what it counts with', async () => {
     const disk = await make();
     await withTenEntries(disk);
-    const huge = encodeRawFrame({ index: 11n, term: 2n ** 60n, command: utf8('x') });
+    const huge = encodeRawFrame({ index: 11n, term: 2n ** 60n, command: encodeUtf8('x') });
     await tamper(disk, FIRST, 10 * 74, huge);
     await expectRefusal(disk, /damaged at offset 740: the next entry has/);
   });
@@ -316,5 +316,5 @@ describe('a start that loses power while it cuts a torn tail', () => {
 function holds(content: Uint8Array, tail: Uint8Array): boolean {
   const end = content.findLastIndex((byte) => byte !== 0) + 1;
   const wanted = tail.subarray(0, tail.findLastIndex((byte) => byte !== 0) + 1);
-  return end >= wanted.length && equalBytes(content.subarray(end - wanted.length, end), wanted);
+  return end >= wanted.length && areBytesEqual(content.subarray(end - wanted.length, end), wanted);
 }

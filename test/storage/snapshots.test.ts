@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { BLOCK_BYTES_MAX } from '../../src/logfmt/snapshot.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { configurationOf } from '../../src/raft/model/configuration.ts';
@@ -32,7 +32,7 @@ describe('a saved snapshot', () => {
     const { bytes } = await new SnapshotFiles(disk.mount()).save(infoAt(7), chunks, { kept: () => 2 });
     const { snapshot } = await newestOn(disk);
     expect(snapshot?.info).toEqual(infoAt(7));
-    expect(Buffer.compare(snapshot?.state ?? utf8(''), state)).toBe(0);
+    expect(Buffer.compare(snapshot?.state ?? encodeUtf8(''), state)).toBe(0);
     expect(snapshot?.bytes).toBe(bytes);
   });
 
@@ -40,7 +40,7 @@ describe('a saved snapshot', () => {
     const disk = new FakeDisk({ seed: 1 });
     const files = new SnapshotFiles(disk.mount());
     for (const index of [7, 8, 9])
-      await files.save(infoAt(index), [utf8(`state ${index}`)], { kept: () => 2 });
+      await files.save(infoAt(index), [encodeUtf8(`state ${index}`)], { kept: () => 2 });
     expect([...disk.files().keys()]).toEqual([snapshotPath(logIndex(8)), snapshotPath(logIndex(9))]);
     const newest = await disk.mount().open(snapshotPath(logIndex(9)), { create: false });
     const size = (await newest?.size()) ?? 0;
@@ -58,7 +58,7 @@ describe('a saved snapshot', () => {
   it('stays if there is no room for the next one, which leaves nothing behind', async () => {
     const disk = new FakeDisk({ seed: 1 });
     const files = new SnapshotFiles(disk.mount());
-    await files.save(infoAt(7), [utf8('state 7')], { kept: () => 2 });
+    await files.save(infoAt(7), [encodeUtf8('state 7')], { kept: () => 2 });
     disk.limitSpace(disk.usedBytes() + 100);
     await expect(
       files.save(infoAt(8), [new Uint8Array(BLOCK_BYTES_MAX)], { kept: () => 2 }),
@@ -67,7 +67,7 @@ describe('a saved snapshot', () => {
     });
     expect((await newestOn(disk)).snapshot?.info.index).toBe(7);
     disk.limitSpace(Number.POSITIVE_INFINITY);
-    await files.save(infoAt(9), [utf8('state 9')], { kept: () => 2 });
+    await files.save(infoAt(9), [encodeUtf8('state 9')], { kept: () => 2 });
     expect([...disk.files().keys()]).toEqual([snapshotPath(logIndex(7)), snapshotPath(logIndex(9))]);
   });
 
@@ -100,10 +100,10 @@ describe('a saved snapshot', () => {
     const found = new Set<number | undefined>();
     for (let nth = 1; !saved; nth++) {
       const disk = new FakeDisk({ seed: nth });
-      await new SnapshotFiles(disk.mount()).save(infoAt(7), [utf8('state 7')], { kept: () => 2 });
+      await new SnapshotFiles(disk.mount()).save(infoAt(7), [encodeUtf8('state 7')], { kept: () => 2 });
       const files = new SnapshotFiles(disk.mount());
       disk.interrupt({ nth, by: 'powerLoss' });
-      saved = await files.save(infoAt(8), [utf8('state 8')], { kept: () => 2 }).then(
+      saved = await files.save(infoAt(8), [encodeUtf8('state 8')], { kept: () => 2 }).then(
         () => true,
         () => false,
       );

@@ -1,4 +1,4 @@
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import type { HardState, Persist } from '../../src/raft/core/effects.ts';
 import { type LogIndex, logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import type { Entry } from '../../src/raft/model/entry.ts';
@@ -41,7 +41,7 @@ export function entriesOf(options: {
     return {
       index,
       term: term(options.term),
-      command: utf8(text.padEnd(options.bytes, 'x').slice(0, options.bytes)),
+      command: encodeUtf8(text.padEnd(options.bytes, 'x').slice(0, options.bytes)),
     };
   });
 }

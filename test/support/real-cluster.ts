@@ -8,7 +8,7 @@ import type { RaftClient } from '../../src/client/client-types.ts';
 import type { NodeStatus } from '../../src/client/protocol/schema.ts';
 import { type DumpRow, dumpLog } from '../../src/inspect/entry/rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import type { Authority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
 import type { Caller } from '../../src/net/tls/roles.ts';
@@ -133,7 +133,7 @@ export class RealCluster {
   /** Starts a new node without TLS, and waits until it is a voter and all nodes have the same log. */
   async join(program = THIS_PROGRAM): Promise<RealNode> {
     const [port] = await freePorts(1);
-    const first = present(this.nodes[0], 'a node');
+    const first = requirePresent(this.nodes[0], 'a node');
     const directory = dirname(first.dataDir);
     const name = `node${this.nodes.length + 1}`;
     const node = {

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import { present } from '../../src/lib/assert.ts';
-import { asRaftError, type RaftErrorCode } from '../../src/lib/errors.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { type RaftErrorCode, toRaftError } from '../../src/lib/errors.ts';
 import { nextInteger, type Prng } from '../../src/lib/prng.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import type { Server } from '../../src/raft/server.ts';
@@ -48,11 +48,11 @@ export async function calmCluster(size: number): Promise<{ cluster: SimCluster; 
 export async function nextLeader(cluster: SimCluster, previous?: SimNode): Promise<SimNode> {
   const find = () => cluster.nodes.find((node) => node !== previous && statusOf(node)?.role === 'leader');
   await cluster.clock.run(cluster.clock.nowMs() + 10_000, () => find() !== undefined);
-  return present(find(), 'leader');
+  return requirePresent(find(), 'leader');
 }
 
 export function serverOf(node: SimNode): Server {
-  return present(node.server, 'server');
+  return requirePresent(node.server, 'server');
 }
 
 /**
@@ -65,11 +65,11 @@ export async function outcomeOf<T>(cluster: SimCluster, promise: Promise<T>): Pr
       outcome = { value };
     },
     (error: unknown) => {
-      outcome = { value: asRaftError(error).code };
+      outcome = { value: toRaftError(error).code };
     },
   );
   await cluster.clock.run(cluster.clock.nowMs() + 20_000, () => outcome !== undefined);
-  return present(outcome, 'outcome').value;
+  return requirePresent(outcome, 'outcome').value;
 }
 
 /** Waits for a leader in simulated time. Stops waiting, with undefined, once `isOver` says so. */

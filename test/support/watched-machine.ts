@@ -1,4 +1,4 @@
-import { utf8 } from '../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import type { LeaderHint } from '../../src/lib/errors.ts';
 import { systemClock } from '../../src/raft/clock.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
@@ -31,7 +31,7 @@ export class WatchedMachine {
   apply(...commands: readonly string[]): void {
     for (const command of commands) {
       const index = logIndex(this.#applier.lastApplied + 1);
-      this.#machine.apply(index, utf8(command));
+      this.#machine.apply(index, encodeUtf8(command));
       this.#applier.lastApplied = index;
     }
     this.watches.wake();

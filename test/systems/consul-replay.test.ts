@@ -10,7 +10,7 @@ import { keysInFile } from '../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import { sourceOf } from '../../src/inspect/source/source-of.ts';
 import { ProgramReplay } from '../../src/inspect/systems/hashicorp/program-replay.ts';
-import { bytesOf } from '../../src/lib/bytes.ts';
+import { toBytes } from '../../src/lib/bytes.ts';
 import { collect, TempDir } from '../inspect/temp-dir.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures');
@@ -29,7 +29,7 @@ function asConsul({ items }: KeyState) {
       LockIndex: Number(lockIndex),
       Key: key,
       Flags: Number(flags),
-      Value: Buffer.from(bytesOf(value)).toString('base64'),
+      Value: Buffer.from(toBytes(value)).toString('base64'),
       ...(session === undefined ? {} : { Session: session }),
       ModifyIndex: revision,
     };

@@ -5,7 +5,7 @@ import { sourceOf } from '../../src/inspect/source/source-of.ts';
 import { EtcdEffects } from '../../src/inspect/systems/etcd/replay/effects.ts';
 import type { LogEntry } from '../../src/inspect/systems/foreign-entry.ts';
 import type { ForeignChange, ForeignEffect } from '../../src/inspect/systems/foreign-replay.ts';
-import { textOf } from '../../src/lib/bytes.ts';
+import { decodeUtf8 } from '../../src/lib/bytes.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures/etcd');
 
@@ -37,7 +37,7 @@ function isWrong(
 }
 
 function isSame(a: Uint8Array | null, b: Uint8Array | null): boolean {
-  return (a && textOf(a)) === (b && textOf(b));
+  return (a && decodeUtf8(a)) === (b && decodeUtf8(b));
 }
 
 it.each([5, 40, 200, 412, 700, 1000])('without the entries up to %i, nothing false is said', async (last) => {

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import { sourceOf } from '../../src/inspect/source/source-of.ts';
 import { writerOf } from '../../src/inspect/systems/etcd/writer-of.ts';
-import { concatBytes, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { field, message } from '../support/etcd-wal.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures/etcd');
@@ -40,12 +40,15 @@ interface Described {
 /** An object as kube-apiserver writes it. */
 function object({ kind, namespace, writes, holder = '' }: Described): Uint8Array {
   const fields = writes.map(([manager, seconds]) =>
-    field(17, concatBytes([field(1, utf8(manager)), field(4, message(BigInt(seconds), 5n))])),
+    field(17, concatBytes([field(1, encodeUtf8(manager)), field(4, message(BigInt(seconds), 5n))])),
   );
-  const metadata = field(1, concatBytes([field(1, utf8('name')), field(3, utf8(namespace)), ...fields]));
-  const specification = field(2, field(1, utf8(holder)));
-  const type = field(1, concatBytes([field(1, utf8('v1')), field(2, utf8(kind))]));
-  return concatBytes([utf8('k8s\0'), type, field(2, concatBytes([metadata, specification]))]);
+  const metadata = field(
+    1,
+    concatBytes([field(1, encodeUtf8('name')), field(3, encodeUtf8(namespace)), ...fields]),
+  );
+  const specification = field(2, field(1, encodeUtf8(holder)));
+  const type = field(1, concatBytes([field(1, encodeUtf8('v1')), field(2, encodeUtf8(kind))]));
+  return concatBytes([encodeUtf8('k8s\0'), type, field(2, concatBytes([metadata, specification]))]);
 }
 
 it('the writer of an object is the program that wrote it last', () => {
@@ -80,8 +83,8 @@ it('custom resources are JSON, and have their programs too', () => {
   });
   const managedFields = [write('operator', '2026-12-21T14:05:00Z'), write('kubectl', '2026-12-20T14:05:00Z')];
   const value = { apiVersion: 'v1', kind: 'Widget', metadata: { managedFields }, spec: { manager: 'ann' } };
-  const bytes = utf8(JSON.stringify(value));
+  const bytes = encodeUtf8(JSON.stringify(value));
   expect(writerOf(bytes)).toBe('operator');
-  expect(writerOf(utf8('{"manager":"ann"}'))).toBeUndefined();
-  expect(writerOf(utf8('text'))).toBeUndefined();
+  expect(writerOf(encodeUtf8('{"manager":"ann"}'))).toBeUndefined();
+  expect(writerOf(encodeUtf8('text'))).toBeUndefined();
 });

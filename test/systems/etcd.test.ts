@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { ETCD } from '../../src/inspect/systems/etcd/format.ts';
 import { recordHeadAt } from '../../src/inspect/systems/etcd/record.ts';
 import type { LogEntry } from '../../src/inspect/systems/foreign-entry.ts';
-import { present } from '../../src/lib/assert.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { createPrng, nextInteger } from '../../src/lib/prng.ts';
 import { WalWriter } from '../support/etcd-wal.ts';
 import { readForeign } from '../support/read-foreign.ts';
@@ -53,7 +53,7 @@ describe.each(['member-1', 'member-4'])("the log of etcd's %s", (member) => {
     const { entries } = readForeign(ETCD, bytes, FILE);
     const records = recordsIn(bytes);
     for (let flip = 0; flip < scaled(250, 10_000); flip++) {
-      const record = present(records[nextInteger(prng, 0, records.length - 1)], 'record');
+      const record = requirePresent(records[nextInteger(prng, 0, records.length - 1)], 'record');
       const at = nextInteger(prng, record.offset, record.end - 1);
       const damaged = Uint8Array.from(bytes);
       damaged[at] = (damaged[at] ?? 0) ^ (1 << nextInteger(prng, 0, 7));

@@ -2,14 +2,14 @@ import { expect, it } from 'vitest';
 import { Parts } from '../../src/inspect/systems/hashicorp/parts.ts';
 import { isSecretValue } from '../../src/inspect/systems/hashicorp/secret-values.ts';
 import { withoutSecrets } from '../../src/inspect/systems/hashicorp/secrets.ts';
-import { EMPTY_BYTES, textOf, utf8 } from '../../src/lib/bytes.ts';
+import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../src/lib/bytes.ts';
 
 it('the messages of Consul for peerings, which are in Protocol Buffers, are masked as a whole', () => {
   // PeeringWriteRequest: secrets = 2, generate_token = 2, establishment_secret = 1.
-  const data = Buffer.concat([Buffer.of(35, 0x12, 10, 0x12, 8, 0x0a, 6), utf8('hidden')]);
+  const data = Buffer.concat([Buffer.of(35, 0x12, 10, 0x12, 8, 0x0a, 6), encodeUtf8('hidden')]);
   const log = { index: 1n, term: 1n, type: 0, data, extensions: EMPTY_BYTES, timeMs: undefined };
   const { command, foreign } = withoutSecrets(new Parts().entry(log, { offset: 0, recordBytes: 1 }));
-  expect(textOf(command)).toBe('#(masked)');
+  expect(decodeUtf8(command)).toBe('#(masked)');
   expect(foreign?.payload.words).toBe('set peering: 12 bytes');
 });
 
@@ -25,5 +25,5 @@ it.each([
   ['NomadTokenID', 'dc8c2b9f', false],
   ['Rules', 'key_prefix "secret/" { policy = "read" }', false],
 ])('%s = %j', (name, value, isSecret) => {
-  expect(isSecretValue(utf8(value), '.DirEnt.Value', name)).toBe(isSecret);
+  expect(isSecretValue(encodeUtf8(value), '.DirEnt.Value', name)).toBe(isSecret);
 });

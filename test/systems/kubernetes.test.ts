@@ -5,7 +5,7 @@ import {
   kubernetesText,
   kubernetesWords,
 } from '../../src/inspect/systems/etcd/kubernetes/kubernetes.ts';
-import { bytesOf, concatBytes, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, encodeUtf8, toBytes } from '../../src/lib/bytes.ts';
 
 type Fields = readonly (readonly [number: number, value: string | number | Fields | Uint8Array])[];
 
@@ -15,7 +15,7 @@ function message(fields: Fields): Uint8Array {
     fields.flatMap(([number, value]) => {
       if (typeof value === 'number') return [varint(number * 8), varint(value)];
       const bytes =
-        typeof value === 'string' || value instanceof Uint8Array ? bytesOf(value) : message(value);
+        typeof value === 'string' || value instanceof Uint8Array ? toBytes(value) : message(value);
       return [varint(number * 8 + 2), varint(bytes.length), bytes];
     }),
   );
@@ -39,7 +39,7 @@ function stored(kind: string, object: Fields): Uint8Array {
     ],
     [2, object],
   ]);
-  return concatBytes([utf8('k8s\0'), unknown]);
+  return concatBytes([encodeUtf8('k8s\0'), unknown]);
 }
 
 const META: Fields = [
@@ -251,15 +251,15 @@ describe('an object of Kubernetes', () => {
   });
 
   it('that is encrypted is said to be', () => {
-    const value = concatBytes([utf8('k8s:enc:aescbc:v1:key1:'), Uint8Array.of(1, 200, 3)]);
+    const value = concatBytes([encodeUtf8('k8s:enc:aescbc:v1:key1:'), Uint8Array.of(1, 200, 3)]);
     expect(kubernetesWords(value)).toBe('encrypted by Kubernetes, aescbc:v1:key1');
   });
 
   it('that is nested without end does not break anything', () => {
-    let bytes = utf8('end');
+    let bytes = encodeUtf8('end');
     for (let depth = 0; depth < 5_000; depth++) bytes = message([[1, bytes]]);
     const object = concatBytes([
-      utf8('k8s\0'),
+      encodeUtf8('k8s\0'),
       message([
         [1, [[2, 'Pod']]],
         [2, bytes],

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { asRaftError, type RaftError } from '../../src/lib/errors.ts';
+import { type RaftError, toRaftError } from '../../src/lib/errors.ts';
 import { Authority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
 
@@ -45,7 +45,7 @@ function refusal(...files: readonly string[]): RaftError {
   try {
     new Credentials(files);
   } catch (error) {
-    return asRaftError(error);
+    return toRaftError(error);
   }
   throw new Error(`${files} is accepted`);
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { textOf, utf8 } from '../../src/lib/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { INDEX_MAX } from '../../src/lib/limits.ts';
 import type { AppendEntries, Request, Response } from '../../src/raft/core/messages.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
@@ -75,7 +75,7 @@ describe('a request on the wire', () => {
       entries: [],
       leaderCommit: logIndex(0),
     };
-    expect(textOf(encodeRequest(heartbeat))).toBe(
+    expect(decodeUtf8(encodeRequest(heartbeat))).toBe(
       '{"term":1,"leader_id":18446744073709551615,"prev_log_index":0,"prev_log_term":0,"entries":[],"commit_index":0}\n',
     );
   });
@@ -83,7 +83,7 @@ describe('a request on the wire', () => {
   it('may be written with any white space, in any order, with fields that are not known', () => {
     const text = ` { "x\\u0022" : [ 1.5e-3 , {"y":"\\\\","z":[]}, null, true, false, -0 ] , "last_log_term" : 3,
       "candidate_id":7,"last_log_index":\t4 , "term" : 5 }\r\n`;
-    expect(decodeRequest('requestVote', utf8(text))).toEqual({
+    expect(decodeRequest('requestVote', encodeUtf8(text))).toEqual({
       type: 'requestVote',
       term: 5,
       candidateId: '7',
@@ -96,7 +96,7 @@ describe('a request on the wire', () => {
   it('may have null for a list of entries that Go never made', () => {
     const text =
       '{"term":1,"leader_id":7,"prev_log_index":0,"prev_log_term":0,"entries":null,"commit_index":0}';
-    expect(decodeRequest('appendEntries', utf8(text))).toMatchObject({ entries: [] });
+    expect(decodeRequest('appendEntries', encodeUtf8(text))).toMatchObject({ entries: [] });
   });
 });
 
@@ -104,7 +104,7 @@ describe('a vote request that is refused', () => {
   const good = { term: '5', candidate_id: '7', last_log_index: '4', last_log_term: '3' };
   const refuses = (fields: Record<string, string>) => {
     const members = Object.entries({ ...good, ...fields }).map(([name, value]) => `"${name}":${value}`);
-    const decoded = decodeRequest('requestVote', utf8(`{${members.join(',')}}`));
+    const decoded = decodeRequest('requestVote', encodeUtf8(`{${members.join(',')}}`));
     expect(decoded, JSON.stringify(fields)).toBeUndefined();
   };
 
@@ -147,23 +147,23 @@ describe('a vote request that is refused', () => {
       '{"a":"',
       '{"a":"\\x"}',
     ]) {
-      expect(decodeRequest('requestVote', utf8(text)), text).toBeUndefined();
+      expect(decodeRequest('requestVote', encodeUtf8(text)), text).toBeUndefined();
     }
     const whole = '{"term":5,"candidate_id":7,"last_log_index":4,"last_log_term":3}';
-    expect(decodeRequest('requestVote', utf8(whole))).toBeDefined();
-    expect(decodeRequest('requestVote', utf8(`${whole}x`))).toBeUndefined();
+    expect(decodeRequest('requestVote', encodeUtf8(whole))).toBeDefined();
+    expect(decodeRequest('requestVote', encodeUtf8(`${whole}x`))).toBeUndefined();
   });
 
   it('is one that is nested so deeply that it could exhaust the stack', () => {
     const deep = `{"x":${'['.repeat(100_000)}`;
-    expect(decodeRequest('requestVote', utf8(deep))).toBeUndefined();
+    expect(decodeRequest('requestVote', encodeUtf8(deep))).toBeUndefined();
   });
 });
 
 describe('entries that are refused', () => {
   const refuses = (entries: string) => {
     const text = `{"term":3,"leader_id":7,"prev_log_index":4,"prev_log_term":2,"entries":${entries},"commit_index":0}`;
-    const decoded = decodeRequest('appendEntries', utf8(text));
+    const decoded = decodeRequest('appendEntries', encodeUtf8(text));
     expect(decoded, entries).toBeUndefined();
   };
 
@@ -253,8 +253,8 @@ describe('a response on the wire', () => {
 
   it('has the fields of the original, and after them our own', () => {
     for (const [type, response, text] of responses) {
-      expect(textOf(encodeResponse(response))).toBe(text);
-      expect(decodeResponse(type, utf8(text))).toEqual(response);
+      expect(decodeUtf8(encodeResponse(response))).toBe(text);
+      expect(decodeResponse(type, encodeUtf8(text))).toEqual(response);
     }
   });
 
@@ -267,14 +267,16 @@ describe('a response on the wire', () => {
       '{"term":"1","success":true}',
       '{"term":1,"success":1}',
     ];
-    for (const text of bad) expect(decodeResponse('appendEntries', utf8(text)), text).toBeUndefined();
+    for (const text of bad) expect(decodeResponse('appendEntries', encodeUtf8(text)), text).toBeUndefined();
     const high = '{"term":18446744073709551615,"vote_granted":true}';
-    expect(decodeResponse('requestVote', utf8(high))).toBeUndefined();
+    expect(decodeResponse('requestVote', encodeUtf8(high))).toBeUndefined();
   });
 
   it('is all zero for a request that is malformed', () => {
-    expect(textOf(encodeResponse(emptyResponse('requestVote')))).toBe('{"term":0,"vote_granted":false}\n');
-    expect(textOf(encodeResponse(emptyResponse('preVote')))).toBe('{"term":0,"vote_granted":false}\n');
-    expect(textOf(encodeResponse(emptyResponse('appendEntries')))).toBe('{"term":0,"success":false}\n');
+    expect(decodeUtf8(encodeResponse(emptyResponse('requestVote')))).toBe(
+      '{"term":0,"vote_granted":false}\n',
+    );
+    expect(decodeUtf8(encodeResponse(emptyResponse('preVote')))).toBe('{"term":0,"vote_granted":false}\n');
+    expect(decodeUtf8(encodeResponse(emptyResponse('appendEntries')))).toBe('{"term":0,"success":false}\n');
   });
 });

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { textOf } from '../../src/lib/bytes.ts';
+import { decodeUtf8 } from '../../src/lib/bytes.ts';
 import { createServer } from '../../src/node/create-server.ts';
 import { httpTransport } from '../../src/node/http-transport.ts';
 import type { Request } from '../../src/raft/core/messages.ts';
@@ -29,7 +29,7 @@ function expectSame(
 ) {
   expect(answer).toMatchObject({ status, contentType });
   if (exchange.path !== '/raft/setconfiguration') expect(answer.response).toEqual(exchange.response);
-  else expect(JSON.parse(textOf(answer.response))).toEqual({ error: expect.any(String) });
+  else expect(JSON.parse(decodeUtf8(answer.response))).toEqual({ error: expect.any(String) });
 }
 
 describe('every request that was recorded between nodes of the original', () => {
@@ -67,8 +67,8 @@ describe('every request that was recorded between nodes of the original', () => 
     const rpcs = EXCHANGES.filter(
       ({ path, status }) => /requestvote|appendentries/.test(path) && status === 200,
     );
-    expect(received.map((message) => textOf(encodeRequest(message)))).toEqual(
-      rpcs.map((exchange) => textOf(exchange.request)),
+    expect(received.map((message) => decodeUtf8(encodeRequest(message)))).toEqual(
+      rpcs.map((exchange) => decodeUtf8(exchange.request)),
     );
   });
 });

@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { EMPTY_BYTES, utf8 } from '../../src/lib/bytes.ts';
+import { EMPTY_BYTES, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../src/lib/limits.ts';
 import { STREAM_TARGET } from '../../src/net/http/paths.ts';
 import { encodeHello } from '../../src/raft/transport/hello-header.ts';
@@ -26,7 +26,7 @@ async function openStream(options: Partial<TestNodeOptions> = {}) {
   socket.write(`CONNECT ${STREAM_TARGET} HTTP/1.1\r\nHost: a\r\n\r\n`);
   await connected;
   const send = (kind: number, text: string, data = EMPTY_BYTES) =>
-    socket.write(encodeStreamFrame({ kind, id: 1, text: utf8(text), data }));
+    socket.write(encodeStreamFrame({ kind, id: 1, text: encodeUtf8(text), data }));
   return { node, socket, closed, send };
 }
 

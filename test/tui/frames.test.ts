@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { Selection } from '../../src/inspect/entry/selection.ts';
-import { concatBytes, utf8 } from '../../src/lib/bytes.ts';
+import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { entriesOf, NOOP } from '../inspect/entries.ts';
 import { TempDir } from '../inspect/temp-dir.ts';
@@ -31,7 +31,7 @@ function tour(): Uint8Array {
   const bytes = encodeFrames(entries);
   const damagedAt = encodeFrames(entries.slice(0, 6)).length + 30;
   bytes[damagedAt] = (bytes[damagedAt] ?? 0) ^ 1;
-  return concatBytes([bytes, utf8('torn')]);
+  return concatBytes([bytes, encodeUtf8('torn')]);
 }
 
 describe('the frames of the inspector', () => {

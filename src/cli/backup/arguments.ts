@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
-import { schemeWith } from '../../lib/node-url.ts';
+import { getDefaultScheme } from '../../lib/node-url.ts';
 import { type ServerFlags, tlsVariable } from '../cluster/cluster-flags.ts';
 import { durationMs } from '../flags/duration.ts';
 import { parseDirectory, parseNodeUrls, usage } from '../flags/values.ts';
@@ -26,5 +26,5 @@ export function parseKeep(text: string): number {
 /** A cluster by its directory or by addresses, which have a colon. */
 export function clusterNamed(text: string, tls: ServerFlags['tls']): ServerFlags {
   if (existsSync(text) || !text.includes(':')) return { dir: parseDirectory(text), tls };
-  return { server: parseNodeUrls(text, schemeWith(tls ?? tlsVariable())), tls };
+  return { server: parseNodeUrls(text, getDefaultScheme(tls ?? tlsVariable())), tls };
 }

@@ -1,9 +1,9 @@
 import { shortText } from '../../inspect/entry/preview.ts';
 import { assertNever } from '../../lib/assert.ts';
 import { formatZonedTime } from '../../lib/sys/time-text.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import { formatBytes, formatDuration } from '../../lib/text/format.ts';
-import { harmlessLine } from '../../lib/text/terminal-escape.ts';
+import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import type { BackupContents, Moment } from '../../operate/backup/contents.ts';
 import type { BackupEvent } from '../../operate/backup/events.ts';
 import type { KeyDifference } from '../../operate/backup/restore-keys.ts';
@@ -35,15 +35,15 @@ export function eventText(event: BackupEvent): string {
     case 'keeping':
       return `Keeping ${formatDuration(event.keepMs, 'exact')} of history. Anything older will be deleted.`;
     case 'deleted':
-      return `Deleted the history before index ${event.index} of ${formatZonedTime(event.timeMs)}: ${counted(event.files, 'file')}, ${formatBytes(event.bytes, 'binary')}. Everything later is kept.`;
+      return `Deleted the history before index ${event.index} of ${formatZonedTime(event.timeMs)}: ${pluralize(event.files, 'file')}, ${formatBytes(event.bytes, 'binary')}. Everything later is kept.`;
     case 'kept':
       return `Keeping the history before index ${event.index} until both clocks call it old: ${formatDuration(event.fileAgeMs)} by the file's time, ${formatDuration(event.entryAgeMs)} by the cluster's clock.`;
     case 'damaged':
-      return `The last state cannot be restored, so a new snapshot is needed: ${harmlessLine(event.reason)}`;
+      return `The last state cannot be restored, so a new snapshot is needed: ${escapeControlCharacters(event.reason)}`;
     case 'snapshot-failed':
-      return `Could not save a snapshot, and will try again: ${harmlessLine(event.reason)}`;
+      return `Could not save a snapshot, and will try again: ${escapeControlCharacters(event.reason)}`;
     case 'waiting':
-      return `Waiting for the cluster: ${harmlessLine(event.reason)}`;
+      return `Waiting for the cluster: ${escapeControlCharacters(event.reason)}`;
     default:
       return assertNever(event, 'event');
   }
@@ -66,21 +66,24 @@ export function contentsText({
       ? [row, ['MISSING', when(to), when(next), String(to.index + 1), String(next.index - 1)]]
       : [row];
   });
-  const summary = `Cluster ${harmlessLine(clusterId)}: ${counted(files, 'file')} with ${counted(snapshots.length, 'snapshot')}, ${formatBytes(bytes, 'binary')}.`;
+  const summary = `Cluster ${escapeControlCharacters(clusterId)}: ${pluralize(files, 'file')} with ${pluralize(snapshots.length, 'snapshot')}, ${formatBytes(bytes, 'binary')}.`;
   return `${renderTable(COLUMNS, rows)}\n${summary}`;
 }
 
 export function verdictText(verdict: BackupVerdict): string {
   const { ok, problems, hashes } = verdict;
-  if (!ok) return [...problems.map(harmlessLine), '', 'This is left:', contentsText(verdict)].join('\n');
+  if (!ok)
+    return [...problems.map(escapeControlCharacters), '', 'This is left:', contentsText(verdict)].join('\n');
   const state =
     hashes === 0
       ? 'No state was compared with that of a node.'
-      : `The replayed state equals that of the nodes at ${counted(hashes, 'index', 'indexes')}.`;
+      : `The replayed state equals that of the nodes at ${pluralize(hashes, 'index', 'indexes')}.`;
   return `${contentsText(verdict)}\nAll files are intact. ${state}`;
 }
 
 export function differenceLine({ key, now, restored }: KeyDifference): string {
   const [before, after] = [now, restored].map((value) => shortText(valueText(value), VALUE_CHARACTERS_MAX));
-  return harmlessLine(`${now === null ? '+' : restored === null ? '-' : '~'} ${key}: ${before} -> ${after}`);
+  return escapeControlCharacters(
+    `${now === null ? '+' : restored === null ? '-' : '~'} ${key}: ${before} -> ${after}`,
+  );
 }

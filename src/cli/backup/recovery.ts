@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { findNode } from '../../lib/find-node.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { DEFAULT_CLUSTER_DIR, dirFlag } from '../../operate/local/names.ts';
@@ -96,14 +96,17 @@ export function nextCommands({ plan, cluster }: FoundPlan, names: readonly strin
   if (isMajority || best.damage !== undefined) return [];
   const down = cluster === undefined ? [] : ['raft cluster down'];
   if (repairable.length === 0)
-    return [...down, `raft recover apply${names.map((name) => ` ${shellWord(name)}`).join('')}`];
+    return [...down, `raft recover apply${names.map((name) => ` ${quoteShellArg(name)}`).join('')}`];
   const repairs = repairable.map(
-    ({ directory }) => `raft log repair ${shellWord(directory)} --from ${shellWord(best.directory)} --apply`,
+    ({ directory }) =>
+      `raft log repair ${quoteShellArg(directory)} --from ${quoteShellArg(best.directory)} --apply`,
   );
   if (cluster === undefined) return repairs;
   const lost = survivors.filter((each) => !voting.includes(each) && !repairable.includes(each));
   const nameOf = ({ identity, name }: Survivor) => findNode(cluster.nodes, identity.id)?.name ?? name;
-  const rejoins = lost.map((each) => `raft node rejoin ${shellWord(nameOf(each))}${dirFlag(cluster.dir)}`);
+  const rejoins = lost.map(
+    (each) => `raft node rejoin ${quoteShellArg(nameOf(each))}${dirFlag(cluster.dir)}`,
+  );
   return [...down, ...repairs, 'raft cluster start', ...rejoins];
 }
 
@@ -116,9 +119,9 @@ export function salvageCommands({
 }: Survivor): readonly string[] {
   if (readableThrough === 0n) return [];
   return location === undefined && snapshotPath !== undefined
-    ? [`raft snapshot inspect ${shellWord(snapshotPath)}   # can be restored like a backup`]
+    ? [`raft snapshot inspect ${quoteShellArg(snapshotPath)}   # can be restored like a backup`]
     : [
-        `raft log state ${shellWord(directory)} --at ${readableThrough} --json   # the keys and values before the damage`,
+        `raft log state ${quoteShellArg(directory)} --at ${readableThrough} --json   # the keys and values before the damage`,
       ];
 }
 
@@ -137,7 +140,7 @@ function whyBest({ survivors: [best, ...others], strayed }: RecoveryPlan): reado
     `Start from ${best.name}: no other intact log has newer entries.`,
     ...longer.map(
       ({ name, lastIndex, directory }) =>
-        `The log of ${name} has entries up to ${lastIndex}, but is damaged. First try to repair it: raft log repair ${shellWord(directory)} --from ${shellWord(best.directory)} --apply`,
+        `The log of ${name} has entries up to ${lastIndex}, but is damaged. First try to repair it: raft log repair ${quoteShellArg(directory)} --from ${quoteShellArg(best.directory)} --apply`,
     ),
   ];
 }
@@ -158,7 +161,7 @@ function whatIsKept(plan: RecoveryPlan): readonly string[] {
     ...(plan.differences.conflicts > 0 && strayed.length > 0
       ? [
           `To keep the writes of ${listed(strayed)} instead, as for a cluster that was set up again on purpose:`,
-          `  raft recover plan ${strayed.map((each) => shellWord(each.name)).join(' ')}`,
+          `  raft recover plan ${strayed.map((each) => quoteShellArg(each.name)).join(' ')}`,
         ]
       : []),
     ...(committedThrough > safeThrough

@@ -2,7 +2,7 @@ import { stat } from 'node:fs/promises';
 import * as Args from '@oclif/core/args';
 import { loadSnapshot } from '../../inspect/source/snapshot-file.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { unreadable } from '../../lib/fs-errors.ts';
+import { createReadError } from '../../lib/fs-errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { formatZonedTime } from '../../lib/sys/time-text.ts';
 import { readerOf } from '../../logfmt/read-stream.ts';
@@ -83,7 +83,7 @@ export function momentWords({ info: { index, timeMs } }: Snapshot): string {
 /** A snapshot from a file or from standard input. Errors: `damaged`, and those of `unreadable`. */
 async function requireSnapshot(path: string): Promise<Snapshot> {
   const snapshot = await (path === STREAM ? fromInput() : loadSnapshot(path)).catch((cause: unknown) => {
-    throw cause instanceof RaftError ? cause : unreadable(path, cause);
+    throw cause instanceof RaftError ? cause : createReadError(path, cause);
   });
   if (snapshot !== undefined) return snapshot;
   throw new RaftError('damaged', `${path} is not a snapshot, or it is damaged.`, {

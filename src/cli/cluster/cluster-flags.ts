@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { shellWord, writtenTlsFlag } from '../../lib/text/shell-word.ts';
+import { formatTlsFlag, quoteShellArg } from '../../lib/text/shell-word.ts';
 import { COMMAND_START, TLS_DIR, writtenDirFlag } from '../../operate/local/names.ts';
 import { parseTlsFiles } from '../flags/values.ts';
 
@@ -62,7 +62,7 @@ export function clusterFlagsInArgv(argv: readonly string[]): ServerFlags {
 
 function withAuthority(text: string, { dir }: ServerFlags): string {
   if (dir === undefined) return text;
-  const authority = shellWord(resolve(dir, TLS_DIR));
+  const authority = quoteShellArg(resolve(dir, TLS_DIR));
   return text.replace(CERTIFICATES, (command: string, what: string) => {
     if (command.includes(' --ca ')) return command;
     return what === 'renew' ? `${command} ${authority}` : `${command} --ca ${authority}`;
@@ -81,7 +81,7 @@ export function repeatClusterFlags(text: string, place: ServerFlags): string {
 /** ` --server URL`, ` --dir DIR` or nothing, and ` --tls FILE` if it was given. */
 function flagsText({ dir, server, tls }: ServerFlags): string {
   const directory = dir === undefined ? '' : writtenDirFlag(resolve(dir));
-  return `${server === undefined ? directory : ` --server ${shellWord(server.join(','))}`}${writtenTlsFlag(tls)}`;
+  return `${server === undefined ? directory : ` --server ${quoteShellArg(server.join(','))}`}${formatTlsFlag(tls)}`;
 }
 
 function listIn(value: unknown): readonly string[] | undefined {

@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
 import { createClient } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
-import { asRaftError } from '../../lib/errors.ts';
+import { toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
-import { type Scheme, schemeWith } from '../../lib/node-url.ts';
+import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { type FoundCluster, foundIn } from '../../operate/found-cluster.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
@@ -18,7 +18,7 @@ export async function findCluster(flags: ServerFlags): Promise<FoundCluster> {
   const variable = serverVariable(flags);
   const tls = flags.tls ?? tlsVariable();
   const servers =
-    flags.server ?? (variable === undefined ? undefined : urlsOfVariable(variable, schemeWith(tls)));
+    flags.server ?? (variable === undefined ? undefined : urlsOfVariable(variable, getDefaultScheme(tls)));
   if (servers !== undefined) return { servers, cluster: undefined, credentials: await credentialsIn(tls) };
   const cluster = await requireCluster(
     flags.dir,
@@ -41,7 +41,7 @@ export function urlsOfVariable(text: string, scheme: Scheme): readonly string[] 
   try {
     return parseNodeUrls(text, scheme);
   } catch (error) {
-    throw usage(`RAFT_SERVER: ${asRaftError(error).message}`, ['unset RAFT_SERVER']);
+    throw usage(`RAFT_SERVER: ${toRaftError(error).message}`, ['unset RAFT_SERVER']);
   }
 }
 

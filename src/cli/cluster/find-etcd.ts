@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
-import { schemeWith } from '../../lib/node-url.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { getDefaultScheme } from '../../lib/node-url.ts';
 import type { MemberTls } from '../../operate/etcd/member-client.ts';
 import type { FoundCluster } from '../../operate/found-cluster.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
@@ -46,13 +46,13 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<FoundCluster> {
     return findCluster(flags);
   }
   const files = { cacert: flags.cacert, cert: flags.cert, key: flags.key };
-  const found = await tlsIn(flags, files).catch(asRaftError);
+  const found = await tlsIn(flags, files).catch(toRaftError);
   // Variables for etcd may be wrong, and do not matter to nodes of this program.
   const tls = found instanceof RaftError ? await tlsOfNodes(flags) : found;
   const { etcdAt } = await import('../../operate/etcd/recognise.ts');
   // --cacert is also what users of Consul and Vault give. All other failures, the watcher explains better.
   if (flags.cacert !== undefined && !(found instanceof RaftError)) {
-    const answer = await etcdAt(endpoints, tls).catch(asRaftError);
+    const answer = await etcdAt(endpoints, tls).catch(toRaftError);
     if (answer instanceof RaftError && answer.code === 'unsupported') throw answer;
   }
   const urls = isEtcd ? endpoints : await etcdAt(endpoints, tls);
@@ -95,7 +95,7 @@ async function endpointsIn(
   if (flags.server !== undefined) return { endpoints: flags.server, isEtcd };
   const hasTls = (flags.cacert ?? etcdVariable('cacert')) !== undefined;
   if (variable !== undefined) {
-    const scheme = isEtcd && hasTls ? 'https' : schemeWith(flags.tls ?? tlsVariable());
+    const scheme = isEtcd && hasTls ? 'https' : getDefaultScheme(flags.tls ?? tlsVariable());
     return { endpoints: urlsOfVariable(variable, scheme), isEtcd };
   }
   const endpoints = etcdVariable('endpoints');

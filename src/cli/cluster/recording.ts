@@ -1,9 +1,9 @@
 import * as Flags from '@oclif/core/flags';
 import { RaftError } from '../../lib/errors.ts';
-import { localZone } from '../../lib/sys/time-zone.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { getLocalZone } from '../../lib/sys/time-zone.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import { formatDuration } from '../../lib/text/format.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { jsonIn } from '../../net/http/json.ts';
 import { VERSION } from '../../node/version.ts';
 import type { ClusterOverview } from '../../operate/health/overview.ts';
@@ -25,7 +25,7 @@ export const recordingFile = Flags.custom<string>({
 });
 
 export function headerNow(intervalMs: number): RecordingHeader {
-  return { version: VERSION, intervalMs, utcOffsetMinutes: localZone().offsetAt(Date.now()) / 60_000 };
+  return { version: VERSION, intervalMs, utcOffsetMinutes: getLocalZone().offsetAt(Date.now()) / 60_000 };
 }
 
 export interface RecordingFiles {
@@ -95,9 +95,9 @@ export class Recorder {
   /** What to do with the files. */
   summary(): string {
     const { record, html } = this.#files;
-    const seen = `${counted(this.#count, 'overview')} in ${formatDuration(this.#lastMs - (this.#firstMs ?? 0))}`;
+    const seen = `${pluralize(this.#count, 'overview')} in ${formatDuration(this.#lastMs - (this.#firstMs ?? 0))}`;
     return [
-      ...(record === undefined ? [] : [`Recorded ${seen}: raft top --replay ${shellWord(record)}`]),
+      ...(record === undefined ? [] : [`Recorded ${seen}: raft top --replay ${quoteShellArg(record)}`]),
       ...(html === undefined ? [] : [`Wrote ${html}. Open it in a browser.`]),
     ].join('\n');
   }

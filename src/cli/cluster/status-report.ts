@@ -1,5 +1,5 @@
 import type { MemberStatus } from '../../client/protocol/schema.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import {
   nameOf,
   nameOfId,
@@ -62,7 +62,7 @@ function configurationLine({ configuration, nodes }: ClusterOverview): readonly 
     count: nodes.filter((node) => node.part === part).length,
   }))
     .filter(({ count }) => count > 0)
-    .map(({ word, count }) => counted(count, word));
+    .map(({ word, count }) => pluralize(count, word));
   const waiting =
     waitsFor.length === 0 ? '' : ` It waits for ${waitsFor.map((id) => nameOfId({ nodes }, id)).join(', ')}.`;
   return [`Configuration ${index}, ${phase}: ${counts.join(', ')}.${waiting}`];

@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
-import { formatZonedTime, localTime, utcTime } from '../../lib/sys/time-text.ts';
-import { localZone } from '../../lib/sys/time-zone.ts';
+import { formatLocalTime, formatUtcTime, formatZonedTime } from '../../lib/sys/time-text.ts';
+import { getLocalZone } from '../../lib/sys/time-zone.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import { durationMs } from './duration.ts';
 import { usage } from './values.ts';
@@ -55,7 +55,7 @@ export function timeNear(text: string, nearMs = Date.now()): number {
 /** Tells how the times in flags were understood, so that a wrong zone is noticed. Undefined without one, and in UTC. */
 export function describeTimeFlags(flags: Readonly<Record<string, unknown>>): string | undefined {
   const clauses = Object.entries(flags).flatMap(([name, value]) =>
-    value instanceof Date && localZone().offsetAt(value.getTime()) !== 0
+    value instanceof Date && getLocalZone().offsetAt(value.getTime()) !== 0
       ? `--${name} is ${formatZonedTime(value.getTime())}`
       : [],
   );
@@ -70,9 +70,9 @@ function parseAge(text: string): number | undefined {
 
 /** Replaces `today` and `yesterday` by the date, and adds it to a time of day. */
 function withDate(text: string, nowMs: number): string {
-  const today = localTime(nowMs).replace(/ .*/, '');
+  const today = formatLocalTime(nowMs).replace(/ .*/, '');
   if (TIME_OF_DAY.test(text)) return `${today} ${text}`;
-  const yesterday = utcTime(Date.parse(today) - DAY_MS).replace(/T.*/, '');
+  const yesterday = formatUtcTime(Date.parse(today) - DAY_MS).replace(/T.*/, '');
   return text.replace(/^today\b/, today).replace(/^yesterday\b/, yesterday);
 }
 
@@ -89,7 +89,8 @@ function timeMsOf(text: string, isEnd: boolean): number {
   const date = `${year}-${month}-${day}`;
   // JavaScript takes 30 February as 2 March.
   const midnight = new Date(`${date}T00:00Z`);
-  if (Number.isNaN(midnight.getTime()) || !utcTime(midnight.getTime()).startsWith(date)) return Number.NaN;
+  if (Number.isNaN(midnight.getTime()) || !formatUtcTime(midnight.getTime()).startsWith(date))
+    return Number.NaN;
   const timeMs =
     Date.parse(`${date}T${clock ?? '00:00'}:${second ?? '00'}${isoZone(zone)}`) + millisecondsIn(fraction);
   if (zone !== undefined || Number.isNaN(timeMs)) return timeMs;
@@ -109,7 +110,7 @@ function isoZone(zone = 'Z'): string {
 
 /** The time at which local clocks show what UTC clocks show at `wallMs`. Errors: `usage` unless there is exactly one. */
 function resolveLocalTime(text: string, wallMs: number, { isStartOfDay }: { isStartOfDay: boolean }): number {
-  const { offsetAt, isKnown } = localZone();
+  const { offsetAt, isKnown } = getLocalZone();
   if (!isKnown)
     throw usage(`"${text}" is a local time, but the time zone TZ=${process.env.TZ} is unknown.`, [
       USE_OFFSET,
@@ -124,5 +125,7 @@ function resolveLocalTime(text: string, wallMs: number, { isStartOfDay }: { isSt
     firstMs === undefined
       ? 'does not exist, because the clocks were set forward'
       : 'is ambiguous, because the clocks were set back';
-  throw usage(`"${text}" ${problem} during this hour.`, [`Use ${utcTime(oldMs)} or ${utcTime(newMs)}.`]);
+  throw usage(`"${text}" ${problem} during this hour.`, [
+    `Use ${formatUtcTime(oldMs)} or ${formatUtcTime(newMs)}.`,
+  ]);
 }

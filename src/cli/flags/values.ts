@@ -2,14 +2,14 @@ import { isIP } from 'node:net';
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import {
-  addressesIn,
   cleanAddress,
-  exampleFor,
-  nodeUrl,
-  refuseNumbers,
   type Scheme,
+  splitAddresses,
+  suggestAddress,
+  throwIfAmbiguousIp,
+  tryParseBaseUrl,
 } from '../../lib/node-url.ts';
-import { refuseWildcard } from '../../lib/peer-url.ts';
+import { throwIfWildcardUrl } from '../../lib/peer-url.ts';
 import { compareNodeIds, type NodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 
@@ -60,11 +60,12 @@ export function parseId(text: string): NodeId {
 /** `HOST:PORT`, with an IPv6 address in brackets. */
 export function parseHostPort(text: string): HostPort {
   const given = cleanAddress(text);
-  refuseNumbers(given);
+  throwIfAmbiguousIp(given);
   const match = /^(?:\[([0-9a-fA-F:]+)\]|([\w.-]+)):(\d{1,5})$/.exec(given);
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3]);
-  if (host === undefined || port > 65_535) throw expected(`HOST:PORT, such as ${exampleFor(given)}`, text);
+  if (host === undefined || port > 65_535)
+    throw expected(`HOST:PORT, such as ${suggestAddress(given)}`, text);
   return { host, port };
 }
 
@@ -77,10 +78,10 @@ export function hostPortOf(url: string): HostPort {
 
 /** The base URL of a node. `scheme` is for an address without one. */
 export function parseNodeUrl(text: string, scheme: Scheme = 'http', what?: string): string {
-  const full = nodeUrl(text, scheme);
+  const full = tryParseBaseUrl(text, scheme);
   const url = full === undefined ? undefined : new URL(full);
   if (url?.pathname === '/') return url.origin;
-  throw expected(what ?? `the address of a node, such as ${exampleFor(text)}`, text);
+  throw expected(what ?? `the address of a node, such as ${suggestAddress(text)}`, text);
 }
 
 /** `HOST[,HOST…]`: names and IP addresses for a certificate, without duplicates. Of a URL, only the host counts. */
@@ -98,19 +99,19 @@ function parseHost(text: string): string {
 /** The base URL at which other nodes find a member: not a wildcard address. */
 export function parseMemberUrl(text: string, scheme?: Scheme): string {
   const url = parseNodeUrl(text, scheme);
-  refuseWildcard(url);
+  throwIfWildcardUrl(url);
   return url;
 }
 
 /** `URL[,URL…]`, without duplicates. Extra commas are ignored. */
 export function parseNodeUrls(text: string, scheme?: Scheme, parseUrl = parseNodeUrl): readonly string[] {
-  const given = addressesIn(text).filter((each) => each !== '');
+  const given = splitAddresses(text).filter((each) => each !== '');
   return [...new Set((given.length === 0 ? [text] : given).map((each) => parseUrl(each, scheme)))];
 }
 
 /** `ID=URL[,ID=URL…]`: the members of a cluster, sorted by id. */
 export function parsePeers(text: string, scheme?: Scheme): readonly PeerAddress[] {
-  const peers = addressesIn(text).map((each) => parsePeer(each, scheme));
+  const peers = splitAddresses(text).map((each) => parsePeer(each, scheme));
   if (peers.length > MEMBERS_MAX)
     throw usage(`A cluster has at most ${MEMBERS_MAX} members, not ${peers.length}.`);
   for (const field of ['id', 'url'] as const) {

@@ -1,4 +1,4 @@
-import { localTime } from '../../lib/sys/time-text.ts';
+import { formatLocalTime } from '../../lib/sys/time-text.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import { usage } from './values.ts';
 
@@ -31,7 +31,7 @@ function dateOf(year: string, month: string, day: string): string {
 
 /** Syslog leaves out the year. Logs are of the past, so a later date than tomorrow is one of last year. */
 function yearOf(month: string, day: string, nowMs: number): string {
-  const today = localTime(nowMs).replace(/ .*/, '');
+  const today = formatLocalTime(nowMs).replace(/ .*/, '');
   const year = today.slice(0, 4);
   const isAhead = Date.parse(dateOf(year, month, day)) > Date.parse(today) + DAY_MS;
   return String(Number(year) - Number(isAhead));

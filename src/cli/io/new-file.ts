@@ -1,6 +1,6 @@
 import { RaftError } from '../../lib/errors.ts';
-import { systemCodeOf, unwritable } from '../../lib/fs-errors.ts';
-import { writeWhole } from '../../lib/sys/whole-file.ts';
+import { createWriteError, getSystemErrorCode } from '../../lib/fs-errors.ts';
+import { writeFileAtomic } from '../../lib/sys/whole-file.ts';
 
 /**
  * Writes a new file, which gets its name only when it is whole, and `check` has accepted it. It never replaces another one.
@@ -12,9 +12,9 @@ export async function writeNewFile(
   check?: (temporary: string) => Promise<void>,
 ): Promise<void> {
   try {
-    await writeWhole(path, pieces, check === undefined ? {} : { beforeNaming: check });
+    await writeFileAtomic(path, pieces, check === undefined ? {} : { beforeRename: check });
   } catch (error) {
-    if (error instanceof RaftError || systemCodeOf(error) === undefined) throw error;
-    throw unwritable(path, error);
+    if (error instanceof RaftError || getSystemErrorCode(error) === undefined) throw error;
+    throw createWriteError(path, error);
   }
 }

@@ -9,13 +9,13 @@ import {
   readlinkSync,
   readSync,
 } from 'node:fs';
-import { concatBytes, EMPTY_BYTES, startsWith, utf8 } from '../../lib/bytes.ts';
+import { concatBytes, EMPTY_BYTES, encodeUtf8, startsWith } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { unreadable } from '../../lib/fs-errors.ts';
+import { createReadError } from '../../lib/fs-errors.ts';
 import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
-import { linesIn } from '../../lib/text/lines.ts';
-import { encodingOf } from '../../lib/text/saved-text.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { readLineBatches } from '../../lib/text/lines.ts';
+import { detectEncoding } from '../../lib/text/saved-text.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { SAVE_AS_UTF8 } from '../../raft/kv/typed-command.ts';
 import { STREAM, usage } from '../flags/values.ts';
 
@@ -39,7 +39,7 @@ export async function fileContent(path: string): Promise<Uint8Array> {
     return await readAll(createReadStream(path), path);
   } catch (cause) {
     if (cause instanceof RaftError) throw cause;
-    throw unreadable(path, cause);
+    throw createReadError(path, cause);
   }
 }
 
@@ -68,7 +68,7 @@ export function peekAtInput(): string {
     if (!fstatSync(0).isFile() || isInputPartlyRead()) return '';
     const buffer = new Uint8Array(COMMAND_BYTES_MAX);
     const head = buffer.subarray(0, readSync(0, buffer, { position: 0 }));
-    return new TextDecoder(encodingOf(head)).decode(head);
+    return new TextDecoder(detectEncoding(head)).decode(head);
   } catch {
     // It is open for writing only, as under nohup.
     return '';
@@ -98,11 +98,11 @@ export interface InputLines {
 export async function* standardInputLines(): AsyncGenerator<InputLines> {
   const limit = {
     bytesMax: COMMAND_BYTES_MAX,
-    tooLong: (line: number) => tooLong(`Line ${line} of standard input`),
+    createTooLongError: (line: number) => tooLong(`Line ${line} of standard input`),
   };
   let aheadBytes = isFile(process.stdin) ? AHEAD_BYTES : 0;
   let held: Uint8Array[] = [];
-  for await (const lines of linesIn(inUtf8(standardInput()), limit)) {
+  for await (const lines of readLineBatches(inUtf8(standardInput()), limit)) {
     for (const line of lines) {
       held.push(withoutReturn(line));
       aheadBytes -= line.length;
@@ -121,8 +121,8 @@ export async function* standardInputLines(): AsyncGenerator<InputLines> {
 export function printInputFrom(line: number): string {
   try {
     const path = isFile(process.stdin) ? readlinkSync('/proc/self/fd/0') : undefined;
-    const encoding = path === undefined ? 'utf-8' : encodingOf(headOf(path));
-    const file = path === undefined ? 'FILE' : shellWord(path);
+    const encoding = path === undefined ? 'utf-8' : detectEncoding(headOf(path));
+    const file = path === undefined ? 'FILE' : quoteShellArg(path);
     if (encoding !== 'utf-8') return `iconv -f ${encoding.toUpperCase()} -t UTF-8 ${file} | tail -n +${line}`;
     return `tail -n +${line} ${file}`;
   } catch {
@@ -163,7 +163,7 @@ async function* inUtf8(chunks: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8
     if (done === true) break;
     head = concatBytes([head, value]);
   }
-  const encoding = encodingOf(head);
+  const encoding = detectEncoding(head);
   if (encoding === 'utf-8') {
     yield startsWith(head, UTF8_MARK) ? head.subarray(UTF8_MARK.length) : head;
     yield* chunks;
@@ -171,9 +171,9 @@ async function* inUtf8(chunks: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8
   }
   const decoder = new TextDecoder(encoding, { fatal: true });
   try {
-    yield utf8(decoder.decode(head, { stream: true }));
-    for await (const chunk of chunks) yield utf8(decoder.decode(chunk, { stream: true }));
-    yield utf8(decoder.decode());
+    yield encodeUtf8(decoder.decode(head, { stream: true }));
+    for await (const chunk of chunks) yield encodeUtf8(decoder.decode(chunk, { stream: true }));
+    yield encodeUtf8(decoder.decode());
   } catch (cause) {
     if (!(cause instanceof TypeError)) throw cause;
     throw usage('Standard input begins as UTF-16, but is not valid UTF-16.', [SAVE_AS_UTF8]);

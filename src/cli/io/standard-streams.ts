@@ -2,7 +2,7 @@ import { createWriteStream, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { unwritable } from '../../lib/fs-errors.ts';
+import { createWriteError } from '../../lib/fs-errors.ts';
 import { usage } from '../flags/values.ts';
 
 /** Errors: `usage` if binary data would go to a terminal. `command` writes it to a file. */
@@ -37,6 +37,6 @@ async function copyInput(): Promise<string> {
     await pipeline(process.stdin, createWriteStream('', { fd, autoClose: false }));
     return `/dev/fd/${fd}`;
   } catch (cause) {
-    throw unwritable(`a copy of standard input in ${tmpdir()}`, cause);
+    throw createWriteError(`a copy of standard input in ${tmpdir()}`, cause);
   }
 }

@@ -1,4 +1,4 @@
-import { harmlessLine, harmlessLines } from '../../lib/text/terminal-escape.ts';
+import { escapeControlCharacters, escapeMultilineText } from '../../lib/text/terminal-escape.ts';
 
 /**
  * Whether a command can take the full screen. Ink draws nothing if the environment looks like continuous integration.
@@ -15,10 +15,10 @@ type Stream = Pick<NodeJS.WriteStream, 'isTTY'>;
  * A key, value or name as part of a line. For a terminal, control characters are replaced; a pipe gets it unchanged.
  */
 export function lineFor(text: string, stream: Stream = process.stdout): string {
-  return stream.isTTY ? harmlessLine(text) : text;
+  return stream.isTTY ? escapeControlCharacters(text) : text;
 }
 
 /** Like `lineFor`, but keeps line breaks. */
 export function linesFor(text: string, stream: Stream = process.stdout): string {
-  return stream.isTTY ? harmlessLines(text) : text;
+  return stream.isTTY ? escapeMultilineText(text) : text;
 }

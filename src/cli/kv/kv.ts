@@ -1,10 +1,10 @@
 import * as Args from '@oclif/core/args';
 import type { RaftClient } from '../../client/client-types.ts';
 import { answerIn, otherMachine } from '../../client/kv-answer.ts';
-import { strictTextOf } from '../../lib/bytes.ts';
+import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { nounFor } from '../../lib/text/counted.ts';
-import { encodingOf } from '../../lib/text/saved-text.ts';
+import { pluralizeNoun } from '../../lib/text/counted.ts';
+import { detectEncoding } from '../../lib/text/saved-text.ts';
 import { field } from '../../net/http/json.ts';
 import { encodeKvRequest, type KvAnswer, type KvRequest } from '../../raft/kv/protocol.ts';
 import { SAVE_AS_UTF8 } from '../../raft/kv/typed-command.ts';
@@ -34,7 +34,7 @@ export async function transact(
   const failed = result.failed.map(conditionWords).join('; ');
   throw new RaftError(
     'answered-no',
-    `Nothing was changed. Failed ${nounFor(result.failed.length, 'condition')}: ${failed}.`,
+    `Nothing was changed. Failed ${pluralizeNoun(result.failed.length, 'condition')}: ${failed}.`,
   );
 }
 
@@ -51,9 +51,9 @@ export async function askKv<Query extends KvRequest>(
 export async function valueFrom(argument: string): Promise<string> {
   if (argument !== STREAM) return argument;
   const bytes = await readStandardInput();
-  const text = strictTextOf(bytes);
+  const text = tryDecodeUtf8(bytes);
   if (text !== undefined) return text;
-  if (encodingOf(bytes) !== 'utf-8') throw usage('Standard input is UTF-16.', [SAVE_AS_UTF8]);
+  if (detectEncoding(bytes) !== 'utf-8') throw usage('Standard input is UTF-16.', [SAVE_AS_UTF8]);
   throw usage('Standard input is not UTF-8. The key-value store holds text only.', [
     'Convert the text (iconv -f LATIN1 -t UTF-8), or encode binary data (base64).',
   ]);

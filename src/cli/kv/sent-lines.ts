@@ -1,5 +1,5 @@
-import { asRaftError, RaftError } from '../../lib/errors.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
 import { type InputLines, printInputFrom } from '../io/standard-input.ts';
 import type { CommandInput } from './command-input.ts';
@@ -26,7 +26,7 @@ export class SentLines {
     process.stdin.isTTY ? undefined : { done: this.#applied, total: this.#total, sinceMs: this.#begunMs };
 
   readonly detail: DescribeRate = (perSecond, { done, total }) =>
-    `${total === undefined ? counted(done, 'line') : `${done} of ${counted(total, 'line')}`}, ${Math.round(perSecond)}/s`;
+    `${total === undefined ? pluralize(done, 'line') : `${done} of ${pluralize(total, 'line')}`}, ${Math.round(perSecond)}/s`;
 
   /** The commands in the lines. All lines of a group are checked before its first one is sent. */
   async *commandsIn(groups: AsyncIterable<InputLines>): AsyncGenerator<Uint8Array> {
@@ -60,7 +60,7 @@ export class SentLines {
     if (length === 0) return undefined;
     return new RaftError(
       'machine-error',
-      `The state machine refused ${counted(length, 'command')}, the first in ${this.#refusals[0]}. All others were applied.`,
+      `The state machine refused ${pluralize(length, 'command')}, the first in ${this.#refusals[0]}. All others were applied.`,
     );
   }
 
@@ -103,7 +103,7 @@ export class SentLines {
       return await this.#input.read(bytes, `Line ${line}: `);
     } catch (thrown) {
       if (before > 0) throw thrown;
-      const error = asRaftError(thrown);
+      const error = toRaftError(thrown);
       const suggestions = [...error.suggestions, 'No other line was sent either.'];
       throw new RaftError(error.code, error.message, { suggestions, cause: error });
     }

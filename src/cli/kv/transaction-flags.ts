@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
-import { utf8 } from '../../lib/bytes.ts';
+import { encodeUtf8 } from '../../lib/bytes.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
-import { savedTextOf } from '../../lib/text/saved-text.ts';
+import { decodeTextFile } from '../../lib/text/saved-text.ts';
 import { jsonIn } from '../../net/http/json.ts';
 import { parseTxn } from '../../raft/kv/txn-command.ts';
 import type { Condition, Transaction, Write } from '../../raft/model/transaction.ts';
@@ -40,7 +40,7 @@ export const transactionFlags = {
 
 /** A transaction in JSON. Errors: `usage`. */
 export function transactionIn(bytes: Uint8Array): Transaction {
-  const json = jsonIn(utf8(savedTextOf(bytes)?.trim() ?? ''));
+  const json = jsonIn(encodeUtf8(decodeTextFile(bytes)?.trim() ?? ''));
   const parsed = typeof json === 'object' ? parseTxn({ ...json }) : undefined;
   if (parsed?.ok === true) return parsed.command;
   throw usage(`Invalid transaction: ${parsed?.problem.message ?? 'it is not an object in JSON'}.`, [

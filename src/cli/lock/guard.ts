@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { Job } from './job.ts';
 
 /** A line from `raft lock` to its guard. */
@@ -29,7 +29,7 @@ function systemMs(): number {
 export class Guard {
   readonly #process = spawn(
     process.execPath,
-    [...process.execArgv, present(process.argv[1], 'the file that Node was started with'), 'guard'],
+    [...process.execArgv, requirePresent(process.argv[1], 'the file that Node was started with'), 'guard'],
     // In a session of its own, signals to the group of the job do not reach it.
     { detached: true, stdio: ['pipe', 'ignore', 'ignore'] },
   );

@@ -1,5 +1,5 @@
-import { localTime } from '../../lib/sys/time-text.ts';
-import { harmlessLine } from '../../lib/text/terminal-escape.ts';
+import { formatLocalTime } from '../../lib/sys/time-text.ts';
+import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import type { LockState } from '../../raft/model/lock.ts';
 import { type Column, renderTable } from '../io/table.ts';
 
@@ -12,10 +12,10 @@ const COLUMNS: readonly Column[] = [
 export function lockTable(locks: readonly LockState[]): string {
   const rows = locks.flatMap(({ name, slots, holders, waiting }) =>
     holders.map(({ slot, owner, sinceMs, token, lease }, at) => [
-      harmlessLine(name),
+      escapeControlCharacters(name),
       `${slot} of ${slots}`,
-      harmlessLine(owner),
-      localTime(sinceMs),
+      escapeControlCharacters(owner),
+      formatLocalTime(sinceMs),
       ...[token, lease, at === 0 ? waiting : ''].map(String),
     ]),
   );

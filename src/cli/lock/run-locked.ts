@@ -2,8 +2,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import type { Lock } from '../../client/coordination/types.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
-import { isForbidden, isMissing, reasonOf } from '../../lib/fs-errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { describeSystemError, isNotFoundError, isPermissionError } from '../../lib/fs-errors.ts';
 import { JOB_VARIABLE } from '../../operate/local/names.ts';
 import { userEnvironment } from '../environment.ts';
 import { Guard, ORDER_MS } from './guard.ts';
@@ -61,7 +61,7 @@ export async function runLocked(
     if (wasLost || typeof ending === 'string' || signals.wasAskedToEnd())
       await job.end(Math.min(graceMs, killInMs()));
     if (!wasLost) return ending;
-    const { message, suggestions } = asRaftError(lock.signal.reason);
+    const { message, suggestions } = toRaftError(lock.signal.reason);
     throw new RaftError('lease-lost', `${message} The command may not have finished.`, { suggestions });
   } finally {
     clearInterval(timer);
@@ -81,11 +81,11 @@ function environmentOf({ name, token, slot }: Lock, mark: string): NodeJS.Proces
 }
 
 function notStarted(file: string, error: unknown, note: LockedCommand['note']): number {
-  const other = isForbidden(error) ? 'it is not executable' : reasonOf(error);
+  const other = isPermissionError(error) ? 'it is not executable' : describeSystemError(error);
   note(
-    `Error: Could not run ${JSON.stringify(file)}: ${isMissing(error) ? 'there is no such program' : other}.`,
+    `Error: Could not run ${JSON.stringify(file)}: ${isNotFoundError(error) ? 'there is no such program' : other}.`,
   );
-  return isMissing(error) ? EXIT_CODES.notFound : EXIT_CODES.notExecutable;
+  return isNotFoundError(error) ? EXIT_CODES.notFound : EXIT_CODES.notExecutable;
 }
 
 function passSignals(

@@ -1,8 +1,8 @@
 import { PREVIEW_CHARACTERS_MAX, shortText } from '../../inspect/entry/preview.ts';
 import type { KeyChange } from '../../inspect/replay/log-replay.ts';
 import type { ForeignKeyChange } from '../../inspect/source/foreign/key-history.ts';
-import { localTime } from '../../lib/sys/time-text.ts';
-import { harmlessLine } from '../../lib/text/terminal-escape.ts';
+import { formatLocalTime } from '../../lib/sys/time-text.ts';
+import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { entryTime } from './entry-time.ts';
 
 const ARROW = ' -> ';
@@ -36,8 +36,8 @@ function changeLine(
   { index, term, time, op, caller, before, after, lock }: KeyChange,
   width?: number,
 ): string {
-  const start = head(index, term, time === null ? '' : localTime(Date.parse(time)), op);
-  const by = `${lock === undefined ? '' : lockWords(lock)}${caller === null ? '' : ` by ${harmlessLine(caller)}`}`;
+  const start = head(index, term, time === null ? '' : formatLocalTime(Date.parse(time)), op);
+  const by = `${lock === undefined ? '' : lockWords(lock)}${caller === null ? '' : ` by ${escapeControlCharacters(caller)}`}`;
   const room = width === undefined ? VALUES_CHARACTERS : width - start.length - by.length;
   const old = shortText(valueText(before), Math.max(1, Math.floor((room - ARROW.length) / 2)));
   return `${start}${old}${ARROW}${shortText(valueText(after), Math.max(1, room - ARROW.length - old.length))}${by}`;
@@ -53,8 +53,8 @@ function foreignLine(change: ForeignKeyChange, width?: number): string {
   const when = time === null ? '' : entryTime(time, timeIs ?? undefined);
   const via = member === null ? '' : `via ${member}`;
   const by = [program ?? caller ?? '', via].filter((part) => part !== '').join(', ');
-  const start = foreignHead(index, revision ?? '', when, harmlessLine(by));
-  const words = harmlessLine(change.change);
+  const start = foreignHead(index, revision ?? '', when, escapeControlCharacters(by));
+  const words = escapeControlCharacters(change.change);
   return `${start}${width === undefined ? words : shortText(words, Math.max(1, width - start.length))}`;
 }
 

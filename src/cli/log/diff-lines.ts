@@ -1,6 +1,6 @@
 import type { DiffEntry, DiffLogSummary, DiffRange, DiffSummary } from '../../inspect/report/diff.ts';
 import { maxBigInt } from '../../lib/bigint.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import { verdictLines } from './verdict-lines.ts';
 
 /** A line for the index, and one for each version of the entry. */
@@ -32,16 +32,16 @@ export function diffSummaryLines(summary: DiffSummary): string {
     ...(conflicts === 0
       ? []
       : [
-          `!! The logs conflict at ${counted(conflicts, 'index', 'indexes')}: they have different entries of the same term, or different committed entries. A log is damaged or belongs to another cluster.`,
+          `!! The logs conflict at ${pluralize(conflicts, 'index', 'indexes')}: they have different entries of the same term, or different committed entries. A log is damaged or belongs to another cluster.`,
         ]),
   ].join('\n');
 }
 
 function logLine({ log, first, last, entries, problems, committedThrough }: DiffLogSummary): string {
   const range =
-    first === null ? 'no entries' : `${counted(entries, 'entry', 'entries')}, index ${first} to ${last}`;
+    first === null ? 'no entries' : `${pluralize(entries, 'entry', 'entries')}, index ${first} to ${last}`;
   const committed = committedThrough === '0' ? '' : `, committed up to ${committedThrough}`;
-  const damage = problems === 0 ? '' : `, ${counted(problems, 'damaged range')}`;
+  const damage = problems === 0 ? '' : `, ${pluralize(problems, 'damaged range')}`;
   return `${log}: ${range}${committed}${damage}`;
 }
 

@@ -6,9 +6,9 @@ import { dataDirectoryOf, type LogLocation } from '../../inspect/source/locate.t
 import { locateAnyLog } from '../../inspect/source/locate-any.ts';
 import type { Writer } from '../../inspect/source/read-log.ts';
 import { sourceOf } from '../../inspect/source/source-of.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR, dirFlag } from '../../operate/local/names.ts';
 import { LOCK_FILE } from '../../raft/storage/layout.ts';
@@ -71,9 +71,9 @@ export async function findOwnLog(
   if (system === 'raft') return found;
   throw new RaftError('unsupported', `${name} is a log of ${system}. This command cannot use it.`, {
     suggestions: [
-      `raft log verify ${shellWord(name)}   # says what to do about damage`,
-      `raft log inspect ${shellWord(name)}`,
-      `raft log blame KEY ${shellWord(name)}`,
+      `raft log verify ${quoteShellArg(name)}   # says what to do about damage`,
+      `raft log inspect ${quoteShellArg(name)}`,
+      `raft log blame KEY ${quoteShellArg(name)}`,
     ],
   });
 }
@@ -82,7 +82,7 @@ async function locate(path: string, dir: string | undefined): Promise<LogLocatio
   try {
     return await locateAnyLog(path);
   } catch (error) {
-    const { code, message } = asRaftError(error);
+    const { code, message } = toRaftError(error);
     if (code !== 'no-such-file') throw error;
     await refuseLostLog(path);
     const isCluster = isClusterDirectory(path);
@@ -111,7 +111,7 @@ async function writerOf(location: LogLocation, note: (text: string) => void): Pr
     const holder = await readLiveLock(dataDir, systemProcesses());
     return holder === undefined ? 'none' : 'running';
   } catch (error) {
-    note(`Cannot tell whether a node is writing to ${location.path}. ${asRaftError(error).message}`);
+    note(`Cannot tell whether a node is writing to ${location.path}. ${toRaftError(error).message}`);
     return 'unknown';
   }
 }

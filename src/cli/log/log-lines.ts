@@ -4,7 +4,7 @@ import type { LogSummary, StateFileReport, Verdict } from '../../inspect/source/
 import type { SnapshotReport } from '../../inspect/source/snapshot-file.ts';
 import type { VerifyProblem, VerifyReport } from '../../inspect/source/verify.ts';
 import { sum } from '../../lib/sum.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
 import { entryTime } from './entry-time.ts';
 
@@ -42,7 +42,7 @@ export function inspectLine(row: InspectRow): string {
     return columns({ offset: String(row.offset), index, term, time, size: String(row.size), kind, command });
   }
   const weight = row.fatal ? 'a node refuses to start with it' : 'a node can start with it';
-  const what = `${row.problem}: ${row.detail} (${counted(row.length, 'byte')}; ${weight})`;
+  const what = `${row.problem}: ${row.detail} (${pluralize(row.length, 'byte')}; ${weight})`;
   // Preallocated zeros are not a warning.
   const mark = isPreallocated({ kind: row.problem, fatal: row.fatal }) ? '' : '!! ';
   return `${String(row.offset).padStart(WIDTHS.offset)}  ${mark}${what}`;
@@ -56,11 +56,11 @@ export function verifyLines(report: VerifyReport): string {
       ? ''
       : `, index ${first.index} to ${last.index}, term ${first.term} to ${last.term}`;
   // An empty log is valid, but it may have been truncated by mistake.
-  const held = entries === 0 ? 'no entries' : counted(entries, 'entry', 'entries');
+  const held = entries === 0 ? 'no entries' : pluralize(entries, 'entry', 'entries');
   const lines = [
-    `${file}: ${ok ? 'ok' : 'DAMAGED'}, ${held} in ${counted(bytes, 'byte')}${range}`,
+    `${file}: ${ok ? 'ok' : 'DAMAGED'}, ${held} in ${pluralize(bytes, 'byte')}${range}`,
     ...problems.map(problemLine),
-    ...(problemsLeftOut === 0 ? [] : [`  and ${counted(problemsLeftOut, 'more problem')}`]),
+    ...(problemsLeftOut === 0 ? [] : [`  and ${pluralize(problemsLeftOut, 'more problem')}`]),
   ];
   return lines.join('\n');
 }
@@ -107,7 +107,7 @@ export function snapshotLine({ file, snapshotOf, ok }: SnapshotReport): string {
 }
 
 function problemLine({ problem: kind, offset, length, detail, fatal }: VerifyProblem): string {
-  return `  ${fatal ? 'fatal' : 'note '}  ${kind} at offset ${offset}, ${counted(length, 'byte')}: ${detail}`;
+  return `  ${fatal ? 'fatal' : 'note '}  ${kind} at offset ${offset}, ${pluralize(length, 'byte')}: ${detail}`;
 }
 
 /** An entry without a time leaves its place empty. */

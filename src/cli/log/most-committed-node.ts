@@ -1,7 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import { readCommitHint } from '../../inspect/source/commit-hint.ts';
 import { locateLog } from '../../inspect/source/locate.ts';
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { maxBigInt } from '../../lib/bigint.ts';
 import { readCluster, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { ClusterNode } from '../../operate/local/cluster-format.ts';
@@ -9,7 +9,7 @@ import type { ClusterNode } from '../../operate/local/cluster-format.ts';
 /** The node of a local cluster whose log has the most entries that are known to be committed. */
 export async function mostCommittedNode(dir: string | undefined): Promise<ClusterNode> {
   const { nodes } = await requireCluster(dir, 'Or name a log: raft log blame KEY LOG');
-  return present(await mostCommitted(nodes), 'a node of the cluster');
+  return requirePresent(await mostCommitted(nodes), 'a node of the cluster');
 }
 
 /** The best other node of the local cluster whose node has this data directory; undefined if there is none. */

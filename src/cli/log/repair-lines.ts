@@ -1,7 +1,7 @@
 import type { RepairedFile } from '../../inspect/repair/apply.ts';
 import type { ActionReport, PlanReport } from '../../inspect/repair/report.ts';
 import { assertNever } from '../../lib/assert.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 
 /** A plan for people. `isOfNode`: the log is in a data directory. */
 export function planLines(report: PlanReport, isOfNode: boolean): string {
@@ -28,8 +28,8 @@ function abstentionLines(through: string, isOfNode: boolean): readonly string[] 
 
 export function lossLine({ entries, from, to, damages }: Loss): string {
   const range = from === undefined || to === undefined ? '' : `, index ${from} to ${to}`;
-  const damaged = damages === 0 ? '' : `; ${counted(damages, 'damaged range')}`;
-  return `total: ${counted(entries, 'entry', 'entries')}${range}${damaged}`;
+  const damaged = damages === 0 ? '' : `; ${pluralize(damages, 'damaged range')}`;
+  return `total: ${pluralize(entries, 'entry', 'entries')}${range}${damaged}`;
 }
 
 /** What a repair loses. */

@@ -1,8 +1,8 @@
 import * as Flags from '@oclif/core/flags';
 import type { MatchCount, SelectionRequest, SelectionWords } from '../../inspect/entry/selection.ts';
-import { counted } from '../../lib/text/counted.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
-import { harmlessLine } from '../../lib/text/terminal-escape.ts';
+import { pluralize } from '../../lib/text/counted.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { parseTime, timeFlag } from '../flags/time-flag.ts';
 import { usage } from '../flags/values.ts';
 
@@ -67,7 +67,7 @@ export function selectionWords(flags: SelectionRequest): SelectionWords | undefi
   const words = given
     .filter(([, value]) => value !== undefined)
     // Control characters could change the screen.
-    .map(([name, value]) => `--${name} ${shellWord(harmlessLine(String(value)))}`);
+    .map(([name, value]) => `--${name} ${quoteShellArg(escapeControlCharacters(String(value)))}`);
   if (words.length === 0) return undefined;
   return { words: words.join(' '), isRange: from !== undefined || to !== undefined };
 }
@@ -76,7 +76,7 @@ export function selectionWords(flags: SelectionRequest): SelectionWords | undefi
 export function noMatchLine(flags: SelectionRequest, { read, shown }: MatchCount): string | undefined {
   const selected = selectionWords(flags);
   if (shown > 0 || selected === undefined) return undefined;
-  return `0 of ${counted(read, 'entry', 'entries')}${selected.isRange ? ' that were read' : ''} match.`;
+  return `0 of ${pluralize(read, 'entry', 'entries')}${selected.isRange ? ' that were read' : ''} match.`;
 }
 
 function parseUint64(text: string, what: string): bigint {

@@ -3,10 +3,10 @@ import type { GroupStats, KeyStats, LogStats, PrefixStats } from '../../inspect/
 import type { Tally } from '../../inspect/report/tally.ts';
 import type { SpaceReport } from '../../inspect/source/log-source.ts';
 import { sum } from '../../lib/sum.ts';
-import { counted, nounFor } from '../../lib/text/counted.ts';
+import { pluralize, pluralizeNoun } from '../../lib/text/counted.ts';
 import { formatBytes } from '../../lib/text/format.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
-import { harmlessLine } from '../../lib/text/terminal-escape.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { withProgramName } from '../../operate/local/names.ts';
 import { factName } from './log-lines.ts';
 
@@ -32,9 +32,9 @@ export function statsLines(stats: LogStats, columns?: number): string {
   const damage =
     problems === 0
       ? ''
-      : `\n${counted(problems, 'damaged range')}: ${withProgramName(`raft log verify ${shellWord(log)}`)}`;
+      : `\n${pluralize(problems, 'damaged range')}: ${withProgramName(`raft log verify ${quoteShellArg(log)}`)}`;
   return [
-    `${log}: ${counted(entries, 'entry', 'entries')}, ${formatBytes(bytes, 'binary')} in ${files}${range}${damage}`,
+    `${log}: ${pluralize(entries, 'entry', 'entries')}, ${formatBytes(bytes, 'binary')} in ${files}${range}${damage}`,
     chart(
       'by kind',
       stats.kinds.map((kind) => ({ label: kind.kind, ...kind })),
@@ -67,7 +67,10 @@ export function statsLines(stats: LogStats, columns?: number): string {
 }
 
 function groupBar({ name, ...tally }: GroupStats): Bar {
-  return { label: name === null ? '(others)' : name === '' ? '(none)' : harmlessLine(name), ...tally };
+  return {
+    label: name === null ? '(others)' : name === '' ? '(none)' : escapeControlCharacters(name),
+    ...tally,
+  };
 }
 
 function clientBar(client: GroupStats): Bar {
@@ -79,7 +82,7 @@ function prefixBar({ clients, ...prefix }: PrefixStats): Bar {
   if (clients.length === 0) return groupBar(prefix);
   const names = clients
     .slice(0, SHOWN_CLIENTS_MAX)
-    .map(({ name, entries }) => `${harmlessLine(name ?? '')} ${entries}`);
+    .map(({ name, entries }) => `${escapeControlCharacters(name ?? '')} ${entries}`);
   return {
     ...groupBar(prefix),
     note: [...names, ...(clients.length > names.length ? ['…'] : [])].join(', '),
@@ -96,11 +99,13 @@ function keysLines(
     keyBytesMissedMax === 0
       ? ''
       : ` (at least: up to ${formatBytes(keyBytesMissedMax, 'binary')} of each are not counted)`;
-  const shown = keys.slice(0, SHOWN_KEYS_MAX).map((key) => ({ ...key, label: harmlessLine(key.key) }));
+  const shown = keys
+    .slice(0, SHOWN_KEYS_MAX)
+    .map((key) => ({ ...key, label: escapeControlCharacters(key.key) }));
   const width = Math.max(...shown.map(({ label }) => label.length));
   const counts = Math.max(...shown.map(({ entries }) => String(entries).length));
   const lines = shown.map(({ label, entries, bytes, firstValueBytes, lastValueBytes }) => {
-    const writes = `${String(entries).padStart(counts)} ${nounFor(entries, 'write').padEnd('writes'.length)}`;
+    const writes = `${String(entries).padStart(counts)} ${pluralizeNoun(entries, 'write').padEnd('writes'.length)}`;
     const [first, last] = [firstValueBytes, lastValueBytes].map((value) => formatBytes(value ?? 0, 'binary'));
     const value = firstValueBytes === null ? '' : `  value ${first === last ? first : `${first} -> ${last}`}`;
     return `  ${label.padEnd(width)}  ${writes}  ${formatBytes(bytes, 'binary').padStart(9)}${value}`;
@@ -128,10 +133,12 @@ function chart(title: string, bars: readonly Bar[]): string {
   const total = sum(bars.map(({ bytes }) => bytes));
   const largest = Math.max(...bars.map(({ bytes }) => bytes));
   const counts = Math.max(...shown.map(({ entries }) => String(entries).length));
-  const nounWidth = Math.max(...shown.map(({ entries }) => nounFor(entries, 'entry', 'entries').length));
+  const nounWidth = Math.max(
+    ...shown.map(({ entries }) => pluralizeNoun(entries, 'entry', 'entries').length),
+  );
   const lines = shown.map(({ label, entries, bytes, note }) => {
     const share = `${Math.round((100 * bytes) / total)}%`.padStart(4);
-    const noun = nounFor(entries, 'entry', 'entries').padEnd(nounWidth);
+    const noun = pluralizeNoun(entries, 'entry', 'entries').padEnd(nounWidth);
     const numbers = `${String(entries).padStart(counts)} ${noun}  ${formatBytes(bytes, 'binary').padStart(9)} ${share}`;
     return `  ${label.padEnd(width)}  ${numbers}  ${bar(bytes / largest)}${note === undefined ? '' : `  ${note}`}`.trimEnd();
   });
@@ -142,7 +149,7 @@ function chart(title: string, bars: readonly Bar[]): string {
 function largestLines({ largest }: LogStats, columns: number | undefined): string {
   if (largest.length === 0) return '';
   const lines = largest.map(({ index, term, kind, size, preview }) => {
-    const bytes = `${String(size).padStart(8)} ${nounFor(size, 'byte').padEnd('bytes'.length)}`;
+    const bytes = `${String(size).padStart(8)} ${pluralizeNoun(size, 'byte').padEnd('bytes'.length)}`;
     const what = `  ${bytes}  index ${index}, term ${term}, ${kind}  `;
     // Some terminals report a width of 0.
     const hasWidth = columns !== undefined && columns > 0;

@@ -1,6 +1,6 @@
 import type { DiffLogSummary, DiffSummary } from '../../inspect/report/diff.ts';
 import type { DeposedEntries } from '../../inspect/report/diff-verdict.ts';
-import { counted, nounFor } from '../../lib/text/counted.ts';
+import { pluralize, pluralizeNoun } from '../../lib/text/counted.ts';
 
 /** How each log relates to the newest one; nothing if all are the same. Logs with the same verdict share a line. */
 export function verdictLines({ logs, newest }: DiffSummary): readonly string[] {
@@ -22,7 +22,7 @@ function wordsFor(
   if (standing === 'unknown') return 'ends before the newest log begins, so they cannot be compared';
   const same = agreesThrough === null ? 'not the same at any index' : `the same up to ${agreesThrough}`;
   if (deposed !== null) return `${same}; ${deposedWords(deposed)}`;
-  const missing = counted(BigInt(newestLast) - BigInt(last), 'entry', 'entries');
+  const missing = pluralize(BigInt(newestLast) - BigInt(last), 'entry', 'entries');
   return `${same}, ${missing} behind${endsInDamage ? ', if its damaged end had no more' : ''}`;
 }
 
@@ -31,5 +31,5 @@ function deposedWords({ from, to, terms, isReplaced }: DeposedEntries): string {
   const entries = isOne ? `entry ${from} is` : `entries ${from} to ${to} are`;
   const leaders = terms.length === 1 ? 'a deposed leader' : 'deposed leaders';
   const fate = isReplaced ? `, and ${isOne ? 'another was' : 'others were'} committed instead` : '';
-  return `${entries} from ${leaders} (${nounFor(terms.length, 'term')} ${terms.join(', ')})${fate}`;
+  return `${entries} from ${leaders} (${pluralizeNoun(terms.length, 'term')} ${terms.join(', ')})${fate}`;
 }

@@ -4,7 +4,7 @@ import { askIdentity } from '../../client/node-identity.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
-import { schemeWith } from '../../lib/node-url.ts';
+import { getDefaultScheme } from '../../lib/node-url.ts';
 import { type NodeId, nodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { parseMemberUrl, usage } from '../flags/values.ts';
@@ -38,7 +38,7 @@ export function refuseRepeated(view: ClusterView, { voters, learners }: Membersh
  * `usage`, and those of `askIdentity`.
  */
 export async function resolveAddress(view: ClusterView, text: string): Promise<PeerAddress> {
-  const scheme = schemeWith(view.credentials);
+  const scheme = getDefaultScheme(view.credentials);
   if (
     /^https?:\/\//i.test(text) ||
     (/^[^=]+:\d+\/?$/.test(text) && findNode(view.known, text) === undefined)

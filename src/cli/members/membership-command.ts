@@ -10,7 +10,7 @@ import {
 import { type ClusterView, nameIn } from '../../client/admin/cluster-view.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
 import { CHANGE_TIMEOUT_MS, INDEX_MAX } from '../../lib/limits.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import { field } from '../../net/http/json.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
 import { BaseCommand } from '../base-command.ts';
@@ -100,11 +100,11 @@ export abstract class MembershipCommand extends BaseCommand {
 
 function previewText({ members, view }: MembershipChange, needed: number, alive: number): string {
   const spare =
-    alive < needed ? 'That is not a majority.' : `${counted(alive - needed, 'more node')} can fail.`;
+    alive < needed ? 'That is not a majority.' : `${pluralize(alive - needed, 'more node')} can fail.`;
   return [
     'The leader would accept the change. Nothing was changed.',
     `New configuration: ${membersText(members, view)}.`,
-    `A majority is ${needed} of ${counted(members.voters.length, 'voter')}. Alive now: ${alive}. ${spare}`,
+    `A majority is ${needed} of ${pluralize(members.voters.length, 'voter')}. Alive now: ${alive}. ${spare}`,
   ].join('\n');
 }
 

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { isSecure } from '../../operate/local/cluster-tls.ts';
 import { dirFlag, writtenDirFlag } from '../../operate/local/names.ts';
@@ -24,7 +24,7 @@ export function ignoredFlags(
   if (ignored.length === 0) return undefined;
   const port = hasOtherPorts ? basePort : 0;
   const alike = `${nodes.some(isSecure) ? ' --tls' : ''}${machine === CLUSTER_DEFAULTS.machine ? '' : ` --machine ${machine}`}`;
-  const has = `${counted(nodes.length, 'node')}${hasOtherPorts ? `, from port ${firstPort}` : ''}`;
+  const has = `${pluralize(nodes.length, 'node')}${hasOtherPorts ? `, from port ${firstPort}` : ''}`;
   return [
     `${ignored.join(' and ')} ${ignored.length === 1 ? 'was' : 'were'} ignored: ${dir} already has a cluster with ${has}.`,
     ...(hasOtherSize ? [`  ${resize(count, { dir, nodes })}`] : []),
@@ -35,9 +35,9 @@ export function ignoredFlags(
 function resize(count: number, { dir, nodes }: Pick<Cluster, 'dir' | 'nodes'>): string {
   const more = count - nodes.length;
   if (more > 0)
-    return `raft cluster add -n ${more}${dirFlag(dir)}   # adds ${counted(more, 'node')} once it runs`;
+    return `raft cluster add -n ${more}${dirFlag(dir)}   # adds ${pluralize(more, 'node')} once it runs`;
   const names = nodes.slice(count).map(({ name }) => name);
-  return `raft cluster remove ${names.join(' ')}${dirFlag(dir)}   # removes ${counted(names.length, 'node')} once it runs`;
+  return `raft cluster remove ${names.join(' ')}${dirFlag(dir)}   # removes ${pluralize(names.length, 'node')} once it runs`;
 }
 
 /** A directory beside this one that does not exist yet. */

@@ -1,6 +1,6 @@
 import { styleText } from 'node:util';
-import { localTime } from '../../lib/sys/time-text.ts';
-import { harmlessLine } from '../../lib/text/terminal-escape.ts';
+import { formatLocalTime } from '../../lib/sys/time-text.ts';
+import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 
 const COLOURS = ['cyan', 'yellow', 'green', 'magenta', 'blue'] as const;
 
@@ -12,13 +12,13 @@ export function outputLine(node: string, text: string, nameWidth = node.length):
   const number = Number(/\d+$/.exec(node)?.[0] ?? 0);
   const colour = COLOURS[number % COLOURS.length] ?? 'cyan';
   const shown = stdout.hasColors() ? styleText(colour, name, { validateStream: false }) : name;
-  return `${shown} | ${harmlessLine(withLocalTime(text))}`;
+  return `${shown} | ${escapeControlCharacters(withLocalTime(text))}`;
 }
 
 /** Nodes print their times in UTC. */
 export function withLocalTime(text: string): string {
   return text.replace(/^(\S{19})(\.\d{3})Z(?= )/, (time, _, fraction: string) => {
     const timeMs = Date.parse(time);
-    return Number.isNaN(timeMs) ? time : `${localTime(timeMs)}${fraction}`;
+    return Number.isNaN(timeMs) ? time : `${formatLocalTime(timeMs)}${fraction}`;
   });
 }

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { hostPortOf } from '../flags/values.ts';
 import { authorityDirectory } from './certificates.ts';
 import { isLoopback } from './options.ts';
@@ -20,8 +20,8 @@ export function isEncrypted(url: string): boolean {
 export function startCommand({ id, url, dataDir }: NewNode & { readonly dataDir: string }): string {
   const { host, port } = hostPortOf(url);
   const listen = `${host.includes(':') ? `[${host}]` : host}:${port}`;
-  const start = `raft node run --id ${id} --data-dir ${shellWord(dataDir)} --listen ${shellWord(listen)}`;
-  if (isEncrypted(url)) return `${start} --tls ${shellWord(resolve(certificateOfNode(id)))}`;
+  const start = `raft node run --id ${id} --data-dir ${quoteShellArg(dataDir)} --listen ${quoteShellArg(listen)}`;
+  if (isEncrypted(url)) return `${start} --tls ${quoteShellArg(resolve(certificateOfNode(id)))}`;
   // A reachable address without TLS was chosen on purpose.
   return isLoopback(host) ? start : `${start} --insecure`;
 }
@@ -29,7 +29,7 @@ export function startCommand({ id, url, dataDir }: NewNode & { readonly dataDir:
 /** The command for a node without data that joins a cluster. The user fills in the placeholders. */
 export function joinCommand(server = 'URL-OF-A-MEMBER', dataDir = 'DIR'): string {
   const tls = isEncrypted(server) ? ' --tls FILE' : '';
-  return `raft node run --id ID --data-dir ${shellWord(dataDir)} --listen HOST:PORT${tls} --join ${server}`;
+  return `raft node run --id ID --data-dir ${quoteShellArg(dataDir)} --listen HOST:PORT${tls} --join ${server}`;
 }
 
 /** The command that adds a removed node again. It finds the other nodes by itself if the data directory knows them. */
@@ -38,7 +38,7 @@ export function rejoinCommand(
   knowsOthers: boolean,
   servers: readonly string[] = ['URL-OF-A-MEMBER'],
 ): string {
-  return `raft node rejoin --data-dir ${shellWord(dataDir)}${knowsOthers ? '' : ` --server ${servers.join(',')}`}`;
+  return `raft node rejoin --data-dir ${quoteShellArg(dataDir)}${knowsOthers ? '' : ` --server ${servers.join(',')}`}`;
 }
 
 /** The commands that create the certificates which nodes with https addresses lack. */

@@ -1,4 +1,4 @@
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import {
   type BenchmarkOptions,
   type BenchmarkResult,
@@ -21,7 +21,7 @@ export function benchmarkText(
     ([status, count]) => `not counted: ${count} with ${statusText(status)}`,
   );
   return [
-    `${rates.filter(Boolean).join(' and ') || 'No responses'}, ${counted(connections, 'connection')}, values of ${counted(valueBytes, 'byte')}`,
+    `${rates.filter(Boolean).join(' and ') || 'No responses'}, ${pluralize(connections, 'connection')}, values of ${pluralize(valueBytes, 'byte')}`,
     ...failed,
     `latency: p50 ${ms(latency.p50Ms)}, p90 ${ms(latency.p90Ms)}, p99 ${ms(latency.p99Ms)}, slowest ${ms(latency.maxMs)}`,
     '',

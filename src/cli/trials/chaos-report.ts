@@ -1,5 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import { markEstablished } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { launchNodes, thisProgram } from '../../operate/local/launch.ts';
@@ -37,13 +37,13 @@ export function chaosSummary({
     ...(violation === null
       ? []
       : [`FAILED: ${violation.detail}`, ...operationLines(violation.operations), '']),
-    `${counted(faults, 'fault')}, ${answered.toLocaleString('en')} requests answered.`,
+    `${pluralize(faults, 'fault')}, ${answered.toLocaleString('en')} requests answered.`,
     `Acknowledged writes: ${acknowledged.toLocaleString('en')}, ${lossText(lost)}. ` +
       `${unanswered.toLocaleString('en')} more were not answered.`,
     `Linearizable: ${linearizable === null ? 'undecided: there are too many possible orders' : linearizable ? 'yes' : 'no'}.`,
     locks.taken === 0
       ? 'Locks: not tested.'
-      : `A lock was taken ${counted(locks.taken, 'time')}, and ${locks.abandoned} of its holders died. Transactions: ${locks.transactions} applied, ${locks.fenced} refused for an old token.`,
+      : `A lock was taken ${pluralize(locks.taken, 'time')}, and ${locks.abandoned} of its holders died. Transactions: ${locks.transactions} applied, ${locks.fenced} refused for an old token.`,
     `Longest time without an acknowledged write: ${(longestGap.ms / 1_000).toFixed(1)} s, after this: ${longestGap.after}.`,
     ...(keptKeys === null ? [] : [`The keys of the clients were kept: raft kv list ${keptKeys}`]),
   ].join('\n');
@@ -59,7 +59,7 @@ function operationLines(operations: readonly Operation[]): readonly string[] {
   const last = operations.slice(-OPERATIONS_MAX);
   const left = operations.length - last.length;
   return [
-    ...(left === 0 ? [] : [`  … ${counted(left, 'request')} before these`]),
+    ...(left === 0 ? [] : [`  … ${pluralize(left, 'request')} before these`]),
     ...last.map((operation) => `  ${operationText(operation)}`),
   ];
 }

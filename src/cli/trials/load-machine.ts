@@ -1,8 +1,8 @@
 import { Console } from 'node:console';
 import { existsSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
-import { asRaftError } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { toRaftError } from '../../lib/errors.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { INDEX_ZERO } from '../../raft/model/brands.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
 import type { UserMachine } from '../../testing/sim/user-machine.ts';
@@ -36,7 +36,7 @@ export async function openMachine(file: string): Promise<MachineModule> {
       hasState: typeof machine !== 'function' && (machine.hash ?? machine.snapshot) !== undefined,
     };
   } catch (error) {
-    const { message } = error instanceof Error ? error : asRaftError(error);
+    const { message } = error instanceof Error ? error : toRaftError(error);
     throw usage(`Cannot simulate ${file}: ${message}`, [hintFor(file, error)]);
   }
 }
@@ -44,7 +44,7 @@ export async function openMachine(file: string): Promise<MachineModule> {
 function hintFor(file: string, error: unknown): string {
   if (/\.m?ts$/.test(file) && !process.env.NODE_OPTIONS?.includes('tsx'))
     return 'For TypeScript, install tsx and set NODE_OPTIONS="--import tsx".';
-  return error instanceof SyntaxError ? `node ${shellWord(file)}   # shows the line` : EXPORTS;
+  return error instanceof SyntaxError ? `node ${quoteShellArg(file)}   # shows the line` : EXPORTS;
 }
 
 function check(module: UserMachine): void {

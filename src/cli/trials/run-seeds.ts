@@ -1,6 +1,6 @@
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { SimulationReport, Violation } from '../../testing/sim/report.ts';
 import type { SimulationOptions } from '../../testing/sim/simulation.ts';
 
@@ -79,7 +79,7 @@ function argumentsFor(
 
 export function commandFor(seeds: string | number, scenario: Scenario): string {
   return `raft ${argumentsFor(seeds, scenario)
-    .map((word) => shellWord(word))
+    .map((word) => quoteShellArg(word))
     .join(' ')}`;
 }
 
@@ -110,7 +110,10 @@ function reportOf(report: SimulationReport): SeedReport {
 async function* inProcess(request: SeedsRequest): AsyncGenerator<SeedReport, void> {
   const { from, to } = request;
   const { execa } = await import('execa');
-  const program = [...process.execArgv, present(process.argv[1], 'the file that Node was started with')];
+  const program = [
+    ...process.execArgv,
+    requirePresent(process.argv[1], 'the file that Node was started with'),
+  ];
   const child = execa(
     process.execPath,
     [...program, ...argumentsFor(`${from}..${to}`, request), '--jobs', '1', '--json'],

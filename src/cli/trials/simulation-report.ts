@@ -1,4 +1,4 @@
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
 import type { MachineModule } from './load-machine.ts';
 import { commandFor, type Scenario, type SeedReport, type SeedsRequest } from './run-seeds.ts';
@@ -22,7 +22,7 @@ export function failureLines(
     '',
     `Seed ${seed} violates ${violation?.property}: ${violation?.detail}`,
     ...(scenario.machineFile === undefined ? [] : (USUAL_CAUSES[violation?.property ?? ''] ?? [])),
-    `  ${commandFor(seed, { ...scenario, faults })}   # repeats it, with ${counted(faults.length, 'fault')}`,
+    `  ${commandFor(seed, { ...scenario, faults })}   # repeats it, with ${pluralize(faults.length, 'fault')}`,
     '  With --record FILE, raft top --replay FILE shows it.',
     '',
   ].join('\n');
@@ -39,20 +39,20 @@ export function simulationSummary({
   durationMs,
 }: Scenario &
   Readonly<Record<'seeds' | 'failed' | 'undecided' | 'stuck' | 'skipped' | 'answered', number>>): string {
-  const scale = `${counted(seeds, 'seed')}, up to ${counted(nodes, 'node')}, ${durationMs / 1_000} s of faults each`;
-  const verdict = failed === 0 ? 'no violations' : `${counted(failed, 'seed')} failed`;
+  const scale = `${pluralize(seeds, 'seed')}, up to ${pluralize(nodes, 'node')}, ${durationMs / 1_000} s of faults each`;
+  const verdict = failed === 0 ? 'no violations' : `${pluralize(failed, 'seed')} failed`;
   const doubt =
     undecided === 0
       ? ''
-      : ` Linearizability is undecided for ${counted(undecided, 'seed')}: there are too many possible orders.`;
+      : ` Linearizability is undecided for ${pluralize(undecided, 'seed')}: there are too many possible orders.`;
   const excused =
     stuck === 0
       ? ''
-      : ` For ${counted(stuck, 'seed')}, progress was not checked in full: a majority could elect no leader, because a node could not show that it had lost nothing.`;
+      : ` For ${pluralize(stuck, 'seed')}, progress was not checked in full: a majority could elect no leader, because a node could not show that it had lost nothing.`;
   const untried =
     skipped === 0
       ? ''
-      : ` For ${counted(skipped, 'seed')}, raft recover was not tried: it needs temporary files. Set TMPDIR to a directory that you can write to.`;
+      : ` For ${pluralize(skipped, 'seed')}, raft recover was not tried: it needs temporary files. Set TMPDIR to a directory that you can write to.`;
   return `${scale}: ${answered.toLocaleString('en')} requests answered, ${verdict}.${doubt}${excused}${untried}`;
 }
 
@@ -96,6 +96,6 @@ export class SeedProgress {
 
   get #count(): string {
     const failed = this.#failed === 0 ? '' : `, ${this.#failed} failed`;
-    return `${this.#done.size} of ${counted(this.#total, 'seed')}${failed}`;
+    return `${this.#done.size} of ${pluralize(this.#total, 'seed')}${failed}`;
   }
 }

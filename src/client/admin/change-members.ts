@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import { logIndex } from '../../raft/model/brands.ts';
 import { createClient } from '../client.ts';
 import type { RaftClient } from '../client-types.ts';
@@ -89,7 +89,7 @@ async function changeOnce(
     );
     return { index, isChanged: true, members, view };
   } catch (thrown) {
-    const error = withNames(asRaftError(thrown), view, members);
+    const error = withNames(toRaftError(thrown), view, members);
     const index = error.code === 'outcome-unknown' ? await indexAfter(found, members) : undefined;
     if (index === undefined) throw error;
     return { index, isChanged: true, members, view };
@@ -115,7 +115,7 @@ function withNames(error: RaftError, view: ClusterView, members: Membership): Ra
   // Otherwise the reason is a reservation, or the leader knows more.
   const isExplained = 2 * silent.length >= members.voters.length;
   if (error.code !== 'quorum-at-risk' || !isExplained) return error;
-  const count = counted(members.voters.length, 'new voter');
+  const count = pluralize(members.voters.length, 'new voter');
   return new RaftError(
     error.code,
     `The ${count} would have no majority: the leader does not hear from ${silent.join(', ')}. Nothing was changed.`,

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { RaftError } from '../../lib/errors.ts';
 import { findNode, type KnownNode } from '../../lib/find-node.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { askServers } from '../ask-statuses.ts';
 import type { ClientOptions } from '../client-types.ts';
@@ -78,7 +78,7 @@ export function viewOf(answers: readonly StatusAnswer[], inDirectory: readonly K
   for (const { id, name, url } of [...members, ...answered, ...inDirectory])
     known.set(id, { id, name: name ?? known.get(id)?.name ?? null, url: known.get(id)?.url || url });
   const answeredCount = new Set(answered.map(({ id }) => id)).size;
-  const turnout = `${answeredCount} of ${counted(known.size || answers.length, 'node')} answered`;
+  const turnout = `${answeredCount} of ${pluralize(known.size || answers.length, 'node')} answered`;
   const silentLeader = leader === undefined ? namedLeader(statuses) : undefined;
   return { answers, leader, silentLeader, source, turnout, known: [...known.values()].sort(compareNodes) };
 }

@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { assert } from '../../lib/assert.ts';
-import { utf8 } from '../../lib/bytes.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { encodeUtf8 } from '../../lib/bytes.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 import { isUnknownOperationMessage } from '../../lib/text/legacy-messages.ts';
 import { field, jsonIn } from '../../net/http/json.ts';
@@ -143,7 +143,7 @@ export abstract class Coordinator implements Coordination {
     fields: object,
     options?: StoreOptions,
   ): Promise<Answers[Op]> {
-    const request = utf8(JSON.stringify({ op, ...fields }));
+    const request = encodeUtf8(JSON.stringify({ op, ...fields }));
     try {
       const response = QUERIES.has(op)
         ? await this.query(request, options)
@@ -152,7 +152,7 @@ export abstract class Coordinator implements Coordination {
         throw new RaftError('lease-lost', `Nothing was written: ${refusalIn(response)}.`);
       return answerIn(response) as Answers[Op];
     } catch (error) {
-      throw isUnknownOperationMessage(asRaftError(error).message) ? await this.upgradeNeeded() : error;
+      throw isUnknownOperationMessage(toRaftError(error).message) ? await this.upgradeNeeded() : error;
     }
   }
 }

@@ -1,4 +1,4 @@
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { LeaseTimes, LockHolder } from '../../raft/model/lock.ts';
 import type { Clock } from '../../raft/ports.ts';
 import type { Store, StoreOptions } from './store.ts';
@@ -200,7 +200,7 @@ export class LeaseKeeper {
         await Promise.all(batch.map((kept) => kept.holder && this.#verify(kept, options)));
       for (const kept of batch) if (!kept.ending.signal.aborted) kept.ageMs = ageMs;
     } catch (error) {
-      for (const kept of batch) kept.failure = asRaftError(error);
+      for (const kept of batch) kept.failure = toRaftError(error);
     }
     for (const kept of batch) kept.isRenewing = false;
   }

@@ -1,4 +1,4 @@
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { sleepOnClock } from '../../lib/time.ts';
 import { isOutage, RETRY_MS, type Store } from './store.ts';
 import type { Lease, RegisterOptions, Registration } from './types.ts';
@@ -28,7 +28,7 @@ export async function keepWritten(
     for (let reason = loss; !ended.aborted; ) {
       if (reason.code !== told) onChange?.('lost', reason);
       told = reason.code;
-      const next = await write().catch(asRaftError);
+      const next = await write().catch(toRaftError);
       if (!(next instanceof RaftError)) {
         // Only now, so that the key has no gap if the cluster still had it.
         await lease.release();
@@ -57,7 +57,7 @@ async function lossOf(store: Store, key: string, lease: Lease, ended: AbortSigna
   const signal = AbortSignal.any([lease.signal, ended]);
   for (;;) {
     await sleepOnClock(store.clock, lease.ttlMs / 2, signal);
-    if (signal.aborted) return asRaftError(signal.reason);
+    if (signal.aborted) return toRaftError(signal.reason);
     // An outage shows in the lease.
     const answer = await store.send('get', { key }, { signal }).catch(() => undefined);
     if (answer?.found === false) return new RaftError('answered-no', 'It was deleted.');

@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { strictTextOf } from '../../lib/bytes.ts';
-import { applyFailure, asRaftError, RaftError } from '../../lib/errors.ts';
+import { tryDecodeUtf8 } from '../../lib/bytes.ts';
+import { createApplyError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { HEADERS } from '../../net/http/paths.ts';
 import { isCallerName } from '../../net/tls/roles.ts';
 import { logIndex, parseSessionId, term } from '../../raft/model/brands.ts';
@@ -58,7 +58,7 @@ export function callerHeader(name: string): Readonly<Record<string, string>> {
 
 /** The name in such a header; undefined if it is not valid. */
 export function callerInHeader(header: string): string | undefined {
-  const name = strictTextOf(Buffer.from(header, 'base64url'));
+  const name = tryDecodeUtf8(Buffer.from(header, 'base64url'));
   return name !== undefined && isCallerName(name) ? name : undefined;
 }
 
@@ -85,7 +85,7 @@ export function outcomeUnknown(what: string): RaftError {
  * in the log. It certainly is if the state machine failed.
  */
 export function outcomeAfter(who: string, error: RaftError): RaftError {
-  if (error.code === 'machine-error') return applyFailure(error);
+  if (error.code === 'machine-error') return createApplyError(error);
   return error.code === 'unexpected' ? outcomeUnknown(`${who} failed: ${error.message}`) : error;
 }
 
@@ -94,7 +94,7 @@ export function outcomeAfter(who: string, error: RaftError): RaftError {
  * again after `outcome-unknown`, and every server fails in the same way.
  */
 export function errorToSend(error: unknown): RaftError {
-  const failure = asRaftError(error);
+  const failure = toRaftError(error);
   const { cause } = failure;
   return cause instanceof RaftError && cause.code === 'machine-error' ? cause : failure;
 }

@@ -1,6 +1,6 @@
-import { concatBytes, strictTextOf, utf8 } from '../../lib/bytes.ts';
+import { concatBytes, encodeUtf8, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import type { RaftError } from '../../lib/errors.ts';
-import { linesOf } from '../../lib/text/lines.ts';
+import { splitLines } from '../../lib/text/lines.ts';
 import { errorIn } from '../../net/http/error-body.ts';
 import { field, jsonIn } from '../../net/http/json.ts';
 import { errorBody } from '../../net/http/route.ts';
@@ -23,7 +23,7 @@ export function commandLines(commands: readonly Uint8Array[]): Uint8Array {
 }
 
 export function resultLine({ index, term, response }: CommandResult): string {
-  const text = strictTextOf(response);
+  const text = tryDecodeUtf8(response);
   const line: CommandLine =
     text === undefined
       ? { index, term, responseBase64: Buffer.from(response).toString('base64') }
@@ -43,7 +43,7 @@ export function completeLines(text: Uint8Array): Uint8Array {
 /** Reads the response to `POST /raft/commands`. */
 export function seriesResultIn(body: Uint8Array): SeriesResult {
   const results: CommandResult[] = [];
-  for (const line of linesOf(body)) {
+  for (const line of splitLines(body)) {
     const result = resultIn(line);
     if (result === undefined) {
       const failure = errorIn(line) ?? outcomeUnknown('The response is not from a Raft node.');
@@ -62,7 +62,7 @@ function resultIn(line: Uint8Array): CommandResult | undefined {
   const base64 = field(value, 'responseBase64');
   const response =
     typeof text === 'string'
-      ? utf8(text)
+      ? encodeUtf8(text)
       : typeof base64 === 'string'
         ? Buffer.from(base64, 'base64')
         : undefined;

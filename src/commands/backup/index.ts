@@ -6,7 +6,7 @@ import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { signalExitCode } from '../../cli/io/signals.ts';
-import { localTime } from '../../lib/sys/time-text.ts';
+import { formatLocalTime } from '../../lib/sys/time-text.ts';
 import { followCluster } from '../../operate/backup/follow.ts';
 
 export class BackupCommand extends BaseCommand {
@@ -50,7 +50,7 @@ Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 mea
       report: (event) =>
         this.printResult(
           { atMs: Date.now(), ...event },
-          () => `${localTime(Date.now())}  ${eventText(event)}`,
+          () => `${formatLocalTime(Date.now())}  ${eventText(event)}`,
         ),
     });
   }

@@ -2,7 +2,7 @@ import { backupArgument } from '../../cli/backup/arguments.ts';
 import { contentsText } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { exitCodeOf } from '../../lib/errors.ts';
+import { getExitCode } from '../../lib/errors.ts';
 import { contentsOf } from '../../operate/backup/contents.ts';
 import { withBackup } from '../../operate/backup/directory.ts';
 
@@ -21,6 +21,6 @@ backup verify. The exit code is 65 if no snapshot is intact.`;
     const { args } = await this.parse(BackupList);
     const contents = await withBackup(args.backup, contentsOf);
     this.printResult(contents, () => contentsText(contents));
-    if (contents.ranges.length === 0) this.exit(exitCodeOf('damaged'));
+    if (contents.ranges.length === 0) this.exit(getExitCode('damaged'));
   }
 }

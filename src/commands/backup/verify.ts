@@ -3,7 +3,7 @@ import { verdictText } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
-import { exitCodeOf } from '../../lib/errors.ts';
+import { getExitCode } from '../../lib/errors.ts';
 import { withBackup } from '../../operate/backup/directory.ts';
 import { verifyBackup } from '../../operate/backup/verify.ts';
 
@@ -25,6 +25,6 @@ missing, but are no damage.`;
       withBackup(args.backup, (backup) => verifyBackup(backup, bar.update)),
     );
     this.printResult(verdict, () => verdictText(verdict));
-    if (!verdict.ok) this.exit(exitCodeOf('damaged'));
+    if (!verdict.ok) this.exit(getExitCode('damaged'));
   }
 }

@@ -5,7 +5,7 @@ import { prose } from '../../cli/io/prose.ts';
 import { linesFor } from '../../cli/io/terminal.ts';
 import { configReport, configText } from '../../cli/members/config-report.ts';
 import { viewCluster } from '../../client/admin/cluster-view.ts';
-import { exitCodeOf, RaftError } from '../../lib/errors.ts';
+import { getExitCode, RaftError } from '../../lib/errors.ts';
 
 /** How long to wait for a leader during an election, in milliseconds. */
 const LEADER_WAIT_MS = 1_000;
@@ -36,6 +36,6 @@ a leader, the command shows the newest configuration that a node knows, and the 
     }
     const report = configReport(view, view.source);
     this.printResult(report, () => linesFor(configText(report, view)));
-    if (report.leader === null) this.exit(exitCodeOf('no-leader'));
+    if (report.leader === null) this.exit(getExitCode('no-leader'));
   }
 }

@@ -10,7 +10,7 @@ import type { WatchEvent } from '../../client/protocol/schema.ts';
 import type { WatchNotice, WatchTarget } from '../../client/watch.ts';
 import { assertNever } from '../../lib/assert.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
-import { jsonLine } from '../../lib/text/json-line.ts';
+import { formatJsonLine } from '../../lib/text/json-line.ts';
 
 export class KvWatch extends BaseCommand {
   static override summary = 'Print changes to keys as they happen.';
@@ -72,7 +72,7 @@ code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the 
   }
 
   #lineOf({ type, index, key, value, more }: WatchEvent): string {
-    if (this.jsonEnabled()) return jsonLine({ index, type, key, value, more });
+    if (this.jsonEnabled()) return formatJsonLine({ index, type, key, value, more });
     return `${index} ${type} ${lineFor(key)}${value === null ? '' : ` ${lineFor(value)}`}\n`;
   }
 

@@ -18,9 +18,9 @@ import { refuseDifferentClusters, refuseDifferentPrograms } from '../../inspect/
 import type { NamedLog } from '../../inspect/source/log-cursor.ts';
 import { jointProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
-import { asRaftError, exitCodeOf, type RaftError, type RaftErrorCode } from '../../lib/errors.ts';
+import { getExitCode, type RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 
 export class LogDiff extends BaseCommand {
   static override summary = 'Compare the logs of a cluster: where they diverge, and what is committed.';
@@ -74,11 +74,11 @@ common. The command is read-only and works while nodes are writing.`;
     const json = { ...(await withOldKeys(summary, logs)), continueWith: remaining.best ?? null, withoutLog };
     this.printResult(json, () => [diffSummaryLines(summary), ...this.#nextLines(remaining)].join('\n'));
     const failure = failureIn(summary);
-    if (failure !== undefined) this.exit(exitCodeOf(failure));
+    if (failure !== undefined) this.exit(getExitCode(failure));
   }
 
   #nextLines({ best, unfit }: Remaining): readonly string[] {
-    const checks = unfit.map((log) => `  ${this.pasteable(`raft log verify ${shellWord(log)}`)}`);
+    const checks = unfit.map((log) => `  ${this.pasteable(`raft log verify ${quoteShellArg(log)}`)}`);
     if (best === undefined)
       return unfit.length === 0
         ? []
@@ -123,7 +123,7 @@ common. The command is read-only and works while nodes are writing.`;
         await requireLog(found.location);
         logs.push({ name, ...found });
       } catch (error) {
-        const failure = asRaftError(error);
+        const failure = toRaftError(error);
         const hasNoLog = failure.code === 'no-such-file' || failure.code === 'damaged';
         if (!hasNoLog || !isDirectory(name)) throw error;
         failures.set(name, failure);

@@ -19,8 +19,8 @@ import type { LogLocation } from '../../inspect/source/locate.ts';
 import { logProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
 import { assertNever } from '../../lib/assert.ts';
-import { counted } from '../../lib/text/counted.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { pluralize } from '../../lib/text/counted.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 
 const FORMATS = ['ndjson', 'csv', 'parquet', 'original'] as const;
 
@@ -74,7 +74,7 @@ directory that records it. The command is read-only and works while a node is wr
     if (output === undefined && (format === 'original' || format === 'parquet'))
       refuseTerminal(
         `--format ${format}`,
-        `raft log export ${shellWord(args.log)} --format ${format} --output FILE`,
+        `raft log export ${quoteShellArg(args.log)} --format ${format} --output FILE`,
       );
     const { location, writer } = await (format === 'original' ? findOwnLog : findLog)(
       args.log,
@@ -108,11 +108,11 @@ directory that records it. The command is read-only and works while a node is wr
   #noteCount({ path }: LogLocation, { problems, foreign }: ExportCount): void {
     if (problems > 0)
       this.note(
-        `Skipped ${counted(problems, 'damaged range')}. To list them: raft log verify ${shellWord(path)}`,
+        `Skipped ${pluralize(problems, 'damaged range')}. To list them: raft log verify ${quoteShellArg(path)}`,
       );
     if (foreign > 0)
       this.note(
-        `${counted(foreign, 'no-op, configuration or session command', 'no-ops, configurations and session commands')} written. The Go program will treat them as ordinary commands.`,
+        `${pluralize(foreign, 'no-op, configuration or session command', 'no-ops, configurations and session commands')} written. The Go program will treat them as ordinary commands.`,
       );
   }
 }

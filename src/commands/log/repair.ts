@@ -21,8 +21,8 @@ import { requireSameCluster } from '../../inspect/source/cluster-id.ts';
 import { dataDirectoryOf, type LogLocation } from '../../inspect/source/locate.ts';
 import { logProgress, type OnProgress } from '../../inspect/source/progress.ts';
 import { verifyLog } from '../../inspect/source/verify.ts';
-import { exitCodeOf, RaftError } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { getExitCode, RaftError } from '../../lib/errors.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { systemProcesses } from '../../raft/processes.ts';
 import { acquireLock } from '../../raft/storage/lock.ts';
 
@@ -121,7 +121,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
       else await this.write(`${inspectLine(row)}\n`);
     }
     if (loss.entries + loss.damages > 0) this.print(lossLine(loss));
-    if (plan.verdict === 'refused') this.exit(exitCodeOf('damaged'));
+    if (plan.verdict === 'refused') this.exit(getExitCode('damaged'));
   }
 
   async #check(location: LogLocation, { abstainThrough }: RepairPlan): Promise<void> {
@@ -148,7 +148,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
 async function withDonor(report: PlanReport, directory: string | undefined): Promise<PlanReport> {
   const node = directory === undefined ? undefined : await otherNode(directory);
   if (node === undefined) return report;
-  const from = `--from ${shellWord(node.dataDir)}`;
+  const from = `--from ${quoteShellArg(node.dataDir)}`;
   const suggestions = report.suggestions.map((line) => line.replace(/--from NODE\b/, () => from));
   return { ...report, suggestions };
 }
@@ -180,7 +180,7 @@ function refusePart(location: LogLocation): void {
   const directory = dataDirectoryOf(location);
   if (location.kind !== 'file' || directory === undefined) return;
   throw new RaftError('usage', `${location.path} is only one segment of a log. Repair the whole log.`, {
-    suggestions: [`raft log repair ${shellWord(directory)}`],
+    suggestions: [`raft log repair ${quoteShellArg(directory)}`],
   });
 }
 
@@ -198,8 +198,8 @@ function refuseRunning({ location, writer }: FoundLog): void {
   const why = writer === 'running' ? 'A node is using' : 'A node may be using';
   throw new RaftError('already-running', `${why} ${location.path}. Nothing was changed.`, {
     suggestions: [
-      `Stop the node first: raft cluster stop ${shellWord(node)}`,
-      `To check it without changes: raft log verify ${shellWord(location.path)}`,
+      `Stop the node first: raft cluster stop ${quoteShellArg(node)}`,
+      `To check it without changes: raft log verify ${quoteShellArg(location.path)}`,
     ],
   });
 }

@@ -17,9 +17,9 @@ import { keysInFile } from '../../inspect/source/foreign/state-file.ts';
 import { logProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
 import { sourceOf } from '../../inspect/source/source-of.ts';
-import { bytesOf, strictTextOf } from '../../lib/bytes.ts';
+import { toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 
 export class LogState extends BaseCommand {
   static override summary = 'Show the key-value state after an entry.';
@@ -107,7 +107,7 @@ interface StateFlags {
 
 /** A value that is no text is in base64. */
 function jsonItem({ key, index, revision, properties }: KeyStateItem, value: Uint8Array) {
-  const text = strictTextOf(value);
+  const text = tryDecodeUtf8(value);
   return {
     key,
     value: text ?? null,
@@ -139,13 +139,13 @@ function stateLine({ index, term, keys, prefix, shown }: StateSummary): string {
   const after = `After index ${index} (term ${term})`;
   if (keys === 0) return `${after} there are no keys.`;
   if (prefix !== '') {
-    const begin = `${shown} of ${counted(keys, 'key')} ${shown === 1 ? 'begins' : 'begin'}`;
+    const begin = `${shown} of ${pluralize(keys, 'key')} ${shown === 1 ? 'begins' : 'begin'}`;
     return `${after} ${begin} with "${oneLine(prefix)}"${shown === 0 ? '.' : ':'}`;
   }
-  return `${after} there ${keys === 1 ? 'is' : 'are'} ${counted(keys, 'key')}:`;
+  return `${after} there ${keys === 1 ? 'is' : 'are'} ${pluralize(keys, 'key')}:`;
 }
 
 /** A text on one line, whatever is in it. */
 function oneLine(text: string | Uint8Array): string {
-  return previewOf(bytesOf(text), 200);
+  return previewOf(toBytes(text), 200);
 }

@@ -17,8 +17,8 @@ import { withProgressBar } from '../../cli/log/progress.ts';
 import { checkStateFile } from '../../inspect/source/foreign/state-file.ts';
 import type { CheckedState } from '../../inspect/source/log-source.ts';
 import { sourceOf } from '../../inspect/source/source-of.ts';
-import { exitCodeOf } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { getExitCode } from '../../lib/errors.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 
 export class LogVerify extends BaseCommand {
   static override summary = 'Check a log and report all damage.';
@@ -57,14 +57,14 @@ The command is read-only and works while a node is writing: an unfinished write 
     if (summary !== undefined) this.printResult(summaryJson(summary, verdict), () => summaryLine(summary));
     if (failure !== undefined) this.print(failure);
     for (const line of advice) this.print(this.pasteable(line));
-    if (!ok) this.exit(exitCodeOf('damaged'));
+    if (!ok) this.exit(getExitCode('damaged'));
   }
 
   /** Undefined if the argument is a log. */
   async #checkState(log: string): Promise<CheckedState | undefined> {
     if (log === STREAM) requireRedirected('A log');
     const path = log === STREAM ? await copyOfInput() : log;
-    const quotedPath = log === STREAM ? 'FILE' : shellWord(log);
+    const quotedPath = log === STREAM ? 'FILE' : quoteShellArg(log);
     const state = await withProgressBar('Checking', (bar) => checkStateFile(path, quotedPath, bar.update));
     return state && { ...state, report: { ...state.report, file: log } };
   }
@@ -72,6 +72,6 @@ The command is read-only and works while a node is writing: an unfinished write 
   #showState({ report, advice }: CheckedState): void {
     this.printResult(stateJson(report, advice), () => stateLines(report));
     for (const line of advice) this.print(line);
-    if (!report.ok) this.exit(exitCodeOf('damaged'));
+    if (!report.ok) this.exit(getExitCode('damaged'));
   }
 }

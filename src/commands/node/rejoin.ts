@@ -8,9 +8,9 @@ import { usage } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { joinCommand } from '../../cli/node/start.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { identityIn } from '../../node/data-directory.ts';
 import { prepareRejoin, removeStopped, requireRejoin } from '../../node/recovery/rejoin.ts';
 import { setDataAside } from '../../node/recovery/set-aside.ts';
@@ -134,10 +134,10 @@ async function othersOf(
   try {
     return await findCluster(flags);
   } catch (error) {
-    const { code } = asRaftError(error);
+    const { code } = toRaftError(error);
     if (code !== 'no-such-file' || flags.dir !== undefined) throw error;
     throw new RaftError(code, 'This node needs the address of another member. Nothing was changed.', {
-      suggestions: [`raft node rejoin --data-dir ${shellWord(dataDir)} --server URL`],
+      suggestions: [`raft node rejoin --data-dir ${quoteShellArg(dataDir)} --server URL`],
     });
   }
 }

@@ -17,9 +17,9 @@ import { notifyReady } from '../../cli/node/notify-ready.ts';
 import { nodeSettings } from '../../cli/node/options.ts';
 import { checkPlainAddress } from '../../cli/node/plain-address.ts';
 import { rejoinCommand } from '../../cli/node/start.ts';
-import { type Logger, unfailing } from '../../lib/logger.ts';
+import { createSafeLogger, type Logger } from '../../lib/logger.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { IdentityPeer } from '../../logfmt/identity.ts';
 import { checkClusterId } from '../../node/cluster-id.ts';
 import { identityIn } from '../../node/data-directory.ts';
@@ -199,9 +199,9 @@ if the configuration is inconsistent.`;
       // Without flags, a directory that was created from a snapshot knows the address.
       url: settings.advertise ?? (await initialPeers(dataDir)).find(({ id }) => id === settings.id)?.url,
       hasRun: last !== undefined,
-      command: ['raft node run', ...this.argv.map(shellWord)].join(' '),
+      command: ['raft node run', ...this.argv.map(quoteShellArg)].join(' '),
     });
-    const logger = unfailing(this.#logger(flags['output-file']));
+    const logger = createSafeLogger(this.#logger(flags['output-file']));
     if (plain !== undefined) logger.warn(plain);
     const stop = new AbortController();
     void this.#whenAskedToStop(flags.supervised).then((why) => {

@@ -8,7 +8,7 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { joinCommand } from '../../cli/node/start.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { setDataAside } from '../../node/recovery/set-aside.ts';
 import { editCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
@@ -59,7 +59,7 @@ refused.`;
         },
       );
     const [best] = plan.survivors;
-    const planCommand = ['raft recover plan', ...argv.map((name) => shellWord(String(name)))].join(' ');
+    const planCommand = ['raft recover plan', ...argv.map((name) => quoteShellArg(String(name)))].join(' ');
     if (plan.repairable.length > 0 && !flags.force)
       throw new RaftError(
         'answered-no',
@@ -142,7 +142,7 @@ function urlOf({ identity, configuration }: Survivor): string {
 function nextSteps({ directory }: Survivor, url: string, cluster: Cluster | undefined): readonly string[] {
   if (cluster !== undefined) return ['Next: raft cluster start'];
   return [
-    `Start it as before: raft node run --data-dir ${shellWord(directory)}`,
+    `Start it as before: raft node run --data-dir ${quoteShellArg(directory)}`,
     `Then, for each other node, on its machine: raft node rejoin --data-dir DIR --server=${url}`,
     `If its disk is empty: ${joinCommand(url)}`,
   ];

@@ -2,7 +2,7 @@ import { momentFlags, requireState, snapshotArgument } from '../../cli/backup/sn
 import { BaseCommand } from '../../cli/base-command.ts';
 import { renderTable } from '../../cli/io/table.ts';
 import { type SnapshotStats, snapshotStats } from '../../inspect/report/snapshot-stats.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import { formatBytes } from '../../lib/text/format.ts';
 
 export class SnapshotInspect extends BaseCommand {
@@ -28,7 +28,7 @@ function statsText(
   file: string,
   { clusterId, index, term, time, members, bytes, keys, prefixes }: SnapshotStats,
 ): string {
-  const state = keys === null ? 'the state of another machine' : counted(keys, 'key');
+  const state = keys === null ? 'the state of another machine' : pluralize(keys, 'key');
   const groups = prefixes.map(({ name, entries, bytes: ofGroup }) => [
     name === null ? '(others)' : name || '(none)',
     String(entries),

@@ -19,7 +19,7 @@ import { certificateCommands, startCommand } from '../../cli/node/start.ts';
 import { createClient } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import {
   compareKeys,
   fetchLiveState,
@@ -110,14 +110,14 @@ empty prefix and the backup of another cluster get a warning with the number of 
     const { changes, leased, hasKeys } = comparison;
     this.continueWithoutOutput();
     for (const change of changes) this.print(differenceLine(change));
-    if (leased.length > 0) this.print(`Left alone: ${counted(leased.length, 'key')} with a lease.`);
+    if (leased.length > 0) this.print(`Left alone: ${pluralize(leased.length, 'key')} with a lease.`);
     this.noteIf(formatWarning(comparison, prefix === ''));
     const transaction = restoringTransaction(changes);
     const written =
       isDryRun || changes.length === 0
         ? undefined
         : await this.whileSent(() => writeKeysBack(client, transaction));
-    const what = `${counted(changes.length, 'key')} to the state after ${momentWords(snapshot)}`;
+    const what = `${pluralize(changes.length, 'key')} to the state after ${momentWords(snapshot)}`;
     this.printResult(
       { index: snapshot.info.index, changes, leased, writtenAt: written?.index ?? null },
       () => {
@@ -146,7 +146,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
     this.printResult({ clusterId, index: snapshot.info.index, nodes }, () =>
       this.pasteable(
         [
-          `Created the data of ${counted(nodes.length, 'node')}, with the state after ${momentWords(snapshot)}.${certificates.length === 0 ? '' : ' Create certificates:'}`,
+          `Created the data of ${pluralize(nodes.length, 'node')}, with the state after ${momentWords(snapshot)}.${certificates.length === 0 ? '' : ' Create certificates:'}`,
           ...certificates.map((command) => `  ${command}`),
           'Start each node on its machine:',
           ...nodes.map((node) => `  ${startCommand(node)}`),
@@ -167,5 +167,5 @@ function formatWarning(
   ];
   if (reasons.length === 0) return undefined;
   const deleted = changes.filter(({ restored }) => restored === null).length;
-  return `Warning: ${reasons.join(' ')} The restore will delete ${counted(deleted, 'key')}.`;
+  return `Warning: ${reasons.join(' ')} The restore will delete ${pluralize(deleted, 'key')}.`;
 }

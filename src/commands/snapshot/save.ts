@@ -9,7 +9,7 @@ import { prose } from '../../cli/io/prose.ts';
 import { refuseTerminal } from '../../cli/io/standard-streams.ts';
 import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
 import { inspectSnapshot } from '../../inspect/source/snapshot-file.ts';
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { formatBytes } from '../../lib/text/format.ts';
@@ -53,7 +53,7 @@ writes continue meanwhile. The command checks the file before it reports success
       if (info === undefined) throw arrivedDamaged('Nothing was saved. Try again.');
     });
     const { size: bytes } = await stat(args.file);
-    const { clusterId, index, term } = present(info, 'what was checked');
+    const { clusterId, index, term } = requirePresent(info, 'what was checked');
     this.printResult(
       { file: args.file, clusterId, index, term, bytes },
       () => `${args.file} has the state after index ${index}: ${formatBytes(bytes, 'binary')}.`,

@@ -3,7 +3,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { parseDirectory } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { DEFAULT_TLS_DIR } from '../../cli/node/certificates.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { Authority } from '../../net/tls/authority.ts';
 
 export class TlsInit extends BaseCommand {
@@ -29,7 +29,7 @@ not copy the directory to the nodes. Use a separate authority for each cluster.`
   async run(): Promise<void> {
     const { directory = DEFAULT_TLS_DIR } = (await this.parse(TlsInit)).args;
     await Authority.create(directory);
-    const flag = directory === DEFAULT_TLS_DIR ? '' : ` --ca ${shellWord(directory)}`;
+    const flag = directory === DEFAULT_TLS_DIR ? '' : ` --ca ${quoteShellArg(directory)}`;
     this.printResult({ directory }, () =>
       [
         `The certificate authority is in ${directory}. Next:`,

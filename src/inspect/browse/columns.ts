@@ -1,4 +1,4 @@
-import { assert, present } from '../../lib/assert.ts';
+import { assert, requirePresent } from '../../lib/assert.ts';
 
 /** Any typed array. */
 interface Page<T> {
@@ -26,14 +26,14 @@ export class Column<T extends number | bigint> {
 
   at(position: number): T {
     assert(position >= 0 && position < this.#length, `No value at ${position} of ${this.#length}`);
-    const page = present(this.#pages[Math.floor(position / PAGE_VALUES)], 'a page of a column');
-    return present(page[position % PAGE_VALUES], 'a value of a column');
+    const page = requirePresent(this.#pages[Math.floor(position / PAGE_VALUES)], 'a page of a column');
+    return requirePresent(page[position % PAGE_VALUES], 'a value of a column');
   }
 
   push(value: T): void {
     const at = this.#length % PAGE_VALUES;
     if (at === 0) this.#pages.push(this.#makePage(PAGE_VALUES));
-    const page = present(this.#pages.at(-1), 'a page of a column');
+    const page = requirePresent(this.#pages.at(-1), 'a page of a column');
     page[at] = value;
     this.#length++;
   }

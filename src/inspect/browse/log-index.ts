@@ -1,4 +1,4 @@
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { DAMAGES_DESCRIBED_MAX } from '../../lib/limits.ts';
 import { isPreallocated, type Problem, type ProblemKind } from '../../logfmt/damage.ts';
 import { type Position, rawFrameAt } from '../../logfmt/frame.ts';
@@ -187,13 +187,13 @@ export class LogIndex {
   }
 
   rowAt(row: number): IndexedRow {
-    const { segment } = present(this.#segments[this.#segmentNumberAt(row)], 'the segment of a row');
+    const { segment } = requirePresent(this.#segments[this.#segmentNumberAt(row)], 'the segment of a row');
     const damage = this.#damages[damagesBefore(this.#damages, row)];
     if (damage?.row === row) {
       const { offset, length, kind, detail, fatal } = damage.problem;
       return { type: 'damage', segment, offset, length, kind, detail, fatal };
     }
-    const term = present(this.termAt(row), 'the term of an entry');
+    const term = requirePresent(this.termAt(row), 'the term of an entry');
     const offset = this.#offsets.at(row);
     const index = this.#indexes.at(row);
     const isOverwritten = this.#overwrites.isOverwritten(row, index);

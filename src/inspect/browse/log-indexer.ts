@@ -1,4 +1,4 @@
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
 import { sum } from '../../lib/sum.ts';
 import { FrameFold } from '../../logfmt/fold.ts';
@@ -161,7 +161,7 @@ export class LogIndexer implements Indexer {
   }
 
   get #segment(): SegmentFile {
-    return present(this.#location.segments[this.#at], 'the segment that is indexed');
+    return requirePresent(this.#location.segments[this.#at], 'the segment that is indexed');
   }
 
   async #findSegments(): Promise<void> {

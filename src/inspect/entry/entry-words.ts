@@ -1,8 +1,8 @@
 import { assertNever } from '../../lib/assert.ts';
-import { strictTextOf } from '../../lib/bytes.ts';
+import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { SEARCH_TEXT_CHARACTERS_MAX } from '../../lib/limits.ts';
-import { counted, nounFor } from '../../lib/text/counted.ts';
-import { quotedValue } from '../../lib/text/quoted-value.ts';
+import { pluralize, pluralizeNoun } from '../../lib/text/counted.ts';
+import { quoteValue } from '../../lib/text/quoted-value.ts';
 import type { KvCommand } from '../../raft/kv/protocol.ts';
 import type { Configuration, Member } from '../../raft/model/configuration.ts';
 import { conditionWords, type Transaction } from '../../raft/model/transaction.ts';
@@ -44,7 +44,7 @@ function shownTexts(payload: AnyPayload): readonly string[] {
     case 'session': {
       const command = kvCommandOf(payload);
       if (command !== null) return [kvWords(command)];
-      const isText = strictTextOf(payload.command) !== undefined;
+      const isText = tryDecodeUtf8(payload.command) !== undefined;
       return isText ? [] : [previewOf(payload.command, SEARCH_TEXT_CHARACTERS_MAX)];
     }
     default:
@@ -60,22 +60,22 @@ export function kvWords(command: KvCommand): string {
   const quoted = (text: string) => JSON.stringify(text);
   switch (command.op) {
     case 'put':
-      return `put ${quoted(command.key)} = ${quotedValue(command.value)}`;
+      return `put ${quoted(command.key)} = ${quoteValue(command.value)}`;
     case 'get':
     case 'delete':
       return `${command.op} ${quoted(command.key)}`;
     case 'cas': {
-      const expect = command.expect === null ? 'does not exist' : `is ${quotedValue(command.expect)}`;
-      return `cas ${quoted(command.key)} = ${quotedValue(command.value)} if it ${expect}`;
+      const expect = command.expect === null ? 'does not exist' : `is ${quoteValue(command.expect)}`;
+      return `cas ${quoted(command.key)} = ${quoteValue(command.value)} if it ${expect}`;
     }
     case 'replace': {
       const whose = command.index === null ? 'exists' : `has index ${command.index}`;
       const what = command.value === null ? 'delete' : 'put';
-      const value = command.value === null ? '' : ` = ${quotedValue(command.value)}`;
+      const value = command.value === null ? '' : ` = ${quoteValue(command.value)}`;
       return `${what} ${quoted(command.key)}${value} if it ${whose}`;
     }
     case 'list':
-      return `list at most ${counted(command.limit, 'key')} with the prefix ${quoted(command.prefix)}`;
+      return `list at most ${pluralize(command.limit, 'key')} with the prefix ${quoted(command.prefix)}`;
     case 'txn':
       return transactionWords(command);
     case 'grant':
@@ -104,8 +104,8 @@ function transactionWords({ changes, conditions = [], ttlMs, lease }: Transactio
 /** The counts come first, because ids are long and a list has little room. */
 export function configurationWords({ voters, oldVoters, learners }: Configuration): string {
   const counts = oldVoters === null ? [voters] : [oldVoters, voters];
-  const votes = `${counts.map(({ length }) => length).join(' + ')} ${nounFor(voters.length, 'voter')}`;
-  const learns = counted(learners.length, 'learner');
+  const votes = `${counts.map(({ length }) => length).join(' + ')} ${pluralizeNoun(voters.length, 'voter')}`;
+  const learns = pluralize(learners.length, 'learner');
   const ids = counts.map(idsOf).join(' + ');
   return learners.length === 0 ? `${votes}: ${ids}` : `${votes}, ${learns}: ${ids}; ${idsOf(learners)}`;
 }

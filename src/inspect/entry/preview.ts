@@ -1,4 +1,4 @@
-import { harmlessLine } from '../../lib/text/terminal-escape.ts';
+import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 
 /** The default length of a preview. */
 export const PREVIEW_CHARACTERS_MAX = 60;
@@ -23,7 +23,7 @@ export function shortText(text: string, charactersMax: number = PREVIEW_CHARACTE
   // Most texts are ASCII, where each character is one unit and few need to be replaced.
   if (/^[ -~]*$/.test(head))
     return head.length > charactersMax ? `${head.slice(0, charactersMax - 1)}…` : head;
-  const characters = Array.from(harmlessLine(head));
+  const characters = Array.from(escapeControlCharacters(head));
   return characters.length > charactersMax
     ? `${characters.slice(0, charactersMax - 1).join('')}…`
     : characters.join('');

@@ -1,11 +1,11 @@
 import { assertNever } from '../../lib/assert.ts';
-import { strictTextOf, textOf } from '../../lib/bytes.ts';
+import { decodeUtf8, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import type { Configuration, Member } from '../../raft/model/configuration.ts';
 import type { AnyPayload } from './payload.ts';
 
 /** The text of an entry, with U+FFFD for bytes that are not UTF-8; empty if it has none. */
 export function textOfEntry(payload: AnyPayload): string {
-  return readableText(payload) ?? ('command' in payload ? textOf(payload.command) : '');
+  return readableText(payload) ?? ('command' in payload ? decodeUtf8(payload.command) : '');
 }
 
 /** The text of an entry; undefined if it has none or is not UTF-8. */
@@ -13,7 +13,7 @@ export function readableText(payload: AnyPayload): string | undefined {
   switch (payload.kind) {
     case 'command':
     case 'session':
-      return strictTextOf(payload.command);
+      return tryDecodeUtf8(payload.command);
     case 'configuration':
       return readableConfiguration(payload.configuration);
     case 'foreign':

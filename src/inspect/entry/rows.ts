@@ -1,4 +1,4 @@
-import { utcTime } from '../../lib/sys/time-text.ts';
+import { formatUtcTime } from '../../lib/sys/time-text.ts';
 import type { ProblemKind } from '../../logfmt/damage.ts';
 import type { Configuration } from '../../raft/model/configuration.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
@@ -216,8 +216,8 @@ function base64(bytes: Uint8Array): string {
 
 function timeIn(payload: AnyPayload, hint?: TimeHint): Pick<DumpEntry, 'time' | 'timeIs'> {
   const timeMs = timeOf(payload);
-  if (timeMs !== undefined) return { time: utcTime(timeMs) };
-  return hint === undefined ? {} : { time: utcTime(hint.timeMs), timeIs: hint.is };
+  if (timeMs !== undefined) return { time: formatUtcTime(timeMs) };
+  return hint === undefined ? {} : { time: formatUtcTime(hint.timeMs), timeIs: hint.is };
 }
 
 function callerField(frame: LogEntry): { readonly caller?: string } {

@@ -1,4 +1,4 @@
-import { bytesOf } from '../../lib/bytes.ts';
+import { toBytes } from '../../lib/bytes.ts';
 import type { KeyStateItem } from '../replay/key-state.ts';
 import type { SegmentFile } from '../source/locate.ts';
 import { type EntryContent, MASK } from '../systems/foreign-entry.ts';
@@ -23,7 +23,7 @@ export class Secrets {
   /** The value of a key as this output may have it. */
   shownValue({ value, isSecret = false }: Pick<KeyStateItem, 'value' | 'isSecret'>): Uint8Array {
     this.hasShown ||= isSecret && !this.areMasked;
-    return isSecret && this.areMasked ? MASK : bytesOf(value);
+    return isSecret && this.areMasked ? MASK : toBytes(value);
   }
 
   /** The entry as this output may have it. */

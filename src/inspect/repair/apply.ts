@@ -1,14 +1,14 @@
 import { link, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { diskCodeOf, reasonOf, systemCodeOf } from '../../lib/fs-errors.ts';
+import { classifyDiskError, describeSystemError, getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { SCAN_CHUNK_BYTES, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import { otherVersion } from '../../lib/other-version.ts';
+import { createOtherVersionError } from '../../lib/other-version.ts';
 import { sum } from '../../lib/sum.ts';
 import { syncDirectory } from '../../lib/sys/sync-directory.ts';
-import { writeWhole } from '../../lib/sys/whole-file.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { writeFileAtomic } from '../../lib/sys/whole-file.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { encodeRawFrame } from '../../logfmt/frame.ts';
 import { decodeState, encodeState } from '../../logfmt/records.ts';
 import { logIndex } from '../../raft/model/brands.ts';
@@ -60,8 +60,8 @@ export async function applyRepair(
 }
 
 function unfinished({ path, segments }: LogLocation, cause: unknown): RaftError {
-  const code = diskCodeOf(cause);
-  const reason = reasonOf(cause);
+  const code = classifyDiskError(cause);
+  const reason = describeSystemError(cause);
   const directory = dirname(segments[0].path);
   return new RaftError(code, `The repair of ${path} failed: ${reason}.`, {
     suggestions: [
@@ -91,7 +91,7 @@ async function replaceSegment(
   const chunks = async function* () {
     await using source = await LogFile.open(path);
     for (const piece of pieces) {
-      if (piece.type === 'donor') yield* framesOf(present(donor, 'the other log'), piece);
+      if (piece.type === 'donor') yield* framesOf(requirePresent(donor, 'the other log'), piece);
       else
         for await (const chunk of bytesOf(source, piece)) {
           yield chunk;
@@ -118,11 +118,11 @@ async function replaceFile(
       throw new RaftError(
         'not-permitted',
         `${path} belongs to another user, who could not read the repaired file.`,
-        { suggestions: [`Run the repair as the owner of the file: ls -ln ${shellWord(path)}`] },
+        { suggestions: [`Run the repair as the owner of the file: ls -ln ${quoteShellArg(path)}`] },
       );
     await whenWhole();
   };
-  await writeWhole(path, chunks, { replaces: true, beforeNaming });
+  await writeFileAtomic(path, chunks, { replaces: true, beforeRename: checkOwner });
 }
 
 /** Reports progress in bytes of this log. Few bytes come from the other one. */
@@ -178,7 +178,7 @@ async function linkBeside(path: string): Promise<string> {
       await syncDirectory(dirname(path));
       return name;
     } catch (error) {
-      if (systemCodeOf(error) !== 'EEXIST') throw error;
+      if (getSystemErrorCode(error) !== 'EEXIST') throw error;
     }
   }
 }
@@ -190,7 +190,7 @@ async function linkBeside(path: string): Promise<string> {
 async function noteAbstention(directory: string, index: bigint): Promise<void> {
   const path = join(directory, 'state');
   const state = decodeState(await readBytes(path, 0, SMALL_BODY_BYTES_MAX));
-  if (state.type === 'unknown') throw otherVersion(`Could not read ${path} (${state.detail})`);
+  if (state.type === 'unknown') throw createOtherVersionError(`Could not read ${path} (${state.detail})`);
   if (state.type === 'damaged')
     throw new RaftError('damaged', `${path} is missing or damaged. A node does not start without it.`, {
       suggestions: [replaceNode(directory)],

@@ -1,6 +1,6 @@
 import { maxBigInt } from '../../lib/bigint.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { FRAME_BYTES_MIN } from '../../logfmt/frame.ts';
 import { dataDirectoryOf, type SegmentFile } from '../source/locate.ts';
 import { hasSnapshotBefore } from '../source/read-log.ts';
@@ -9,7 +9,7 @@ import type { EntryMark, Hole, KeptRange, SpareBytes, Survey } from './survey.ts
 
 /** What to do if the log in a data directory cannot be repaired. */
 export function replaceNode(directory: string): string {
-  return `raft node rejoin --data-dir ${shellWord(directory)}   # copies everything from the other nodes, which must be running`;
+  return `raft node rejoin --data-dir ${quoteShellArg(directory)}   # copies everything from the other nodes, which must be running`;
 }
 
 /** A step of a repair. */
@@ -261,5 +261,5 @@ function refused(survey: Survey, refusal: string, suggestions: readonly string[]
 }
 
 function otherLogAdvice({ location }: Survey): string {
-  return `raft log repair ${shellWord(location.path)} --from NODE   # shows whether another node has what is missing`;
+  return `raft log repair ${quoteShellArg(location.path)} --from NODE   # shows whether another node has what is missing`;
 }

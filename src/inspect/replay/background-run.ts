@@ -1,4 +1,4 @@
-import { asRaftError, type RaftError, type RaftErrorCode } from '../../lib/errors.ts';
+import { type RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { ShortSteps } from '../browse/short-steps.ts';
 
 /** The time between two calls of `onProgress`. */
@@ -35,7 +35,7 @@ export class BackgroundRun<Step> {
   async resume(handlers: RunHandlers<Step>): Promise<void> {
     if (this.#isRunning) return;
     this.#isRunning = true;
-    const error = await this.#takeSteps(handlers).then(() => undefined, asRaftError);
+    const error = await this.#takeSteps(handlers).then(() => undefined, toRaftError);
     this.#isRunning = false;
     if (!this.#abort.signal.aborted) handlers.onPause(error);
   }

@@ -1,4 +1,4 @@
-import { textOf } from '../../lib/bytes.ts';
+import { decodeUtf8 } from '../../lib/bytes.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
 import { Expression, type ExpressionSubject } from '../entry/expression/expression.ts';
 import { type InspectRow, inspectRow, withSecrets } from '../entry/rows.ts';
@@ -136,7 +136,7 @@ function describeChanges(
     const values = { key: change.key, before: show(change.before), after: show(change.after) };
     if (change.describe === undefined) return values;
     const { words, more } = change.describe();
-    const parts = [isMasked ? textOf(MASK) : words, more, assumptionWords(change)];
+    const parts = [isMasked ? decodeUtf8(MASK) : words, more, assumptionWords(change)];
     return { ...values, words: parts.filter(Boolean).join(', ') };
   });
 }

@@ -1,4 +1,4 @@
-import { textOf } from '../../lib/bytes.ts';
+import { decodeUtf8 } from '../../lib/bytes.ts';
 import type { LogIndex } from '../../raft/model/brands.ts';
 
 /** The keys after an entry. */
@@ -26,5 +26,5 @@ export interface KeyStateItem {
 
 /** Returns a value as text. Native values already are strings, and those of other systems are bytes. */
 export function toText(value: Uint8Array | string): string {
-  return typeof value === 'string' ? value : textOf(value);
+  return typeof value === 'string' ? value : decodeUtf8(value);
 }

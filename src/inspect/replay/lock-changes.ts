@@ -1,4 +1,4 @@
-import { localTime } from '../../lib/sys/time-text.ts';
+import { formatLocalTime } from '../../lib/sys/time-text.ts';
 import type { LeaseTable } from '../../raft/kv/lease-table.ts';
 import type { LockHolder } from '../../raft/model/lock.ts';
 
@@ -59,7 +59,9 @@ export function lockTexts({ name, slot, before, after }: LockChange): {
   readonly after: string | null;
 } {
   const words = (holder: LockHolder | undefined) =>
-    holder === undefined ? null : `${holder.owner} since ${localTime(holder.sinceMs)}, token ${holder.token}`;
+    holder === undefined
+      ? null
+      : `${holder.owner} since ${formatLocalTime(holder.sinceMs)}, token ${holder.token}`;
   return {
     key: `lock ${name}${slot === 1 ? '' : `, slot ${slot}`}`,
     before: words(before),

@@ -1,6 +1,6 @@
 /** Adapts `Replay`, the key-value machine of a native log, to `LogReplay`. */
 
-import { utcTime } from '../../lib/sys/time-text.ts';
+import { formatUtcTime } from '../../lib/sys/time-text.ts';
 import { ShortSteps } from '../browse/short-steps.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
 import { callerOf, timeOf } from '../entry/payload.ts';
@@ -83,7 +83,7 @@ function buildHolderChange(frame: LogEntry, { name, slot, before, after }: LockC
 function buildKeyChange(frame: LogEntry, { before, after }: ReplayedChange): KeyChange {
   const { op, payload } = new EntryValues(frame);
   const timeMs = timeOf(payload);
-  const time = timeMs === undefined ? null : utcTime(timeMs);
+  const time = timeMs === undefined ? null : formatUtcTime(timeMs);
   const caller = callerOf(frame) ?? null;
   return { index: String(frame.index), term: String(frame.term), time, op, caller, before, after };
 }

@@ -1,8 +1,8 @@
-import { assertNever, present } from '../../lib/assert.ts';
+import { assertNever, requirePresent } from '../../lib/assert.ts';
 import { concatBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { KvMachine } from '../../raft/kv/kv.ts';
 import { KvHistory } from '../../raft/kv/kv-history.ts';
 import { SessionMachine } from '../../raft/machine/sessions.ts';
@@ -89,7 +89,7 @@ export class Replay {
 
   /** The state for a snapshot. */
   state(): Uint8Array {
-    return concatBytes([...present(this.#machine.snapshot(), 'a state that can be saved')]);
+    return concatBytes([...requirePresent(this.#machine.snapshot(), 'a state that can be saved')]);
   }
 
   /** See `LockChanges`. */
@@ -105,7 +105,7 @@ export class Replay {
   /** The state, sorted by key. */
   *items(): Generator<readonly [string, ReplayedItem], void> {
     for (const key of [...this.#values.keys()].sort()) {
-      const { value, index } = present(this.#kv.items.get(key), 'a replayed key');
+      const { value, index } = requirePresent(this.#kv.items.get(key), 'a replayed key');
       yield [key, { value, index }];
     }
   }
@@ -244,8 +244,8 @@ function notWhole(location: LogLocation, index: bigint, why: string): RaftError 
   const where = index === 1n ? '' : ` beyond index ${index - 1n}`;
   return new RaftError('damaged', `${location.path} cannot be replayed${where}: ${why}.`, {
     suggestions: [
-      `raft log verify ${shellWord(location.path)}   # lists all damage`,
-      `raft log repair ${shellWord(location.path)}   # shows what can be done`,
+      `raft log verify ${quoteShellArg(location.path)}   # lists all damage`,
+      `raft log repair ${quoteShellArg(location.path)}   # shows what can be done`,
     ],
   });
 }

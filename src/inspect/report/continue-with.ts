@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { present } from '../../lib/assert.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { requirePresent } from '../../lib/assert.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import { serverFiles } from '../source/foreign/server-files.ts';
 import { dataDirectoryOf } from '../source/locate.ts';
@@ -89,7 +89,7 @@ async function stateWithoutLog(path: string): Promise<RestorableState | undefine
 
 /** Undefined if its log is damaged or has no entries. */
 function candidateIn(log: NamedLog, { logs, newest }: DiffSummary, at: number): Candidate | undefined {
-  const { isDamaged, last, lastTerm, committedThrough } = present(logs[at], 'the summary of a log');
+  const { isDamaged, last, lastTerm, committedThrough } = requirePresent(logs[at], 'the summary of a log');
   if (isDamaged || last === null || lastTerm === null) return undefined;
   const position = { index: BigInt(last), term: BigInt(lastTerm) };
   return { log, last: position, committed: BigInt(committedThrough), isNewest: newest.includes(log.name) };
@@ -115,6 +115,6 @@ function isBetter(one: Candidate, other: Candidate, { discardsUncommitted }: Con
 /** Our own nodes have more than their logs to compare: what they have promised, and snapshots. */
 function ownContinuation(logs: readonly NamedLog[]): Continuation | undefined {
   if (logs.some(({ location }) => dataDirectoryOf(location) === undefined)) return undefined;
-  const names = logs.map(({ name }) => shellWord(name)).join(' ');
+  const names = logs.map(({ name }) => quoteShellArg(name)).join(' ');
   return { discardsUncommitted: false, command: () => `raft recover plan ${names}` };
 }

@@ -1,4 +1,4 @@
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { DIFF_RANGES_MAX } from '../../lib/limits.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
 import { kindOf, payloadOf } from '../entry/payload.ts';
@@ -236,7 +236,7 @@ function committedIn(cursors: readonly LogCursor[]): bigint {
 }
 
 function describeVersion({ frame, holders }: Version, secrets: Secrets | undefined): DiffVersion {
-  const [segment] = present(holders[0], 'a log with this version').log.location.segments;
+  const [segment] = requirePresent(holders[0], 'a log with this version').log.location.segments;
   const payload = payloadOf(secrets?.shown(frame, segment) ?? frame);
   return {
     term: String(frame.term),

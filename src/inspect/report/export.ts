@@ -1,5 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
 import { encodeRawFrame } from '../../logfmt/frame.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
@@ -118,8 +118,8 @@ function incomplete(location: LogLocation, last: bigint, through: bigint): RaftE
     `${location.path} ${what}, but the export needs entries up to ${through}.`,
     {
       suggestions: [
-        `raft log verify ${shellWord(location.path)}   # lists all damage`,
-        `raft log repair ${shellWord(location.path)}   # shows what can be done`,
+        `raft log verify ${quoteShellArg(location.path)}   # lists all damage`,
+        `raft log repair ${quoteShellArg(location.path)}   # shows what can be done`,
       ],
     },
   );

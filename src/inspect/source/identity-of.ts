@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { asRaftError } from '../../lib/errors.ts';
+import { toRaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { decodeIdentity, type NodeIdentity } from '../../logfmt/identity.ts';
 import { dataDirectoryOf, type LogLocation } from './locate.ts';
@@ -18,7 +18,7 @@ export async function identityOf(location: LogLocation): Promise<NodeIdentity | 
     );
     return decoded.type === 'value' ? decoded.value : undefined;
   } catch (error) {
-    const { code } = asRaftError(error);
+    const { code } = toRaftError(error);
     if (code === 'not-permitted' || code === 'disk-failed') return undefined;
     throw error;
   }

@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { maxBigInt } from '../../lib/bigint.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
-import { isMissing } from '../../lib/fs-errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { isNotFoundError } from '../../lib/fs-errors.ts';
 import { BOLT_HEAD_BYTES } from '../../logfmt/containers/bbolt-pages.ts';
 import { FOREIGN_FORMATS, WITHOUT_LOG } from '../systems/formats.ts';
 import type { FileNames, ForeignFormat } from '../systems/log-format.ts';
@@ -87,7 +87,7 @@ async function locateFiles(
 /** The files in a directory; none if there is no such directory. Errors: `not-permitted`, `disk-failed`. */
 async function namesIn(directory: string): Promise<readonly string[]> {
   return await readdir(directory).catch((error: unknown) => {
-    if (isMissing(error)) return [];
+    if (isNotFoundError(error)) return [];
     throw unreadableLog(directory, error);
   });
 }
@@ -100,7 +100,7 @@ async function headOf(path: string): Promise<Uint8Array> {
   try {
     return await readBytes(path, 0, BOLT_HEAD_BYTES);
   } catch (error) {
-    if (asRaftError(error).code === 'not-permitted') throw error;
+    if (toRaftError(error).code === 'not-permitted') throw error;
     return new Uint8Array(0);
   }
 }

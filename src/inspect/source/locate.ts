@@ -2,7 +2,7 @@ import type { Dirent, Stats } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
-import { isMissing } from '../../lib/fs-errors.ts';
+import { isNotFoundError } from '../../lib/fs-errors.ts';
 import type { ForeignFormat } from '../systems/log-format.ts';
 import { snapshotsIn } from './snapshot-file.ts';
 import { unreadableLog } from './unreadable.ts';
@@ -77,7 +77,7 @@ export async function segmentsIn(directory: string): Promise<readonly SegmentFil
   try {
     items = await readdir(directory, { withFileTypes: true });
   } catch (error) {
-    if (isMissing(error)) return [];
+    if (isNotFoundError(error)) return [];
     throw unreadableLog(directory, error);
   }
   return items

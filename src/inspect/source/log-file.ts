@@ -1,6 +1,6 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
-import { asRaftError } from '../../lib/errors.ts';
+import { toRaftError } from '../../lib/errors.ts';
 import type { Problem } from '../../logfmt/damage.ts';
 import { FOLD_CHUNK_BYTES, type FrameFold } from '../../logfmt/fold.ts';
 import { rawFrameAt } from '../../logfmt/frame.ts';
@@ -141,7 +141,7 @@ export async function readBytes(path: string, position: number, length: number):
     await using file = await LogFile.open(path);
     return await file.read(position, length);
   } catch (error) {
-    if (asRaftError(error).code === 'no-such-file') return EMPTY_BYTES;
+    if (toRaftError(error).code === 'no-such-file') return EMPTY_BYTES;
     throw error;
   }
 }

@@ -1,4 +1,4 @@
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { type IndexOptions, LogIndexer } from '../browse/log-indexer.ts';
 import type { LogReplay, ReplayRequest } from '../replay/log-replay.ts';
 import { openNativeReplay } from '../replay/own-replay.ts';
@@ -58,7 +58,7 @@ export class OwnSource implements LogSource {
       // Nothing can be saved from a file that is not a log.
       isRepairable ||= report.problems.some(({ fatal, problem }) => fatal && problem !== 'not-a-log');
     }
-    const advice = `raft log repair ${shellWord(wholeLog(location))}   # shows what can be done`;
+    const advice = `raft log repair ${quoteShellArg(wholeLog(location))}   # shows what can be done`;
     return { ok, advice: isRepairable ? [advice] : [] };
   }
 

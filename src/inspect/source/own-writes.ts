@@ -1,4 +1,4 @@
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
 import { callerOf, kindOf } from '../entry/payload.ts';
 import type { EntryWrites, KeyWrite } from '../systems/entry-writes.ts';
@@ -7,7 +7,7 @@ import type { LogEntry } from '../systems/foreign-entry.ts';
 /** What an entry of this program writes, and the client that sent it. */
 export function ownWrites(entry: LogEntry): EntryWrites {
   const [first, ...parts] = EntryValues.allOf(entry);
-  const whole = present(first, 'the values of an entry');
+  const whole = requirePresent(first, 'the values of an entry');
   // A transaction is one operation with several keys.
   const changes =
     parts.length === 0

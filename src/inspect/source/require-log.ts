@@ -1,5 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { checkStateFile, keysInFile } from './foreign/state-file.ts';
 import type { LogLocation } from './locate.ts';
 import { sourceOf } from './source-of.ts';
@@ -22,7 +22,7 @@ export async function requireLog(location: LogLocation): Promise<void> {
 /** Throws if a file is a database or a backup whose keys can be read. */
 async function refuseState(path: string): Promise<void> {
   const keys = await keysInFile(path, () => false).catch(() => undefined);
-  const file = shellWord(path);
+  const file = quoteShellArg(path);
   const state = keys && (await checkStateFile(path, file));
   if (state === undefined) return;
   throw new RaftError('damaged', `${path} is a database or a backup of ${state.system}, not a log.`, {

@@ -1,7 +1,7 @@
 import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
-import { isMissing } from '../../lib/fs-errors.ts';
+import { isNotFoundError } from '../../lib/fs-errors.ts';
 import { checkSnapshot, type ReadFile, readSnapshot } from '../../logfmt/snapshot.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import { unreadableLog } from './unreadable.ts';
@@ -61,7 +61,7 @@ export async function* verifySnapshots(dataDirectory: string): AsyncGenerator<Sn
       yield { file: path, snapshotOf: String(index), ok };
     } catch (error) {
       if (error instanceof RaftError) throw error;
-      if (!isMissing(error)) throw unreadableLog(path, error);
+      if (!isNotFoundError(error)) throw unreadableLog(path, error);
     }
   }
 }

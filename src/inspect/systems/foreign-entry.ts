@@ -1,4 +1,4 @@
-import { utf8 } from '../../lib/bytes.ts';
+import { encodeUtf8 } from '../../lib/bytes.ts';
 import type { RawFrame } from '../../logfmt/frame.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
 
@@ -91,7 +91,7 @@ export class ForeignPart {
 }
 
 /** Stands for a secret, whatever its length. */
-export const MASK = utf8('(masked)');
+export const MASK = encodeUtf8('(masked)');
 
 export type EntryContent = Pick<LogEntry, 'command' | 'foreign'>;
 

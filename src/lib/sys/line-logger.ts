@@ -1,12 +1,12 @@
 import type { Logger } from '../logger.ts';
-import { jsonLine } from '../text/json-line.ts';
+import { formatJsonLine } from '../text/json-line.ts';
 
-/** A logger that passes each message to `write` as one line of text or JSON, with the time in UTC. */
+/** Creates a logger that passes each message to `write` as one line of text or JSON, with a UTC timestamp. */
 export function createLineLogger(format: 'text' | 'json', write: (line: string) => void): Logger {
   const log = (level: 'info' | 'warn', message: string): void => {
     const time = new Date().toISOString();
     const text = `${time} ${level.padEnd(4)} ${message.replaceAll('\n', ' ')}\n`;
-    write(format === 'json' ? jsonLine({ time, level, message }) : text);
+    write(format === 'json' ? formatJsonLine({ time, level, message }) : text);
   };
   return { info: (message) => log('info', message), warn: (message) => log('warn', message) };
 }

@@ -1,69 +1,74 @@
+// Keeps file ownership right when root runs a command in a directory that belongs to a service user.
+
 import { constants, type Stats } from 'node:fs';
 import { type FileHandle, mkdir, open, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { systemCodeOf } from '../fs-errors.ts';
+import { getSystemErrorCode } from '../fs-errors.ts';
 
 export type Owner = Pick<Stats, 'uid' | 'gid'>;
 
 /**
- * Gives a new file to the owner of its directory, if root has made it. Otherwise the service that the directory belongs to
- * could not read it.
+ * If running as root, gives a new file the owner of its directory. Otherwise the service that owns the directory
+ * could not read the file.
  */
-export async function giveToDirectory(file: FileHandle, path: string): Promise<void> {
-  if (process.geteuid?.() === 0) await giveTo(file, await stat(dirname(path)));
+export async function inheritDirectoryOwner(file: FileHandle, path: string): Promise<void> {
+  if (process.geteuid?.() === 0) await trySetOwner(file, await stat(dirname(path)));
 }
 
 /**
- * Changes the owner if that is allowed. Some file systems have no owners, and root may not change them on others: the
- * file then stays with the user who created it.
+ * Changes a file's owner, ignoring failure. Some file systems have no owners, and on others even root may not change
+ * them. The file then keeps its creator as owner.
  */
-export async function giveTo(file: FileHandle, { uid, gid }: Owner): Promise<void> {
-  const own = await file.stat();
-  if (own.uid !== uid || own.gid !== gid) await file.chown(uid, gid).catch(() => {});
+export async function trySetOwner(file: FileHandle, { uid, gid }: Owner): Promise<void> {
+  const current = await file.stat();
+  if (current.uid !== uid || current.gid !== gid) await file.chown(uid, gid).catch(() => {});
 }
 
-/** Whether new files in a directory have to be given to its owner. */
-export async function isForeign(directory: string): Promise<boolean> {
+/** Whether this process runs as root and `directory` has another owner, so that new files in it need a `chown`. */
+export async function needsOwnerChange(directory: string): Promise<boolean> {
   if (process.geteuid?.() !== 0) return false;
   const { uid, gid } = await stat(directory);
   return uid !== 0 || gid !== process.getegid?.();
 }
 
-/** Creates an empty file for the owner of its directory, if root needs that. Errors are left to the caller's `open`. */
-export async function createForOwner(path: string): Promise<void> {
+/**
+ * If running as root, creates an empty file with the owner of its directory. If it cannot be created, the caller's
+ * own `open` reports why.
+ */
+export async function createFileForOwner(path: string): Promise<void> {
   if (process.geteuid?.() !== 0) return;
   const file = await open(path, 'wx').catch(() => undefined);
   if (file === undefined) return;
   try {
-    await giveToDirectory(file, path);
+    await inheritDirectoryOwner(file, path);
   } finally {
     await file.close();
   }
 }
 
-/** Creates a directory like `mkdir`, and gives it to the owner of its parent. */
+/** Creates a directory like `mkdir`. If running as root, gives it the owner of its parent. */
 export async function makeDirectory(path: string): Promise<void> {
   await mkdir(path);
   if (process.geteuid?.() !== 0) return;
-  // By its path, whoever owns the parent could put another file into its place.
+  // Change the owner through a descriptor: with a path, the parent's owner could swap in another file first.
   const directory = await open(path, constants.O_DIRECTORY | constants.O_NOFOLLOW);
   try {
-    await giveToDirectory(directory, path);
+    await inheritDirectoryOwner(directory, path);
   } finally {
     await directory.close();
   }
 }
 
 /**
- * Creates a directory and its missing parents, and returns the topmost one that it has created. Node's recursive `mkdir`
- * never returns if the kernel reports ENOENT although the parent exists, as below /proc.
+ * Creates a directory and its missing parents, and returns the topmost one created. Avoids Node's recursive `mkdir`,
+ * which never returns if the kernel reports ENOENT although the parent exists, as under /proc.
  */
 export async function makeDirectories(path: string): Promise<string | undefined> {
   try {
     await makeDirectory(path);
     return path;
   } catch (error) {
-    const code = systemCodeOf(error);
+    const code = getSystemErrorCode(error);
     if (code === 'EEXIST' && (await stat(path)).isDirectory()) return undefined;
     if (code !== 'ENOENT' || dirname(path) === path) throw error;
   }

@@ -1,10 +1,13 @@
 import { open } from 'node:fs/promises';
-import { systemCodeOf } from '../fs-errors.ts';
+import { getSystemErrorCode } from '../fs-errors.ts';
 
-/** Why a directory cannot be synced by anybody (some network file systems), or not by a user who may only write to it. */
-const CANNOT_SYNC: ReadonlySet<string | undefined> = new Set(['EINVAL', 'ENOTSUP', 'EACCES']);
+/**
+ * Error codes for a directory that cannot be fsynced: some network file systems do not support it, or the user has
+ * only write permission.
+ */
+const SYNC_UNSUPPORTED_CODES: ReadonlySet<string | undefined> = new Set(['EINVAL', 'ENOTSUP', 'EACCES']);
 
-/** Makes created, renamed and removed files in a directory durable, where that is possible. */
+/** Fsyncs a directory if possible, so that files created, renamed or removed in it are durable. */
 export async function syncDirectory(path: string): Promise<void> {
   try {
     const directory = await open(path, 'r');
@@ -14,6 +17,6 @@ export async function syncDirectory(path: string): Promise<void> {
       await directory.close();
     }
   } catch (error) {
-    if (!CANNOT_SYNC.has(systemCodeOf(error))) throw error;
+    if (!SYNC_UNSUPPORTED_CODES.has(getSystemErrorCode(error))) throw error;
   }
 }

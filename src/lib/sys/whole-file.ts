@@ -2,41 +2,44 @@ import { randomBytes } from 'node:crypto';
 import { rmSync, type Stats } from 'node:fs';
 import { link, lstat, open, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { systemCodeOf } from '../fs-errors.ts';
-import { giveTo, giveToDirectory } from './owner.ts';
+import { getSystemErrorCode } from '../fs-errors.ts';
+import { inheritDirectoryOwner, trySetOwner } from './owner.ts';
 import { syncDirectory } from './sync-directory.ts';
 
-export interface WholeFileOptions {
-  /** Whether it may replace an existing file, whose owner and mode it takes. By default, that is the error EEXIST. */
+export interface AtomicWriteOptions {
+  /** Whether to replace an existing file, keeping its owner and mode. By default, an existing file causes EEXIST. */
   readonly replaces?: boolean;
   readonly mode?: number;
-  /** Is called with the temporary path when the file is whole and synced. If this throws, the file never gets its name. */
-  readonly beforeNaming?: (temporary: string) => Promise<unknown>;
-  /** The same for a new file whose content decides its name. Returns another path in the same directory. */
-  readonly nameOf?: (temporary: string) => Promise<string>;
+  /** Called with the temporary path once the file is complete and fsynced. If it throws, the file is discarded. */
+  readonly beforeRename?: (temporary: string) => Promise<unknown>;
+  /**
+   * For a new file whose name depends on its content: called with the temporary path, and returns the final path,
+   * which must be in the same directory.
+   */
+  readonly choosePath?: (temporary: string) => Promise<string>;
 }
 
 /**
- * Writes a file that gets its name only when it is whole and synced. Until then it is beside that under a temporary name,
- * and an error or a signal removes it. Errors: those of the system, of the pieces and of `beforeNaming`.
+ * Writes a file atomically: writes a temporary file beside it, fsyncs it, then renames or links it. An error or a
+ * signal removes the temporary file. Throws system errors, and any error from `chunks` or `beforeRename`.
  */
-export async function writeWhole(
+export async function writeFileAtomic(
   path: string,
-  pieces: AsyncIterable<string | Uint8Array> | Iterable<string | Uint8Array>,
-  { replaces = false, mode, beforeNaming, nameOf }: WholeFileOptions = {},
+  chunks: AsyncIterable<string | Uint8Array> | Iterable<string | Uint8Array>,
+  { replaces = false, mode, beforeRename, choosePath }: AtomicWriteOptions = {},
 ): Promise<void> {
   const before = await (replaces ? stat(path) : lstat(path)).catch(() => undefined);
-  if (before !== undefined && !replaces) throw alreadyExists(path);
-  // The name is random, so it cannot be a link or belong to another command.
+  if (before !== undefined && !replaces) throw createExistsError(path);
+  // A random name cannot be an existing link, or another command's file.
   const temporary = `${path}.${randomBytes(4).toString('hex')}.new`;
   const discard = (): void => rmSync(temporary, { force: true });
-  // Commands end with `process.exit` when they get a signal.
+  // On a signal, commands call `process.exit`, which skips the `finally` block.
   process.once('exit', discard);
   try {
-    await writeSynced(temporary, pieces, { before, mode });
-    await beforeNaming?.(temporary);
+    await writeAndSync(temporary, chunks, { before, mode });
+    await beforeRename?.(temporary);
     if (replaces) await rename(temporary, path);
-    else await nameNew(temporary, (await nameOf?.(temporary)) ?? path);
+    else await linkWithoutReplacing(temporary, (await choosePath?.(temporary)) ?? path);
   } finally {
     process.off('exit', discard);
     discard();
@@ -44,33 +47,38 @@ export async function writeWhole(
   await syncDirectory(dirname(path));
 }
 
-async function writeSynced(
+async function writeAndSync(
   path: string,
-  pieces: AsyncIterable<string | Uint8Array> | Iterable<string | Uint8Array>,
+  chunks: AsyncIterable<string | Uint8Array> | Iterable<string | Uint8Array>,
   { before, mode }: { readonly before: Stats | undefined; readonly mode: number | undefined },
 ): Promise<void> {
   const file = await open(path, 'wx', mode ?? (before === undefined ? undefined : 0o600));
   try {
-    await (before === undefined ? giveToDirectory(file, path) : giveTo(file, before));
-    // Only now, because a change of the owner can clear some bits.
+    await (before === undefined ? inheritDirectoryOwner(file, path) : trySetOwner(file, before));
+    // Set the mode after the owner, because `chown` can clear mode bits.
     if (before !== undefined) await file.chmod(mode ?? before.mode & 0o7777);
-    for await (const piece of pieces) await file.writeFile(piece);
+    for await (const chunk of chunks) await file.writeFile(chunk);
     await file.sync();
   } finally {
     await file.close();
   }
 }
 
-/** What the kernel answers if a file system has no hard links, such as that of most USB sticks. */
-const NO_LINKS: ReadonlySet<string | undefined> = new Set(['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS']);
+/** Error codes from a file system without hard links, as on most USB sticks. */
+const NO_HARD_LINK_CODES: ReadonlySet<string | undefined> = new Set([
+  'EPERM',
+  'ENOTSUP',
+  'EOPNOTSUPP',
+  'ENOSYS',
+]);
 
-/** Unlike a rename, this never replaces a file. */
-async function nameNew(temporary: string, path: string): Promise<void> {
+/** Gives the temporary file its final name. Unlike `rename`, fails with EEXIST if `path` exists. */
+async function linkWithoutReplacing(temporary: string, path: string): Promise<void> {
   try {
     await link(temporary, path);
   } catch (error) {
-    if (!NO_LINKS.has(systemCodeOf(error))) throw error;
-    // The rename then replaces only the empty file that this creates.
+    if (!NO_HARD_LINK_CODES.has(getSystemErrorCode(error))) throw error;
+    // No hard links: claim the name with an empty file, so that the rename replaces only that.
     await (await open(path, 'wx')).close();
     await rename(temporary, path).catch(async (cause: unknown) => {
       await rm(path);
@@ -79,6 +87,6 @@ async function nameNew(temporary: string, path: string): Promise<void> {
   }
 }
 
-function alreadyExists(path: string): Error {
+function createExistsError(path: string): Error {
   return Object.assign(new Error(`EEXIST: file already exists, open '${path}'`), { code: 'EEXIST' });
 }

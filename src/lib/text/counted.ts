@@ -1,9 +1,9 @@
-/** A count and its noun: `1 entry`, `2 entries`. By default, the plural adds an s. */
-export function counted(count: number | bigint, one: string, many = `${one}s`): string {
-  return `${count} ${nounFor(count, one, many)}`;
+/** Formats a count with its noun: `1 entry`, `2 entries`. The default plural appends an s. */
+export function pluralize(count: number | bigint, singular: string, plural = `${singular}s`): string {
+  return `${count} ${pluralizeNoun(count, singular, plural)}`;
 }
 
-/** The noun for a count that is formatted separately. */
-export function nounFor(count: number | bigint, one: string, many = `${one}s`): string {
-  return Number(count) === 1 ? one : many;
+/** Returns only the noun, for a count that is formatted separately. */
+export function pluralizeNoun(count: number | bigint, singular: string, plural = `${singular}s`): string {
+  return Number(count) === 1 ? singular : plural;
 }

@@ -1,13 +1,16 @@
-/** A line of two texts, or of one of them. */
+/** One line of a diff. */
 export interface ComparedLine {
   readonly is: 'same' | 'removed' | 'added';
   readonly text: string;
 }
 
-/** Texts that differ in more than this are not compared line by line: the product of their numbers of lines. */
+/**
+ * Limit for the product of the two line counts, excluding the common start and end. Above it, all other lines are
+ * shown as removed and added.
+ */
 const COMPARISONS_MAX = 1_000_000;
 
-/** The lines of two texts in order, with as many as possible the same. */
+/** Computes a line diff of two texts, with as many unchanged lines as possible. */
 export function compareLines(before: readonly string[], after: readonly string[]): readonly ComparedLine[] {
   const shorter = Math.min(before.length, after.length);
   let head = 0;
@@ -15,13 +18,13 @@ export function compareLines(before: readonly string[], after: readonly string[]
   let tail = 0;
   while (tail < shorter - head && before.at(-1 - tail) === after.at(-1 - tail)) tail++;
   return [
-    ...marked('same', before.slice(0, head)),
+    ...markLines('same', before.slice(0, head)),
     ...compareMiddle(before.slice(head, before.length - tail), after.slice(head, after.length - tail)),
-    ...marked('same', before.slice(before.length - tail)),
+    ...markLines('same', before.slice(before.length - tail)),
   ];
 }
 
-function marked(is: ComparedLine['is'], texts: readonly string[]): readonly ComparedLine[] {
+function markLines(is: ComparedLine['is'], texts: readonly string[]): readonly ComparedLine[] {
   return texts.map((text) => ({ is, text }));
 }
 
@@ -31,17 +34,18 @@ function marked(is: ComparedLine['is'], texts: readonly string[]): readonly Comp
  */
 function compareMiddle(before: readonly string[], after: readonly string[]): readonly ComparedLine[] {
   const [rows, columns] = [before.length, after.length];
-  if (rows * columns > COMPARISONS_MAX) return [...marked('removed', before), ...marked('added', after)];
-  // How many lines can be the same from line `i` of the first text and line `j` of the second on.
+  if (rows * columns > COMPARISONS_MAX)
+    return [...markLines('removed', before), ...markLines('added', after)];
+  // `common` holds the length of the longest common subsequence of `before.slice(i)` and `after.slice(j)`.
   const width = columns + 1;
   const common = new Uint32Array((rows + 1) * width);
-  const commonAt = (i: number, j: number) => common[i * width + j] ?? 0;
+  const getCommonLength = (i: number, j: number) => common[i * width + j] ?? 0;
   for (let i = rows - 1; i >= 0; i--)
     for (let j = columns - 1; j >= 0; j--)
       common[i * width + j] =
         before[i] === after[j]
-          ? commonAt(i + 1, j + 1) + 1
-          : Math.max(commonAt(i + 1, j), commonAt(i, j + 1));
+          ? getCommonLength(i + 1, j + 1) + 1
+          : Math.max(getCommonLength(i + 1, j), getCommonLength(i, j + 1));
   const lines: ComparedLine[] = [];
   let [i, j] = [0, 0];
   while (i < rows || j < columns) {
@@ -50,7 +54,7 @@ function compareMiddle(before: readonly string[], after: readonly string[]): rea
       lines.push({ is: 'same', text: old });
       i++;
       j++;
-    } else if (i < rows && commonAt(i + 1, j) >= commonAt(i, j + 1)) {
+    } else if (i < rows && getCommonLength(i + 1, j) >= getCommonLength(i, j + 1)) {
       lines.push({ is: 'removed', text: old });
       i++;
     } else if (j < columns) {

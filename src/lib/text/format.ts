@@ -1,10 +1,10 @@
 /** Formats durations, sizes and counts for people. A null amount is unknown, and is shown as `UNKNOWN`. */
 
 import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../time.ts';
-import { counted } from './counted.ts';
+import { pluralize } from './counted.ts';
 
 /** The placeholder for an unknown value. */
-export const UNKNOWN = '-';
+export const UNKNOWN_VALUE = '-';
 
 const DURATION_STYLES = {
   sentence: formatSentenceDuration,
@@ -21,7 +21,7 @@ const DURATION_STYLES = {
  * - `compact`: at most six characters, for tables: `0.8 ms`, `340 ms`, `1.2 s`, `4 min`.
  */
 export function formatDuration(ms: number | null, style: keyof typeof DURATION_STYLES = 'sentence'): string {
-  return ms === null ? UNKNOWN : DURATION_STYLES[style](ms);
+  return ms === null ? UNKNOWN_VALUE : DURATION_STYLES[style](ms);
 }
 
 const BYTES_STYLES = {
@@ -37,17 +37,17 @@ const BYTES_STYLES = {
  * - `compact`: at most six characters, for tables: `812 kB`, `1.2 GB`.
  */
 export function formatBytes(bytes: number | null, style: keyof typeof BYTES_STYLES = 'sentence'): string {
-  return bytes === null ? UNKNOWN : BYTES_STYLES[style](bytes);
+  return bytes === null ? UNKNOWN_VALUE : BYTES_STYLES[style](bytes);
 }
 
 /** Formats a share, where 1 is `100%`. */
 export function formatPercent(share: number | null): string {
-  return share === null ? UNKNOWN : `${Math.round(share * 100)}%`;
+  return share === null ? UNKNOWN_VALUE : `${Math.round(share * 100)}%`;
 }
 
 /** Formats a count with thousands separators, or a large count in thousands or millions: `1,204`, `230k`. */
 export function formatCount(count: number | null): string {
-  if (count === null) return UNKNOWN;
+  if (count === null) return UNKNOWN_VALUE;
   const rounded = Math.round(count);
   if (rounded < 100_000) return rounded.toLocaleString('en');
   return rounded < 10_000_000 ? `${Math.floor(rounded / 1_000)}k` : `${Math.floor(rounded / 1_000_000)}M`;
@@ -61,7 +61,7 @@ const LONG_UNITS = [
 
 function formatSentenceDuration(ms: number): string {
   for (const [name, unitMs] of LONG_UNITS)
-    if (ms >= 2 * unitMs) return counted(Math.round(ms / unitMs), name);
+    if (ms >= 2 * unitMs) return pluralize(Math.round(ms / unitMs), name);
   return `${Math.round(ms / SECOND_MS)} s`;
 }
 
@@ -75,7 +75,7 @@ function formatExactDuration(ms: number): string {
   let restMs = ms;
   for (const [name, unitMs] of [...LONG_UNITS, ['second', SECOND_MS], ['millisecond', 1]] as const) {
     if (restMs < unitMs) continue;
-    parts.push(counted(Math.floor(restMs / unitMs), name));
+    parts.push(pluralize(Math.floor(restMs / unitMs), name));
     restMs %= unitMs;
   }
   return parts.join(' ');

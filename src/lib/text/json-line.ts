@@ -1,12 +1,12 @@
 /**
- * JSON on one line, with a newline. A bigint becomes a string, because most readers round large numbers; undefined
- * becomes null. Control characters that a terminal would obey are escaped.
+ * Formats `value` as one line of JSON, ending in a newline. A bigint becomes a string, because most parsers round
+ * large numbers; undefined becomes null. Terminal control characters are escaped.
  */
-export function jsonLine(value: unknown): string {
+export function formatJsonLine(value: unknown): string {
   const text = JSON.stringify(value, (_key, member: unknown) =>
     typeof member === 'bigint' ? member.toString() : member,
   );
-  const escaped = (character: string): string =>
+  const escapeCharacter = (character: string): string =>
     `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return `${(text ?? 'null').replaceAll(/[\u007f-\u009f]/g, escaped)}\n`;
+  return `${(text ?? 'null').replaceAll(/[\u007f-\u009f]/g, escapeCharacter)}\n`;
 }

@@ -1,9 +1,9 @@
-/** Writes a text as one word of a shell command that can be pasted, in quotes if it needs them. */
-export function shellWord(text: string): string {
+/** Quotes `text`, if needed, as one argument of a shell command that the user can paste. */
+export function quoteShellArg(text: string): string {
   return /^[\w./:@%+=,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-/** ` --tls FILE` for a suggested command, or nothing without a certificate. */
-export function writtenTlsFlag(files: readonly string[] | undefined): string {
-  return files === undefined ? '' : ` --tls ${shellWord(files.join(','))}`;
+/** Returns ` --tls FILE` for a suggested command, or an empty string if there is no certificate. */
+export function formatTlsFlag(files: readonly string[] | undefined): string {
+  return files === undefined ? '' : ` --tls ${quoteShellArg(files.join(','))}`;
 }

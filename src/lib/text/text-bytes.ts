@@ -1,8 +1,8 @@
 const BEYOND_LATIN_1 = /[\u0100-\uffff]/;
 
 /**
- * The size of a text in memory or in UTF-8, whichever is larger, in bytes. V8 uses two bytes for every character of a string
- * if one of them is beyond Latin-1.
+ * Returns the size of `text` in memory or in UTF-8, whichever is larger. V8 uses two bytes for every character of a
+ * string if any of them is beyond Latin-1.
  */
 export function estimateTextBytes(text: string): number {
   const bytes = Buffer.byteLength(text);

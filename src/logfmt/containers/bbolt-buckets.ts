@@ -1,4 +1,4 @@
-import { compareBytes, textOf, uint64At } from '../../lib/bytes.ts';
+import { compareBytes, decodeUtf8, getUint64 } from '../../lib/bytes.ts';
 import type { Reading } from '../window.ts';
 import { type Item, type Meta, type Page, pageIn, readMeta, readPage } from './bbolt-pages.ts';
 
@@ -25,7 +25,7 @@ type KeyRange = readonly [Uint8Array | undefined, Uint8Array | undefined];
 
 /** The bucket in an item. */
 export function bucketIn({ value, valueAt }: Item): BucketRoot {
-  const page = uint64At(value, 0);
+  const page = getUint64(value, 0);
   return page === 0 ? pageIn(value.subarray(BUCKET_BYTES), valueAt + BUCKET_BYTES) : page;
 }
 
@@ -40,7 +40,7 @@ export function* readBuckets(
   if (meta === undefined) return undefined;
   const buckets = new Map<string, BucketRoot>();
   const items = (found: readonly Item[]) => {
-    for (const item of found) if (item.isBucket) buckets.set(textOf(item.key), bucketIn(item));
+    for (const item of found) if (item.isBucket) buckets.set(decodeUtf8(item.key), bucketIn(item));
   };
   yield* readBucket(meta.rootPage, meta, { items, damaged });
   return { meta, buckets };

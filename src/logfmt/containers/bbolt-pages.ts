@@ -1,4 +1,4 @@
-import { startsWith, uint32At, uint64At } from '../../lib/bytes.ts';
+import { getUint32, getUint64, startsWith } from '../../lib/bytes.ts';
 import type { Reading } from '../window.ts';
 
 /**
@@ -97,10 +97,10 @@ export function* readPage(number: number, { pageSize }: Meta): Reading<Page> {
   const position = number * pageSize;
   let bytes = yield { position, length: pageSize };
   if (bytes.length < pageSize) return OUTSIDE;
-  const id = uint64At(bytes, 0);
+  const id = getUint64(bytes, 0);
   if (id !== number)
     return { type: 'damaged', why: `Page expected to be: ${number}, but self identifies as ${id}` };
-  const length = pageSize * (1 + uint32At(bytes, 12));
+  const length = pageSize * (1 + getUint32(bytes, 12));
   if (length > LONG_PAGE_BYTES_MAX) return DAMAGED;
   if (length > pageSize) bytes = yield { position, length };
   return bytes.length < length ? OUTSIDE : pageIn(bytes, position);
@@ -109,29 +109,29 @@ export function* readPage(number: number, { pageSize }: Meta): Reading<Page> {
 /** A page in some bytes, which are at `position` in the file. A small bucket is a page inside a value. */
 export function pageIn(bytes: Uint8Array, position: number): Page {
   if (bytes.length < PAGE_HEADER_BYTES) return DAMAGED;
-  const flags = uint32At(bytes, 8) & 0xffff;
-  const count = uint32At(bytes, 8) >>> 16;
+  const flags = getUint32(bytes, 8) & 0xffff;
+  const count = getUint32(bytes, 8) >>> 16;
   if (PAGE_HEADER_BYTES + count * ELEMENT_BYTES > bytes.length) return DAMAGED;
   const starts = Array.from({ length: count }, (_, i) => PAGE_HEADER_BYTES + i * ELEMENT_BYTES);
   if (flags === BRANCH) {
     const children = starts.map((at) => {
-      const start = at + uint32At(bytes, at);
-      return { key: bytes.subarray(start, start + uint32At(bytes, at + 4)), page: uint64At(bytes, at + 8) };
+      const start = at + getUint32(bytes, at);
+      return { key: bytes.subarray(start, start + getUint32(bytes, at + 4)), page: getUint64(bytes, at + 8) };
     });
     return count > 0 ? { type: 'branch', bytes: bytes.length, children } : DAMAGED;
   }
   if (flags !== LEAF) return DAMAGED;
   const items: Item[] = [];
   for (const at of starts) {
-    const start = at + uint32At(bytes, at + 4);
-    const valueStart = start + uint32At(bytes, at + 8);
-    const end = valueStart + uint32At(bytes, at + 12);
+    const start = at + getUint32(bytes, at + 4);
+    const valueStart = start + getUint32(bytes, at + 8);
+    const end = valueStart + getUint32(bytes, at + 12);
     if (end > bytes.length) return DAMAGED;
     items.push({
       key: bytes.subarray(start, valueStart),
       value: bytes.subarray(valueStart, end),
       valueAt: position + valueStart,
-      isBucket: (uint32At(bytes, at) & 1) === 1,
+      isBucket: (getUint32(bytes, at) & 1) === 1,
     });
   }
   return { type: 'leaf', bytes: bytes.length, items };
@@ -141,14 +141,14 @@ function metaIn(bytes: Uint8Array): Meta | undefined {
   if (bytes.length < PAGE_HEADER_BYTES + META_BYTES || !hasMagic(bytes)) return undefined;
   const meta = bytes.subarray(PAGE_HEADER_BYTES);
   const view = new DataView(meta.buffer, meta.byteOffset, META_BYTES);
-  const pageSize = uint32At(meta, 8);
+  const pageSize = getUint32(meta, 8);
   const isValid = view.getBigUint64(56, true) === fnv1a(meta.subarray(0, 56));
   if (!isValid || !powersOfTwo(PAGE_SIZE_MIN, PAGE_SIZE_MAX).includes(pageSize)) return undefined;
   return {
     pageSize,
-    rootPage: uint64At(meta, 16),
-    transaction: uint64At(meta, 48),
-    pageCount: uint64At(meta, 40),
+    rootPage: getUint64(meta, 16),
+    transaction: getUint64(meta, 48),
+    pageCount: getUint64(meta, 40),
     isLast: false,
   };
 }

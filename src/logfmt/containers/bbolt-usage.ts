@@ -1,4 +1,4 @@
-import { textOf } from '../../lib/bytes.ts';
+import { decodeUtf8 } from '../../lib/bytes.ts';
 import { readAhead } from '../read-ahead.ts';
 import type { Reading } from '../window.ts';
 import { bucketIn, readBucket } from './bbolt-buckets.ts';
@@ -36,7 +36,7 @@ export function* readUsage(
   const root = visitor((items) => buckets.push(...items.filter(({ isBucket }) => isBucket)));
   yield* readBucket(meta.rootPage, meta, root);
   for (const bucket of buckets) {
-    const name = textOf(bucket.key);
+    const name = decodeUtf8(bucket.key);
     yield* readAhead(
       readBucket(
         bucketIn(bucket),

@@ -1,4 +1,4 @@
-import { textOf } from '../../lib/bytes.ts';
+import { decodeUtf8 } from '../../lib/bytes.ts';
 
 /** A decoded value. Texts and bytes are the same here: hashicorp/go-msgpack writes both in the old format. */
 export type Value = null | boolean | number | bigint | Uint8Array | readonly Value[] | Fields;
@@ -117,7 +117,7 @@ class Reader {
     const fields = new Map<string, Value>();
     for (let i = 0; i < length && this.isGood; i++) {
       const key = this.value(depth + 1);
-      fields.set(key instanceof Uint8Array ? textOf(key) : String(key), this.value(depth + 1));
+      fields.set(key instanceof Uint8Array ? decodeUtf8(key) : String(key), this.value(depth + 1));
     }
     return fields;
   }

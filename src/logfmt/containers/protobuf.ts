@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, textOf } from '../../lib/bytes.ts';
+import { decodeUtf8, EMPTY_BYTES } from '../../lib/bytes.ts';
 
 const WIRE_VARINT = 0;
 const WIRE_64_BIT = 1;
@@ -185,7 +185,7 @@ export class Message {
 
   /** Invalid UTF-8 becomes U+FFFD. */
   text(field: number): string {
-    return textOf(this.bytes(field));
+    return decodeUtf8(this.bytes(field));
   }
 
   /** Undefined if the field is missing or not a message. */
@@ -199,7 +199,7 @@ export class Message {
   }
 
   texts(field: number): readonly string[] {
-    return this.#all(field).map(textOf);
+    return this.#all(field).map(decodeUtf8);
   }
 
   #all(field: number): readonly Uint8Array[] {

@@ -1,4 +1,4 @@
-import { concatBytes, EMPTY_BYTES, textOf } from '../../lib/bytes.ts';
+import { concatBytes, decodeUtf8, EMPTY_BYTES } from '../../lib/bytes.ts';
 
 /** A tar archive consists of blocks: a header for each file, then its contents, filled up with zeros. */
 const BLOCK_BYTES = 512;
@@ -38,7 +38,7 @@ export class TarReader {
       rest = rest.subarray(wanted);
       if (this.#bytesLeft > 0) {
         this.#bytesLeft -= bytes.length;
-        if (this.#type === PROPERTIES) this.#properties += textOf(bytes);
+        if (this.#type === PROPERTIES) this.#properties += decodeUtf8(bytes);
         else yield { name: this.#name, bytes };
       } else if (this.#bytesToSkip > 0) {
         this.#bytesToSkip -= bytes.length;
@@ -55,7 +55,8 @@ export class TarReader {
       this.emptyBlocks++;
       return;
     }
-    const text = ([from, to]: readonly [number, number]) => textOf(header.subarray(from, to)).split('\0')[0];
+    const text = ([from, to]: readonly [number, number]) =>
+      decodeUtf8(header.subarray(from, to)).split('\0')[0];
     const size = /(?:^|\n)\d+ size=(\d+)\n/.exec(this.#properties)?.[1];
     this.#name = text(NAME) ?? '';
     this.#type = String.fromCharCode(header[TYPE_AT] ?? 0);

@@ -1,5 +1,5 @@
 import { Agent, type AgentOptions, type IncomingHttpHeaders } from 'node:http';
-import { type Scheme, schemeWith } from '../../lib/node-url.ts';
+import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
 import type { Credentials } from '../tls/credentials.ts';
 import { findName } from './name-lookup.ts';
 import { HEADERS } from './paths.ts';
@@ -20,7 +20,7 @@ export class Agents {
 
   /** Of an address without one. */
   get scheme(): Scheme {
-    return schemeWith(this.#secure);
+    return getDefaultScheme(this.#secure);
   }
 
   /** The agent for a base URL; undefined if that needs TLS, and there are no credentials. */

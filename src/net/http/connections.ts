@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { CONNECTIONS_MAX, DESCRIPTORS_RESERVED } from '../../lib/limits.ts';
 import { field } from './json.ts';
 
@@ -77,7 +77,7 @@ export class Connections {
       found = socket;
       since = idleSince;
     }
-    return present(found, 'the connection that was just added');
+    return requirePresent(found, 'the connection that was just added');
   }
 
   #remove(socket: Socket): void {

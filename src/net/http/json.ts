@@ -1,9 +1,9 @@
-import { strictTextOf } from '../../lib/bytes.ts';
+import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { isObject, tryParseJson } from '../../lib/json.ts';
 
 /** Parses JSON; undefined if the bytes are not JSON. */
 export function jsonIn(body: Uint8Array): unknown {
-  return tryParseJson(strictTextOf(body));
+  return tryParseJson(tryDecodeUtf8(body));
 }
 
 /** An own property of a value of unknown shape. */

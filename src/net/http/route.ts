@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { httpStatusOf, type RaftError } from '../../lib/errors.ts';
+import { getHttpStatus, type RaftError } from '../../lib/errors.ts';
 import type { Caller, Role } from '../tls/roles.ts';
 import { DeniedError, type ErrorBody } from './error-body.ts';
 
@@ -87,7 +87,7 @@ export function jsonResponse(status: number, value: unknown): RouteResponse {
 }
 
 /** An error response. Its status follows from the error's code unless it is given. */
-export function errorResponse(error: RaftError, status: number = httpStatusOf(error.code)): RouteResponse {
+export function errorResponse(error: RaftError, status: number = getHttpStatus(error.code)): RouteResponse {
   return jsonResponse(status, errorBody(error));
 }
 

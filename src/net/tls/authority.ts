@@ -3,10 +3,10 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { isMissing, unwritable } from '../../lib/fs-errors.ts';
+import { createWriteError, isNotFoundError } from '../../lib/fs-errors.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
-import { writeWhole } from '../../lib/sys/whole-file.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { writeFileAtomic } from '../../lib/sys/whole-file.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import type { CertificateContent, Issuer } from './certificate.ts';
 import { certificatesIn, hostsOf, isRoot, pemOf, privateKeyIn } from './pem.ts';
@@ -50,7 +50,7 @@ export class Authority {
   /** Errors: `cannot-create` if the directory has an authority already. */
   static async create(directory: string): Promise<Authority> {
     await makeDirectories(directory).catch((cause: unknown) => {
-      throw unwritable(directory, cause);
+      throw createWriteError(directory, cause);
     });
     if (existsSync(join(directory, KEY_FILE)))
       throw new RaftError('cannot-create', `${directory} already has a certificate authority.`, {
@@ -76,9 +76,9 @@ export class Authority {
     } catch (cause) {
       if (cause instanceof RaftError) throw cause;
       throw new RaftError(
-        isMissing(cause) ? 'no-such-file' : 'configuration',
-        `${directory} has no ${isMissing(cause) ? '' : 'readable '}certificate authority.`,
-        { suggestions: [`raft tls init ${shellWord(directory)}   # creates one`], cause },
+        isNotFoundError(cause) ? 'no-such-file' : 'configuration',
+        `${directory} has no ${isNotFoundError(cause) ? '' : 'readable '}certificate authority.`,
+        { suggestions: [`raft tls init ${quoteShellArg(directory)}   # creates one`], cause },
       );
     }
   }
@@ -171,10 +171,10 @@ export class Authority {
 
 /** The file needs the certificates beside the key, and `openssl` writes only the key. */
 function protectedKey(file: string, certificates: string): RaftError {
-  const [key, next] = [shellWord(file), shellWord(`${file}.new`)];
+  const [key, next] = [quoteShellArg(file), quoteShellArg(`${file}.new`)];
   return new RaftError('configuration', `${file} is protected by a passphrase.`, {
     suggestions: [
-      `(openssl pkey -in ${key}; cat ${shellWord(certificates)}) > ${next} && mv ${next} ${key}   # removes it`,
+      `(openssl pkey -in ${key}; cat ${quoteShellArg(certificates)}) > ${next} && mv ${next} ${key}   # removes it`,
     ],
   });
 }
@@ -202,8 +202,8 @@ function textOf(key: KeyObject): string {
 
 /** Replaces a file at once, and returns its path. Errors: `cannot-create`, `disk-full`, `disk-failed`. */
 async function write(path: string, text: string, mode = 0o600): Promise<string> {
-  await writeWhole(path, [text], { replaces: true, mode }).catch((cause: unknown) => {
-    throw unwritable(path, cause);
+  await writeFileAtomic(path, [text], { replaces: true, mode }).catch((cause: unknown) => {
+    throw createWriteError(path, cause);
   });
   return path;
 }

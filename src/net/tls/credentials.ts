@@ -9,8 +9,8 @@ import {
   type SecureContext,
   type SecureContextOptions,
 } from 'node:tls';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import { certificatesIn, isRoot, privateKeyIn, readPem } from './pem.ts';
 import { mistakeIn } from './pem-mistake.ts';
@@ -87,7 +87,7 @@ export class Credentials {
     try {
       this.#identity = this.#read();
     } catch (error) {
-      this.#options.warn?.(`${asRaftError(error).message} The last valid certificate stays in use.`);
+      this.#options.warn?.(`${toRaftError(error).message} The last valid certificate stays in use.`);
     }
     return this.#identity;
   }
@@ -173,7 +173,7 @@ function identityIn(files: readonly string[]): Identity {
   const shown = pems.find((pem) => pem.text.includes('BEGIN CERTIFICATE')) ?? pems[0];
   const invalid = (what: string): RaftError =>
     new RaftError('configuration', `${names} ${what}.`, {
-      suggestions: [`raft tls show ${shellWord(shown?.file ?? '')}`],
+      suggestions: [`raft tls show ${quoteShellArg(shown?.file ?? '')}`],
     });
   try {
     const certificates = certificatesIn(text);

@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { RaftError } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { PemFile } from './pem.ts';
 
 const ISSUE = 'raft tls issue --help   # creates a certificate';
@@ -14,18 +14,18 @@ const TEXTS: readonly (readonly [RegExp, string, (file: string) => string])[] = 
     PROTECTED,
     'has a private key that is protected by a passphrase',
     (file) =>
-      `openssl pkey -in ${shellWord(file)} -out ${converted(file)}   # removes it; then add the new file to --tls`,
+      `openssl pkey -in ${quoteShellArg(file)} -out ${converted(file)}   # removes it; then add the new file to --tls`,
   ],
   [/BEGIN (NEW )?CERTIFICATE REQUEST/, 'has a certificate request, not a signed certificate', () => ISSUE],
   [
     /BEGIN PKCS7/,
     'has its certificates in the format PKCS#7, not in PEM',
-    (file) => `openssl pkcs7 -print_certs -in ${shellWord(file)} -out ${converted(file)}`,
+    (file) => `openssl pkcs7 -print_certs -in ${quoteShellArg(file)} -out ${converted(file)}`,
   ],
   [
     /BEGIN TRUSTED CERTIFICATE/,
     'has a certificate in the OpenSSL format TRUSTED CERTIFICATE',
-    (file) => `openssl x509 -in ${shellWord(file)} -out ${converted(file)}`,
+    (file) => `openssl x509 -in ${quoteShellArg(file)} -out ${converted(file)}`,
   ],
   [/BEGIN OPENSSH PRIVATE KEY|^ssh-/, 'has an SSH key, not a TLS key', () => ISSUE],
   [/BEGIN (RSA )?PUBLIC KEY/, 'has a public key, not a certificate or a private key', () => ISSUE],
@@ -52,7 +52,7 @@ export function mistakeIn({ file, bytes, text }: PemFile): RaftError | undefined
 
 function mistakeInBinary(file: string, bytes: Uint8Array): RaftError | undefined {
   const convert = (command: string): string =>
-    `openssl ${command} -in ${shellWord(file)} -out ${converted(file)}   # then use the new file`;
+    `openssl ${command} -in ${quoteShellArg(file)} -out ${converted(file)}   # then use the new file`;
   if (isArchive(bytes))
     return mistake(file, 'is in the format PKCS#12, not in PEM', convert('pkcs12 -nodes'));
   if (isValid(() => new X509Certificate(bytes)))
@@ -86,5 +86,5 @@ function mistake(file: string, what: string, advice: string): RaftError {
 }
 
 function converted(file: string): string {
-  return shellWord(`${file}.pem`);
+  return quoteShellArg(`${file}.pem`);
 }

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { unreadable } from '../../lib/fs-errors.ts';
-import { savedTextOf } from '../../lib/text/saved-text.ts';
+import { createReadError } from '../../lib/fs-errors.ts';
+import { decodeTextFile } from '../../lib/text/saved-text.ts';
 
 /** A file that should have certificates and keys in PEM. */
 export interface PemFile {
@@ -16,12 +16,12 @@ export function readPem(file: string): PemFile {
   try {
     return pemOf(file, readFileSync(file));
   } catch (cause) {
-    throw unreadable(file, cause, ['raft tls issue --help   # creates a certificate']);
+    throw createReadError(file, cause, ['raft tls issue --help   # creates a certificate']);
   }
 }
 
 export function pemOf(file: string, bytes: Uint8Array): PemFile {
-  return { file, bytes, text: savedTextOf(bytes) ?? '' };
+  return { file, bytes, text: decodeTextFile(bytes) ?? '' };
 }
 
 /** The certificates in a text, in its order. Throws if one of them is damaged. */

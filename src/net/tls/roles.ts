@@ -1,4 +1,4 @@
-import { utf8 } from '../../lib/bytes.ts';
+import { encodeUtf8 } from '../../lib/bytes.ts';
 import { CALLER_NAME_BYTES_MAX } from '../../lib/limits.ts';
 
 /** What a caller may do. Each role includes those before it. A node may do everything, because it has the whole log. */
@@ -33,7 +33,7 @@ export function callerIn(subject: Readonly<Record<string, unknown>> | undefined)
 }
 
 export function isCallerName(name: string): boolean {
-  return name !== '' && utf8(name).length <= CALLER_NAME_BYTES_MAX;
+  return name !== '' && encodeUtf8(name).length <= CALLER_NAME_BYTES_MAX;
 }
 
 /** Whether a role includes another one. */

@@ -13,7 +13,7 @@ import {
   PEER_RESPONSE_BYTES_MAX,
   PEER_TIMEOUT_MS,
 } from '../../lib/limits.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import { IDENTITY_FORMAT_VERSION } from '../../logfmt/identity.ts';
 import { Agents } from '../../net/http/agents.ts';
 import { errorIn } from '../../net/http/error-body.ts';
@@ -173,7 +173,7 @@ function requireOthers(leader: NodeStatus, id: string): void {
   if (isMajority) return;
   throw new RaftError(
     'no-leader',
-    `Without this node, the leader hears ${heard} of ${counted(voters, 'voter')}, and needs ${quorumSize(voters)}. Nothing was changed.`,
+    `Without this node, the leader hears ${heard} of ${pluralize(voters, 'voter')}, and needs ${quorumSize(voters)}. Nothing was changed.`,
     {
       suggestions: [
         'raft status   # shows which nodes to start first',

@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { type ClusterEndpoints, requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import type { NodeIdentity } from '../../logfmt/identity.ts';
@@ -71,7 +71,7 @@ async function rejoin(
       logger.info(`the damaged data is in ${kept}`);
       return { ...options, peers: undefined, clusterId: undefined, blankDirectory: 'initialize', join };
     } catch (error) {
-      const { code, message } = asRaftError(error);
+      const { code, message } = toRaftError(error);
       if (performance.now() > endMs || code === 'unsupported')
         throw new RaftError(
           damage.code,

@@ -1,6 +1,6 @@
 import { membershipIn, setConfigurationIn, transferTargetIn } from '../../client/protocol/membership.ts';
 import { reservationIn } from '../../client/protocol/reservation.ts';
-import { asRaftError, httpStatusOf } from '../../lib/errors.ts';
+import { getHttpStatus, toRaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { PATHS } from '../../net/http/paths.ts';
 import {
@@ -56,12 +56,12 @@ async function setConfiguration(
     await service.changeConfiguration(setConfigurationIn(body), options);
     return compatibleAnswer(200, { success: true });
   } catch (thrown) {
-    const error = asRaftError(thrown);
+    const error = toRaftError(thrown);
     const form =
       error.code === 'bad-request'
         ? ' Expected {"peers":[{"id":"1","url":"http://127.0.0.1:7001"}]}, with every member.'
         : '';
-    return compatibleAnswer(httpStatusOf(error.code), { error: `${error.message}${form}` });
+    return compatibleAnswer(getHttpStatus(error.code), { error: `${error.message}${form}` });
   }
 }
 

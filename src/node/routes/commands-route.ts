@@ -2,7 +2,7 @@ import { errorToSend, sessionPlaceIn } from '../../client/protocol/command-heade
 import { errorLine, resultLine } from '../../client/protocol/command-lines.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
-import { linesIn } from '../../lib/text/lines.ts';
+import { readLineBatches } from '../../lib/text/lines.ts';
 import { PATHS } from '../../net/http/paths.ts';
 import { NDJSON, type StreamRequest, type StreamRoute } from '../../net/http/route.ts';
 import type { SessionPlace } from '../../raft/model/session-command.ts';
@@ -58,7 +58,10 @@ async function* resultsOf(
 async function* commandsIn({ headers, chunks }: StreamRequest): AsyncGenerator<readonly ClientCommand[]> {
   const first = sessionPlaceIn(headers);
   let count = 0;
-  for await (const lines of linesIn(chunks, { bytesMax: COMMAND_BYTES_MAX, tooLong })) {
+  for await (const lines of readLineBatches(chunks, {
+    bytesMax: COMMAND_BYTES_MAX,
+    createTooLongError: createLineTooLongError,
+  })) {
     const commands = lines
       .filter((line) => line.length > 0)
       .map((command) => ({ command, place: placeAfter(first, count++) }));

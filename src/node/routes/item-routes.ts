@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { strictTextOf } from '../../lib/bytes.ts';
+import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, LIST_ITEMS_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { PATHS } from '../../net/http/paths.ts';
@@ -154,7 +154,7 @@ function commandFor(key: string, value: string | null, condition: Condition): Kv
 function keyIn({ rest = '' }: RouteRequest): string {
   const isEncoded = !/%(?![0-9a-f]{2})/i.test(rest);
   const bytes = rest.replace(/%(..)/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
-  const key = isEncoded ? strictTextOf(Buffer.from(bytes, 'latin1')) : undefined;
+  const key = isEncoded ? tryDecodeUtf8(Buffer.from(bytes, 'latin1')) : undefined;
   if (key === undefined)
     throw new RaftError('bad-request', 'The key in the path is not valid UTF-8 in percent-encoding.');
   if (key === '') throw new RaftError('bad-request', `The key is missing: ${PATHS.items}KEY.`);
@@ -162,7 +162,7 @@ function keyIn({ rest = '' }: RouteRequest): string {
 }
 
 function valueIn({ body }: RouteRequest): string {
-  const value = strictTextOf(body);
+  const value = tryDecodeUtf8(body);
   if (value !== undefined) return value;
   throw new RaftError('bad-request', 'The value is not UTF-8. The key-value store holds text only.', {
     suggestions: ['Encode binary data: base64 FILE | curl -X PUT --data-binary @- URL'],

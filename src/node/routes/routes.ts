@@ -1,8 +1,8 @@
 import { callerInHeader, errorToSend, sessionPlaceIn } from '../../client/protocol/command-headers.ts';
 import type { PeerAnswer } from '../../client/protocol/peer-answer.ts';
 import type { NodeReport, NodeStatus } from '../../client/protocol/schema.ts';
-import { utf8 } from '../../lib/bytes.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { encodeUtf8 } from '../../lib/bytes.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, READY_TIMEOUT_MS, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { field, jsonIn } from '../../net/http/json.ts';
 import { HEADERS, PATHS } from '../../net/http/paths.ts';
@@ -102,7 +102,9 @@ function itemStore(service: RaftService, clusterId: string): ItemStore {
         caller: callerNameOf(request),
         lacksAdmin: lacksAdmin(request),
       };
-      const { index, response } = await service.command(utf8(JSON.stringify(command)), options).catch(fail);
+      const { index, response } = await service
+        .command(encodeUtf8(JSON.stringify(command)), options)
+        .catch(fail);
       const answer = jsonIn(response);
       const refusal = field(field(answer, 'error'), 'message');
       if (typeof refusal === 'string') throw new RaftError('bad-request', `Nothing was written: ${refusal}.`);
@@ -110,7 +112,7 @@ function itemStore(service: RaftService, clusterId: string): ItemStore {
     },
     query: async (request, query) => {
       const options = optionsOf(refuseOtherCluster(clusterId, request));
-      return jsonIn(await service.query(utf8(JSON.stringify(query)), consistencyOf(request), options));
+      return jsonIn(await service.query(encodeUtf8(JSON.stringify(query)), consistencyOf(request), options));
     },
   };
 }
@@ -214,7 +216,7 @@ async function readiness(service: RaftService): Promise<RouteResponse> {
     await service.ready({ timeoutMs: READY_TIMEOUT_MS });
     return { status: 200, contentType: TEXT, body: 'ready\n' };
   } catch (error) {
-    return errorResponse(asRaftError(error), 503);
+    return errorResponse(toRaftError(error), 503);
   }
 }
 

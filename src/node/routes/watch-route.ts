@@ -1,6 +1,6 @@
 import type { WatchLine } from '../../client/protocol/schema.ts';
-import { utf8 } from '../../lib/bytes.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { encodeUtf8 } from '../../lib/bytes.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { INDEX_MAX, KEY_BYTES_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { PATHS } from '../../net/http/paths.ts';
 import { errorBody, NDJSON, type Route, type RouteRequest, type RouteStream } from '../../net/http/route.ts';
@@ -41,7 +41,7 @@ async function* linesOf(watch: Watch, service: RaftService): AsyncGenerator<stri
     for (let news = await watch.next(); news !== undefined; news = await watch.next())
       yield textOf(news, memberUrls(service));
   } catch (error) {
-    yield lineOf({ type: 'error', ...errorBody(asRaftError(error)) });
+    yield lineOf({ type: 'error', ...errorBody(toRaftError(error)) });
   } finally {
     watch.close();
   }
@@ -70,7 +70,7 @@ function selectorOf(query: URLSearchParams): ChangeSelector {
   const key = query.get('key');
   const prefix = query.get('prefix');
   const text = key ?? prefix ?? '';
-  if ((key === null) === (prefix === null) || key === '' || utf8(text).length > KEY_BYTES_MAX) {
+  if ((key === null) === (prefix === null) || key === '' || encodeUtf8(text).length > KEY_BYTES_MAX) {
     throw new RaftError(
       'bad-request',
       `A watch needs one key or one prefix, with at most ${KEY_BYTES_MAX} bytes.`,

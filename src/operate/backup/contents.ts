@@ -1,5 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
-import { utcTime } from '../../lib/sys/time-text.ts';
+import { formatUtcTime } from '../../lib/sys/time-text.ts';
 import { type Backup, lastIndexOf, type Span, spansOf } from './directory.ts';
 import { damageOf, readHeader, readSnapshotInfo } from './files.ts';
 import { bytesOf } from './upkeep.ts';
@@ -61,5 +61,5 @@ async function lastTimeIn({ files }: Span, startMs: number | null): Promise<numb
 }
 
 export function momentOf(index: number, timeMs: number | null): Moment {
-  return { index, time: timeMs === null ? null : utcTime(timeMs) };
+  return { index, time: timeMs === null ? null : formatUtcTime(timeMs) };
 }

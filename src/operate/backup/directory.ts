@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
-import { unreadable } from '../../lib/fs-errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { createReadError } from '../../lib/fs-errors.ts';
 
 /** A file with the state after the entry `index`. */
 export interface SnapshotFile {
@@ -81,7 +81,7 @@ export function incarnationPath(dir: string, incarnation: string): string {
 
 function namesIn(dir: string): Promise<string[]> {
   return readdir(dir).catch((cause: unknown) => {
-    throw unreadable(dir, cause);
+    throw createReadError(dir, cause);
   });
 }
 
@@ -146,7 +146,7 @@ export async function withBackup<T>(dir: string, read: (backup: Backup) => Promi
     try {
       return await read(backup);
     } catch (error) {
-      if (asRaftError(error).code !== 'no-such-file') throw error;
+      if (toRaftError(error).code !== 'no-such-file') throw error;
       const listed = [...backup.snapshots, ...backup.entries];
       backup = await requireBackup(dir);
       const left = new Set([...backup.snapshots, ...backup.entries].map(({ path }) => path));

@@ -1,6 +1,6 @@
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { Entry } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 import type { Backup, EntriesFile, SnapshotFile } from './directory.ts';
@@ -25,7 +25,7 @@ export function findTail(entries: readonly Entry[]): readonly Entry[] {
 
 /** The end after at least one more entry. */
 export function extendEnd({ clusterId, tail }: End, entries: readonly Entry[]): End {
-  const { index, term } = present(entries.at(-1), 'the last entry');
+  const { index, term } = requirePresent(entries.at(-1), 'the last entry');
   return { clusterId, index, term, tail: findTail([...tail, ...entries]) };
 }
 
@@ -33,7 +33,7 @@ export function extendEnd({ clusterId, tail }: End, entries: readonly Entry[]): 
 export async function readEnd(backup: Backup, index: number): Promise<End> {
   const file = backup.entries.findLast(({ last }) => last === index);
   if (file === undefined) {
-    const saved = present(
+    const saved = requirePresent(
       backup.snapshots.findLast((each) => each.index === index),
       'a snapshot at the end',
     );
@@ -62,7 +62,7 @@ export function canPrecede(tail: readonly Entry[], { term, timeMs }: SnapshotInf
 
 function adviseRemoval(file: EntriesFile | SnapshotFile): (error: unknown) => never {
   return (error) => {
-    const path = shellWord(file.path);
+    const path = quoteShellArg(file.path);
     throw new RaftError('damaged', damageOf(error).message, {
       suggestions: [`mv ${path} ${path}.damaged   # then start the backup again`],
     });

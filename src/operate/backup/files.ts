@@ -4,12 +4,12 @@ import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { constants, gunzip, gzip } from 'node:zlib';
 import { inspectSnapshot, loadSnapshot } from '../../inspect/source/snapshot-file.ts';
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { systemCodeOf, unreadable, unwritable } from '../../lib/fs-errors.ts';
-import { otherVersion } from '../../lib/other-version.ts';
-import { type WholeFileOptions, writeWhole } from '../../lib/sys/whole-file.ts';
+import { createReadError, createWriteError, getSystemErrorCode } from '../../lib/fs-errors.ts';
+import { createOtherVersionError } from '../../lib/other-version.ts';
+import { type AtomicWriteOptions, writeFileAtomic } from '../../lib/sys/whole-file.ts';
 import { decodeEntries, encodeFrames } from '../../logfmt/frame.ts';
 import { field, jsonIn } from '../../net/http/json.ts';
 import { decodePayload, type Entry, timeOf } from '../../raft/model/entry.ts';
@@ -61,7 +61,7 @@ export function timeOfEntry({ command }: Entry): number | undefined {
 
 /** The position of the last one. */
 function endOf({ after, entries }: Entries): Position {
-  const { index, term } = present(entries.at(-1), 'the last entry');
+  const { index, term } = requirePresent(entries.at(-1), 'the last entry');
   return { clusterId: after.clusterId, index, term };
 }
 
@@ -108,7 +108,7 @@ export async function writeSnapshot(
 ): Promise<SnapshotInfo> {
   let info: SnapshotInfo | undefined;
   await write(snapshotPath(dir, 0), pieces, {
-    async nameOf(temporary) {
+    async choosePath(temporary) {
       info = await inspectSnapshot(temporary);
       if (info === undefined) throw new RaftError('unreachable', 'The snapshot arrived damaged.');
       await accept?.(info);
@@ -119,7 +119,7 @@ export async function writeSnapshot(
       return path;
     },
   });
-  const saved = present(info, 'what was checked');
+  const saved = requirePresent(info, 'what was checked');
   const { starts, snapshots } = await readBackup(dir);
   if (starts.length === 0) await writeMarker(startPath(dir, (snapshots[0] ?? saved).index));
   return saved;
@@ -188,22 +188,22 @@ async function unpack(
   const lineEnd = bytes.indexOf(LINE_FEED) + 1;
   const header = jsonIn(bytes.subarray(0, lineEnd));
   if (field(header, 'format') !== FORMAT) throw damaged(file, 'is damaged');
-  if (field(header, 'version') !== VERSION) throw otherVersion(`Could not read ${file.path}`);
+  if (field(header, 'version') !== VERSION) throw createOtherVersionError(`Could not read ${file.path}`);
   return { header: header as EntriesHeader, frames: bytes.subarray(lineEnd) };
 }
 
 async function write(
   path: string,
   pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
-  options?: WholeFileOptions,
+  options?: AtomicWriteOptions,
 ): Promise<void> {
   try {
-    await writeWhole(path, pieces, { ...options, mode: 0o600 });
+    await writeFileAtomic(path, pieces, { ...options, mode: 0o600 });
   } catch (error) {
     if (error instanceof RaftError) throw error;
     // Another process follows the cluster, too. The same name has the same entries.
-    if (systemCodeOf(error) === 'EEXIST') return;
-    const failure = unwritable(path, error);
+    if (getSystemErrorCode(error) === 'EEXIST') return;
+    const failure = createWriteError(path, error);
     if (failure.code !== 'disk-full') throw failure;
     throw new RaftError('disk-full', failure.message, {
       suggestions: ['Free some space on this disk, or start the backup with a shorter --keep.'],
@@ -214,6 +214,6 @@ async function write(
 
 function failing({ path }: { readonly path: string }): (cause: unknown) => never {
   return (cause) => {
-    throw cause instanceof RaftError ? cause : unreadable(path, cause);
+    throw cause instanceof RaftError ? cause : createReadError(path, cause);
   };
 }

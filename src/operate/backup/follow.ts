@@ -1,10 +1,10 @@
 import { requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
-import { unwritable } from '../../lib/fs-errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { createWriteError } from '../../lib/fs-errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { FoundCluster } from '../found-cluster.ts';
 import { lastIndexOf, readBackup, requireBackupOrEmpty, spanFrom } from './directory.ts';
 import type { Report } from './events.ts';
@@ -45,7 +45,7 @@ export async function followCluster(found: FoundCluster, options: FollowOptions)
   const view = await viewCluster(found, CLIENT_TIMEOUT_MS);
   const { clusterId, commitIndex } = (isOnce === true ? undefined : view.source) ?? requireLeader(view);
   await makeDirectories(dir).catch((cause: unknown) => {
-    throw unwritable(dir, cause);
+    throw createWriteError(dir, cause);
   });
   await requireBackupOrEmpty(dir);
   if (keepMs !== undefined) report({ type: 'keeping', keepMs });
@@ -139,7 +139,7 @@ class Follower {
     const step = this.#steps.then(() =>
       this.#advance()
         .catch(async (error: unknown) => {
-          if (asRaftError(error).code !== 'disk-full') throw error;
+          if (toRaftError(error).code !== 'disk-full') throw error;
           await this.#prune();
           return await this.#advance();
         })
@@ -206,7 +206,7 @@ class Follower {
       const remaining = await this.#findProblem(replays);
       if (remaining !== undefined)
         throw new RaftError('damaged', `The last state cannot be restored: ${remaining}`, {
-          suggestions: [`raft backup verify ${shellWord(dir)}   # shows what can be restored`],
+          suggestions: [`raft backup verify ${quoteShellArg(dir)}   # shows what can be restored`],
         });
     }
     if (replays) this.#readBackMs = performance.now();

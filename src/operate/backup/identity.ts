@@ -1,5 +1,5 @@
 import type { ClusterView } from '../../client/admin/cluster-view.ts';
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { incarnationPath, readBackup } from './directory.ts';
 import { type Position, writeMarker } from './files.ts';
@@ -35,7 +35,7 @@ export async function recognizeNodes(
     );
   }
   for (const name of unseen) await writeMarker(incarnationPath(dir, name));
-  return incarnationPath(dir, present(unseen[0] ?? incarnations[0], 'a node that was seen'));
+  return incarnationPath(dir, requirePresent(unseen[0] ?? incarnations[0], 'a node that was seen'));
 }
 
 /**

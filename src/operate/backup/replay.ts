@@ -1,6 +1,6 @@
 import { Replay } from '../../inspect/replay/replay.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { otherVersion } from '../../lib/other-version.ts';
+import { createOtherVersionError } from '../../lib/other-version.ts';
 import { isKvSnapshot } from '../../raft/kv/kv-snapshot.ts';
 import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import { configurationIn } from '../../raft/model/entry.ts';
@@ -66,7 +66,7 @@ export class BackupReplay {
         ...(configuration && { configuration: { index: entry.index, configuration } }),
       };
     }
-    if ((this.#replay?.level ?? 0) > LEVEL_MAX) throw otherVersion(`Could not apply ${file.path}`);
+    if ((this.#replay?.level ?? 0) > LEVEL_MAX) throw createOtherVersionError(`Could not apply ${file.path}`);
     if (through < file.last || stateHash === undefined || this.hash === undefined) return false;
     if (this.hash !== stateHash)
       throw damaged(file, `leads to another state than a node had after entry ${file.last}`);

@@ -3,7 +3,7 @@ import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
 import { otherMachine } from '../../client/kv-answer.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import { readerOf } from '../../logfmt/read-stream.ts';
 import { readSnapshot } from '../../logfmt/snapshot.ts';
 import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../raft/kv/kv-snapshot.ts';
@@ -102,7 +102,7 @@ export function restoringTransaction(differences: readonly KeyDifference[]): Tra
     return transaction;
   throw new RaftError(
     'too-large',
-    `The changes of ${counted(differences.length, 'key')} exceed one transaction: ${COMMAND_BYTES_MAX / 2 ** 20} MiB, or ${TRANSACTION_ITEMS_MAX} keys. Nothing was written.`,
+    `The changes of ${pluralize(differences.length, 'key')} exceed one transaction: ${COMMAND_BYTES_MAX / 2 ** 20} MiB, or ${TRANSACTION_ITEMS_MAX} keys. Nothing was written.`,
     {
       suggestions: ['Choose a longer --prefix, or restore a new cluster.'],
     },
@@ -117,7 +117,7 @@ export async function writeKeysBack(
   const result = await client.transaction(transaction);
   if (result.applied) return result;
   const [first, ...others] = result.failed.flatMap((condition) => ('key' in condition ? condition.key : []));
-  const more = others.length === 0 ? '' : ` and ${counted(others.length, 'other')}`;
+  const more = others.length === 0 ? '' : ` and ${pluralize(others.length, 'other')}`;
   throw new RaftError(
     'answered-no',
     `The key ${JSON.stringify(first)}${more} changed meanwhile. The restore changed nothing.`,

@@ -3,9 +3,9 @@ import { type ClusterView, viewCluster } from '../../client/admin/cluster-view.t
 import { isOutage, RETRY_MS } from '../../client/coordination/store.ts';
 import { type FetchedLog, fetchLog } from '../../client/fetch-log.ts';
 import { fetchSnapshot } from '../../client/fetch-snapshot.ts';
-import { present } from '../../lib/assert.ts';
-import { equalBytes } from '../../lib/bytes.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { requirePresent } from '../../lib/assert.ts';
+import { areBytesEqual } from '../../lib/bytes.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { encodeFrames } from '../../logfmt/frame.ts';
 import { Agents, ExpectedCluster } from '../../net/http/agents.ts';
@@ -113,7 +113,7 @@ export class BackupSource {
     for (const server of [...this.#servers]) {
       const beganMs = performance.now();
       const page = await fetchLog(this.#agents, { server, from, silenceMs: this.#silenceMs }).catch(
-        asRaftError,
+        toRaftError,
       );
       const failure = page instanceof RaftError ? page : this.#whyStale(server, page, from, wanted.through);
       if (failure !== undefined) {
@@ -172,7 +172,7 @@ function acceptPage(
 ): boolean {
   const differing = tail.find(({ term, command }, at) => {
     const there = entries[at];
-    return there !== undefined && (there.term !== term || !equalBytes(there.command, command));
+    return there !== undefined && (there.term !== term || !areBytesEqual(there.command, command));
   });
   if (differing === undefined) return !isStale || (entries.at(-1)?.index ?? 0) > through;
   // A node without a leader does not speak for the cluster: it may be left over from an earlier one.
@@ -182,7 +182,7 @@ function acceptPage(
 
 /** For `catch`: the nodes have deleted the entries, or their release cannot serve any. */
 function unlessUnavailable(error: unknown): undefined {
-  const { code } = asRaftError(error);
+  const { code } = toRaftError(error);
   if (code !== 'compacted' && code !== 'unsupported') throw error;
 }
 
@@ -199,7 +199,7 @@ function serversIn({ answers, known }: ClusterView): string[] {
 /** A refusal is final only if no node is merely away. */
 function mostTelling(failures: readonly RaftError[]): RaftError {
   const first = (code: string) => failures.find((failure) => failure.code === code);
-  return present(
+  return requirePresent(
     first('compacted') ?? first('no-leader') ?? first('unreachable') ?? first('stopping') ?? failures[0],
     'a failure',
   );

@@ -1,7 +1,7 @@
 import { TimeSearch } from '../../inspect/replay/time-search.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { formatZonedTime } from '../../lib/sys/time-text.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import {
   type Backup,
@@ -142,12 +142,12 @@ async function readEntryTimes(
 
 function withAdvice({ dir }: Backup, { message }: RaftError): RaftError {
   return new RaftError('damaged', message, {
-    suggestions: [`raft backup verify ${shellWord(dir)}   # shows what can be restored`],
+    suggestions: [`raft backup verify ${quoteShellArg(dir)}   # shows what can be restored`],
   });
 }
 
 function notCovered({ dir }: Backup, when: string): RaftError {
   return new RaftError('compacted', `${dir} does not have the state ${when}.`, {
-    suggestions: [`raft backup list ${shellWord(dir)}   # shows what can be restored`],
+    suggestions: [`raft backup list ${quoteShellArg(dir)}   # shows what can be restored`],
   });
 }

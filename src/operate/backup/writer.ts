@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isOutage, RETRY_MS } from '../../client/coordination/store.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { LOG_PAGE_BYTES_MAX } from '../../lib/limits.ts';
 import { sum } from '../../lib/sum.ts';
 import type { Entry } from '../../raft/model/entry.ts';
@@ -112,7 +112,7 @@ export class BackupWriter {
     try {
       return (await this.#source.read(end.index + 1)).entries.length === 0;
     } catch (error) {
-      if (asRaftError(error).code === 'compacted') return false;
+      if (toRaftError(error).code === 'compacted') return false;
       throw error;
     }
   }

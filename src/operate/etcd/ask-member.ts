@@ -1,6 +1,6 @@
 import { ONLY_HTTP2 } from '../../client/http-call.ts';
 import { failureAt } from '../../client/node-probe.ts';
-import { textOf } from '../../lib/bytes.ts';
+import { decodeUtf8 } from '../../lib/bytes.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
 import type { Exchange } from '../../net/http/exchange.ts';
 import { field, jsonIn } from '../../net/http/json.ts';
@@ -65,7 +65,7 @@ export async function askMember(
     hash: hash === undefined ? answer.hash : { round: options.hashRound, ...bodyOf(hash, hashIn) },
     readings: withReading(
       answer.readings,
-      bodyOf(metrics, (body) => metricsIn(textOf(body))),
+      bodyOf(metrics, (body) => metricsIn(decodeUtf8(body))),
       status?.term,
     ),
   };
@@ -143,7 +143,7 @@ function failureOf(url: string, exchange: Extract<Exchange, { type: 'failed' }>)
 
 /** Why a member that answers does not tell its status. `/metrics` may still have it. */
 function refusalIn(exchange: Extract<Exchange, { type: 'answered' }>): string {
-  const text = textOf(exchange.body).slice(0, 500);
+  const text = decodeUtf8(exchange.body).slice(0, 500);
   if (/invalid auth token/.test(text)) return INVALID_TOKEN;
   if (/user name|user not found|permission denied/.test(text)) return ONLY_ROOT;
   if (/CommonName/.test(text)) return 'it does not tell its status to a certificate with a common name';

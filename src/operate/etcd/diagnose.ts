@@ -1,4 +1,4 @@
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import { expiresSoon, type Validity } from '../../net/tls/validity.ts';
 import { type Finding, names } from '../health/finding.ts';
@@ -44,7 +44,7 @@ const expiringCertificates: Rule = ({ atMs, members }) =>
     const { validity } = member.answer;
     if (validity === undefined || !endsSoon(validity, atMs)) return [];
     const days = Math.floor((validity.endsMs - atMs) / DAY_MS);
-    const when = days < 1 ? 'today' : `in ${counted(days, 'day')}`;
+    const when = days < 1 ? 'today' : `in ${pluralize(days, 'day')}`;
     const message = `The certificate of ${member.name} expires ${when}.`;
     const text = `Renew it, and put the new one in the place of the old: etcd reads it again for each connection.`;
     return [{ code: 'certificate-expires', nodes: [member], message, next: [{ text }] }];
@@ -53,7 +53,7 @@ const expiringCertificates: Rule = ({ atMs, members }) =>
 /** Members that this command was not told about, if there is no list of them. */
 const unseenMembers: Rule = ({ unseen, members }) => {
   if (unseen === 0) return [];
-  const message = `The cluster has ${counted(unseen, 'more member')}, whose ${unseen === 1 ? 'address is' : 'addresses are'} not known: ${names(members.filter(isRunning))} does not give the list.`;
+  const message = `The cluster has ${pluralize(unseen, 'more member')}, whose ${unseen === 1 ? 'address is' : 'addresses are'} not known: ${names(members.filter(isRunning))} does not give the list.`;
   const text = 'Give the addresses of all members with --endpoints or --server.';
   return [{ code: 'out-of-reach', nodes: [], message, next: [{ text }] }];
 };

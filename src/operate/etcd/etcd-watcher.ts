@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Poller, type PollOptions } from '../../client/repeated-request.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { askMember, needsLogin, ONLY_ROOT, REFUSED_CERTIFICATE } from './ask-member.ts';
 import { isDown } from './availability.ts';
@@ -84,7 +84,7 @@ export class EtcdWatcher {
     const { system } = overview;
     const logins = this.#login?.count ?? 0;
     if (system === undefined || logins === 0) return overview;
-    const title = `${system.title}. Logging in has written ${counted(logins, 'entry', 'entries')} to its log.`;
+    const title = `${system.title}. Logging in has written ${pluralize(logins, 'entry', 'entries')} to its log.`;
     return { ...overview, system: { ...system, title } };
   }
 

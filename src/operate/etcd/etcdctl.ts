@@ -1,4 +1,4 @@
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { Member } from './observation.ts';
 
 /** How `etcdctl` is to reach the members, as the user has said it. */
@@ -20,9 +20,9 @@ export function etcdctlCommand(
   const replaced = all.filter(([name]) => variables.includes(name));
   const given = all.filter(([name]) => !variables.includes(name));
   return [
-    ...replaced.map(([name, value]) => `${variableOf(name)}=${shellWord(value)}`),
+    ...replaced.map(([name, value]) => `${variableOf(name)}=${quoteShellArg(value)}`),
     'etcdctl',
-    ...given.map(([name, value]) => `--${name}=${shellWord(value)}`),
+    ...given.map(([name, value]) => `--${name}=${quoteShellArg(value)}`),
     command,
   ].join(' ');
 }

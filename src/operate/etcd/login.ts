@@ -1,4 +1,4 @@
-import { textOf } from '../../lib/bytes.ts';
+import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { field, jsonIn } from '../../net/http/json.ts';
 import type { MemberClient } from './member-client.ts';
@@ -66,7 +66,7 @@ export class Login {
         this.#count++;
         return;
       }
-      const reason = String(field(json, 'message') ?? textOf(exchange.body).trim().slice(0, 500));
+      const reason = String(field(json, 'message') ?? decodeUtf8(exchange.body).trim().slice(0, 500));
       const why = reason === '' ? `HTTP status ${exchange.status}` : reason;
       throw new RaftError('not-permitted', `${url} does not log in ${name}: ${why}.`);
     }

@@ -2,7 +2,7 @@ import { Agent as PlainAgent } from 'node:http';
 import { Agent, type AgentOptions } from 'node:https';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { httpCall } from '../../client/http-call.ts';
-import { utf8 } from '../../lib/bytes.ts';
+import { encodeUtf8 } from '../../lib/bytes.ts';
 import type { Exchange } from '../../net/http/exchange.ts';
 import { findName } from '../../net/http/name-lookup.ts';
 import type { Validity } from '../../net/tls/validity.ts';
@@ -50,7 +50,7 @@ export class MemberClient {
       method,
       path,
       headers: token === undefined ? {} : { authorization: token },
-      ...(body === undefined ? {} : { body: utf8(body) }),
+      ...(body === undefined ? {} : { body: encodeUtf8(body) }),
       timeoutMs,
       responseBytesMax: bytesMax,
     };

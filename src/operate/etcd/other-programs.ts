@@ -1,5 +1,5 @@
 import { type Get, nameProgram } from '../../client/node-probe.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { field, jsonIn } from '../../net/http/json.ts';
 
 /** What Consul, Nomad or Vault says about itself without a token, and its own commands that show more. */
@@ -16,7 +16,7 @@ export async function otherProgramAt(
 ): Promise<OtherProgram | undefined> {
   const name = await nameProgram(get);
   if (name === undefined || name === 'etcd') return undefined;
-  const address = shellWord(url);
+  const address = quoteShellArg(url);
   const says = (state: string, ...commands: string[]) => ({
     sentence: `${name} at ${url} ${state}.`,
     commands,

@@ -1,5 +1,5 @@
 import { ONLY_HTTP2 } from '../../client/http-call.ts';
-import { textOf } from '../../lib/bytes.ts';
+import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { field, jsonIn } from '../../net/http/json.ts';
 import { MemberClient, type MemberTls } from './member-client.ts';
@@ -93,7 +93,7 @@ async function askVersion(
     // An address of --listen-metrics-urls has no version.
     const metrics = await client.send(url, REQUESTS.metrics, { timeoutMs: TIMEOUT_MS });
     if (metrics.type === 'failed') return undefined;
-    return metricsIn(textOf(metrics.body)) === undefined ? 'other' : true;
+    return metricsIn(decodeUtf8(metrics.body)) === undefined ? 'other' : true;
   }
   if (exchange.code === ONLY_HTTP2) return 'grpc';
   return exchange.sent && exchange.cause === 'connection' ? 'closed' : undefined;

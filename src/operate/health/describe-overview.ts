@@ -1,6 +1,6 @@
 import { assertNever } from '../../lib/assert.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
-import { counted, nounFor } from '../../lib/text/counted.ts';
+import { pluralize, pluralizeNoun } from '../../lib/text/counted.ts';
 import type { ClusterOverview, NodeOverview } from './overview.ts';
 
 /** Its name, else its id, else its address. */
@@ -66,8 +66,8 @@ export function toleranceWords({ nodes, toleratedFailures }: ClusterOverview): s
   const voters = nodes.filter(isVoter);
   const isWhole = voters.every(({ state }) => state === 'running');
   if (toleratedFailures === 0) return 'The next failure may stop writes.';
-  if (isWhole) return `${toleratedFailures} of ${counted(voters.length, 'node')} can fail.`;
-  return `${toleratedFailures} more ${nounFor(toleratedFailures, 'node')} can fail.`;
+  if (isWhole) return `${toleratedFailures} of ${pluralize(voters.length, 'node')} can fail.`;
+  return `${toleratedFailures} more ${pluralizeNoun(toleratedFailures, 'node')} can fail.`;
 }
 
 /** Whether a node has a vote, in the old or in the new configuration. */

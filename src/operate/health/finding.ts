@@ -1,6 +1,6 @@
 import type { Denial } from '../../lib/denial.ts';
 import { parseLegacyDenial } from '../../lib/text/legacy-messages.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { Observation, ObservedNode, ProbeFailure } from './observation.ts';
 import type { Problem } from './overview.ts';
 
@@ -65,7 +65,7 @@ export function restartSuggestions(nodes: readonly ObservedNode[]): readonly Sug
 }
 
 function forAll(nodes: readonly ObservedNode[], next: (them: string) => Suggestion): readonly Suggestion[] {
-  return nodes.length === 0 ? [] : [next(nodes.map(({ name }) => shellWord(name)).join(' '))];
+  return nodes.length === 0 ? [] : [next(nodes.map(({ name }) => quoteShellArg(name)).join(' '))];
 }
 
 /** Nothing listens at the address: whether the process has ended, or listens elsewhere, only its machine knows. */

@@ -1,4 +1,4 @@
-import type { Cut } from '../../lib/link-faults.ts';
+import type { BlockedLink } from '../../lib/link-faults.ts';
 import type { AddressAnswer } from './observation.ts';
 
 /** A node greets the others every second, and notices that a cut has ended a moment later. */
@@ -6,12 +6,16 @@ const HEALING_MS = 2_500;
 
 /** Remembers which cuts of the user have just ended: until a node has greeted the other one again, its last greeting is old. */
 export class HealingLinks {
-  #cuts: readonly Cut[] = [];
-  #healed: readonly (Cut & { readonly untilMs: number })[] = [];
+  #cuts: readonly BlockedLink[] = [];
+  #healed: readonly (BlockedLink & { readonly untilMs: number })[] = [];
 
   /** The answers without what they tell about those links. */
-  without(answers: readonly AddressAnswer[], cuts: readonly Cut[], nowMs: number): readonly AddressAnswer[] {
-    const isCut = ({ from, to }: Cut) => cuts.some((cut) => cut.from === from && cut.to === to);
+  without(
+    answers: readonly AddressAnswer[],
+    cuts: readonly BlockedLink[],
+    nowMs: number,
+  ): readonly AddressAnswer[] {
+    const isCut = ({ from, to }: BlockedLink) => cuts.some((cut) => cut.from === from && cut.to === to);
     const ended = this.#cuts.filter((cut) => !isCut(cut));
     this.#cuts = cuts;
     this.#healed = [

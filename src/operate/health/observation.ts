@@ -4,7 +4,7 @@ import type { NoReport, PeerAnswer } from '../../client/protocol/peer-answer.ts'
 import type { MemberStatus, NodeReport, NodeStatus } from '../../client/protocol/schema.ts';
 import type { Denial } from '../../lib/denial.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
-import type { Cut } from '../../lib/link-faults.ts';
+import type { BlockedLink } from '../../lib/link-faults.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
 import type { ClockReading } from './clock-reading.ts';
 import type { NodeOverview } from './overview.ts';
@@ -84,7 +84,7 @@ export interface Observation {
   readonly peerProbes: readonly PeerProbe[];
   /** Whether `raft cluster partition` has cut links of this cluster. */
   readonly isCutByUser: boolean;
-  readonly userCuts: readonly Cut[];
+  readonly userCuts: readonly BlockedLink[];
   /** The last errors of nodes of a local cluster that restart again and again, by id. */
   readonly lastErrors: ReadonlyMap<string, string>;
   readonly copies: readonly NodeCopy[];
@@ -103,7 +103,7 @@ export interface ObservationContext {
   readonly clusterId?: string | undefined;
   readonly peerProbes?: readonly PeerProbe[];
   readonly isCutByUser?: boolean;
-  readonly userCuts?: readonly Cut[];
+  readonly userCuts?: readonly BlockedLink[];
   readonly lastErrors?: ReadonlyMap<string, string>;
 }
 

@@ -1,5 +1,5 @@
 import type { NodeStatus } from '../../client/protocol/schema.ts';
-import { nounFor } from '../../lib/text/counted.ts';
+import { pluralizeNoun } from '../../lib/text/counted.ts';
 import { nameOf } from './describe-overview.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import type { ClusterOverview, NodeOverview, UpgradeProgress } from './overview.ts';
@@ -56,10 +56,10 @@ export function upgradeWords({
     const needs = [
       ...(old.length === 0
         ? []
-        : [`${old.join(', ')} ${nounFor(old.length, 'runs', 'run')} the new version`]),
+        : [`${old.join(', ')} ${pluralizeNoun(old.length, 'runs', 'run')} the new version`]),
       ...(unknown.length === 0
         ? []
-        : [`${unknown.join(', ')} ${nounFor(unknown.length, 'answers', 'answer')}`]),
+        : [`${unknown.join(', ')} ${pluralizeNoun(unknown.length, 'answers', 'answer')}`]),
     ];
     return [`${which}. New features stay off until ${needs.join(' and ')}.`];
   }

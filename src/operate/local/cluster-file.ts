@@ -5,9 +5,9 @@ import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { RaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
-import { isForbidden, reasonOf, systemCodeOf } from '../../lib/fs-errors.ts';
+import { describeSystemError, getSystemErrorCode, isPermissionError } from '../../lib/fs-errors.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
-import { writeWhole } from '../../lib/sys/whole-file.ts';
+import { writeFileAtomic } from '../../lib/sys/whole-file.ts';
 import { systemProcesses } from '../../raft/processes.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import { type Cluster, type ClusterNode, decodeCluster, encodeCluster, pathsOf } from './cluster-format.ts';
@@ -54,7 +54,7 @@ export async function createCluster(directory: string, plan: ClusterPlan): Promi
   const cluster = plannedCluster(resolve(directory), plan);
   try {
     await makeDirectories(cluster.dir);
-    await writeWhole(join(cluster.dir, CLUSTER_FILE), [encodeCluster(cluster)]);
+    await writeFileAtomic(join(cluster.dir, CLUSTER_FILE), [encodeCluster(cluster)]);
   } catch (cause) {
     if (existsSync(join(cluster.dir, CLUSTER_FILE)))
       throw new RaftError(
@@ -65,8 +65,8 @@ export async function createCluster(directory: string, plan: ClusterPlan): Promi
         },
       );
     throw new RaftError(
-      isForbidden(cause) ? 'not-permitted' : 'cannot-create',
-      `Could not create a cluster in ${cluster.dir}: ${reasonOf(cause)}.`,
+      isPermissionError(cause) ? 'not-permitted' : 'cannot-create',
+      `Could not create a cluster in ${cluster.dir}: ${describeSystemError(cause)}.`,
       { suggestions: ['Choose a directory that you can write to: --dir DIR'], cause },
     );
   }
@@ -86,7 +86,7 @@ export async function editCluster(
     const before = await withCredentials(decodeCluster(await readFile(join(dir, CLUSTER_FILE)), dir));
     const after = await edit(before);
     if (after !== before)
-      await writeWhole(join(dir, CLUSTER_FILE), [encodeCluster(after)], { replaces: true });
+      await writeFileAtomic(join(dir, CLUSTER_FILE), [encodeCluster(after)], { replaces: true });
     return after === before ? before : await withCredentials(after);
   } finally {
     await lock.release();
@@ -152,9 +152,9 @@ function plannedCluster(dir: string, { machine, ports, tls = false }: ClusterPla
 }
 
 function undefinedIfMissing(error: unknown): undefined {
-  if (systemCodeOf(error) === 'ENOENT') return undefined;
-  const code = isForbidden(error) ? 'not-permitted' : 'configuration';
-  throw new RaftError(code, `Could not read the cluster directory: ${reasonOf(error)}.`, {
+  if (getSystemErrorCode(error) === 'ENOENT') return undefined;
+  const code = isPermissionError(error) ? 'not-permitted' : 'configuration';
+  throw new RaftError(code, `Could not read the cluster directory: ${describeSystemError(error)}.`, {
     suggestions: ['Choose another directory: --dir DIR'],
     cause: error,
   });

@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import type { WithProgress } from '../../client/admin/change-members.ts';
 import { requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
 import { createClient } from '../../client/client.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { foundIn } from '../found-cluster.ts';
 import { markEstablished } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
@@ -32,7 +32,7 @@ export async function joinNode(cluster: Cluster, options: NewNode & JoinOptions)
     await startMember(after, node, options);
     return node;
   } catch (thrown) {
-    throw await undo(after, node, asRaftError(thrown));
+    throw await undo(after, node, toRaftError(thrown));
   }
 }
 

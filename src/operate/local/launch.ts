@@ -2,11 +2,11 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import type { execa as Execa } from 'execa';
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { isForbidden, reasonOf } from '../../lib/fs-errors.ts';
-import { createForOwner } from '../../lib/sys/owner.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { describeSystemError, isPermissionError } from '../../lib/fs-errors.ts';
+import { createFileForOwner } from '../../lib/sys/owner.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { certificateOf, isSecure } from './cluster-tls.ts';
 import { JOB_VARIABLE, NETWORK_FILE, NO_JOB } from './names.ts';
@@ -111,14 +111,14 @@ function launch(
 
 async function openOutput(node: ClusterNode): Promise<Output> {
   try {
-    await createForOwner(node.output);
+    await createFileForOwner(node.output);
     const file = await open(node.output, 'a');
     return { node, file, start: (await file.stat()).size };
   } catch (cause) {
     throw new RaftError(
-      isForbidden(cause) ? 'not-permitted' : 'cannot-create',
-      `No node was started: ${node.name} cannot write its output to ${node.output} (${reasonOf(cause)}).`,
-      { suggestions: [`ls -ld ${shellWord(node.output)}   # shows what it is, and who owns it`], cause },
+      isPermissionError(cause) ? 'not-permitted' : 'cannot-create',
+      `No node was started: ${node.name} cannot write its output to ${node.output} (${describeSystemError(cause)}).`,
+      { suggestions: [`ls -ld ${quoteShellArg(node.output)}   # shows what it is, and who owns it`], cause },
     );
   }
 }
@@ -141,7 +141,7 @@ export function describeExit(exit: Exit): string {
 
 /** The arguments with which Node runs this program for a node of the cluster. */
 export function thisProgram({ nodes }: Cluster): readonly string[] {
-  const script = present(process.argv[1], 'the file that Node was started with');
+  const script = requirePresent(process.argv[1], 'the file that Node was started with');
   return [...process.execArgv, threadsOption(nodes.length), script];
 }
 

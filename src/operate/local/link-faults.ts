@@ -2,13 +2,13 @@ import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import {
-  type Cut,
+  type BlockedLink,
   LINK_FAULTS_POLL_MS,
   type LinkFaults,
   NO_LINK_FAULTS,
   parseLinkFaults,
 } from '../../lib/link-faults.ts';
-import { writeWhole } from '../../lib/sys/whole-file.ts';
+import { writeFileAtomic } from '../../lib/sys/whole-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { NETWORK_FILE } from './names.ts';
 
@@ -16,7 +16,7 @@ import { NETWORK_FILE } from './names.ts';
 export async function setLinkFaults({ dir }: Pick<Cluster, 'dir'>, faults: LinkFaults): Promise<void> {
   const file = join(dir, NETWORK_FILE);
   if (faults.cuts.length === 0 && faults.delayMs === 0) await forgetLinkFaults({ dir });
-  else await writeWhole(file, [`${JSON.stringify(faults, null, 2)}\n`], { replaces: true });
+  else await writeFileAtomic(file, [`${JSON.stringify(faults, null, 2)}\n`], { replaces: true });
   await delay(2 * LINK_FAULTS_POLL_MS);
 }
 
@@ -34,7 +34,7 @@ export async function readLinkFaults({ dir }: Pick<Cluster, 'dir'>): Promise<Lin
 export function cutsWhere(
   nodes: readonly ClusterNode[],
   isCut: (from: ClusterNode, to: ClusterNode) => boolean,
-): readonly Cut[] {
+): readonly BlockedLink[] {
   return nodes.flatMap((from) =>
     nodes.filter((to) => from !== to && isCut(from, to)).map((to) => ({ from: from.url, to: to.url })),
   );

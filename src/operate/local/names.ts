@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 
 /** The cluster directory without `--dir`. */
 export const DEFAULT_CLUSTER_DIR = 'raft-data';
@@ -46,5 +46,5 @@ export function dirFlag(dir: string): string {
 }
 
 export function writtenDirFlag(dir: string): string {
-  return ` --dir ${shellWord(dir)}`;
+  return ` --dir ${quoteShellArg(dir)}`;
 }

@@ -1,5 +1,5 @@
 import { readdir } from 'node:fs/promises';
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { editCluster, randomNodeId } from './cluster-file.ts';
@@ -38,7 +38,7 @@ export async function addNode(
     const node = { id, name: chosen, url, ...pathsOf(before.dir, chosen), established: false, joins };
     return { ...before, nodes: [...before.nodes, node] };
   });
-  return { cluster: after, node: present(after.nodes.at(-1), 'the new node') };
+  return { cluster: after, node: requirePresent(after.nodes.at(-1), 'the new node') };
 }
 
 /** Removes nodes from `cluster.json`, by their ids. The last node stays, because a cluster directory needs one. */
@@ -86,5 +86,5 @@ function assertNameFree(cluster: Cluster, name: string, taken: readonly string[]
 async function nextPort({ initialPeers, nodes }: Cluster): Promise<number> {
   const next = Math.max(...[...initialPeers, ...nodes].map(portOf)) + 1;
   if (next <= PORT_MAX && (await isPortFree(next))) return next;
-  return present((await freePorts(1))[0], 'a free port');
+  return requirePresent((await freePorts(1))[0], 'a free port');
 }

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { askIdentity } from '../../client/node-identity.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { systemCodeOf } from '../../lib/fs-errors.ts';
+import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import type { ProcessIdentity } from '../../raft/ports.ts';
 import { systemProcesses } from '../../raft/processes.ts';
 import { type LockDetails, readLock } from '../../raft/storage/lock.ts';
@@ -108,7 +108,7 @@ function kill(pid: number, signal: NodeSignal): boolean {
   try {
     return process.kill(pid, signal);
   } catch (error) {
-    if (systemCodeOf(error) === 'ESRCH') return false;
+    if (getSystemErrorCode(error) === 'ESRCH') return false;
     throw new RaftError('not-permitted', `No permission to send ${signal} to pid ${pid}.`, {
       suggestions: [`ps -o user= -p ${pid}   # shows the user to run this command as`],
       cause: error,

@@ -3,7 +3,7 @@ import { askServers } from '../../client/ask-statuses.ts';
 import { agreedLeader, newestLeader } from '../../client/protocol/leadership.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { ClusterNode } from './cluster-format.ts';
 import { type Child, describeExit, type Exit } from './launch.ts';
 import { NodeNames } from './node-names.ts';
@@ -176,7 +176,7 @@ async function endedEarly(child: Child, exit: Exit): Promise<RaftError> {
   return new RaftError(
     (exit.code !== undefined && CODES[exit.code]) || 'unexpected',
     `${node.name} ${describeExit(exit)} while it was starting.${await lastOutput(child)}`,
-    { suggestions: [`cat ${shellWord(node.output)}   # shows its full output`] },
+    { suggestions: [`cat ${quoteShellArg(node.output)}   # shows its full output`] },
   );
 }
 

@@ -1,8 +1,8 @@
 import { requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
 import { askStatuses } from '../../client/ask-statuses.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { foundIn } from '../found-cluster.ts';
 import { mayStop, returnPermit, type StopOptions, type StopPermit } from '../may-stop.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
@@ -71,7 +71,7 @@ function reserve(cluster: Cluster, { id }: ClusterNode, options: StopOptions): P
     sharesWith: (owner) => !owner.startsWith(OWNER_PREFIX),
   }).catch((error: unknown) => {
     // During an upgrade, or with another state machine.
-    if (asRaftError(error).code === 'unsupported') return mayStop(found, id, options);
+    if (toRaftError(error).code === 'unsupported') return mayStop(found, id, options);
     throw error;
   });
 }
@@ -90,7 +90,7 @@ async function caughtUp(cluster: Cluster, { name, url }: ClusterNode, waitMs: nu
     'unreachable',
     `${name} has not caught up within ${waitMs / 1_000} s. No further node was restarted.`,
     {
-      suggestions: ['raft status', `raft cluster logs ${shellWord(name)}`],
+      suggestions: ['raft status', `raft cluster logs ${quoteShellArg(name)}`],
     },
   );
 }

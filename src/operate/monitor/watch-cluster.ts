@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { NodeProbe } from '../../client/node-probe.ts';
 import { Poller } from '../../client/repeated-request.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { FoundCluster, Watcher } from '../found-cluster.ts';
 import { buildOverview } from '../health/build-overview.ts';
 import { clockReading } from '../health/clock-reading.ts';
@@ -213,7 +213,7 @@ class ClusterWatcher implements Watcher {
     const node = this.#options.cluster?.nodes.find((each) => each.url === url);
     // Some tools limit processor time by pausing a process again and again. It still answers, so only a missing answer
     // confirms the pause.
-    const process = node && (await findProcess(node).catch(asRaftError));
+    const process = node && (await findProcess(node).catch(toRaftError));
     const isPaused = process !== undefined && 'state' in process && process.state === 'paused';
     const askedMs = performance.now();
     const answer = await this.#probe.ask(url, { timeoutMs: ANSWER_TIMEOUT_MS });
@@ -223,7 +223,7 @@ class ClusterWatcher implements Watcher {
     }
     if (isPaused) return { url, answer: { type: 'paused', reason: 'its process is paused' } };
     if (answer.type !== 'refused' || node === undefined) return { url, answer };
-    const found = await findProcess(node).catch(asRaftError);
+    const found = await findProcess(node).catch(toRaftError);
     if (found instanceof RaftError) {
       // Its disk may be gone, which does not keep the others from serving.
       const { message, suggestions } = found;
@@ -232,7 +232,7 @@ class ClusterWatcher implements Watcher {
     if (found.state === 'stopped')
       return { url, answer: { type: 'stopped', ...((await lastErrorOf(node)) ?? { reason: '' }) } };
     if (found.waits !== undefined) {
-      const suggestions = [`raft log repair ${shellWord(node.name)}   # shows what can be done`];
+      const suggestions = [`raft log repair ${quoteShellArg(node.name)}   # shows what can be done`];
       return { url, answer: { type: 'starting', reason: found.waits, suggestions, isDamaged: true } };
     }
     if (found.url === url) return { url, answer: { type: 'starting', reason: 'it does not listen yet' } };

@@ -1,5 +1,5 @@
 import { sum } from '../../lib/sum.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import type { Lane } from '../monitor/timeline/timeline.ts';
@@ -30,7 +30,7 @@ export function headlineOf(lanes: readonly Lane[], overviews: readonly ClusterOv
       ? `No node led in ${span}.`
       : changes === 0
         ? `The leader did not change in ${span}.`
-        : `The leader changed ${changes === 1 ? 'once' : counted(changes, 'time')} in ${span}.`,
+        : `The leader changed ${changes === 1 ? 'once' : pluralize(changes, 'time')} in ${span}.`,
   ].join(' ');
 }
 

@@ -1,8 +1,8 @@
 import { createReadStream } from 'node:fs';
 import { RaftError } from '../../lib/errors.ts';
-import { unreadable } from '../../lib/fs-errors.ts';
-import { localZone } from '../../lib/sys/time-zone.ts';
-import { linesIn } from '../../lib/text/lines.ts';
+import { createReadError } from '../../lib/fs-errors.ts';
+import { getLocalZone } from '../../lib/sys/time-zone.ts';
+import { readLineBatches } from '../../lib/text/lines.ts';
 import { jsonIn } from '../../net/http/json.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { headerIn, OverviewDecoder, type RecordingHeader } from './format.ts';
@@ -28,9 +28,9 @@ export async function readRecording(path: string): Promise<Recording> {
   let header: RecordingHeader | undefined;
   let count = 0;
   let damaged: number | undefined;
-  const limit = { bytesMax: LINE_BYTES_MAX, tooLong: () => noRecording(path) };
+  const limit = { bytesMax: LINE_BYTES_MAX, createTooLongError: () => noRecording(path) };
   try {
-    for await (const lines of linesIn(createReadStream(path), limit))
+    for await (const lines of readLineBatches(createReadStream(path), limit))
       for (const line of lines) {
         count++;
         const value = jsonIn(line);
@@ -42,7 +42,7 @@ export async function readRecording(path: string): Promise<Recording> {
         else overviews.push(overview);
       }
   } catch (error) {
-    throw error instanceof RaftError ? error : unreadable(path, error);
+    throw error instanceof RaftError ? error : createReadError(path, error);
   }
   if (header === undefined && overviews.length === 0) throw noRecording(path);
   if (overviews.length === 0 && damaged !== undefined)
@@ -76,6 +76,6 @@ function headerFor(overviews: readonly ClusterOverview[]): RecordingHeader {
   return {
     intervalMs: Math.max(usual, 1),
     version: first?.nodes.find(({ version }) => version !== null)?.version ?? 'unknown',
-    utcOffsetMinutes: localZone().offsetAt(first?.atMs ?? 0) / 60_000,
+    utcOffsetMinutes: getLocalZone().offsetAt(first?.atMs ?? 0) / 60_000,
   };
 }

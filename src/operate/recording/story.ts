@@ -1,4 +1,4 @@
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import { nameOf, writeWords } from '../health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../health/overview.ts';
 import { phaseOf } from '../monitor/timeline/phase.ts';
@@ -82,7 +82,11 @@ function isCauseOf(failure: Failure, change: Change, nodes: number): boolean {
 function beginning(first: ClusterOverview): Moment {
   const leader = first.nodes.find(({ id }) => id !== null && id === first.leader);
   const who = leader === undefined ? 'No node leads.' : `${nameOf(leader)} leads.`;
-  const text = [`The recording of ${counted(first.nodes.length, 'node')} begins.`, who, ...stateWords(first)];
+  const text = [
+    `The recording of ${pluralize(first.nodes.length, 'node')} begins.`,
+    who,
+    ...stateWords(first),
+  ];
   return { atMs: first.atMs, text: text.join(' ') };
 }
 
@@ -90,7 +94,7 @@ function ending(last: ClusterOverview): Moment {
   const { atMs, nodes } = last;
   const away = stateWords(last);
   const behind = nodes.filter((node) => !isAway(phaseOf(node, last)) && isBehind(node));
-  const run = `All ${counted(nodes.length, 'node')} run`;
+  const run = `All ${pluralize(nodes.length, 'node')} run`;
   const state =
     behind.length > 0
       ? [`${listed(behind.map(nameOf))} did not have the latest data yet.`]

@@ -1,6 +1,6 @@
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { RaftError } from '../../lib/errors.ts';
-import { diskCodeOf, reasonOf, unwritable } from '../../lib/fs-errors.ts';
+import { classifyDiskError, createWriteError, describeSystemError } from '../../lib/fs-errors.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { headerLine, OverviewEncoder, type RecordingHeader } from './format.ts';
 
@@ -18,7 +18,7 @@ export class RecordingWriter {
     try {
       this.#file = openSync(path, 'wx');
     } catch (error) {
-      throw unwritable(path, error);
+      throw createWriteError(path, error);
     }
     this.#write(headerLine(header));
   }
@@ -35,10 +35,14 @@ export class RecordingWriter {
     try {
       writeFileSync(this.#file, line);
     } catch (error) {
-      throw new RaftError(diskCodeOf(error), `Could not write ${this.#path}: ${reasonOf(error)}.`, {
-        suggestions: ['The file has what was recorded until then. Record to another disk.'],
-        cause: error,
-      });
+      throw new RaftError(
+        classifyDiskError(error),
+        `Could not write ${this.#path}: ${describeSystemError(error)}.`,
+        {
+          suggestions: ['The file has what was recorded until then. Record to another disk.'],
+          cause: error,
+        },
+      );
     }
   }
 }

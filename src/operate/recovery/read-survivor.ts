@@ -6,8 +6,8 @@ import { isUnfinishedTail, readLog } from '../../inspect/source/read-log.ts';
 import { inspectSnapshot, installingIn, snapshotsIn } from '../../inspect/source/snapshot-file.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import { otherVersion } from '../../lib/other-version.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { createOtherVersionError } from '../../lib/other-version.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { decodeIdentity, type NodeIdentity } from '../../logfmt/identity.ts';
 import { decodeOutdatedBy } from '../../logfmt/outdated-record.ts';
 import { decodePeers, type PeerRecord } from '../../logfmt/peers-record.ts';
@@ -108,12 +108,12 @@ async function readIdentity(directory: string): Promise<NodeIdentity> {
   if (bytes.length === 0)
     throw new RaftError('no-such-file', `${directory} has no data of a node.`, {
       suggestions: [
-        `ls ${shellWord(directory)}   # before-rejoin-N has what was there earlier, if it exists`,
+        `ls ${quoteShellArg(directory)}   # before-rejoin-N has what was there earlier, if it exists`,
       ],
     });
   const decoded = decodeIdentity(bytes);
   if (decoded.type === 'unknown')
-    throw otherVersion(`Could not read ${directory}/node.json (${decoded.detail})`);
+    throw createOtherVersionError(`Could not read ${directory}/node.json (${decoded.detail})`);
   if (decoded.type === 'damaged')
     throw new RaftError('damaged', `${directory}/node.json is damaged: ${decoded.detail}.`, {
       suggestions: ['Leave this directory out.'],

@@ -1,6 +1,6 @@
 import { RaftError } from '../../lib/errors.ts';
-import { otherVersion } from '../../lib/other-version.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { createOtherVersionError } from '../../lib/other-version.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { createDisk, openDataDirectory } from '../../node/data-directory.ts';
 import { restoredState } from '../../raft/kv/kv-snapshot.ts';
 import { INDEX_ZERO, logIndex } from '../../raft/model/brands.ts';
@@ -26,13 +26,13 @@ export interface RestoreOptions {
  */
 export async function restoreNode({ snapshot, clusterId, members, node }: RestoreOptions): Promise<void> {
   const { id, name, dataDir: directory } = node;
-  if ((snapshot.info.level ?? 0) > LEVEL_MAX) throw otherVersion('Could not use the snapshot');
+  if ((snapshot.info.level ?? 0) > LEVEL_MAX) throw createOtherVersionError('Could not use the snapshot');
   const index = logIndex(snapshot.info.index + INDEX_LEAP);
   const state = restoredState(snapshot.state, index);
   const disk = await createDisk(directory);
   if ((await disk.list('.')).length > 0)
     throw new RaftError('cannot-create', `${directory} is not empty.`, {
-      suggestions: [`ls ${shellWord(directory)}`, 'Choose a new directory.'],
+      suggestions: [`ls ${quoteShellArg(directory)}`, 'Choose a new directory.'],
     });
   const nodeData = { disk, directory, id, name, clusterId, blankDirectory: 'initialize' } as const;
   const opened = await openDataDirectory(nodeData, members);

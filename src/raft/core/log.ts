@@ -1,4 +1,4 @@
-import { assert, present } from '../../lib/assert.ts';
+import { assert, requirePresent } from '../../lib/assert.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, TERM_ZERO, type Term } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 
@@ -114,7 +114,7 @@ export function truncateFrom(log: CoreLog, index: LogIndex): void {
 /** Forgets the entries up to `index`, which a snapshot replaces. */
 export function dropThrough(log: CoreLog, index: LogIndex): void {
   const number = runNumberAt(log, index);
-  const { term } = present(log.runs[number], 'term run');
+  const { term } = requirePresent(log.runs[number], 'term run');
   log.runs.splice(0, number + 1, { firstIndex: index, term });
   log.baseIndex = index;
 }

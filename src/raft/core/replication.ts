@@ -1,5 +1,5 @@
-import { assert, present } from '../../lib/assert.ts';
-import { patienceMs } from '../../lib/transfer-time.ts';
+import { assert, requirePresent } from '../../lib/assert.ts';
+import { transferTimeoutMs } from '../../lib/transfer-time.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 import type { Draft } from './draft.ts';
@@ -84,7 +84,7 @@ export function expireFlights(draft: Draft): void {
     for (const [requestId, flight] of progress.flights) {
       // It waits behind those that were sent before.
       bytes += flight.bytes;
-      if (state.nowMs - flight.sentAtMs < patienceMs(state.options.requestTimeoutMs, bytes)) continue;
+      if (state.nowMs - flight.sentAtMs < transferTimeoutMs(state.options.requestTimeoutMs, bytes)) continue;
       progress.flights.delete(requestId);
       goBackTo(state, progress, flight);
     }
@@ -137,7 +137,7 @@ function sendHeartbeat(draft: Draft, peer: NodeId, progress: PeerProgress): void
 function sendSnapshot(draft: Draft, peer: NodeId, progress: PeerProgress): void {
   const { state } = draft;
   if (progress.snapshot === null || progress.snapshot.index < state.log.baseIndex) {
-    const { index, term } = present(state.snapshot, 'the snapshot that replaces the log');
+    const { index, term } = requirePresent(state.snapshot, 'the snapshot that replaces the log');
     // The log is not kept for a peer that is down.
     const progressMs = isHeard(state, peer) ? state.nowMs : Number.NEGATIVE_INFINITY;
     progress.snapshot = { index, term, receivedBytes: 0, progressMs };
@@ -212,7 +212,7 @@ function sendAppendEntries(
       term: state.currentTerm,
       leaderId: state.options.id,
       prevLogIndex,
-      prevLogTerm: present(termAt(state.log, prevLogIndex), 'the term at prevLogIndex'),
+      prevLogTerm: requirePresent(termAt(state.log, prevLogIndex), 'the term at prevLogIndex'),
       entries,
       leaderCommit: state.commitIndex,
     },

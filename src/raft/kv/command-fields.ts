@@ -1,4 +1,4 @@
-import { utf8 } from '../../lib/bytes.ts';
+import { encodeUtf8 } from '../../lib/bytes.ts';
 import { KEY_BYTES_MAX } from '../../lib/limits.ts';
 import type { KvProblem, KvRefusal } from './protocol.ts';
 
@@ -32,7 +32,7 @@ export function isInteger(value: unknown, min = 1, max = Number.MAX_SAFE_INTEGER
 export function badKey(key: string): Parsed<never> | undefined {
   // A UTF-16 code unit takes at most three bytes in UTF-8, so most keys need not be encoded to check their length.
   if (key.length >= 1 && 3 * key.length <= KEY_BYTES_MAX) return undefined;
-  const { length } = utf8(key);
+  const { length } = encodeUtf8(key);
   if (length >= 1 && length <= KEY_BYTES_MAX) return undefined;
   return {
     ok: false,

@@ -1,9 +1,9 @@
-import { concatBytes, utf8 } from '../../lib/bytes.ts';
+import { concatBytes, encodeUtf8 } from '../../lib/bytes.ts';
 import { FORMAT_1_LEVEL } from '../model/format-1.ts';
 import { type ParsedKvCommand, parseKvCommand } from './kv-command.ts';
 
 const CARRIAGE_RETURN = 0x0d;
-const LINE_FEED = utf8('\n');
+const LINE_FEED = encodeUtf8('\n');
 
 /** Messages that have changed since format 1. They are part of the responses that sessions keep. */
 const FORMER_MESSAGES: readonly (readonly [now: string, before: string])[] = [

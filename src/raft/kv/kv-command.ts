@@ -1,4 +1,4 @@
-import { startsWith, strictTextOf, utf8 } from '../../lib/bytes.ts';
+import { encodeUtf8, startsWith, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { LIST_ITEMS_MAX } from '../../lib/limits.ts';
 import { LEASE_LEVEL, LEVEL_MAX } from '../model/level.ts';
 import { bad, badKey, type Fields, hasOnly, type Parsed } from './command-fields.ts';
@@ -37,18 +37,18 @@ export function neededLevelOf(bytes: Uint8Array): number {
   return parsed.ok ? (LEVELS[parsed.command.op] ?? 0) : 0;
 }
 
-const TYPED_PUT_HEAD = utf8('put ');
+const TYPED_PUT_HEAD = encodeUtf8('put ');
 
 /** True only for commands that are a put or invalid. No operation on leases takes a "key", so a second "op" changes nothing. */
 export function isPut(bytes: Uint8Array): boolean {
   return startsWith(bytes, PUT_HEAD) || startsWith(bytes, TYPED_PUT_HEAD);
 }
 
-const GET_HEAD = utf8('{"op":"get",');
+const GET_HEAD = encodeUtf8('{"op":"get",');
 
 /** A query about leases or locks; undefined for any other. These are never in the log, so they have no level. */
 export function leaseQueryIn(bytes: Uint8Array): Parsed<LeaseQuery> | undefined {
-  const text = startsWith(bytes, GET_HEAD) ? undefined : strictTextOf(bytes);
+  const text = startsWith(bytes, GET_HEAD) ? undefined : tryDecodeUtf8(bytes);
   if (text === undefined || !JSON_START.test(text)) return undefined;
   const fields = fieldsIn(text);
   return fields && parseLeaseQuery(fields);
@@ -61,7 +61,7 @@ export function leaseQueryIn(bytes: Uint8Array): Parsed<LeaseQuery> | undefined 
 export function parseKvCommand(bytes: Uint8Array, level = LEVEL_MAX): ParsedKvCommand {
   const put = bytes.length <= SHORT_BYTES_MAX ? plainPut(bytes) : undefined;
   if (put !== undefined) return withKey(put);
-  const text = strictTextOf(bytes);
+  const text = tryDecodeUtf8(bytes);
   if (text === undefined) return bad('the command is not UTF-8');
   if (!JSON_START.test(text)) return parseTyped(text, level);
   const fields = fieldsIn(text);
@@ -76,9 +76,9 @@ const JSON_START = /^\s*\{/;
 const SHORT_BYTES_MAX = 512;
 
 const BRACE = 0x7b;
-const PUT_HEAD = utf8('{"op":"put","key":"');
-const PUT_MIDDLE = utf8('","value":"');
-const PUT_TAIL = utf8('"}');
+const PUT_HEAD = encodeUtf8('{"op":"put","key":"');
+const PUT_MIDDLE = encodeUtf8('","value":"');
+const PUT_TAIL = encodeUtf8('"}');
 
 /**
  * The command if it is a put as `JSON.stringify` writes it, in ASCII and without escapes. These are by far the most

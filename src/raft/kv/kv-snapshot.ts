@@ -1,6 +1,6 @@
-import { concatBytes, startsWith, textOf, utf8 } from '../../lib/bytes.ts';
+import { concatBytes, decodeUtf8, encodeUtf8, startsWith } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { otherVersion } from '../../lib/other-version.ts';
+import { createOtherVersionError } from '../../lib/other-version.ts';
 import { decodeSessionSnapshot, encodeSessions } from '../machine/session-snapshot.ts';
 import { type LogIndex, logIndex } from '../model/brands.ts';
 import type { Change } from '../state-machine.ts';
@@ -34,10 +34,10 @@ export function* encodeKvSnapshot(
   for (const row of rowsOf(items, leases)) {
     text += `${JSON.stringify(row)}\n`;
     if (text.length < CHUNK_LENGTH) continue;
-    yield utf8(text);
+    yield encodeUtf8(text);
     text = '';
   }
-  yield utf8(text);
+  yield encodeUtf8(text);
 }
 
 function* rowsOf(items: readonly KvItem[], leases: readonly SavedLease[]): Generator<readonly unknown[]> {
@@ -60,7 +60,7 @@ export function decodeKvSnapshot(snapshot: Uint8Array): {
   const [format, version, count, leaseCount = 0] = arrayIn(lines.next().value);
   if (format !== FORMAT) throw damaged('it has no valid header');
   if (version !== VERSION && version !== LEASES_VERSION)
-    throw otherVersion(`Could not read a store of version ${String(version)}`);
+    throw createOtherVersionError(`Could not read a store of version ${String(version)}`);
   const leases: SavedLease[] = [];
   while (leases.length < Number(leaseCount)) {
     const [lease] = arrayIn(lines.next().value);
@@ -71,7 +71,7 @@ export function decodeKvSnapshot(snapshot: Uint8Array): {
 }
 
 export function isKvSnapshot(snapshot: Uint8Array): boolean {
-  return startsWith(snapshot, utf8(`["${FORMAT}",`));
+  return startsWith(snapshot, encodeUtf8(`["${FORMAT}",`));
 }
 
 /**
@@ -94,7 +94,7 @@ export function restoredState(snapshot: Uint8Array, index: LogIndex): Uint8Array
 
 /** False for the snapshots of other machines, too. */
 function hasLeases(snapshot: Uint8Array): boolean {
-  return startsWith(snapshot, utf8(`["${FORMAT}",${LEASES_VERSION},`));
+  return startsWith(snapshot, encodeUtf8(`["${FORMAT}",${LEASES_VERSION},`));
 }
 
 function isLease(value: unknown): value is SavedLease {
@@ -118,7 +118,7 @@ function* itemsIn(lines: Iterable<string>, count: unknown): Generator<KvItem> {
 function* linesOf(bytes: Uint8Array): Generator<string, undefined> {
   let start = 0;
   for (let end = bytes.indexOf(LINE_FEED); end !== -1; end = bytes.indexOf(LINE_FEED, start)) {
-    yield textOf(bytes.subarray(start, end));
+    yield decodeUtf8(bytes.subarray(start, end));
     start = end + 1;
   }
   if (start < bytes.length) throw damaged('its last line is incomplete');

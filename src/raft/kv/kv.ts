@@ -1,4 +1,4 @@
-import { utf8 } from '../../lib/bytes.ts';
+import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { hashText } from '../../lib/hash.ts';
 import { LIST_BYTES_MAX } from '../../lib/limits.ts';
@@ -297,7 +297,7 @@ export class KvMachine implements BuiltInMachine {
       if (!key.startsWith(prefix)) break;
       const item = this.#items.get(key);
       if (item === undefined) continue;
-      length += utf8(key).length + utf8(item.value).length;
+      length += encodeUtf8(key).length + encodeUtf8(item.value).length;
       if (items.length === limit || (items.length > 0 && length > LIST_BYTES_MAX))
         return { ok: true, items, more: true };
       items.push({ key, value: item.value, index: item.index, lease: this.#leaseTable.leaseOf(key) });
@@ -316,7 +316,7 @@ function invalidQuery(problem: KvProblem | TypedProblem): RaftError {
   return new RaftError('machine-error', `Invalid query: ${problem.message}.`, { suggestions });
 }
 
-const WRITTEN = utf8('{"ok":true,"index":}');
+const WRITTEN = encodeUtf8('{"ok":true,"index":}');
 const CLOSING_BRACE = 0x7d;
 
 /** `{"ok":true,"index":INDEX}`, the response to a put. Byte by byte, because `utf8` of a template takes twice as long. */
@@ -331,5 +331,5 @@ function written(index: LogIndex): Uint8Array {
 }
 
 function json(value: KvAnswer | KvRefusal): Uint8Array {
-  return utf8(JSON.stringify(value));
+  return encodeUtf8(JSON.stringify(value));
 }

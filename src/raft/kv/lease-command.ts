@@ -1,4 +1,4 @@
-import { utf8 } from '../../lib/bytes.ts';
+import { encodeUtf8 } from '../../lib/bytes.ts';
 import {
   LEASE_TTL_MS_MAX,
   LEASE_TTL_MS_MIN,
@@ -74,5 +74,5 @@ function parseLock(fields: Fields): Parsed<LockCommand> {
 }
 
 function isName(value: unknown): value is string {
-  return typeof value === 'string' && value !== '' && utf8(value).length <= LOCK_NAME_BYTES_MAX;
+  return typeof value === 'string' && value !== '' && encodeUtf8(value).length <= LOCK_NAME_BYTES_MAX;
 }

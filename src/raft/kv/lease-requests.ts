@@ -1,6 +1,6 @@
 import { assertNever } from '../../lib/assert.ts';
 import { LIST_LOCKS_MAX } from '../../lib/limits.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import { refusal } from './command-fields.ts';
 import type { AppliedEntry, LeaseTable } from './lease-table.ts';
 import type { KvAnswer, KvRefusal, LeaseCommand, LeaseQuery, LockCommand } from './protocol.ts';
@@ -58,7 +58,7 @@ function claim(
   const before = table.lock(lock);
   // Its holders rely on the number that they asked for.
   if (before !== undefined && before.slots !== slots) {
-    const message = `the lock ${JSON.stringify(lock)} is held with ${counted(before.slots, 'slot')}, not ${slots}`;
+    const message = `the lock ${JSON.stringify(lock)} is held with ${pluralize(before.slots, 'slot')}, not ${slots}`;
     return refusal({ code: 'other-slots', message });
   }
   const isTaken = before?.holders.length === slots;

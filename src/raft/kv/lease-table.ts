@@ -1,4 +1,4 @@
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { hashText } from '../../lib/hash.ts';
 import { LEASE_KEYS_MAX } from '../../lib/limits.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
@@ -147,7 +147,7 @@ export class LeaseTable {
     this.#leaseOfKey.delete(key);
     this.#addToHash(-hashText(id, key));
     this.#bytes -= KEY_BYTES + estimateTextBytes(key);
-    const keys = present(this.#keys.get(id), 'the keys of a lease');
+    const keys = requirePresent(this.#keys.get(id), 'the keys of a lease');
     keys.delete(key);
     if (keys.size > 0) return;
     this.#keys.delete(id);
@@ -195,7 +195,7 @@ export class LeaseTable {
     const locks: LockState[] = [];
     for (const name of this.#lockNames.from(after > prefix ? after : prefix)) {
       if (locks.length === limit || !name.startsWith(prefix)) break;
-      if (name !== after) locks.push(present(this.lock(name), 'a listed lock'));
+      if (name !== after) locks.push(requirePresent(this.lock(name), 'a listed lock'));
     }
     return locks;
   }
@@ -246,7 +246,7 @@ export class LeaseTable {
 
   /** Gives a free slot to the first in the queue. Forgets a lock that nobody wants. */
   #passOn(name: string, { index, timeMs }: AppliedEntry): void {
-    const { slots, holders, queue } = present(this.#locks.get(name), 'a claimed lock');
+    const { slots, holders, queue } = requirePresent(this.#locks.get(name), 'a claimed lock');
     const [next] = queue;
     if (next === undefined && holders.size === 0) {
       this.#locks.delete(name);
@@ -256,7 +256,7 @@ export class LeaseTable {
     if (next === undefined || holders.size === slots) return;
     let slot = 1;
     while (holders.has(slot)) slot++;
-    const waiting = present(this.#leases.get(next), 'a waiting lease');
+    const waiting = requirePresent(this.#leases.get(next), 'a waiting lease');
     queue.delete(next);
     this.#addToHash(-hashOf(waiting));
     this.#bytes -= estimateBytes(waiting);

@@ -3,7 +3,7 @@
  * store responses in snapshots, so both are stored formats.
  */
 
-import { utf8 } from '../../lib/bytes.ts';
+import { encodeUtf8 } from '../../lib/bytes.ts';
 import type { LeaseTimes, LockHolder, LockState } from '../model/lock.ts';
 import type { Condition, Transaction } from '../model/transaction.ts';
 
@@ -64,7 +64,7 @@ export type KvRequest = KvCommand | LeaseQuery | Omit<LockCommand, 'slots'>;
 
 /** Encodes a request with its fields in the given order. Fields that are undefined are left out. */
 export function encodeKvRequest(request: KvRequest): Uint8Array {
-  return utf8(JSON.stringify(request));
+  return encodeUtf8(JSON.stringify(request));
 }
 
 /** The store's response to an operation that it has accepted. */

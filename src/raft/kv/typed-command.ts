@@ -1,5 +1,5 @@
-import { equalBytes, utf8 } from '../../lib/bytes.ts';
-import { savedTextOf } from '../../lib/text/saved-text.ts';
+import { areBytesEqual, encodeUtf8 } from '../../lib/bytes.ts';
+import { decodeTextFile } from '../../lib/text/saved-text.ts';
 import { parseKvCommand } from './kv-command.ts';
 
 /** A command for the key-value store, as a person or another program has written it. */
@@ -61,15 +61,15 @@ function isPlain(bytes: Uint8Array): boolean {
  * store would misread.
  */
 export function readTyped(bytes: Uint8Array): TypedCommand {
-  const text = savedTextOf(bytes);
+  const text = decodeTextFile(bytes);
   if (text === undefined) return problem('it is not UTF-8', ['Convert it: iconv -f LATIN1 -t UTF-8 FILE']);
   const tidy = tidied(text);
   if (tidy === '') return { type: 'blank' };
   if (QUOTE.test(tidy)) return problem('the store takes quotes as a part of the key', [jsonFor(tidy)]);
   if (/^put [^\n]*\r(put|get|delete) /.test(tidy))
     return problem('its lines end with CR alone', ['Save the text with LF or CR LF at the end of lines.']);
-  const typed = utf8(tidy);
-  const command = equalBytes(typed, bytes) ? bytes : typed;
+  const typed = encodeUtf8(tidy);
+  const command = areBytesEqual(typed, bytes) ? bytes : typed;
   const parsed = parseKvCommand(command);
   if (!parsed.ok) return problem(parsed.problem.message, []);
   const value = !tidy.startsWith('{') && parsed.command.op === 'put' ? parsed.command.value : '';

@@ -1,6 +1,6 @@
-import { concatBytes, equalBytes, utf8 } from '../../lib/bytes.ts';
+import { areBytesEqual, concatBytes, encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { otherVersion } from '../../lib/other-version.ts';
+import { createOtherVersionError } from '../../lib/other-version.ts';
 import { logIndex, term } from '../model/brands.ts';
 import { bytesOfSessionId, sessionIdOfBytes } from '../model/session-command.ts';
 import type { KeptAnswer, SessionRecord, SessionTableState } from './session-table.ts';
@@ -11,7 +11,7 @@ import type { KeptAnswer, SessionRecord, SessionTableState } from './session-tab
  * sequence, index, term (uint64), whether the response is kept (1 byte: 1 or 0), its length (uint32) and bytes. The
  * rest is the machine's own snapshot.
  */
-const MARK = utf8('raft-sessions\n');
+const MARK = encodeUtf8('raft-sessions\n');
 const VERSION = 2;
 const SESSION_ID_BYTES = 16;
 
@@ -36,9 +36,9 @@ export function decodeSessionSnapshot(bytes: Uint8Array): {
   readonly machine: Uint8Array;
 } {
   const reader = new Reader(bytes);
-  if (!equalBytes(reader.take(MARK.length), MARK)) throw damaged('it has no valid header');
+  if (!areBytesEqual(reader.take(MARK.length), MARK)) throw damaged('it has no valid header');
   const version = reader.uint32();
-  if (version !== VERSION) throw otherVersion(`Could not read sessions of version ${version}`);
+  if (version !== VERSION) throw createOtherVersionError(`Could not read sessions of version ${version}`);
   const forgotten = logIndex(reader.uint64());
   const sessions = reader.list(() => readSession(reader));
   return { state: { forgotten, sessions }, machine: reader.rest() };

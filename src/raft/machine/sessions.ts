@@ -1,4 +1,4 @@
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { HASH_START, hashBytes } from '../../lib/hash.ts';
 import type { BuiltInMachine } from '../built-in-machine.ts';
@@ -122,7 +122,7 @@ export class SessionMachine {
   #decide(place: SessionPlace | Format1Place, index: LogIndex): SessionVerdict {
     if ('openedAt' in place) return this.#table.decide(place, index);
     this.beginTerm(index, FORMAT_1_LEVEL);
-    return present(this.#format1, 'the sessions of format 1').decide(place, index);
+    return requirePresent(this.#format1, 'the sessions of format 1').decide(place, index);
   }
 
   query(query: Uint8Array): Uint8Array {

@@ -1,4 +1,4 @@
-import { strictTextOf, utf8 } from '../../lib/bytes.ts';
+import { encodeUtf8, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { isRecord, tryParseJson } from '../../lib/json.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { compareNodeIds, type NodeId, parseNodeId } from './brands.ts';
@@ -78,12 +78,12 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
     oldVoters: oldVoters === null ? null : oldVoters.map(memberJson),
     learners: learners.map(memberJson),
   };
-  return utf8(JSON.stringify(json));
+  return encodeUtf8(JSON.stringify(json));
 }
 
 /** Reads the output of `encodeConfiguration`; undefined for anything else. */
 export function decodeConfiguration(bytes: Uint8Array): Configuration | undefined {
-  const json = tryParseJson(strictTextOf(bytes));
+  const json = tryParseJson(tryDecodeUtf8(bytes));
   if (!isRecord(json) || Object.keys(json).length !== 3) return undefined;
   const voters = parseMembers(json.voters);
   const oldVoters = json.oldVoters === null ? null : parseMembers(json.oldVoters);

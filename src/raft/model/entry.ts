@@ -1,16 +1,16 @@
 import { assert } from '../../lib/assert.ts';
 import {
-  allocate,
+  allocateUnsafe,
   concatBytes,
   EMPTY_BYTES,
+  encodeUtf8,
+  getUint64,
   setUint64,
   startsWith,
-  strictTextOf,
-  uint64At,
-  utf8,
+  tryDecodeUtf8,
 } from '../../lib/bytes.ts';
 import { CALLER_NAME_BYTES_MAX } from '../../lib/limits.ts';
-import { setWallTime, TIME_BYTES, wallTimeAt } from '../../lib/wall-time.ts';
+import { getWallTime, setWallTime, TIME_BYTES } from '../../lib/wall-time.ts';
 import type { LogIndex, Term } from './brands.ts';
 import { type Configuration, decodeConfiguration, encodeConfiguration } from './configuration.ts';
 import { decodeFormat1Session, FORMAT_1_LEVEL, type Format1Session } from './format-1.ts';
@@ -91,9 +91,9 @@ export type NewPayload = Exclude<Payload, Format1Session>;
 export function encodePayload(payload: NewPayload, caller?: string): Uint8Array {
   const entry = encodeUncalled(payload);
   if (caller === undefined) return entry;
-  const name = utf8(caller);
+  const name = encodeUtf8(caller);
   assert(name.length > 0 && name.length <= CALLER_NAME_BYTES_MAX, 'The name of a caller has a wrong length');
-  const bytes = allocate(CALLER_AT + name.length + entry.length);
+  const bytes = allocateUnsafe(CALLER_AT + name.length + entry.length);
   bytes.set(ENTRY_MARK);
   bytes[ENTRY_MARK.length] = KIND_CALLED;
   bytes[WRAPPING_BYTES] = name.length;
@@ -140,7 +140,7 @@ export function decodePayload(command: Uint8Array): Payload {
 /** The name of the client that sent a command; undefined if the entry does not have it. */
 export function callerNameIn(command: Uint8Array): string | undefined {
   const end = calledEnd(command);
-  return end === 0 ? undefined : strictTextOf(command.subarray(CALLER_AT, end));
+  return end === 0 ? undefined : tryDecodeUtf8(command.subarray(CALLER_AT, end));
 }
 
 /** Where the name of the client ends; 0 if there is none. */
@@ -155,7 +155,7 @@ function decodeUncalled(command: Uint8Array): Payload {
   }
   const kindByte = command[ENTRY_MARK.length] ?? 0;
   if (kindByte === KIND_WRAPPED_COMMAND || kindByte === KIND_NOOP) {
-    const timeMs = wallTimeAt(command, WRAPPING_BYTES);
+    const timeMs = getWallTime(command, WRAPPING_BYTES);
     const isNoop = command.length === TIMED_AT;
     if (timeMs !== undefined && isNoop === (kindByte === KIND_NOOP))
       return isNoop
@@ -177,8 +177,8 @@ function decodeUncalled(command: Uint8Array): Payload {
     if (former !== undefined) return former;
   }
   if (kindByte === KIND_LEVEL && body.length === TIME_BYTES + LEVEL_BYTES) {
-    const timeMs = wallTimeAt(body, 0);
-    const level = uint64At(body, TIME_BYTES);
+    const timeMs = getWallTime(body, 0);
+    const level = getUint64(body, TIME_BYTES);
     if (timeMs !== undefined && Number.isSafeInteger(level)) return { kind: 'level', timeMs, level };
   }
   return { kind: 'unknown', kindByte, body };
@@ -188,7 +188,7 @@ function decodeUncalled(command: Uint8Array): Payload {
 export function unknownKindIn(command: Uint8Array): number | undefined {
   const isTimedCommand =
     command[ENTRY_MARK.length] === KIND_WRAPPED_COMMAND && command.length > TIMED_AT && isMarked(command);
-  if (isTimedCommand && wallTimeAt(command, WRAPPING_BYTES) !== undefined) return undefined;
+  if (isTimedCommand && getWallTime(command, WRAPPING_BYTES) !== undefined) return undefined;
   const payload = decodePayload(command);
   return payload.kind === 'unknown' ? payload.kindByte : undefined;
 }
@@ -240,7 +240,7 @@ function marked(kindByte: number, ...body: readonly Uint8Array[]): Uint8Array {
 
 /** The same as `marked`, with a time before the content. Every command is encoded here, so it must be fast. */
 function timed(kindByte: number, timeMs: number, content: Uint8Array): Uint8Array {
-  const bytes = allocate(TIMED_AT + content.length);
+  const bytes = allocateUnsafe(TIMED_AT + content.length);
   bytes.set(ENTRY_MARK);
   bytes[ENTRY_MARK.length] = kindByte;
   setWallTime(bytes, WRAPPING_BYTES, timeMs);

@@ -1,4 +1,4 @@
-import { uint64At } from '../../lib/bytes.ts';
+import { getUint64 } from '../../lib/bytes.ts';
 import { problemWithPlace, type SessionPlace, sessionIdOfBytes } from './session-command.ts';
 
 /** The level of the rules for entries of format 1. Those of later entries have a level of at least 0. */
@@ -36,10 +36,10 @@ export function decodeFormat1Session(body: Uint8Array): Format1Session | undefin
   if (body.length <= COMMAND_AT || body[0] !== VERSION) return undefined;
   const place = {
     session: sessionIdOfBytes(body.subarray(ID_AT, SEQUENCE_AT)),
-    sequence: uint64At(body, SEQUENCE_AT),
-    acknowledgedBelow: uint64At(body, ACKNOWLEDGED_BELOW_AT),
-    logTimeMs: uint64At(body, LOG_TIME_AT),
-    openedAtMs: uint64At(body, OPENED_AT),
+    sequence: getUint64(body, SEQUENCE_AT),
+    acknowledgedBelow: getUint64(body, ACKNOWLEDGED_BELOW_AT),
+    logTimeMs: getUint64(body, LOG_TIME_AT),
+    openedAtMs: getUint64(body, OPENED_AT),
   };
   // Log times have the same limits as indexes.
   const isValid = [place.logTimeMs, place.openedAtMs].every(

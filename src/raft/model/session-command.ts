@@ -1,7 +1,7 @@
 import { assert } from '../../lib/assert.ts';
-import { concatBytes, setUint64, uint64At } from '../../lib/bytes.ts';
+import { concatBytes, getUint64, setUint64 } from '../../lib/bytes.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
-import { setWallTime, TIME_BYTES, wallTimeAt } from '../../lib/wall-time.ts';
+import { getWallTime, setWallTime, TIME_BYTES } from '../../lib/wall-time.ts';
 import { parseSessionId, type SessionId } from './brands.ts';
 
 /** A command's place in its client's session (§8; dissertation 6.3). */
@@ -64,13 +64,13 @@ export function decodeSessionBody(body: Uint8Array): SessionBody | undefined {
   if (body.length <= COMMAND_AT || body[0] !== VERSION) return undefined;
   const place = {
     session: sessionIdOfBytes(body.subarray(ID_AT, SEQUENCE_AT)),
-    sequence: uint64At(body, SEQUENCE_AT),
-    acknowledgedBelow: uint64At(body, ACKNOWLEDGED_BELOW_AT),
-    openedAt: uint64At(body, OPENED_AT),
+    sequence: getUint64(body, SEQUENCE_AT),
+    acknowledgedBelow: getUint64(body, ACKNOWLEDGED_BELOW_AT),
+    openedAt: getUint64(body, OPENED_AT),
   };
   // Integers too large for a number are rounded, but stay far above these limits.
   if (problemWithPlace(place) !== undefined) return undefined;
-  const timeMs = wallTimeAt(body, TIME_AT);
+  const timeMs = getWallTime(body, TIME_AT);
   if (timeMs === undefined) return undefined;
   return { place, timeMs, command: body.subarray(COMMAND_AT) };
 }

@@ -1,4 +1,4 @@
-import { asRaftError, type RaftError } from '../../lib/errors.ts';
+import { type RaftError, toRaftError } from '../../lib/errors.ts';
 import type { MachineService } from '../built-in-machine.ts';
 import type { SessionMachine } from '../machine/sessions.ts';
 import type { ClientCommand, RequestOptions } from '../service.ts';
@@ -36,7 +36,7 @@ export async function acceptSeries(
       accepted.push({ command, place, caller: options.caller });
     }
   } catch (error) {
-    return { accepted, refusal: asRaftError(error) };
+    return { accepted, refusal: toRaftError(error) };
   }
   return { accepted };
 }

@@ -1,6 +1,6 @@
 import { assert, assertNever } from '../../lib/assert.ts';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { PENDING_READS_MAX } from '../../lib/limits.ts';
 import type { Committed } from '../core/effects.ts';
 import type { ApplyResult, SessionMachine } from '../machine/sessions.ts';
@@ -117,7 +117,7 @@ export class Applier {
     assert(through >= this.#commitIndex, 'The commit index went back');
     this.#commitIndex = through;
     if (this.#isRunning || this.#isStopped) return;
-    this.#run(entries ?? []).catch((error: unknown) => this.#handlers.failed(asRaftError(error)));
+    this.#run(entries ?? []).catch((error: unknown) => this.#handlers.failed(toRaftError(error)));
   }
 
   /**

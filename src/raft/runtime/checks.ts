@@ -1,7 +1,7 @@
 import { type LeaderHint, RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, MEMBERS_MAX } from '../../lib/limits.ts';
-import { refuseWildcard } from '../../lib/peer-url.ts';
-import { largerHeap } from '../../lib/state-limit.ts';
+import { throwIfWildcardUrl } from '../../lib/peer-url.ts';
+import { suggestLargerHeap } from '../../lib/state-limit.ts';
 import type { LogIndex, NodeId } from '../model/brands.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import { problemWithPlace, type SessionPlace } from '../model/session-command.ts';
@@ -16,7 +16,7 @@ export function checkMembers(id: NodeId, members: readonly PeerAddress[]): void 
       suggestions: ['Give each node a different id.'],
     });
   }
-  for (const { url } of members) if (url !== undefined) refuseWildcard(url);
+  for (const { url } of members) if (url !== undefined) throwIfWildcardUrl(url);
   if (!members.some((member) => member.id === id)) {
     throw new RaftError('usage', `The members do not include this node (${id}).`, {
       suggestions: [`Add it: ${id}=http://HOST:PORT`],
@@ -43,7 +43,7 @@ export function checkCommand(command: Uint8Array, place: SessionPlace | undefine
 /** The error for a command that would add to a state which is too large. */
 export function stateFull(stateBytesMax: number): RaftError {
   const limit = `${Math.round(stateBytesMax / 2 ** 20)} MiB`;
-  const heap = largerHeap(stateBytesMax);
+  const heap = suggestLargerHeap(stateBytesMax);
   return new RaftError('state-full', `The state has reached its limit of ${limit}. Nothing was written.`, {
     suggestions: [
       'Delete keys, or release leases and locks, that are no longer needed.',

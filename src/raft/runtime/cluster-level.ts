@@ -1,5 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
-import { notUpgraded } from '../../lib/not-upgraded.ts';
+import { createNotUpgradedError } from '../../lib/not-upgraded.ts';
 import { isConfigurationCommitted } from '../core/configuration-log.ts';
 import { type CoreState, hasCommittedInTerm } from '../core/state.ts';
 import type { SessionMachine } from '../machine/sessions.ts';
@@ -115,7 +115,8 @@ export class ClusterLevel {
     const { core, clock, name } = this.#parts;
     const level = this.#levelMax;
     if (core.role !== 'leader') throw rejection('not-leader');
-    if ([...this.#programs.values()].some(({ levelMax }) => levelMax > level)) throw notUpgraded([name]);
+    if ([...this.#programs.values()].some(({ levelMax }) => levelMax > level))
+      throw createNotUpgradedError([name]);
     if (this.current >= level) return { level: this.current, isRaised: false };
     // A member may have been stopped or replaced a moment ago, so each has to introduce itself again.
     const beganMs = clock.nowMs();
@@ -160,6 +161,6 @@ export class ClusterLevel {
     const nameOf = ({ id, url }: Member) => this.#programs.get(id)?.name ?? url ?? id;
     const old = others.filter((member) => runs(member) && !knows(member)).map(nameOf);
     const silent = others.filter((member) => !runs(member)).map(nameOf);
-    return old.length + silent.length === 0 ? undefined : notUpgraded(old, silent);
+    return old.length + silent.length === 0 ? undefined : createNotUpgradedError(old, silent);
   }
 }

@@ -1,4 +1,4 @@
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { Committed, CoreEvent, Outcome, Outgoing, Persist } from '../core/effects.ts';
 import type { Input, LogRead, Proposal } from '../core/inputs.ts';
 import type { CoreState } from '../core/state.ts';
@@ -132,7 +132,7 @@ export class CoreDriver {
     try {
       this.#stepAll(isTick);
     } catch (error) {
-      this.#fail(asRaftError(error));
+      this.#fail(toRaftError(error));
     }
   }
 
@@ -223,7 +223,7 @@ export class CoreDriver {
       },
       (error: unknown) => {
         this.#writing = null;
-        this.#fail(asRaftError(error));
+        this.#fail(toRaftError(error));
       },
     );
   }
@@ -242,7 +242,7 @@ export class CoreDriver {
   #readLog(read: LogRead): void {
     this.#store.read(read.from, read.bytesMax, read.entriesMax).then(
       (entries) => this.enqueue({ type: 'logRead', to: read.to, entries }),
-      (error: unknown) => this.#fail(asRaftError(error)),
+      (error: unknown) => this.#fail(toRaftError(error)),
     );
   }
 

@@ -1,6 +1,6 @@
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
-import { refuseWildcard } from '../../lib/peer-url.ts';
+import { throwIfWildcardUrl } from '../../lib/peer-url.ts';
 import { isReplaced } from '../core/abstention.ts';
 import type { CoreState } from '../core/state.ts';
 import { type Member, membersOf, type PeerAddress } from '../model/configuration.ts';
@@ -52,7 +52,7 @@ export async function identifyMembers(
     const member = known.get(address.id);
     if (member !== undefined && member.url === url) return member;
     // Check new addresses only: one that is already stored must not block other changes.
-    if (url !== null) refuseWildcard(url);
+    if (url !== null) throwIfWildcardUrl(url);
     const found = await context.connection.identify(address);
     const incarnation = member === undefined ? null : knownIncarnation(member, context);
     checkIdentity(address, found, context.self, incarnation);

@@ -1,4 +1,4 @@
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Outgoing } from '../core/effects.ts';
@@ -54,7 +54,7 @@ export class PeerRequests implements TransportHandlers {
       driver.enqueue({ type: 'receive', from, requestId, message: request, isReachable });
     if (message.type !== 'installSnapshot') return receive(message);
     snapshots.store(message).then(receive, (thrown: unknown) => {
-      const error = asRaftError(thrown);
+      const error = toRaftError(thrown);
       this.#replies.delete(requestId);
       if (error.code === 'unsupported') this.#parts.failed(error);
       else this.#warnOnce(`A snapshot from node ${from} could not be stored: ${error.message}`);
@@ -95,7 +95,7 @@ export class PeerRequests implements TransportHandlers {
       snapshots.load(message, dataBytesMax).then(
         (loaded) => transport.send(to, { requestId, message: loaded }),
         (error: unknown) => {
-          this.#warnOnce(`A snapshot could not be sent to node ${to}: ${asRaftError(error).message}`);
+          this.#warnOnce(`A snapshot could not be sent to node ${to}: ${toRaftError(error).message}`);
           this.#parts.driver.enqueue({ type: 'lost', to, requestId });
         },
       );

@@ -1,5 +1,5 @@
 import { assertNever } from '../../lib/assert.ts';
-import { applyFailure, RaftError } from '../../lib/errors.ts';
+import { createApplyError, RaftError } from '../../lib/errors.ts';
 import type { Outcome } from '../core/effects.ts';
 import type { ApplyError } from '../machine/apply-error.ts';
 import { type ApplyResult, refusalError } from '../machine/sessions.ts';
@@ -123,7 +123,7 @@ export class PendingRequests {
   /** Rejects the command at which the machine failed, and those that wait behind it. */
   applyFailed(reason: ApplyError): void {
     const committed = this.#committed.find(({ index }) => index === reason.index);
-    if (committed !== undefined) this.#commands.reject(committed.proposalId, applyFailure(reason));
+    if (committed !== undefined) this.#commands.reject(committed.proposalId, createApplyError(reason));
     const how = `was not applied, because apply failed for the command at index ${reason.index}`;
     this.#commands.stop(commandUnknown(how));
   }

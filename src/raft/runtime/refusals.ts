@@ -1,5 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
-import { counted } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/counted.ts';
 import type { ChangeRefusal, RejectReason, TransferRefusal } from '../core/effects.ts';
 import type { LogIndex } from '../model/brands.ts';
 
@@ -55,7 +55,7 @@ export function changeRejection(refusal: ChangeRefusal): RaftError {
       return new RaftError(
         'quorum-at-risk',
         `The new voters would have no majority: the leader does not hear from ${refusal.silent.join(', ')}, ` +
-          `and ${counted(refusal.quorum, 'voter')} ${refusal.quorum === 1 ? 'is' : 'are'} needed. Nothing was changed.`,
+          `and ${pluralize(refusal.quorum, 'voter')} ${refusal.quorum === 1 ? 'is' : 'are'} needed. Nothing was changed.`,
         {
           suggestions: [
             'Start the silent nodes, or omit them.',

@@ -1,5 +1,5 @@
-import { present } from '../../lib/assert.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { requirePresent } from '../../lib/assert.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CHANGE_WAIT_MS_MAX } from '../../lib/limits.ts';
 import type { MachineService } from '../built-in-machine.ts';
 import { previewChange } from '../core/change.ts';
@@ -87,7 +87,7 @@ export class Requests {
     if (this.#parts.core.role !== 'leader')
       return this.#sendToLeader([request], options, {}).then(firstResult);
     return this.#propose(request, waitLimitsOf(options)).catch((error: unknown) => {
-      if (asRaftError(error).code !== 'not-leader' || forwarded === true) throw error;
+      if (toRaftError(error).code !== 'not-leader' || forwarded === true) throw error;
       return this.#sendToLeader([request], options, { isLikely: true }).then(firstResult);
     });
   }
@@ -263,7 +263,7 @@ export class Requests {
       return { results };
     } catch (error) {
       if (results.length === 0) throw error;
-      return { results, failure: asRaftError(error) };
+      return { results, failure: toRaftError(error) };
     }
   }
 
@@ -291,7 +291,7 @@ export class Requests {
     options: RequestOptions,
     handover: Handover,
   ): Promise<SeriesResult> {
-    const first = present(commands[0], 'first command');
+    const first = requirePresent(commands[0], 'first command');
     const attempt = (limits: WaitLimits) =>
       this.#atLeader<SeriesResult>(
         options,
@@ -363,7 +363,7 @@ export class Requests {
       try {
         return await attempt({ timeoutMs: leftMs, signal });
       } catch (error) {
-        const failure = asRaftError(error);
+        const failure = toRaftError(error);
         const { code, cause } = failure;
         if (cause instanceof RaftError && cause.code === 'outcome-unknown') handover.doubt = cause;
         if (code === 'not-leader') handoverMs ??= clock.nowMs();
@@ -389,7 +389,7 @@ export class Requests {
 }
 
 function firstResult({ results }: SeriesResult): CommandResult {
-  return present(results[0], 'result');
+  return requirePresent(results[0], 'result');
 }
 
 /** Whether the next leader may accept the request: this one certainly has not. */

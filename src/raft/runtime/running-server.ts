@@ -1,5 +1,5 @@
 import { assertNever } from '../../lib/assert.ts';
-import { asRaftError, type RaftError } from '../../lib/errors.ts';
+import { type RaftError, toRaftError } from '../../lib/errors.ts';
 import { SNAPSHOT_LOG_BYTES_MIN } from '../../lib/limits.ts';
 import { ATTACH, type MachineHost, type MachineService } from '../built-in-machine.ts';
 import type { Committed, CoreEvent, Outcome, Outgoing } from '../core/effects.ts';
@@ -298,7 +298,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       await opened.store.close();
     } catch (error) {
       // Everything acknowledged is already durable. Only the cleanup failed, and the next start repeats it.
-      options.logger.warn(`The log was not closed cleanly: ${asRaftError(error).message}`);
+      options.logger.warn(`The log was not closed cleanly: ${toRaftError(error).message}`);
     }
   }
 }

@@ -1,4 +1,4 @@
-import { assert, present } from '../../lib/assert.ts';
+import { assert, requirePresent } from '../../lib/assert.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { decodeCommitHint, encodeCommitHint } from '../../logfmt/records.ts';
 import { INDEX_ZERO, type LogIndex } from '../model/brands.ts';
@@ -39,7 +39,7 @@ export class CommitHint {
   /** Creates the file if it is missing, and keeps it open. Call it before `save`. */
   async prepare(): Promise<void> {
     // The name is durable before anything is committed: a change of the hard state syncs the directory.
-    this.#file = present(await this.#disk.open(COMMIT_FILE, { create: true }), COMMIT_FILE);
+    this.#file = requirePresent(await this.#disk.open(COMMIT_FILE, { create: true }), COMMIT_FILE);
   }
 
   /**

@@ -1,14 +1,19 @@
 import { dirname } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
-import { diskCodeOf, isForbidden, reasonOf, systemCodeOf } from '../../lib/fs-errors.ts';
+import {
+  classifyDiskError,
+  describeSystemError,
+  getSystemErrorCode,
+  isPermissionError,
+} from '../../lib/fs-errors.ts';
 
 /**
  * Describes a failure of the operating system to `verb` the file at `path`. The code is `disk-full`, `not-permitted`,
  * `damaged` or `disk-failed`.
  */
 export function diskError(verb: string, path: string, cause: unknown): RaftError {
-  const reason = reasonOf(cause);
-  if (diskCodeOf(cause) === 'disk-full') {
+  const reason = describeSystemError(cause);
+  if (classifyDiskError(cause) === 'disk-full') {
     return new RaftError('disk-full', `Cannot ${verb} ${path}: no space left (${reason}).`, {
       cause,
       suggestions: [
@@ -17,7 +22,7 @@ export function diskError(verb: string, path: string, cause: unknown): RaftError
       ],
     });
   }
-  if (isForbidden(cause)) {
+  if (isPermissionError(cause)) {
     return new RaftError('not-permitted', `Cannot ${verb} ${path}: ${reason}.`, {
       cause,
       suggestions: [
@@ -27,10 +32,10 @@ export function diskError(verb: string, path: string, cause: unknown): RaftError
     });
   }
   // A sector that cannot be read is as lost as one with a wrong checksum.
-  const isLost = verb === 'read' && systemCodeOf(cause) === 'EIO';
+  const isLost = verb === 'read' && getSystemErrorCode(cause) === 'EIO';
   return new RaftError(isLost ? 'damaged' : 'disk-failed', `Cannot ${verb} ${path}: ${reason}.`, {
     cause,
-    suggestions: [suggestionFor(systemCodeOf(cause), path), 'Then start the node again.'],
+    suggestions: [suggestionFor(getSystemErrorCode(cause), path), 'Then start the node again.'],
   });
 }
 

@@ -1,5 +1,5 @@
 import { assert } from '../../lib/assert.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { encodeState, type StateRecord } from '../../logfmt/records.ts';
 import type { HardState } from '../core/effects.ts';
 import { INDEX_ZERO, type LogIndex, logIndex } from '../model/brands.ts';
@@ -136,7 +136,7 @@ export class DurableStore implements LogStore {
     try {
       return await action();
     } catch (error) {
-      this.#failure ??= asRaftError(error);
+      this.#failure ??= toRaftError(error);
       throw error;
     }
   }

@@ -1,7 +1,7 @@
 import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import { otherVersion } from '../../lib/other-version.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { createOtherVersionError } from '../../lib/other-version.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import {
   decodeIdentity,
   encodeIdentity,
@@ -60,7 +60,7 @@ export async function establishIdentity(disk: Disk, options: DirectoryOptions): 
   if (bytes === undefined) return await initialize(disk, options);
   const decoded = decodeIdentity(bytes);
   if (decoded.type === 'unknown')
-    throw otherVersion(`Could not read ${options.directory}/${NODE_FILE} (${decoded.detail})`);
+    throw createOtherVersionError(`Could not read ${options.directory}/${NODE_FILE} (${decoded.detail})`);
   if (decoded.type === 'damaged') {
     throw new RaftError('damaged', `${options.directory}/${NODE_FILE} is damaged: ${decoded.detail}.`, {
       suggestions: [
@@ -87,8 +87,8 @@ async function initialize(disk: Disk, options: DirectoryOptions): Promise<NodeId
       `${directory} is empty. Node ${wanted.id} needs to know its cluster.`,
       {
         suggestions: [
-          `raft node run --id ${wanted.id} --data-dir ${shellWord(directory)} --peers ID=URL,ID=URL,…`,
-          `raft node run --id ${wanted.id} --data-dir ${shellWord(directory)} --join URL-OF-A-MEMBER`,
+          `raft node run --id ${wanted.id} --data-dir ${quoteShellArg(directory)} --peers ID=URL,ID=URL,…`,
+          `raft node run --id ${wanted.id} --data-dir ${quoteShellArg(directory)} --join URL-OF-A-MEMBER`,
         ],
       },
     );
@@ -129,7 +129,7 @@ async function refuseUnlessBlank(disk: Disk, options: DirectoryOptions): Promise
   if ((await disk.list(LOG_DIRECTORY)).some((name) => parseSegmentName(name) !== undefined)) {
     throw new RaftError('damaged', `${directory} contains a log, but no ${NODE_FILE} that names its node.`, {
       suggestions: [
-        `raft log verify ${shellWord(directory)}   # checks the log`,
+        `raft log verify ${quoteShellArg(directory)}   # checks the log`,
         `Restore ${NODE_FILE} and ${STATE_FILE} from a backup, or start a new node with a new id and an empty data directory.`,
       ],
     });
@@ -165,7 +165,7 @@ async function refuseDisagreement(disk: Disk, found: NodeIdentity, options: Dire
       suggestions: [
         (await hasTakenPart(disk))
           ? 'Omit --peers: the data directory already contains them.'
-          : `rm -r ${shellWord(directory)}   # if the first --peers were wrong: it has no votes or entries yet`,
+          : `rm -r ${quoteShellArg(directory)}   # if the first --peers were wrong: it has no votes or entries yet`,
       ],
     });
   }
@@ -186,7 +186,7 @@ async function hasTakenPart(disk: Disk): Promise<boolean> {
 
 /** The suggestion for a node that has lost its data. */
 export function rejoin(directory: string): string {
-  return `Or copy everything from the other nodes: raft node rejoin --data-dir ${shellWord(directory)}`;
+  return `Or copy everything from the other nodes: raft node rejoin --data-dir ${quoteShellArg(directory)}`;
 }
 
 /** Whether peers have the same ids, hosts and ports. The cluster may have moved to TLS since its first start. */

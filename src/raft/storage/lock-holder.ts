@@ -3,7 +3,7 @@ import { type FileHandle, open, readFile, stat } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { systemCodeOf } from '../../lib/fs-errors.ts';
+import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { LOCK_SILENCE_MS } from '../../lib/limits.ts';
 import type { ProcessIdentity, ProcessTable } from '../ports.ts';
 import { LOCK_FILE } from './layout.ts';
@@ -89,7 +89,7 @@ export async function hasHeartbeat(path: string, content: Buffer): Promise<boole
     }
     return false;
   } catch (error) {
-    if (systemCodeOf(error) === 'ENOENT') return false;
+    if (getSystemErrorCode(error) === 'ENOENT') return false;
     throw error;
   }
 }
@@ -101,7 +101,7 @@ async function askSocket(directory: string, token: string): Promise<Verdict> {
     await once(socket, 'connect').finally(() => socket.destroy());
     return 'alive';
   } catch (error) {
-    const code = systemCodeOf(error);
+    const code = getSystemErrorCode(error);
     if (code === 'ECONNREFUSED') return 'dead';
     // The connection queue is full, so the process exists but is paused.
     return code === 'EAGAIN' ? 'alive' : 'unknown';

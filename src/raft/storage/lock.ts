@@ -2,11 +2,11 @@ import { createHash, randomBytes } from 'node:crypto';
 import { link, open, readdir, readFile, rename, stat, unlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
-import { systemCodeOf } from '../../lib/fs-errors.ts';
+import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { tryParseJson } from '../../lib/json.ts';
 import { LOCK_HEARTBEAT_MS, LOCK_SILENCE_MS, LOCK_TRUST_MS } from '../../lib/limits.ts';
-import { createForOwner } from '../../lib/sys/owner.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { createFileForOwner } from '../../lib/sys/owner.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { ProcessTable } from '../ports.ts';
 import { diskError } from './disk-error.ts';
 import { LOCK_FILE } from './layout.ts';
@@ -64,7 +64,7 @@ export async function acquireLock(
   throw new RaftError(
     'already-running',
     `Could not lock ${directory}: other processes keep locking and releasing it.`,
-    { suggestions: [`cat ${shellWord(join(directory, LOCK_FILE))}   # shows the process that holds it`] },
+    { suggestions: [`cat ${quoteShellArg(join(directory, LOCK_FILE))}   # shows the process that holds it`] },
   );
 }
 
@@ -147,7 +147,7 @@ export class HeldLock {
     this.#content = { ...this.#content, ...details };
     const temporary = `${this.#path}.${this.#content.token}`;
     try {
-      await createForOwner(temporary);
+      await createFileForOwner(temporary);
       await writeFile(temporary, textOf(this.#content));
       await rename(temporary, this.#path);
     } catch (error) {
@@ -196,7 +196,7 @@ async function takeOnce(attempt: Attempt, content: LockContent): Promise<HeldLoc
   const own = join(directory, `${LOCK_FILE}.${content.token}`);
   let isTaken = false;
   try {
-    await createForOwner(own);
+    await createFileForOwner(own);
     await writeFile(own, textOf(content));
     isTaken = (await linkUnlessThere(own, join(directory, LOCK_FILE))) || (await takeOver(attempt, own));
   } finally {
@@ -322,7 +322,7 @@ async function linkUnlessThere(existing: string, path: string): Promise<boolean>
     await link(existing, path);
     return true;
   } catch (error) {
-    if (systemCodeOf(error) === 'EEXIST' || systemCodeOf(error) === 'ENOENT') return false;
+    if (getSystemErrorCode(error) === 'EEXIST' || getSystemErrorCode(error) === 'ENOENT') return false;
     throw error;
   }
 }
@@ -331,7 +331,7 @@ async function readIfThere(path: string): Promise<Buffer | undefined> {
   try {
     return await readFile(path);
   } catch (error) {
-    if (systemCodeOf(error) === 'ENOENT') return undefined;
+    if (getSystemErrorCode(error) === 'ENOENT') return undefined;
     throw diskError('read', path, error);
   }
 }

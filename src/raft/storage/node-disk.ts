@@ -2,8 +2,8 @@ import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { assert } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { systemCodeOf } from '../../lib/fs-errors.ts';
-import { createForOwner, isForeign, makeDirectories } from '../../lib/sys/owner.ts';
+import { getSystemErrorCode } from '../../lib/fs-errors.ts';
+import { createFileForOwner, makeDirectories, needsOwnerChange } from '../../lib/sys/owner.ts';
 import type { Disk, DiskFile } from './disk.ts';
 import { diskError } from './disk-error.ts';
 import { assertSameDirectory, pathNames } from './disk-path.ts';
@@ -27,13 +27,13 @@ export class NodeDisk implements Disk {
     const absolute = resolve(root);
     const firstMade = await createDirectories(absolute);
     if (firstMade !== undefined) await syncParents(absolute, firstMade);
-    return new NodeDisk(absolute, await isForeign(absolute));
+    return new NodeDisk(absolute, await needsOwnerChange(absolute));
   }
 
   async open(path: string, options: { readonly create: boolean }): Promise<DiskFile | undefined> {
     const absolute = this.#absolute(path);
     const flags = fs.constants.O_RDWR | (options.create ? fs.constants.O_CREAT : 0);
-    if (options.create && this.#isForeign) await createForOwner(absolute);
+    if (options.create && this.#isForeign) await createFileForOwner(absolute);
     const open = (): Promise<number> =>
       call<number>('open', absolute, (done) => fs.open(absolute, flags, 0o644, done));
     const fd = options.create ? await open() : await missingAsUndefined(open);
@@ -203,7 +203,7 @@ async function missingAsUndefined<T>(action: () => Promise<T>): Promise<T | unde
   try {
     return await action();
   } catch (error) {
-    if (error instanceof RaftError && systemCodeOf(error.cause) === 'ENOENT') return undefined;
+    if (error instanceof RaftError && getSystemErrorCode(error.cause) === 'ENOENT') return undefined;
     throw error;
   }
 }

@@ -1,4 +1,4 @@
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { frameBytes } from '../../logfmt/frame.ts';
 import { framesOf } from '../../logfmt/frame-cache.ts';
 import type { LogIndex } from '../model/brands.ts';
@@ -39,7 +39,7 @@ export class OpenSegment {
 
   /** Opens a segment that has been scanned. */
   static async open(disk: Disk, segment: Segment, limits: SegmentLimits): Promise<OpenSegment> {
-    const file = present(await disk.open(segment.path, { create: true }), segment.path);
+    const file = requirePresent(await disk.open(segment.path, { create: true }), segment.path);
     return new OpenSegment(segment, file, await file.size(), limits);
   }
 

@@ -1,5 +1,5 @@
 import { BATCH_BYTES_MAX, SEGMENT_BYTES_MAX, SEGMENT_FILL_BYTES } from '../../lib/limits.ts';
-import { otherVersion } from '../../lib/other-version.ts';
+import { createOtherVersionError } from '../../lib/other-version.ts';
 import type { NodeIdentity } from '../../logfmt/identity.ts';
 import { logIndex } from '../model/brands.ts';
 import { LEVEL_MAX } from '../model/level.ts';
@@ -48,7 +48,8 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
   const peerMemory = await DiskPeerMemory.open(disk);
   const snapshots = new SnapshotFiles(disk, lock);
   const refuseNewer = (info: SnapshotInfo | undefined) => {
-    if ((info?.level ?? 0) > levelMax) throw otherVersion(`Could not read the state in ${options.directory}`);
+    if ((info?.level ?? 0) > levelMax)
+      throw createOtherVersionError(`Could not read the state in ${options.directory}`);
   };
   refuseNewer(await snapshots.installing());
   await finishInstallation(disk, limits);

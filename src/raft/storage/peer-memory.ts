@@ -1,4 +1,4 @@
-import { asRaftError } from '../../lib/errors.ts';
+import { toRaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { decodePeers, encodePeers } from '../../logfmt/peers-record.ts';
 import type { NodeId } from '../model/brands.ts';
@@ -75,7 +75,7 @@ export class DiskPeerMemory implements PeerMemory {
       }
     } catch (error) {
       this.#isChanged = true;
-      this.warning = `Could not write the file ${PEERS_FILE}: ${asRaftError(error).message}`;
+      this.warning = `Could not write the file ${PEERS_FILE}: ${toRaftError(error).message}`;
     } finally {
       this.#saving = undefined;
     }

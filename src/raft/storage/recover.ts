@@ -1,7 +1,7 @@
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import { otherVersion } from '../../lib/other-version.ts';
+import { createOtherVersionError } from '../../lib/other-version.ts';
 import { decodeState, encodeState, type StateRecord } from '../../logfmt/records.ts';
 import type { LoggedConfiguration } from '../core/configuration.ts';
 import { INDEX_ZERO, type LogIndex, logIndex } from '../model/brands.ts';
@@ -88,7 +88,7 @@ async function readState(disk: Disk, directory: string): Promise<StateRecord> {
   const decoded = bytes === undefined ? undefined : decodeState(bytes);
   if (decoded?.type === 'value') return decoded.value;
   if (decoded?.type === 'unknown')
-    throw otherVersion(`Could not read ${directory}/${STATE_FILE} (${decoded.detail})`);
+    throw createOtherVersionError(`Could not read ${directory}/${STATE_FILE} (${decoded.detail})`);
   const what = decoded === undefined ? 'is missing' : `is damaged: ${decoded.detail}`;
   throw new RaftError(
     'damaged',
@@ -171,7 +171,7 @@ async function cutTail(disk: Disk, open: OpenSegment): Promise<KeptTail> {
 
 async function copyTail(disk: Disk, open: OpenSegment): Promise<KeptTail> {
   const path = await unusedName(disk, open.segment.path);
-  const copy = present(await disk.open(path, { create: true }), path);
+  const copy = requirePresent(await disk.open(path, { create: true }), path);
   try {
     const bytes = await copyNonZeros(open, copy);
     await copy.fdatasync();

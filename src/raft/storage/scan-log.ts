@@ -1,8 +1,8 @@
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
-import { otherVersion } from '../../lib/other-version.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { createOtherVersionError } from '../../lib/other-version.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import { type ScanResult, type ScanVisitor, scanLog } from '../../logfmt/scan.ts';
 import type { LoggedConfiguration } from '../core/configuration.ts';
@@ -81,10 +81,10 @@ function lacksBeginning(directory: string, firstIndex: LogIndex): string {
 export function damagedLog(directory: string, message: string): RaftError {
   return new RaftError('damaged', message, {
     suggestions: [
-      `raft log verify ${shellWord(directory)}   # lists all damage`,
-      `raft log inspect ${shellWord(directory)}   # shows the entries around it`,
-      `raft log repair ${shellWord(directory)}   # shows what can be done`,
-      `raft node rejoin --data-dir ${shellWord(directory)}   # copies the log from the other nodes`,
+      `raft log verify ${quoteShellArg(directory)}   # lists all damage`,
+      `raft log inspect ${quoteShellArg(directory)}   # shows the entries around it`,
+      `raft log repair ${quoteShellArg(directory)}   # shows what can be done`,
+      `raft node rejoin --data-dir ${quoteShellArg(directory)}   # copies the log from the other nodes`,
     ],
   });
 }
@@ -105,7 +105,7 @@ interface SegmentScan extends ScanOptions {
 
 async function scanSegment(disk: Disk, scan: SegmentScan): Promise<ScanResult> {
   const { segment, terms, configurations, kind, batchBytesMax, levelMax, directory } = scan;
-  const file = present(await disk.open(segment.path, { create: false }), segment.path);
+  const file = requirePresent(await disk.open(segment.path, { create: false }), segment.path);
   try {
     const options = {
       fileBytes: await file.size(),
@@ -126,7 +126,7 @@ async function scanSegment(disk: Disk, scan: SegmentScan): Promise<ScanResult> {
         if (bytes[command] !== ENTRY_MARK[0]) return;
         const content = bytes.subarray(command, command + size);
         if (!isKnown(content, levelMax))
-          throw otherVersion(`Could not read entry ${index} in ${directory}/${segment.path}`);
+          throw createOtherVersionError(`Could not read entry ${index} in ${directory}/${segment.path}`);
         const configuration = configurationIn(content);
         if (configuration !== undefined) configurations.push({ index: logIndex(index), configuration });
       },
@@ -152,7 +152,7 @@ export async function readLastMembers(disk: Disk): Promise<readonly Member[]> {
   try {
     const firstIndexes = await listSegments(disk);
     for (const index of firstIndexes) {
-      const file = present(await disk.open(segmentPath(index), { create: false }), 'the segment');
+      const file = requirePresent(await disk.open(segmentPath(index), { create: false }), 'the segment');
       try {
         const segment = index === firstIndexes.at(-1) ? 'last' : 'earlier';
         const options = { fileBytes: await file.size(), segment, firstIndex: BigInt(index) } as const;

@@ -1,4 +1,4 @@
-import { assert, present } from '../../lib/assert.ts';
+import { assert, requirePresent } from '../../lib/assert.ts';
 import { type LogIndex, logIndex } from '../model/brands.ts';
 import { segmentPath } from './layout.ts';
 
@@ -61,6 +61,6 @@ export class Segment {
   offsetOf(index: LogIndex): number {
     const position = index - this.firstIndex;
     assert(position >= 0 && position <= this.#count, `Entry ${index} is not in ${this.path}`);
-    return position === this.#count ? this.#endBytes : present(this.#offsets[position], 'offset');
+    return position === this.#count ? this.#endBytes : requirePresent(this.#offsets[position], 'offset');
   }
 }

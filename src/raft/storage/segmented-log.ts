@@ -1,6 +1,6 @@
-import { assert, present } from '../../lib/assert.ts';
+import { assert, requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { shellWord } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { decodeEntries, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import type { TermRun } from '../core/log.ts';
 import { type LogIndex, logIndex, type Term } from '../model/brands.ts';
@@ -195,7 +195,11 @@ export class SegmentedLog {
   /** Deletes the open segment durably, and opens the one before it. */
   async #dropOpen(): Promise<void> {
     const dropped = this.#open;
-    this.#open = await OpenSegment.open(this.#disk, present(this.#closed.at(-1), 'segment'), this.#limits);
+    this.#open = await OpenSegment.open(
+      this.#disk,
+      requirePresent(this.#closed.at(-1), 'segment'),
+      this.#limits,
+    );
     this.#closed.pop();
     await dropped.close();
     await this.#disk.unlink(dropped.segment.path);
@@ -238,7 +242,7 @@ export class SegmentedLog {
   #segmentOf(index: LogIndex): Segment {
     if (index >= this.#open.segment.firstIndex) return this.#open.segment;
     const segment = this.#closed.findLast((candidate) => candidate.firstIndex <= index);
-    return present(segment, `segment of entry ${index}`);
+    return requirePresent(segment, `segment of entry ${index}`);
   }
 
   #assertFollows(entries: readonly Entry[]): void {
@@ -268,8 +272,8 @@ function damagedInUse(directory: string, path: string, offset: number): RaftErro
   const message = `${directory}/${path} is damaged at offset ${offset}. It was intact when the node started.`;
   return new RaftError('damaged', message, {
     suggestions: [
-      `raft log verify ${shellWord(directory)}   # lists all damage`,
-      `raft log repair ${shellWord(directory)}   # shows what can be done`,
+      `raft log verify ${quoteShellArg(directory)}   # lists all damage`,
+      `raft log repair ${quoteShellArg(directory)}   # shows what can be done`,
       'Check the disk (dmesg | tail), then restore this node from the others.',
     ],
   });

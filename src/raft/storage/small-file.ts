@@ -1,4 +1,4 @@
-import { present } from '../../lib/assert.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import type { Disk } from './disk.ts';
 import { directoryOf } from './disk-path.ts';
@@ -9,7 +9,7 @@ import { directoryOf } from './disk-path.ts';
  */
 export async function replaceFile(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
   const temporary = `${path}.new`;
-  const file = present(await disk.open(temporary, { create: true }), temporary);
+  const file = requirePresent(await disk.open(temporary, { create: true }), temporary);
   try {
     await file.pwrite(0, bytes);
     // An earlier process may have died here and left a longer file.

@@ -1,5 +1,5 @@
-import { present } from '../../lib/assert.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { requirePresent } from '../../lib/assert.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { checkSnapshot, encodeSnapshot, readSnapshot } from '../../logfmt/snapshot.ts';
 import { INDEX_ZERO, type LogIndex } from '../model/brands.ts';
 import type { Snapshot, SnapshotInfo } from '../model/snapshot.ts';
@@ -183,7 +183,7 @@ export class SnapshotFiles implements SnapshotStore {
     try {
       return await action((position, length) => file.pread(position, length));
     } catch (error) {
-      if (asRaftError(error).code === 'damaged') return undefined;
+      if (toRaftError(error).code === 'damaged') return undefined;
       throw error;
     } finally {
       await file.close();
@@ -203,7 +203,7 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   async #create(path: string): Promise<DiskFile> {
-    return present(await this.#disk.open(path, { create: true }), path);
+    return requirePresent(await this.#disk.open(path, { create: true }), path);
   }
 
   async #indexes(): Promise<LogIndex[]> {

@@ -1,4 +1,4 @@
-import { assert, present } from '../../lib/assert.ts';
+import { assert, requirePresent } from '../../lib/assert.ts';
 import type { TermRun } from '../core/log.ts';
 import { type LogIndex, TERM_ZERO, type Term } from '../model/brands.ts';
 
@@ -32,10 +32,10 @@ export class TermRuns {
     let high = this.#runs.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (present(this.#runs[middle], 'term run').firstIndex <= index) low = middle + 1;
+      if (requirePresent(this.#runs[middle], 'term run').firstIndex <= index) low = middle + 1;
       else high = middle;
     }
-    return present(this.#runs[low - 1], `term of entry ${index}`).term;
+    return requirePresent(this.#runs[low - 1], `term of entry ${index}`).term;
   }
 
   /** Returns a copy. */

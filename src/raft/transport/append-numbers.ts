@@ -1,4 +1,4 @@
-import { allocate, setUint64, uint64At } from '../../lib/bytes.ts';
+import { allocateUnsafe, getUint64, setUint64 } from '../../lib/bytes.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import type { AppendEntries, AppendEntriesResponse, Response } from '../core/messages.ts';
 import { logIndex, type NodeId, term } from '../model/brands.ts';
@@ -13,7 +13,7 @@ const NUMBER_BYTES = 8;
 
 /** The message without its entries and without the leader, which is the sender. */
 export function encodeAppendNumbers(message: AppendEntries): Uint8Array {
-  const bytes = allocate(4 * NUMBER_BYTES);
+  const bytes = allocateUnsafe(4 * NUMBER_BYTES);
   setUint64(bytes, 0, message.term);
   setUint64(bytes, NUMBER_BYTES, message.prevLogIndex);
   setUint64(bytes, 2 * NUMBER_BYTES, message.prevLogTerm);
@@ -27,10 +27,10 @@ export function decodeAppendNumbers(
   leaderId: NodeId,
   entries: readonly Entry[],
 ): AppendEntries | undefined {
-  const messageTerm = uint64At(bytes, 0);
-  const prevLogIndex = uint64At(bytes, NUMBER_BYTES);
-  const prevLogTerm = uint64At(bytes, 2 * NUMBER_BYTES);
-  const leaderCommit = uint64At(bytes, 3 * NUMBER_BYTES);
+  const messageTerm = getUint64(bytes, 0);
+  const prevLogIndex = getUint64(bytes, NUMBER_BYTES);
+  const prevLogTerm = getUint64(bytes, 2 * NUMBER_BYTES);
+  const leaderCommit = getUint64(bytes, 3 * NUMBER_BYTES);
   const isValid =
     bytes.length === 4 * NUMBER_BYTES &&
     Math.max(messageTerm, prevLogTerm) <= Number.MAX_SAFE_INTEGER &&
@@ -58,14 +58,14 @@ export function isPlainSuccess(response: Response | null): response is AppendEnt
 }
 
 export function encodeSuccess(response: AppendEntriesResponse): Uint8Array {
-  const bytes = allocate(NUMBER_BYTES);
+  const bytes = allocateUnsafe(NUMBER_BYTES);
   setUint64(bytes, 0, response.term);
   return bytes;
 }
 
 /** Undefined if the bytes are malformed. */
 export function decodeSuccess(bytes: Uint8Array): AppendEntriesResponse | undefined {
-  const responseTerm = uint64At(bytes, 0);
+  const responseTerm = getUint64(bytes, 0);
   if (bytes.length !== NUMBER_BYTES || responseTerm > Number.MAX_SAFE_INTEGER) return undefined;
   return { type: 'appendEntriesResponse', term: term(responseTerm), success: true };
 }

@@ -1,4 +1,4 @@
-import { isCut, type LinkFaults, NO_LINK_FAULTS } from '../../lib/link-faults.ts';
+import { isLinkBlocked, type LinkFaults, NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import type { Clock } from '../ports.ts';
 import type { Dial } from './stream.ts';
 
@@ -23,7 +23,7 @@ export class FaultyLinks {
   }
 
   isCut(from: string, to: string): boolean {
-    return isCut(this.#faults, from, to);
+    return isLinkBlocked(this.#faults, from, to);
   }
 
   /** Connects like `dial`. `own` returns the base URL of this node. */

@@ -1,6 +1,6 @@
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { isLoopbackUrl, isWildcardUrl } from '../../lib/peer-url.ts';
-import { shellWord, writtenTlsFlag } from '../../lib/text/shell-word.ts';
+import { formatTlsFlag, quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { NodeId } from '../model/brands.ts';
 import type { Member, PeerAddress } from '../model/configuration.ts';
 import type { Hello, KnownMembers } from '../ports.ts';
@@ -153,7 +153,7 @@ export function wrongAddress({
   if (!canBeCorrected && dataDir !== undefined)
     return `${what}, and have no majority without it. If it has moved, ${restart(dataDir, id, address)}`;
   const server = isWildcardUrl(here) ? `${scheme}://127.0.0.1:${port}` : here;
-  return `${what}. If it has moved, and this is no copy of it, correct its address: raft config add ${id}=${address} --server ${server}${writtenTlsFlag(certificate)}`;
+  return `${what}. If it has moved, and this is no copy of it, correct its address: raft config add ${id}=${address} --server ${server}${formatTlsFlag(certificate)}`;
 }
 
 /** The warning about a member that sends messages from a new address, if nothing confirms that it has moved. */
@@ -163,5 +163,5 @@ export function unconfirmedMove(id: NodeId, { from, to }: Move, dataDir: string 
 }
 
 function restart(dataDir: string, id: NodeId, address: string): string {
-  return `stop this node and start it with the new address: raft node run --data-dir ${shellWord(dataDir)} --moved ${id}=${address}`;
+  return `stop this node and start it with the new address: raft node run --data-dir ${quoteShellArg(dataDir)} --moved ${id}=${address}`;
 }

@@ -1,4 +1,4 @@
-import { allocate, concatBytes, EMPTY_BYTES, setUint32, uint32At } from '../../lib/bytes.ts';
+import { allocateUnsafe, concatBytes, EMPTY_BYTES, getUint32, setUint32 } from '../../lib/bytes.ts';
 
 /**
  * What nodes send each other over a stream. A frame is little-endian: length of the rest (4), kind (1), id of the
@@ -20,7 +20,7 @@ const TEXT_LENGTH_AT = 9;
 const TEXT_AT = 13;
 
 export function encodeStreamFrame({ kind, id, text, data }: StreamFrame): Uint8Array {
-  const bytes = allocate(TEXT_AT + text.length + data.length);
+  const bytes = allocateUnsafe(TEXT_AT + text.length + data.length);
   setUint32(bytes, 0, bytes.length - LENGTH_BYTES);
   bytes[KIND_AT] = kind;
   setUint32(bytes, ID_AT, id);
@@ -60,7 +60,7 @@ export class StreamFrameReader {
     let at = 0;
     for (;;) {
       const left = bytes.length - at;
-      this.#neededBytes = left < LENGTH_BYTES ? LENGTH_BYTES : LENGTH_BYTES + uint32At(bytes, at);
+      this.#neededBytes = left < LENGTH_BYTES ? LENGTH_BYTES : LENGTH_BYTES + getUint32(bytes, at);
       if (this.#neededBytes > this.#bytesMax) return false;
       if (left < this.#neededBytes) break;
       const frame = frameAt(bytes, at, at + this.#neededBytes);
@@ -77,11 +77,11 @@ export class StreamFrameReader {
 function frameAt(bytes: Uint8Array, at: number, end: number): StreamFrame | undefined {
   const start = at + TEXT_AT;
   if (start > end) return undefined;
-  const textEnd = start + uint32At(bytes, at + TEXT_LENGTH_AT);
+  const textEnd = start + getUint32(bytes, at + TEXT_LENGTH_AT);
   if (textEnd > end) return undefined;
   return {
     kind: bytes[at + KIND_AT] ?? 0,
-    id: uint32At(bytes, at + ID_AT),
+    id: getUint32(bytes, at + ID_AT),
     text: bytes.subarray(start, textEnd),
     data: textEnd === end ? EMPTY_BYTES : bytes.subarray(textEnd, end),
   };

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, textOf, utf8 } from '../../lib/bytes.ts';
+import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../lib/bytes.ts';
 import {
   MEMBERS_MAX,
   PEER_FRAME_BYTES_MAX,
@@ -6,7 +6,7 @@ import {
   PEER_TIMEOUT_MS,
   SMALL_BODY_BYTES_MAX,
 } from '../../lib/limits.ts';
-import { patienceMs } from '../../lib/transfer-time.ts';
+import { transferTimeoutMs } from '../../lib/transfer-time.ts';
 import { decodeEntries } from '../../logfmt/frame.ts';
 import { framesOf, keepFrames } from '../../logfmt/frame-cache.ts';
 import type { Request, Response } from '../core/messages.ts';
@@ -158,7 +158,7 @@ class PeerStream {
     const bytes = next.data.length;
     // It waits behind those that were sent before.
     this.#pendingBytes += bytes;
-    const untilMs = sentMs + patienceMs(PEER_TIMEOUT_MS, this.#pendingBytes);
+    const untilMs = sentMs + transferTimeoutMs(PEER_TIMEOUT_MS, this.#pendingBytes);
     this.#pending.set(id, { answered, untilMs, type: message?.type, bytes });
     this.#writer.write(hello, next);
   }
@@ -186,7 +186,7 @@ class PeerStream {
   #take(each: StreamFrame): boolean {
     const kind = KINDS[each.kind];
     if (kind === 'hello') {
-      this.#peerHello = parseHello(textOf(each.text));
+      this.#peerHello = parseHello(decodeUtf8(each.text));
       const { certifiedId = this.#peerHello?.id } = this.#stream;
       return this.#peerHello !== undefined && this.#peerHello.id === certifiedId;
     }
@@ -235,7 +235,7 @@ export function serveStream(
   const take = (each: StreamFrame): boolean => {
     const kind = KINDS[each.kind];
     if (kind === 'hello') {
-      peerHello = parseHello(textOf(each.text));
+      peerHello = parseHello(decodeUtf8(each.text));
       return peerHello !== undefined;
     }
     const message = peerHello === undefined ? undefined : requestIn(kind, each, peerHello.id);
@@ -275,7 +275,7 @@ class FrameWriter {
   write(hello: Hello, each: StreamFrame): void {
     if (hello !== this.#hello) {
       this.#hello = hello;
-      this.#stream.write(encodeStreamFrame(frame('hello', 0, utf8(encodeHello(hello)))));
+      this.#stream.write(encodeStreamFrame(frame('hello', 0, encodeUtf8(encodeHello(hello)))));
     }
     this.#stream.write(encodeStreamFrame(each));
   }
@@ -343,7 +343,7 @@ function replyFrame(id: number, reply: Reply): StreamFrame {
       if (isPlainSuccess(reply.response)) return frame('succeeded', id, encodeSuccess(reply.response));
       return frame('answered', id, reply.response === null ? EMPTY_BYTES : encodeResponse(reply.response));
     case 'refused':
-      return frame('refused', id, utf8(`${reply.problem} ${reply.reason}`));
+      return frame('refused', id, encodeUtf8(`${reply.problem} ${reply.reason}`));
     case 'lost':
       return frame('lost', id);
   }
@@ -357,7 +357,7 @@ function replyIn(
 ): Reply {
   if (hello === undefined) return LOST;
   if (kind === 'refused') {
-    const [word = '', ...reason] = textOf(text).split(' ');
+    const [word = '', ...reason] = decodeUtf8(text).split(' ');
     const problem = PROBLEMS.find((each) => each === word);
     return problem === undefined
       ? { type: 'lost', hello }

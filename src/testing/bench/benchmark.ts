@@ -2,7 +2,7 @@ import { STATUS_CODES } from 'node:http';
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { NodeProbe } from '../../client/node-probe.ts';
-import { asRaftError, httpStatusOf, RaftError } from '../../lib/errors.ts';
+import { getHttpStatus, RaftError, toRaftError } from '../../lib/errors.ts';
 import { PATHS } from '../../net/http/paths.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
@@ -92,7 +92,7 @@ export async function runBenchmark(
       const path = isRead ? PATHS.query : PATHS.command;
       const status = await connection.request('POST', path, bodyOf(own, isRead, options));
       const tookMs = performance.now() - dueMs;
-      const refusal = status === httpStatusOf('not-permitted') ? connection.error : undefined;
+      const refusal = status === getHttpStatus('not-permitted') ? connection.error : undefined;
       if (refusal !== undefined) throw refusal;
       if (status !== 200) errors[status] = (errors[status] ?? 0) + 1;
       if (status === 0) return;
@@ -158,7 +158,7 @@ async function measureRoundTripMs(url: string, credentials: Credentials | undefi
 
 function noAnswer(error: unknown): null {
   // Who may only read can still measure that.
-  if (['unreachable', 'not-permitted'].includes(asRaftError(error).code)) return null;
+  if (['unreachable', 'not-permitted'].includes(toRaftError(error).code)) return null;
   throw error;
 }
 

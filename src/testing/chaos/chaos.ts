@@ -5,7 +5,7 @@ import { askStatuses } from '../../client/ask-statuses.ts';
 import { createClient } from '../../client/client.ts';
 import { agreedLeader } from '../../client/protocol/leadership.ts';
 import { type Membership, membershipOf } from '../../client/protocol/membership-plan.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { createPrng, nextInteger } from '../../lib/prng.ts';
@@ -125,7 +125,7 @@ export class Chaos {
     clients.catch(() => noFaults.abort());
     const problem = await this.#cause(noFaults.signal).then(
       () => undefined,
-      (error: unknown) => asRaftError(error),
+      (error: unknown) => toRaftError(error),
     );
     clearTimeout(timer);
     const recovery = await this.#recover(members);
@@ -198,7 +198,7 @@ export class Chaos {
     const problems: RaftError[] = [];
     for (const repair of repairs) {
       // If one fails, the others are still needed.
-      await repair().catch((error: unknown) => problems.push(asRaftError(error)));
+      await repair().catch((error: unknown) => problems.push(toRaftError(error)));
     }
     if (problems.length > 0) return problems[0];
     const urls = cluster.nodes.map(({ url }) => url);
@@ -215,7 +215,7 @@ export class Chaos {
     const { operations } = this.history;
     const changes = operations.filter(({ action }) => action.type !== 'get');
     const acknowledged = changes.filter(({ outcome }) => outcome.type === 'done');
-    const lost = before ?? (await this.#readBack(acknowledged).catch(asRaftError));
+    const lost = before ?? (await this.#readBack(acknowledged).catch(toRaftError));
     const problem = lost instanceof RaftError ? lost : undefined;
     const missing = lost instanceof RaftError ? null : lost;
     const verdict = checkLinearizability(operations);

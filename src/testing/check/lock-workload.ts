@@ -1,5 +1,5 @@
 import type { Coordination, Lock } from '../../client/coordination/types.ts';
-import { textOf, utf8 } from '../../lib/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { nextChance, nextInteger, type Prng } from '../../lib/prng.ts';
 import { sleepOnClock } from '../../lib/time.ts';
@@ -123,7 +123,7 @@ export class LockWorkload {
     const keys = [`${pair}a`, `${pair}b`] as const;
     const read = history.call(number, keys[0], { type: 'get' });
     const { items } = JSON.parse(
-      textOf(await client.query(utf8(JSON.stringify({ op: 'list', prefix: pair })))),
+      decodeUtf8(await client.query(encodeUtf8(JSON.stringify({ op: 'list', prefix: pair })))),
     );
     const expect: string | null = items[0]?.value ?? null;
     read({ type: 'read', value: expect });

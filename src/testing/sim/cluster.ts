@@ -1,5 +1,5 @@
-import { present } from '../../lib/assert.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
+import { requirePresent } from '../../lib/assert.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { MACHINE_STATE_BYTES_MAX, SNAPSHOT_LOG_BYTES_MIN } from '../../lib/limits.ts';
 import { createPrng, nextChance, nextInteger, nextUint32, type Prng } from '../../lib/prng.ts';
 import type { BuiltInMachine } from '../../raft/built-in-machine.ts';
@@ -132,7 +132,7 @@ export class SimCluster {
     this.#connect(server, node, taps);
     server.start().catch((error: unknown) => {
       if (node.life !== life) return;
-      const failure = asRaftError(error);
+      const failure = toRaftError(error);
       // A release that does not know the data must leave it as it is.
       const changed = failure.code === 'unsupported' ? changedFile(files, node.disk.files()) : undefined;
       node.failure =
@@ -273,7 +273,7 @@ export class SimCluster {
           }),
           setMembers: (members) => transport.setMembers(members),
           identify: async ({ url }) => {
-            const found = present(this.#at(url), `a node at ${url}`);
+            const found = requirePresent(this.#at(url), `a node at ${url}`);
             return { ...selfOf(found, this.id), levelMax: found.program };
           },
           askUptime: async (id) => {

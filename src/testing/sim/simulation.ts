@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import { present } from '../../lib/assert.ts';
-import { asRaftError, RaftError } from '../../lib/errors.ts';
-import { createPrng, nextChance, nextOf, nextUint32, type Prng } from '../../lib/prng.ts';
+import { requirePresent } from '../../lib/assert.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { createPrng, nextChance, nextUint32, type Prng, pickRandom } from '../../lib/prng.ts';
 import { sum } from '../../lib/sum.ts';
 import { History } from '../check/history.ts';
 import { checkLinearizability } from '../check/linearizability.ts';
@@ -183,7 +183,7 @@ class Simulation implements Situation {
       await this.#demand(
         'progress',
         'a client reads all keys',
-        this.#isDone(present(this.#clients[0], 'a client').readAll()),
+        this.#isDone(requirePresent(this.#clients[0], 'a client').readAll()),
       );
       await this.#demand(
         'progress',
@@ -223,7 +223,7 @@ class Simulation implements Situation {
     for (const [i, node] of this.cluster.nodes.entries()) {
       node.program = releaseOf();
       node.hasOldRules = hasUpgrades && nextChance(this.#prng(`rules of ${node.id}`), 0.5);
-      node.timing = present(this.#variety.timings[i], 'the timing of a node');
+      node.timing = requirePresent(this.#variety.timings[i], 'the timing of a node');
       // Clocks may jump back, but not before 1970.
       node.wallOffsetMs = WALL_START_MS;
       if (node.isInitial) this.cluster.start(node);
@@ -284,7 +284,7 @@ class Simulation implements Situation {
     this.#phase = 'majority';
     this.#faults.heal();
     for (const node of this.operator.inUse.filter((each) => !majority.includes(each))) {
-      const fault = { kind: nextOf(prng, LASTING), forMs: 2 * RECOVERY_MS_MAX, dice: nextUint32(prng) };
+      const fault = { kind: pickRandom(prng, LASTING), forMs: 2 * RECOVERY_MS_MAX, dice: nextUint32(prng) };
       this.#begin('outside the majority', node, fault);
       if (fault.dice % 3 === 0) this.#begin('outside the majority', node, { ...fault, kind: 'transfer' });
     }
@@ -304,7 +304,7 @@ class Simulation implements Situation {
     this.#note('no more faults');
     this.#faults.heal();
     if (this.#options.machine !== undefined)
-      this.#faults.restart(present(this.operator.inUse[0], 'a member'), 'kill');
+      this.#faults.restart(requirePresent(this.operator.inUse[0], 'a member'), 'kill');
     const isDone = () => isWhole(this, lastApplied + 1);
     if (this.#variety.cluster.coreLimits?.appendEntriesMax !== undefined) {
       await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX / 2, isDone);
@@ -372,7 +372,7 @@ class Simulation implements Situation {
   }
 
   readonly #unexpected = (error: unknown): void =>
-    this.#unsafe('assertions', (error instanceof Error ? error : asRaftError(error)).stack ?? String(error));
+    this.#unsafe('assertions', (error instanceof Error ? error : toRaftError(error)).stack ?? String(error));
 
   readonly #unsafe = (property: string, detail: string): void => this.#fail('safety', property, detail);
 

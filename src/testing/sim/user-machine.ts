@@ -1,4 +1,4 @@
-import { bytesOf } from '../../lib/bytes.ts';
+import { toBytes } from '../../lib/bytes.ts';
 import { createPrng, nextInteger, nextUint32, type Prng } from '../../lib/prng.ts';
 import type { Clock } from '../../raft/ports.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
@@ -18,7 +18,7 @@ export interface UserMachine {
 }
 
 export function commandOf(user: UserMachine, prng: Prng): Uint8Array {
-  return bytesOf(user.command(randomOf(prng)));
+  return toBytes(user.command(randomOf(prng)));
 }
 
 /**

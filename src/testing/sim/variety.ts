@@ -1,4 +1,4 @@
-import { createPrng, nextChance, nextInteger, nextOf, type Prng } from '../../lib/prng.ts';
+import { createPrng, nextChance, nextInteger, type Prng, pickRandom } from '../../lib/prng.ts';
 import type { CoreLimits } from '../../raft/core/state.ts';
 import type { HistoryLimits } from '../../raft/kv/kv-history.ts';
 import type { Timing } from '../../raft/timing.ts';
@@ -30,44 +30,44 @@ export interface Variety {
 /** Everything about a run that is not a fault. With constants, all seeds would miss the same cases. */
 export function varietyOf(seed: number, size: number): Variety {
   const prng = createPrng(`variety ${seed}`);
-  const electionMs = nextOf(prng, [150, 250, 250, 400, 600]);
-  const heartbeatMs = electionMs / nextOf(prng, electionMs < 250 ? [3] : [3, 3, 4, 5, 10]);
-  const spread = nextOf(prng, [1, 1, 3]);
+  const electionMs = pickRandom(prng, [150, 250, 250, 400, 600]);
+  const heartbeatMs = electionMs / pickRandom(prng, electionMs < 250 ? [3] : [3, 3, 4, 5, 10]);
+  const spread = pickRandom(prng, [1, 1, 3]);
   const timings = Array.from({ length: size }, () => {
     const min = electionMs * nextInteger(prng, 1, spread);
     return { heartbeatMs, electionTimeoutMsMin: min, electionTimeoutMsMax: 2 * min };
   });
-  const segmentBytesMax = nextOf(prng, [2_048, 4_096, 16_384, 65_536]);
+  const segmentBytesMax = pickRandom(prng, [2_048, 4_096, 16_384, 65_536]);
   const clients = nextInteger(prng, 1, 6);
   return {
     timings,
     history: nextChance(prng, 0.5)
-      ? { changesMax: nextOf(prng, [8, 50, 500]), pageChangesMax: nextOf(prng, [1, 5, 50]) }
+      ? { changesMax: pickRandom(prng, [8, 50, 500]), pageChangesMax: pickRandom(prng, [1, 5, 50]) }
       : {},
     hasUpgrades: nextChance(prng, 0.25),
     cluster: {
       seed,
       size,
-      initialSize: Math.min(size, nextOf(prng, [1, 2, 3, 3, 3, 3, 3, 4, size, size])),
+      initialSize: Math.min(size, pickRandom(prng, [1, 2, 3, 3, 3, 3, 3, 4, size, size])),
       network: {
         delayMsMin: 0,
-        delayMsMax: nextInteger(prng, 1, electionMs / nextOf(prng, [10, 50])),
+        delayMsMax: nextInteger(prng, 1, electionMs / pickRandom(prng, [10, 50])),
         lossProbability: 0,
       },
-      diskMsMax: nextInteger(prng, 0, electionMs / nextOf(prng, [25, 50])),
-      limits: { segmentBytesMax, segmentFillBytes: segmentBytesMax / nextOf(prng, [2, 8]) },
-      snapshotLogBytesMin: nextOf(prng, [1_000, 3_000, 10_000, 50_000]),
+      diskMsMax: nextInteger(prng, 0, electionMs / pickRandom(prng, [25, 50])),
+      limits: { segmentBytesMax, segmentFillBytes: segmentBytesMax / pickRandom(prng, [2, 8]) },
+      snapshotLogBytesMin: pickRandom(prng, [1_000, 3_000, 10_000, 50_000]),
       coreLimits: smallLimits(prng),
       ...(nextChance(prng, 0.05) ? { stateBytesMax: nextInteger(prng, 1_000, 10_000) } : {}),
     },
     load: {
       clients,
-      lockClients: nextOf(prng, [0, 0, 2, 3]),
+      lockClients: pickRandom(prng, [0, 0, 2, 3]),
       lockTtlMs: nextInteger(prng, 1_000, 3_000),
-      keys: nextOf(prng, [1, 2, 4, 16]),
-      valueBytesMax: nextOf(prng, [0, 0, 100, 1_500]),
-      pauseMsMax: clients * nextOf(prng, [15, 50, 100, 300]),
-      timeoutMs: electionMs * nextOf(prng, [2, 4, 10]),
+      keys: pickRandom(prng, [1, 2, 4, 16]),
+      valueBytesMax: pickRandom(prng, [0, 0, 100, 1_500]),
+      pauseMsMax: clients * pickRandom(prng, [15, 50, 100, 300]),
+      timeoutMs: electionMs * pickRandom(prng, [2, 4, 10]),
     },
   };
 }
@@ -75,7 +75,7 @@ export function varietyOf(seed: number, size: number): Variety {
 /** Production reaches these limits only under a load that would take too long to simulate. */
 function smallLimits(prng: Prng): Partial<CoreLimits> {
   return {
-    ...(nextChance(prng, 0.5) ? { appendEntriesMax: nextOf(prng, [1, 2, 8]) } : {}),
+    ...(nextChance(prng, 0.5) ? { appendEntriesMax: pickRandom(prng, [1, 2, 8]) } : {}),
     ...(nextChance(prng, 0.3) ? { appendBytesMax: nextInteger(prng, 500, 4_000) } : {}),
     ...(nextChance(prng, 0.5) ? { windowBytesMax: nextInteger(prng, 0, 4_000) } : {}),
     ...(nextChance(prng, 0.2) ? { pendingProposalsMax: nextInteger(prng, 2, 6) } : {}),

@@ -1,5 +1,5 @@
-import { present } from '../../../src/lib/assert.ts';
-import { utf8 } from '../../../src/lib/bytes.ts';
+import { requirePresent } from '../../../src/lib/assert.ts';
+import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { createCore } from '../../../src/raft/core/create-core.ts';
 import type { Outgoing, Persist } from '../../../src/raft/core/effects.ts';
 import type { Input } from '../../../src/raft/core/inputs.ts';
@@ -102,11 +102,11 @@ export class Transition {
         return this.#step({ type: 'tick', elapsedMs: OPTIONS.heartbeatMs });
       case 'command': {
         const text = `from-${core.options.id}`;
-        const command = encodePayload({ kind: 'command', command: utf8(text) });
+        const command = encodePayload({ kind: 'command', command: encodeUtf8(text) });
         return this.#step({ type: 'propose', proposals: [{ proposalId: 1, command }] });
       }
       case 'written': {
-        const { persist, held } = present(writes.shift(), 'a write');
+        const { persist, held } = requirePresent(writes.shift(), 'a write');
         applyPersist(disk, persist);
         this.sent.push(...held.values());
         return this.#step({ type: 'persisted', sequence: 1 });

@@ -1,5 +1,5 @@
 import { Ajv } from 'ajv';
-import { present } from '../../../src/lib/assert.ts';
+import { requirePresent } from '../../../src/lib/assert.ts';
 
 /** What the tests read of a description in OpenAPI. */
 export interface Description {
@@ -68,12 +68,12 @@ export class DescribedAnswers {
   #find(method: string, path: string, status: number): DescribedResponse {
     const { paths } = this.#description;
     const template = paths[path] === undefined ? path.replace(/[^/]+$/, '{key}') : path;
-    const operation = present(
+    const operation = requirePresent(
       paths[template]?.[method.toLowerCase()],
       `the description of ${method} ${path}`,
     );
     if (status === 200) this.successes.add(`${method} ${template}`);
-    return present(operation.responses[status], `the status ${status} of ${method} ${path}`);
+    return requirePresent(operation.responses[status], `the status ${status} of ${method} ${path}`);
   }
 }
 

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { callerHeader } from '../../../src/client/protocol/command-headers.ts';
-import { utf8 } from '../../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
 import { COMMAND_BYTES_MAX, SMALL_BODY_BYTES_MAX } from '../../../src/lib/limits.ts';
 import { userRoutes } from '../../../src/node/routes/routes.ts';
@@ -39,7 +39,7 @@ describe('the paths of users', () => {
     const url = await start({
       command: async (command, options) => {
         asked.push(options?.forwarded);
-        return { index: logIndex(7), term: term(3), response: Buffer.concat([utf8('7:'), command]) };
+        return { index: logIndex(7), term: term(3), response: Buffer.concat([encodeUtf8('7:'), command]) };
       },
       query: async (query, consistency) => {
         asked.push(consistency);
@@ -104,7 +104,7 @@ describe('the paths of users', () => {
     const url = await start({
       command: async (_, options) => {
         places.push(options?.place);
-        return { index: logIndex(7), term: term(3), response: utf8('x') };
+        return { index: logIndex(7), term: term(3), response: encodeUtf8('x') };
       },
     });
     await post(url, '/raft/command', 'c');
@@ -284,14 +284,14 @@ it('only another node may say whose command it forwards', async () => {
   const service = fakeService({
     command: async (_, options) => {
       callers.push(options?.caller);
-      return { index: logIndex(1), term: term(1), response: utf8('') };
+      return { index: logIndex(1), term: term(1), response: encodeUtf8('') };
     },
   });
   const node = { clusterId: 'a', incarnation: 'b', version: '1', pid: 1, machine: 'kv' };
   const route = userRoutes({ service, node }).find(({ path }) => path === '/raft/command');
   if (route === undefined || !('handle' in route)) throw new Error('There is no such route');
   const headers = { 'raft-forwarded': '1', ...callerHeader('ann') };
-  const rest = { body: utf8('c'), query: new URLSearchParams(), signal: new AbortController().signal };
+  const rest = { body: encodeUtf8('c'), query: new URLSearchParams(), signal: new AbortController().signal };
   for (const caller of [
     { name: '7', role: 'peer' },
     { name: 'eve', role: 'admin' },

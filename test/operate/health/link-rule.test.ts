@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Cut } from '../../../src/lib/link-faults.ts';
+import type { BlockedLink } from '../../../src/lib/link-faults.ts';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { HealingLinks } from '../../../src/operate/health/healing-links.ts';
 import {
@@ -106,7 +106,7 @@ describe('a link is not called broken', () => {
     const healing = new HealingLinks();
     const cut = { from: 'http://node-2', to: 'http://node-3' };
     const answers = threeNodes({ 1: { stats: linksOf('1') }, 2: { stats: linksOf('2', { 3: CUT }) } });
-    const problems = (userCuts: readonly Cut[], nowMs: number) =>
+    const problems = (userCuts: readonly BlockedLink[], nowMs: number) =>
       buildOverview(observe(healing.without(answers, userCuts, nowMs), { known: KNOWN }, 0), {
         isLocal: true,
       }).problems;

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { present } from '../../../src/lib/assert.ts';
+import { requirePresent } from '../../../src/lib/assert.ts';
 import {
   createCluster,
   markEstablished,
@@ -50,7 +50,7 @@ describe('a cluster directory', () => {
     const moved = join(parent, 'moved');
     await rename(dir, moved);
 
-    const found = present(await readCluster(moved), 'the moved cluster');
+    const found = requirePresent(await readCluster(moved), 'the moved cluster');
 
     expect(found.clusterId).toBe(made.clusterId);
     expect(found.nodes.map((node) => node.dataDir)).toEqual(
@@ -68,7 +68,7 @@ describe('a cluster directory', () => {
   it('records which nodes have had data, even after it is lost', async () => {
     const made = await createCluster(dir, PLAN);
     const [first, ...others] = made.nodes;
-    const { dataDir } = present(first, 'node1');
+    const { dataDir } = requirePresent(first, 'node1');
     expect(made.nodes.map((node) => node.established)).toEqual([false, false, false]);
     await mkdir(dataDir);
     expect(await markEstablished(made)).toEqual(made);
@@ -87,9 +87,9 @@ describe('a cluster directory', () => {
     const initial = made.nodes.map(({ id, url }) => ({ id, url }));
 
     const { node } = await addNode(made, { name: undefined, joins: 'learner' });
-    await dropNodes(made, [present(made.nodes[0], 'node1').id]);
+    await dropNodes(made, [requirePresent(made.nodes[0], 'node1').id]);
 
-    const found = present(await readCluster(dir), 'the cluster');
+    const found = requirePresent(await readCluster(dir), 'the cluster');
     expect(found.initialPeers).toEqual(initial);
     expect(found.nodes.map(({ name, joins }) => [name, joins])).toEqual([
       ['node2', null],
@@ -123,7 +123,7 @@ describe('a cluster directory', () => {
 
     await Promise.all(Array.from({ length: 5 }, () => addNode(made, { name: undefined, joins: 'voter' })));
 
-    const { nodes } = present(await readCluster(dir), 'the cluster');
+    const { nodes } = requirePresent(await readCluster(dir), 'the cluster');
     expect(new Set(nodes.map(({ name }) => name)).size).toBe(8);
     expect(new Set(nodes.map(({ url }) => url)).size).toBe(8);
     expect(await readdir(dir)).toEqual([CLUSTER_FILE]);
@@ -199,7 +199,7 @@ describe('a cluster directory', () => {
 describe('a node of a cluster', () => {
   it('is selected by its name, its id or its address', async () => {
     const cluster = await createCluster(dir, PLAN);
-    const node = present(cluster.nodes[1], 'node2');
+    const node = requirePresent(cluster.nodes[1], 'node2');
 
     expect(selectNodes(cluster, ['node2', node.id, '127.0.0.1:7601'])).toEqual([node]);
   });

@@ -5,7 +5,7 @@ import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { present } from '../../../src/lib/assert.ts';
+import { requirePresent } from '../../../src/lib/assert.ts';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../../src/operate/local/cluster-format.ts';
 import { freePorts } from '../../../src/operate/local/free-ports.ts';
@@ -35,7 +35,7 @@ async function startChild(script: string): Promise<ChildProcess> {
 }
 
 async function lockFor(pid: number, change: object = {}): Promise<void> {
-  const identity = present(processes.find(pid), 'the child');
+  const identity = requirePresent(processes.find(pid), 'the child');
   await mkdir(node.dataDir, { recursive: true });
   const { dev, ino } = await stat(node.dataDir, { bigint: true });
   const place = { dev: String(dev), ino: String(ino) };
@@ -48,7 +48,7 @@ async function lockFor(pid: number, change: object = {}): Promise<void> {
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'raft-node-process-'));
   cluster = await createCluster(join(directory, 'cluster'), { machine: 'kv', ports: await freePorts(1) });
-  node = present(cluster.nodes[0], 'node1');
+  node = requirePresent(cluster.nodes[0], 'node1');
   child = await startChild('');
 });
 
@@ -59,7 +59,7 @@ afterEach(async () => {
 
 describe('the process of a node', () => {
   it('is the one that holds its lock', async () => {
-    const pid = present(child.pid, 'pid');
+    const pid = requirePresent(child.pid, 'pid');
     expect(await findProcess(node, source)).toEqual({ state: 'stopped' });
 
     await lockFor(pid);
@@ -72,7 +72,7 @@ describe('the process of a node', () => {
     ['boot', { bootId: 'another' }],
     ['id', { id: '1' }],
   ])('is never one whose %s is not that of the lock, and gets no signal', async (_what, change) => {
-    await lockFor(present(child.pid, 'pid'), change);
+    await lockFor(requirePresent(child.pid, 'pid'), change);
 
     expect(await findProcess(node, source)).toEqual({ state: 'stopped' });
     expect(await signalNode(node, 'SIGKILL', source)).toBeUndefined();
@@ -81,7 +81,7 @@ describe('the process of a node', () => {
 
   it('gets no signal if another node answers at its address', async () => {
     const stranger = await listen(Number(new URL(node.url).port), '4711');
-    await lockFor(present(child.pid, 'pid'));
+    await lockFor(requirePresent(child.pid, 'pid'));
 
     await expect(signalNode(node, 'SIGKILL', source)).rejects.toMatchObject({ code: 'not-permitted' });
 
@@ -93,7 +93,7 @@ describe('the process of a node', () => {
     const [port = 0] = await freePorts(1);
     const own = await listen(port, node.id);
     const stranger = await listen(Number(new URL(node.url).port), '4711');
-    await lockFor(present(child.pid, 'pid'), { url: `http://127.0.0.1:${port}` });
+    await lockFor(requirePresent(child.pid, 'pid'), { url: `http://127.0.0.1:${port}` });
 
     expect(await signalNode(node, 'SIGSTOP', source)).toMatchObject({ pid: child.pid });
 
@@ -102,7 +102,7 @@ describe('the process of a node', () => {
 
   it('gets a signal if it answers with its id, or does not answer', async () => {
     const own = await listen(Number(new URL(node.url).port), node.id);
-    await lockFor(present(child.pid, 'pid'));
+    await lockFor(requirePresent(child.pid, 'pid'));
 
     expect(await signalNode(node, 'SIGSTOP', source)).toMatchObject({ pid: child.pid });
     expect(await waitForState(node, 'paused', 5_000, source)).toBe(true);
@@ -114,14 +114,14 @@ describe('the process of a node', () => {
 
 describe('stopping nodes', () => {
   it('lets a process stop cleanly', async () => {
-    await lockFor(present(child.pid, 'pid'));
+    await lockFor(requirePresent(child.pid, 'pid'));
 
     expect(await stopNodes([node], { graceMs: 60_000, source })).toEqual(['stopped']);
     expect(await stopNodes([node], { graceMs: 60_000, source })).toEqual(['was-stopped']);
   });
 
   it('resumes a paused process, so that it can stop cleanly', async () => {
-    await lockFor(present(child.pid, 'pid'));
+    await lockFor(requirePresent(child.pid, 'pid'));
     await signalNode(node, 'SIGSTOP', source);
     await waitForState(node, 'paused', 5_000, source);
 
@@ -130,7 +130,7 @@ describe('stopping nodes', () => {
 
   it('kills a process that does not stop in time', async () => {
     const deaf = await startChild("process.on('SIGTERM', () => {})");
-    await lockFor(present(deaf.pid, 'pid'));
+    await lockFor(requirePresent(deaf.pid, 'pid'));
 
     expect(await stopNodes([node], { graceMs: 50, source })).toEqual(['killed']);
     expect(await findProcess(node, source)).toEqual({ state: 'stopped' });

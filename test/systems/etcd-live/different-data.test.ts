@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { utf8 } from '../../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { askMember } from '../../../src/operate/etcd/ask-member.ts';
 import { type DataHash, observe } from '../../../src/operate/etcd/observation.ts';
 import { buildOverview } from '../../../src/operate/etcd/overview.ts';
@@ -44,7 +44,7 @@ it('a hash is asked for again in the next round, and forgotten with the alarm', 
       const header = { member_id: '1', cluster_id: '2', revision: '62' };
       const body =
         path === REQUESTS.hash.path ? { header, hash: ++hash } : { header, version: '3.5.30', errors };
-      return { type: 'answered', status: 200, headers: {}, body: utf8(JSON.stringify(body)) };
+      return { type: 'answered', status: 200, headers: {}, body: encodeUtf8(JSON.stringify(body)) };
     },
   };
   const ask = (before: Parameters<typeof askMember>[2], hashRound: number) =>

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { utf8 } from '../../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { Login } from '../../../src/operate/etcd/login.ts';
 
 /** A login to members that answer the first request with this status, and the others with a token. */
@@ -12,7 +12,7 @@ function loginWith(firstStatus: number) {
     requests++;
     const status = requests === 1 ? firstStatus : 200;
     const body = status === 200 ? { token: `token-${requests}` } : { message: 'etcdserver: it is tested' };
-    return { type: 'answered', status, headers: {}, body: utf8(JSON.stringify(body)) } as const;
+    return { type: 'answered', status, headers: {}, body: encodeUtf8(JSON.stringify(body)) } as const;
   };
   const login = new Login({ send }, ['http://m1'], { name: 'root', password: 'secret' });
   const wait = () => {

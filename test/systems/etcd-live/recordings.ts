@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { utf8 } from '../../../src/lib/bytes.ts';
+import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import type { Exchange } from '../../../src/net/http/exchange.ts';
 import { askMember } from '../../../src/operate/etcd/ask-member.ts';
 import { etcdctlCommand } from '../../../src/operate/etcd/etcdctl.ts';
@@ -79,7 +79,7 @@ function clientOf({ answers }: RecordedMember, metrics: string | undefined) {
 
 function answered(status: number, body: unknown): Exchange {
   const text = typeof body === 'string' ? body : JSON.stringify(body ?? null);
-  return { type: 'answered', status, headers: {}, body: utf8(text) };
+  return { type: 'answered', status, headers: {}, body: encodeUtf8(text) };
 }
 
 /** What Node says for the errors of the program that recorded them. */

@@ -5,9 +5,9 @@ import { payloadOf } from '../../../inspect/entry/payload.ts';
 import { textOfEntry } from '../../../inspect/entry/readable.ts';
 import { Secrets } from '../../../inspect/entry/secrets.ts';
 import { indented } from '../../../inspect/entry/value-lines.ts';
-import { strictTextOf } from '../../../lib/bytes.ts';
-import { nounFor } from '../../../lib/text/counted.ts';
-import { harmlessLine } from '../../../lib/text/terminal-escape.ts';
+import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
+import { pluralizeNoun } from '../../../lib/text/counted.ts';
+import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import type { InspectorState } from './inspector-state.ts';
 import { stepsIn } from './story-loader.ts';
 
@@ -41,7 +41,7 @@ export async function copiedFrom(
   const command = kvCommandOf(payload);
   if (command !== null && 'value' in command && command.value !== null)
     return { what: `the value of ${command.key}`, text: command.value };
-  const isText = strictTextOf(payload.command) !== undefined;
+  const isText = tryDecodeUtf8(payload.command) !== undefined;
   return isText
     ? { what: 'the command', text: textOfEntry(payload) }
     : { what: 'the command in hexadecimal', text: Buffer.from(payload.command).toString('hex') };
@@ -50,8 +50,8 @@ export async function copiedFrom(
 /** Says what was copied, and what the terminal needs for it. */
 export function copiedWords(copied: Copied | undefined): string {
   if (copied === undefined) return 'Nothing to copy here.';
-  const length = `${copied.text.length.toLocaleString('en')} ${nounFor(copied.text.length, 'character')}`;
+  const length = `${copied.text.length.toLocaleString('en')} ${pluralizeNoun(copied.text.length, 'character')}`;
   const needs =
     process.env.TMUX === undefined ? 'the terminal must allow OSC 52' : 'tmux needs set -g set-clipboard on';
-  return `Copied ${length}: ${harmlessLine(copied.what)} (${needs})`;
+  return `Copied ${length}: ${escapeControlCharacters(copied.what)} (${needs})`;
 }

@@ -4,17 +4,17 @@ import { type AnyPayload, timeOf } from '../../../inspect/entry/payload.ts';
 import { indented, jsonIn, valueLines } from '../../../inspect/entry/value-lines.ts';
 import type { KeyChange } from '../../../inspect/systems/foreign-entry.ts';
 import { assertNever } from '../../../lib/assert.ts';
-import { strictTextOf, textOf } from '../../../lib/bytes.ts';
-import { localTime, utcTime } from '../../../lib/sys/time-text.ts';
-import { counted } from '../../../lib/text/counted.ts';
-import { harmlessLine } from '../../../lib/text/terminal-escape.ts';
+import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
+import { formatLocalTime, formatUtcTime } from '../../../lib/sys/time-text.ts';
+import { pluralize } from '../../../lib/text/counted.ts';
+import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import type { Configuration, Member } from '../../../raft/model/configuration.ts';
 import { type Line, line, type Span, span } from '../screen/line.ts';
 
 /** Explains an entry. `caller` is the client that sent it, if that is known. */
 export function describeEntry(payload: AnyPayload, caller: string | undefined): readonly Line[] {
   const lines = linesFor(payload);
-  return caller === undefined ? lines : [fact('caller', harmlessLine(caller)), ...lines];
+  return caller === undefined ? lines : [fact('caller', escapeControlCharacters(caller)), ...lines];
 }
 
 function linesFor(payload: AnyPayload): readonly Line[] {
@@ -62,8 +62,9 @@ export function textLines(payload: AnyPayload): readonly string[] {
   if (payload.kind === 'foreign') return foreignText(payload.changes);
   if (!('command' in payload)) return [];
   const written = writtenJson(payload);
-  if (written !== undefined) return [harmlessLine(`${written.key}:`), ...valueLines(written.value)];
-  return valueLines(textOf(payload.command));
+  if (written !== undefined)
+    return [escapeControlCharacters(`${written.key}:`), ...valueLines(written.value)];
+  return valueLines(decodeUtf8(payload.command));
 }
 
 /** Whether the text says more than the bytes at first sight: it is JSON, or has such a value. */
@@ -72,7 +73,7 @@ export function hasJson(payload: AnyPayload): boolean {
     return payload.changes.some(({ value, text }) => text !== undefined || jsonIn(value) !== undefined);
   if (!('command' in payload)) return false;
   if (kvCommandOf(payload) !== null) return writtenJson(payload) !== undefined;
-  return jsonIn(strictTextOf(payload.command) ?? '') !== undefined;
+  return jsonIn(tryDecodeUtf8(payload.command) ?? '') !== undefined;
 }
 
 /** A key and its new value, if that is JSON. */
@@ -87,14 +88,14 @@ function writtenJson(payload: AnyPayload): { readonly key: string; readonly valu
 function foreignText(changes: readonly KeyChange[]): readonly string[] {
   return changes
     .filter(({ value }) => value !== '')
-    .flatMap(({ key, value, text = value }) => [harmlessLine(`${key}:`), ...valueLines(text)]);
+    .flatMap(({ key, value, text = value }) => [escapeControlCharacters(`${key}:`), ...valueLines(text)]);
 }
 
 function commandLines(payload: AnyPayload & { readonly command: Uint8Array }): readonly Line[] {
   const command = kvCommandOf(payload);
   if (command !== null) return [fact('key-value', kvWords(command))];
-  const text = strictTextOf(payload.command);
-  if (text === undefined) return [fact('command', `${counted(payload.command.length, 'byte')}, not text`)];
+  const text = tryDecodeUtf8(payload.command);
+  if (text === undefined) return [fact('command', `${pluralize(payload.command.length, 'byte')}, not text`)];
   const json = jsonIn(text);
   return [json === undefined ? fact('text', text) : fact('JSON', JSON.stringify(json))];
 }
@@ -114,7 +115,7 @@ function configurationLines({ voters, oldVoters, learners }: Configuration): rea
 
 function timeLines(payload: AnyPayload): readonly Line[] {
   const timeMs = timeOf(payload);
-  return timeMs === undefined ? [] : [fact('time', `${localTime(timeMs)} (${utcTime(timeMs)})`)];
+  return timeMs === undefined ? [] : [fact('time', `${formatLocalTime(timeMs)} (${formatUtcTime(timeMs)})`)];
 }
 
 function memberWords({ id, url, incarnation }: Member): string {
@@ -127,5 +128,5 @@ function memberWords({ id, url, incarnation }: Member): string {
 
 function fact(name: string, text: string): Line {
   const label: Span = span(`${name}: `, 'kind');
-  return [label, span(harmlessLine(text))];
+  return [label, span(escapeControlCharacters(text))];
 }

@@ -7,7 +7,7 @@ import type {
 import { entryIn, type FoundEntry, type RowBytes, withCommand } from '../../../inspect/browse/row-content.ts';
 import { callerOf, payloadOf } from '../../../inspect/entry/payload.ts';
 import { Secrets } from '../../../inspect/entry/secrets.ts';
-import { counted } from '../../../lib/text/counted.ts';
+import { pluralize } from '../../../lib/text/counted.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import { FRAME_FIELDS } from '../../../logfmt/frame.ts';
 import { EMPTY_LINE, type Line, line, type Span, type Style, span, wrapPieces } from '../screen/line.ts';
@@ -171,7 +171,7 @@ function foreignLines(
   const pieces = [
     span(`record ${row.offset}..${end}`),
     ...(crc === undefined ? [] : [span(`checksum ${hex(crc)} ok`, 'crc')]),
-    span(`data ${counted(size, 'byte')}`, 'size'),
+    span(`data ${pluralize(size, 'byte')}`, 'size'),
   ];
   const overwritten = line('overwritten: a later entry of this log has replaced it', 'note');
   return [...wrapPieces(pieces, columns), ...(row.isOverwritten === true ? [overwritten] : [])];

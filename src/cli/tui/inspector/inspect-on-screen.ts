@@ -5,7 +5,7 @@ import { findRow } from '../../../inspect/browse/search.ts';
 import type { SelectionWords } from '../../../inspect/entry/selection.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { sourceOf } from '../../../inspect/source/source-of.ts';
-import { asRaftError, RaftError } from '../../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import { copyToClipboard, terminalSize } from '../screen/full-screen.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
@@ -169,7 +169,7 @@ class Inspector {
         if (copied !== undefined) copyToClipboard(copied.text);
         this.#dispatch({ type: 'told', message: copiedWords(copied) });
       },
-      (error) => this.#dispatch({ type: 'told', message: asRaftError(error).message }),
+      (error) => this.#dispatch({ type: 'told', message: toRaftError(error).message }),
     );
   }
 
@@ -184,7 +184,7 @@ class Inspector {
         this.#content = await readScreen(read, this.#filter.rows);
       }
     } catch (error) {
-      this.#reduce({ type: 'failed', reason: asRaftError(error).message });
+      this.#reduce({ type: 'failed', reason: toRaftError(error).message });
     } finally {
       this.#isReading = false;
       clearTimeout(patience);

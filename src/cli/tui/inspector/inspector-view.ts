@@ -1,7 +1,7 @@
 import type { LogLookup } from '../../../inspect/browse/log-index.ts';
 import type { SelectionWords } from '../../../inspect/entry/selection.ts';
-import { nounFor } from '../../../lib/text/counted.ts';
-import { harmlessLine } from '../../../lib/text/terminal-escape.ts';
+import { pluralizeNoun } from '../../../lib/text/counted.ts';
+import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { helpPage } from '../screen/help-view.ts';
 import { KEY_HELP } from '../screen/keys.ts';
 import { EMPTY_LINE, filled, justified, type Line, line, span } from '../screen/line.ts';
@@ -88,7 +88,7 @@ function titleLine(state: InspectorState, { log, name, filter }: InspectorData):
 
 /** What leaves out rows: the flags, and the filter that the user has typed. */
 function chosenWords({ filter }: InspectorState, selection: SelectionWords | undefined): readonly string[] {
-  return [selection?.words, filter && `&${harmlessLine(filter.pattern)}`].filter(
+  return [selection?.words, filter && `&${escapeControlCharacters(filter.pattern)}`].filter(
     (words) => words !== undefined,
   );
 }
@@ -143,7 +143,7 @@ function entriesWords(
 
 /** A count with thousands separators, and its noun. */
 function longCount(count: number, one: string, many: string): string {
-  return `${count.toLocaleString('en')} ${nounFor(count, one, many)}`;
+  return `${count.toLocaleString('en')} ${pluralizeNoun(count, one, many)}`;
 }
 
 /** Explains that nothing matches; empty if something does, or if nothing was chosen. */

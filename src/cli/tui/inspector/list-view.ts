@@ -7,8 +7,8 @@ import type {
 } from '../../../inspect/browse/log-index.ts';
 import type { RowContent } from '../../../inspect/browse/row-content.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
-import { localClock } from '../../../lib/sys/time-text.ts';
-import { counted } from '../../../lib/text/counted.ts';
+import { formatLocalClock } from '../../../lib/sys/time-text.ts';
+import { pluralize } from '../../../lib/text/counted.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import {
   EMPTY_LINE,
@@ -69,7 +69,7 @@ const TIME: Column = {
   align: 'left',
   style: 'dim',
   text: (_, content) =>
-    content?.type === 'entry' && content.timeMs !== undefined ? localClock(content.timeMs) : '',
+    content?.type === 'entry' && content.timeMs !== undefined ? formatLocalClock(content.timeMs) : '',
 };
 const SIZE: Column = {
   title: 'size',
@@ -155,7 +155,7 @@ function commandTitle({ listLeft }: InspectorState): string {
 export function damageSpan(damage: IndexedDamage): Span {
   const { kind, detail, length, fatal } = damage;
   const weight = fatal ? 'a node refuses to start with it' : 'a node can start with it';
-  const words = `${kind}: ${detail} (${counted(length, 'byte')}; ${weight})`;
+  const words = `${kind}: ${detail} (${pluralize(length, 'byte')}; ${weight})`;
   return isPreallocated(damage) ? span(words, 'dim') : span(`!! ${words}`, fatal ? 'fatal' : 'note');
 }
 

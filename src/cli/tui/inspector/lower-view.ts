@@ -2,8 +2,8 @@ import type { StateExcerpt } from '../../../inspect/replay/movable-state.ts';
 import type { ReplayedChange } from '../../../inspect/replay/replay.ts';
 import type { StateAnswer } from '../../../inspect/replay/state-timeline.ts';
 import { assertNever } from '../../../lib/assert.ts';
-import { nounFor } from '../../../lib/text/counted.ts';
-import { harmlessLine } from '../../../lib/text/terminal-escape.ts';
+import { pluralizeNoun } from '../../../lib/text/counted.ts';
+import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { cutLine, EMPTY_LINE, fittedLine, type Line, line, span } from '../screen/line.ts';
 import { wrapWords } from '../screen/width.ts';
 import { type Detail, detailOf, type PaneSize } from './detail-view.ts';
@@ -99,7 +99,10 @@ function known(
   const more = keyCount - items.length;
   if (more > 0)
     lines.push(
-      line(`${more.toLocaleString('en')} more ${nounFor(more, 'key')}: raft log state prints all`, 'dim'),
+      line(
+        `${more.toLocaleString('en')} more ${pluralizeNoun(more, 'key')}: raft log state prints all`,
+        'dim',
+      ),
     );
   const room = Math.max(1, rows - head.length);
   const place =
@@ -108,7 +111,7 @@ function known(
   const begin = Math.min(Math.max(0, place - KEYS_BEFORE), end);
   const from = Math.min(begin + top, end);
   return {
-    title: `after index ${index}: ${keyCount.toLocaleString('en')} ${nounFor(keyCount, 'key')}`,
+    title: `after index ${index}: ${keyCount.toLocaleString('en')} ${pluralizeNoun(keyCount, 'key')}`,
     lines: [...head, ...lines.slice(from, from + room)],
     lineCount: head.length + lines.length - begin,
   };
@@ -118,23 +121,24 @@ function itemLines({ items, changes }: Omit<StateExcerpt, 'keyCount'>, between: 
   const changed = new Set(changes.map(({ key }) => key));
   return items.map(({ key, value }) =>
     line(
-      harmlessLine(`${changed.has(key) ? '*' : ' '} ${key}${between}${value}`),
+      escapeControlCharacters(`${changed.has(key) ? '*' : ' '} ${key}${between}${value}`),
       changed.has(key) ? 'note' : 'plain',
     ),
   );
 }
 
 function lockWords({ key, before, after }: ReplayedChange): string {
-  return harmlessLine(
+  return escapeControlCharacters(
     `${key} ${after === null ? 'is free' : 'has a new holder'}${before === null ? '' : `, was ${before}`}`,
   );
 }
 
 function changeWords({ key, before, after }: ReplayedChange): string {
   const quoted = (text: string) => JSON.stringify(text);
-  if (after === null) return harmlessLine(`removed ${quoted(key)}, which was ${quoted(before ?? '')}`);
-  if (before === null) return harmlessLine(`new ${quoted(key)} = ${quoted(after)}`);
-  return harmlessLine(`${quoted(key)} was ${quoted(before)}, is ${quoted(after)}`);
+  if (after === null)
+    return escapeControlCharacters(`removed ${quoted(key)}, which was ${quoted(before ?? '')}`);
+  if (before === null) return escapeControlCharacters(`new ${quoted(key)} = ${quoted(after)}`);
+  return escapeControlCharacters(`${quoted(key)} was ${quoted(before)}, is ${quoted(after)}`);
 }
 
 function inWords(title: string, text: string, columns: number): Held {

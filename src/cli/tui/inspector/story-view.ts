@@ -4,8 +4,8 @@ import type { KeyChange } from '../../../inspect/replay/log-replay.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { type ComparedLine, compareLines } from '../../../lib/text/difference.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
-import { quotedValue } from '../../../lib/text/quoted-value.ts';
-import { harmlessLine } from '../../../lib/text/terminal-escape.ts';
+import { quoteValue } from '../../../lib/text/quoted-value.ts';
+import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { EMPTY_LINE, type Line, line, type Style, span, wrapPieces } from '../screen/line.ts';
 import { cutText, textWidth, wrapWords } from '../screen/width.ts';
 import type { EntryStory } from './story-loader.ts';
@@ -28,7 +28,7 @@ export interface StoryLines {
 export function storyLines(story: EntryStory | undefined, columns: number): StoryLines {
   if (story?.step === undefined) return { head: [], difference: [] };
   const { step, answer, number, keyCount } = story;
-  const name = `key ${number} of ${keyCount} (o): ${harmlessLine(step.key)}`;
+  const name = `key ${number} of ${keyCount} (o): ${escapeControlCharacters(step.key)}`;
   const names = keyCount === 1 ? [] : [line(name, 'kind')];
   switch (answer.type) {
     case 'reading':
@@ -42,7 +42,7 @@ export function storyLines(story: EntryStory | undefined, columns: number): Stor
       const { change } = answer;
       const effect = change === undefined ? unchangedWords(story) : effectOf(change);
       const isChanged = change !== undefined && change.refusal == null;
-      const words = firstLines(harmlessLine(effect), columns);
+      const words = firstLines(escapeControlCharacters(effect), columns);
       const effects = words.map((text) => line(text, isChanged ? 'bold' : 'note'));
       return {
         head: [...names, ...effects, ...neighbourLines(answer, columns)],
@@ -66,9 +66,7 @@ function effectOf(change: KeyChange): string {
   if (change.change !== undefined) return change.change;
   const { before, after } = change;
   if (after === null) return 'DELETED';
-  return before === null
-    ? `created: ${quotedValue(after)}`
-    : `${quotedValue(before)} -> ${quotedValue(after)}`;
+  return before === null ? `created: ${quoteValue(after)}` : `${quoteValue(before)} -> ${quoteValue(after)}`;
 }
 
 const UNCHANGED = new Map([

@@ -1,5 +1,5 @@
 import { formatRecentTime } from '../../../lib/sys/time-text.ts';
-import { counted, nounFor } from '../../../lib/text/counted.ts';
+import { pluralize, pluralizeNoun } from '../../../lib/text/counted.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
 import {
   isVoter,
@@ -61,7 +61,7 @@ function turnoutWords({ nodes, configuration, canElect }: ClusterOverview): stri
   const voters = nodes.filter(isVoter);
   if (voters.length === 0) return 'No node answers.';
   const answering = voters.filter(({ state }) => state === 'running').length;
-  const turnout = `${answering} of ${counted(voters.length, 'voter')} ${nounFor(answering, 'answers', 'answer')}`;
+  const turnout = `${answering} of ${pluralize(voters.length, 'voter')} ${pluralizeNoun(answering, 'answers', 'answer')}`;
   // Then a majority of the old voters and one of the new ones are needed.
   if (configuration?.phase === 'joint') return `${turnout}.`;
   if (canElect) return `${turnout}: enough to elect a leader.`;
@@ -81,7 +81,7 @@ export function problemLines(
   const brief = { ...first, suggestions: first.suggestions.slice(0, 1) };
   // On a low screen the sentence is cut at the end of the line.
   if (isLow) return linesOf(brief, Number.POSITIVE_INFINITY);
-  const more = `${INDENT}${counted(hidden, 'more problem')}: press !`;
+  const more = `${INDENT}${pluralize(hidden, 'more problem')}: press !`;
   return [...linesOf(brief, columns), ...(hidden === 0 ? [] : [line(more, 'dim')])];
 }
 

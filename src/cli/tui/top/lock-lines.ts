@@ -1,5 +1,5 @@
 import { formatRecentTime } from '../../../lib/sys/time-text.ts';
-import { counted } from '../../../lib/text/counted.ts';
+import { pluralize } from '../../../lib/text/counted.ts';
 import { nameOfId } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { heldWords, type LockHolder } from '../../../raft/model/lock.ts';
@@ -22,6 +22,6 @@ export function lockLines({ locks, atMs, nodes }: ClusterOverview, rows: number)
       span(titleOf(lock.name), 'bold'),
       span(`: ${heldWords(lock, holder)}${lock.waiting === 0 ? '' : `, ${lock.waiting} waiting`}`),
     ]);
-  const all = line(`${counted(locks.count, 'lock')} in all: raft lock --list`, 'dim');
+  const all = line(`${pluralize(locks.count, 'lock')} in all: raft lock --list`, 'dim');
   return lines.length === locks.count ? lines : [...lines, all];
 }

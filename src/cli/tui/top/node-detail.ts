@@ -4,7 +4,7 @@ import {
   formatCount,
   formatDuration,
   formatPercent,
-  UNKNOWN,
+  UNKNOWN_VALUE,
 } from '../../../lib/text/format.ts';
 import { parseStopReason } from '../../../lib/text/legacy-messages.ts';
 import { nameOf, roleWord } from '../../../operate/health/describe-overview.ts';
@@ -89,7 +89,7 @@ function endingIn(output: readonly string[]): string {
 
 function fieldLines(node: NodeOverview, columns: number): readonly Line[] {
   // Of a node that has ended, most is unknown.
-  const isShown = ([, value]: Field) => node.state === 'running' || value !== UNKNOWN;
+  const isShown = ([, value]: Field) => node.state === 'running' || value !== UNKNOWN_VALUE;
   const measures = measuresOf(node).filter(isShown).map(fieldLine);
   const facts = factsOf(node).filter(isShown).map(fieldLine);
   if (columns < TWO_COLUMNS_MIN) return [...measures, ...facts];
@@ -121,7 +121,7 @@ function measuresOf(node: NodeOverview): readonly Field[] {
 
 /** Identity, role and log of the node. */
 function factsOf(node: NodeOverview): readonly Field[] {
-  const text = (value: string | number | null) => (value === null ? UNKNOWN : String(value));
+  const text = (value: string | number | null) => (value === null ? UNKNOWN_VALUE : String(value));
   return [
     ['process', node.state],
     ['role', text(node.role)],

@@ -3,7 +3,7 @@ import {
   formatCount,
   formatDuration,
   formatPercent,
-  UNKNOWN,
+  UNKNOWN_VALUE,
 } from '../../../lib/text/format.ts';
 import { nameOf, roleWord } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../../../operate/health/overview.ts';
@@ -65,7 +65,7 @@ const COLUMNS: readonly Column[] = [
   { rank: 11, title: 'committed', widthMin: 9, text: ({ commitIndex }) => exact(commitIndex) },
   { rank: 12, title: 'applied', widthMin: 9, text: ({ lastApplied }) => exact(lastApplied) },
   { rank: 13, title: 'log size', widthMin: 6, text: ({ logBytes }) => formatBytes(logBytes, 'compact') },
-  { rank: 14, title: 'version', widthMin: 6, text: ({ version }) => version ?? UNKNOWN },
+  { rank: 14, title: 'version', widthMin: 6, text: ({ version }) => version ?? UNKNOWN_VALUE },
 ];
 
 const GAP = '  ';
@@ -132,7 +132,7 @@ function cellOf(column: Column, node: NodeOverview, { problems }: ClusterOvervie
 }
 
 function styleOf(text: string): Style {
-  return text === UNKNOWN ? 'dim' : 'plain';
+  return text === UNKNOWN_VALUE ? 'dim' : 'plain';
 }
 
 function roleStyle({ reachable }: NodeOverview, role: string): Style {
@@ -147,5 +147,5 @@ function widthOf({ title, widthMin }: Column): number {
 }
 
 function exact(value: number | null): string {
-  return value === null ? UNKNOWN : String(value);
+  return value === null ? UNKNOWN_VALUE : String(value);
 }

@@ -1,4 +1,4 @@
-import { asRaftError } from '../../../lib/errors.ts';
+import { toRaftError } from '../../../lib/errors.ts';
 import { nameOf } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
@@ -104,7 +104,7 @@ class Top {
       if (found === undefined) return undefined;
       return await inspectOnScreen({ ...found, name: node, isFollowing: false, areSecretsMasked: true });
     } catch (error) {
-      message = { text: asRaftError(error).message, isFailure: true };
+      message = { text: toRaftError(error).message, isFailure: true };
       return undefined;
     } finally {
       this.#state = { ...this.#state, end: undefined, size: terminalSize(), message };
@@ -160,7 +160,7 @@ class Top {
     const type = this.#state.page?.type;
     if (tools === undefined || (type !== 'output' && type !== 'node')) return;
     const node = this.#selected();
-    const lines = await tools.output(node).catch((error) => [asRaftError(error).message]);
+    const lines = await tools.output(node).catch((error) => [toRaftError(error).message]);
     this.#take({ type: 'output', output: { node, lines } });
   }
 
@@ -170,7 +170,7 @@ class Top {
       this.#take({ type: 'acted', text: text ?? '', isFailure: false });
     } catch (error) {
       // The status has one line. Further lines may be the output of a node.
-      const [text = ''] = asRaftError(error).message.split('\n', 1);
+      const [text = ''] = toRaftError(error).message.split('\n', 1);
       this.#take({ type: 'acted', text, isFailure: true });
     }
   }

@@ -1,6 +1,6 @@
 import { formatRecentTime } from '../../../lib/sys/time-text.ts';
-import { counted } from '../../../lib/text/counted.ts';
-import { harmlessLine } from '../../../lib/text/terminal-escape.ts';
+import { pluralize } from '../../../lib/text/counted.ts';
+import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import {
@@ -165,7 +165,7 @@ function withTime(
 
 /** Texts from the nodes must not move the cursor. */
 function harmless(spans: Line): Line {
-  return spans.map(({ text, style }) => span(harmlessLine(text), style));
+  return spans.map(({ text, style }) => span(escapeControlCharacters(text), style));
 }
 
 const ACTION_WORDS: Readonly<
@@ -186,7 +186,7 @@ function statusLine(
   // On a low screen, they have no line of their own.
   const hidden = state.size.rows < HIGH_ROWS_MIN ? (hiddenProblems(overview, state.size) ?? 0) : 0;
   const keys = [
-    ...(hidden === 0 ? [] : [`! ${counted(hidden, 'more problem')}`]),
+    ...(hidden === 0 ? [] : [`! ${pluralize(hidden, 'more problem')}`]),
     '? help',
     'q quit',
     'Enter details',

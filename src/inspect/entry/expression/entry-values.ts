@@ -1,4 +1,4 @@
-import { utcTime } from '../../../lib/sys/time-text.ts';
+import { formatUtcTime } from '../../../lib/sys/time-text.ts';
 import { parseAtLevel } from '../../../raft/kv/format-1-command.ts';
 import type { KvCommand } from '../../../raft/kv/protocol.ts';
 import { levelOf } from '../../../raft/model/entry.ts';
@@ -134,7 +134,7 @@ export class EntryValues {
   /** In UTC, so that times can be compared as texts. */
   get time(): string {
     const timeMs = timeOf(this.payload);
-    return timeMs === undefined ? '' : utcTime(timeMs);
+    return timeMs === undefined ? '' : formatUtcTime(timeMs);
   }
 
   get caller(): string {

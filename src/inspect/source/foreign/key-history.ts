@@ -1,5 +1,5 @@
-import { textOf } from '../../../lib/bytes.ts';
-import { utcTime } from '../../../lib/sys/time-text.ts';
+import { decodeUtf8 } from '../../../lib/bytes.ts';
+import { formatUtcTime } from '../../../lib/sys/time-text.ts';
 import type {
   ChangeRecorder,
   ChangeSink,
@@ -83,7 +83,7 @@ export class ForeignRecorder implements ChangeRecorder<Attempt, ForeignEffect> {
     return changeIn(attempt, {
       time: this.#times.timeOf(attempt.index),
       areMasked: secrets?.areMasked === true && this.#secretKeys.has(key),
-      textIn: (value) => (decodesValues ? this.#format.valueText?.(value) : undefined) ?? textOf(value),
+      textIn: (value) => (decodesValues ? this.#format.valueText?.(value) : undefined) ?? decodeUtf8(value),
     });
   }
 }
@@ -146,7 +146,7 @@ function changeIn(
     index: String(index),
     term: String(term),
     revision: revision === undefined ? null : String(revision),
-    time: time === undefined ? null : utcTime(time.timeMs),
+    time: time === undefined ? null : formatUtcTime(time.timeMs),
     timeIs: time?.is ?? null,
     op,
     caller: user,

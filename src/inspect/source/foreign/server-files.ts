@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
-import { isMissing } from '../../../lib/fs-errors.ts';
+import { isNotFoundError } from '../../../lib/fs-errors.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import type { ServerFiles } from '../../systems/log-format.ts';
 import { LogFile } from '../log-file.ts';
@@ -15,7 +15,7 @@ export function serverFiles(directory: string, bytesMax: number = Number.POSITIV
     list: async (path) => {
       const wanted = join(directory, path);
       return await readdir(wanted).catch((error: unknown) => {
-        if (isMissing(error)) return [];
+        if (isNotFoundError(error)) return [];
         throw unreadableLog(wanted, error);
       });
     },

@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
-import { shellWord } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/shell-word.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import type { StateFormat } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
@@ -29,7 +29,7 @@ export async function spaceInFile(path: string, onProgress?: OnProgress): Promis
   const space = await measured(path, format, onProgress);
   if (space !== undefined) return space;
   throw new RaftError('damaged', `${path} is damaged.`, {
-    suggestions: [`raft log verify ${shellWord(path)}`],
+    suggestions: [`raft log verify ${quoteShellArg(path)}`],
   });
 }
 

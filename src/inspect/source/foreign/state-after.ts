@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
-import { shellWord } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/shell-word.ts';
 import type { LogReplay, ReplayedEntry, StateRequest } from '../../replay/log-replay.ts';
 import type { ForeignEffect, SavedReplay } from '../../systems/foreign-replay.ts';
 import type { ForeignFormat, ForeignReader } from '../../systems/log-format.ts';
@@ -82,7 +82,7 @@ async function savedBefore(
 
 function notWhole(location: LogLocation, index: bigint): RaftError {
   return new RaftError('damaged', `${location.path} cannot be replayed beyond index ${index}.`, {
-    suggestions: [`raft log verify ${shellWord(location.path)}`],
+    suggestions: [`raft log verify ${quoteShellArg(location.path)}`],
   });
 }
 
@@ -90,7 +90,7 @@ function unknownState(location: LogLocation, knownFrom: bigint | undefined): Raf
   const first = 'The log does not begin with its first entry';
   return knownFrom === undefined
     ? new RaftError('unsupported', `${first}, and there is no whole state beside it.`, {
-        suggestions: [`raft log verify ${shellWord(location.path)}`],
+        suggestions: [`raft log verify ${quoteShellArg(location.path)}`],
       })
     : new RaftError('unsupported', `${first}, so the state is known from index ${knownFrom} on.`, {
         suggestions: ['Use a later index or time, or a backup from before.'],

@@ -2,8 +2,8 @@ import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
 import { ETCD_SNAPSHOT_BYTES_MAX, SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
-import { counted } from '../../../lib/text/counted.ts';
-import { shellWord } from '../../../lib/text/shell-word.ts';
+import { pluralize } from '../../../lib/text/counted.ts';
+import { quoteShellArg } from '../../../lib/text/shell-word.ts';
 import { readBuckets } from '../../../logfmt/containers/bbolt-buckets.ts';
 import { BOLT_HEAD_BYTES, isBolt } from '../../../logfmt/containers/bbolt-pages.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
@@ -87,7 +87,7 @@ export async function keysInFile(
       : await readFile(path, () => readKeys(isWanted));
   if (saved !== undefined) return { index: saved.index, term: saved.term, items: saved.replay.items() };
   throw new RaftError('damaged', `${path} is damaged, or it changes all the time.`, {
-    suggestions: [`raft log verify ${shellWord(path)}`],
+    suggestions: [`raft log verify ${quoteShellArg(path)}`],
   });
 }
 
@@ -98,7 +98,7 @@ async function checkEmpty(path: string, head: Uint8Array): Promise<CheckedState 
   if (found?.isFile() !== true) return undefined;
   const dataEnd = await readFile(path, (bytes) => findDataEnd(new Window(bytes, SCAN_CHUNK_BYTES), 0));
   if (dataEnd !== 0) return undefined;
-  const problems = [found.size === 0 ? 'it is empty' : `it has only zeros, ${counted(found.size, 'byte')}`];
+  const problems = [found.size === 0 ? 'it is empty' : `it has only zeros, ${pluralize(found.size, 'byte')}`];
   const advice = ['If it is a backup, use another one.'];
   return { report: { file: path, ok: false, facts: [], problems }, system: 'unknown', advice };
 }

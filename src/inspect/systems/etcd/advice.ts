@@ -1,4 +1,4 @@
-import { shellWord } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/shell-word.ts';
 import type { ForeignMember } from '../foreign-entry.ts';
 import { freeName } from '../free-name.ts';
 import {
@@ -51,12 +51,12 @@ export async function namesOf(
   const taken = isInPlace ? await files.list('../..') : [];
   return {
     id,
-    name: shellWord(own.name),
-    peerUrls: shellWord(own.peerUrls.join(',')),
-    cluster: shellWord((members.length === 0 ? [own] : members).map(placeOf).join(',')),
+    name: quoteShellArg(own.name),
+    peerUrls: quoteShellArg(own.peerUrls.join(',')),
+    cluster: quoteShellArg((members.length === 0 ? [own] : members).map(placeOf).join(',')),
     hasOthers: members.length !== 1,
     dataDirectory: isInPlace
-      ? shellWord(files.directory.replace(IN_DATA_DIRECTORY, '') || '.')
+      ? quoteShellArg(files.directory.replace(IN_DATA_DIRECTORY, '') || '.')
       : 'DATA-DIRECTORY',
     old: freeName('member.old', taken),
     restored: freeName('new', taken),

@@ -1,4 +1,4 @@
-import { shellWord } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/shell-word.ts';
 import type { Continuation } from '../log-format.ts';
 
 /** Where the log is in a data directory. */
@@ -8,6 +8,6 @@ export const continuation: Continuation = {
   discardsUncommitted: true,
   command: (file) => {
     const directory = IN_DATA_DIRECTORY.test(file) ? file.replace(IN_DATA_DIRECTORY, '') || '.' : 'DIRECTORY';
-    return `etcd --data-dir ${shellWord(directory)} --force-new-cluster   # only once, with its other options`;
+    return `etcd --data-dir ${quoteShellArg(directory)} --force-new-cluster   # only once, with its other options`;
   },
 };

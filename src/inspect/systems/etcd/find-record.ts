@@ -1,4 +1,4 @@
-import { uint32At } from '../../../lib/bytes.ts';
+import { getUint32 } from '../../../lib/bytes.ts';
 import { crc32c } from '../../../logfmt/containers/crc32c.ts';
 import type { Reading, Window } from '../../../logfmt/window.ts';
 import { RECORD_HEAD_BYTES, type RecordHead, recordHeadAt } from './record.ts';
@@ -78,7 +78,7 @@ export function* looksUnfinished(window: Window, offset: number): Reading<boolea
   if (!(yield* window.load(offset, LENGTH_BYTES))) return true;
   const at = offset - window.base;
   // Without the highest byte, which is PADDING.
-  const length = uint32At(window.bytes, at) + (uint32At(window.bytes, at + 4) & 0xffffff) * 2 ** 32;
+  const length = getUint32(window.bytes, at) + (getUint32(window.bytes, at + 4) & 0xffffff) * 2 ** 32;
   // Zeros are the space for later records.
   if (length === 0) return true;
   const end = offset + LENGTH_BYTES + length;

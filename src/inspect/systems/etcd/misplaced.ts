@@ -1,4 +1,4 @@
-import { shellWord } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/shell-word.ts';
 import { freeName } from '../free-name.ts';
 import type { ServerFiles } from '../log-format.ts';
 import type { Failure } from './failure.ts';
@@ -12,7 +12,7 @@ const IN_PLACE = /^(.*)\/member\/wal$/;
 export async function misplaced(files: ServerFiles): Promise<Failure | undefined> {
   const directory = DIRECTLY_IN.exec(files.absoluteDirectory)?.[1];
   if (directory === undefined) return undefined;
-  const path = shellWord(directory);
+  const path = quoteShellArg(directory);
   return {
     text: `With ${path} as its data directory, etcd would start empty: it looks for wal and snap in ${path}/member.`,
     notes: [
@@ -28,7 +28,7 @@ export async function misplaced(files: ServerFiles): Promise<Failure | undefined
 export async function besideMember(files: ServerFiles): Promise<readonly string[]> {
   const directory = IN_PLACE.exec(files.absoluteDirectory)?.[1];
   if (directory === undefined || !(await files.list('../../snap')).includes('db')) return [];
-  const path = shellWord(directory);
+  const path = quoteShellArg(directory);
   return [
     `etcd does not use ${path}/wal and ${path}/snap. If they have the data that you miss, with etcd stopped:`,
     ...moveInto(path, await files.list('../..')),

@@ -1,4 +1,4 @@
-import { uint32At } from '../../../lib/bytes.ts';
+import { getUint32 } from '../../../lib/bytes.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 
 /**
@@ -54,8 +54,8 @@ export function recordHeadAt(bytes: Uint8Array, at: number): RecordHead | undefi
   const length = dataAt + dataBytes - HEADER_BYTES;
   const padding = (8 - (length % 8)) % 8;
   const isSound =
-    uint32At(bytes, at) === length &&
-    uint32At(bytes, at + 4) === (padding === 0 ? 0 : (0x80 + padding) * 2 ** 24);
+    getUint32(bytes, at) === length &&
+    getUint32(bytes, at + 4) === (padding === 0 ? 0 : (0x80 + padding) * 2 ** 24);
   return { type, crc, dataAt, dataBytes, bytes: HEADER_BYTES + length + padding, isSound };
 }
 

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, equalBytes, uint32At } from '../../../lib/bytes.ts';
+import { areBytesEqual, EMPTY_BYTES, getUint32 } from '../../../lib/bytes.ts';
 import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import { crc32c } from '../../../logfmt/containers/crc32c.ts';
 import { FieldReader, Message } from '../../../logfmt/containers/protobuf.ts';
@@ -79,8 +79,8 @@ export class StartReader {
   *#decode(window: Window, offset: number, isLast: boolean): Reading<StartRecord | string> {
     if (offset === window.fileBytes) return 'end';
     if (!(yield* window.load(offset, LENGTH_BYTES))) return 'unexpected EOF';
-    const low = uint32At(window.bytes, offset - window.base);
-    const high = uint32At(window.bytes, offset - window.base + 4);
+    const low = getUint32(window.bytes, offset - window.base);
+    const high = getUint32(window.bytes, offset - window.base + 4);
     if (low === 0 && high === 0) return 'end';
     const length = (high & 0xff_ffff) * 2 ** 32 + low;
     const padding = high >= 2 ** 31 ? (high >>> 24) & 7 : 0;
@@ -115,7 +115,7 @@ export class StartReader {
     else if (type === SNAPSHOT)
       this.snapshots.push({ index: Number(message.uint64(1)), term: Number(message.uint64(2)) });
     else if (type !== METADATA) return `unexpected block type ${type}`;
-    else if (this.#metadata.length > 0 && !equalBytes(this.#metadata, data))
+    else if (this.#metadata.length > 0 && !areBytesEqual(this.#metadata, data))
       return 'wal: conflicting metadata found';
     else this.#metadata = data.slice();
     return undefined;

@@ -1,6 +1,6 @@
-import { compareBytes, equalBytes, strictTextOf, textOf, utf8 } from '../../../lib/bytes.ts';
-import { counted } from '../../../lib/text/counted.ts';
-import { quotedValue } from '../../../lib/text/quoted-value.ts';
+import { areBytesEqual, compareBytes, decodeUtf8, encodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
+import { pluralize } from '../../../lib/text/counted.ts';
+import { quoteValue } from '../../../lib/text/quoted-value.ts';
 import { Message } from '../../../logfmt/containers/protobuf.ts';
 import type { ForeignMember, ForeignPayload, KeyChange } from '../foreign-entry.ts';
 import { kubernetesText, kubernetesWords } from './kubernetes/kubernetes.ts';
@@ -35,7 +35,7 @@ export function payloadOf(type: number, data: Uint8Array): ForeignPayload {
   }
   const operation = message === undefined || type !== ENTRY_NORMAL ? undefined : requestIn(message);
   return operation === undefined
-    ? payload('unknown', { words: () => counted(data.length, 'byte') })
+    ? payload('unknown', { words: () => pluralize(data.length, 'byte') })
     : payload('command', operation);
 }
 
@@ -112,7 +112,7 @@ const OTHERS: Readonly<Record<number, (request: Message) => string>> = {
   8: (lease) => `grant lease ${memberId(lease.uint64(2))} for ${lease.uint64(1)} s`,
   9: (lease) => `revoke lease ${memberId(lease.uint64(1))}`,
   10: alarmWords,
-  11: (request) => `renew ${counted(request.messages(1).length, 'lease')}`,
+  11: (request) => `renew ${pluralize(request.messages(1).length, 'lease')}`,
   1000: () => 'enable authentication',
   1011: () => 'disable authentication',
   1012: (login) => `log in user ${quoted(login.text(1))}`,
@@ -167,7 +167,7 @@ function putIn(put: Message): Operation {
         key,
         ...groupPart(key),
         get value() {
-          return textOf(value);
+          return decodeUtf8(value);
         },
         get text() {
           return kubernetesText(value);
@@ -195,7 +195,7 @@ function deleteIn(remove: Message): Operation {
   const isRange = end.length > 0;
   const isOpen = end.length === 1 && end[0] === 0;
   const covers = (other: string) => {
-    const bytes = utf8(other);
+    const bytes = encodeUtf8(other);
     return compareBytes(bytes, remove.bytes(1)) >= 0 && (isOpen || compareBytes(bytes, end) < 0);
   };
   return {
@@ -216,16 +216,16 @@ function readWords(range: Message): string {
 function keysWords(range: Message): string {
   const key = range.bytes(1);
   const end = range.bytes(2);
-  const first = quoted(textOf(key));
+  const first = quoted(decodeUtf8(key));
   if (end.length === 0) return first;
   if (end.length === 1 && end[0] === 0) return `all keys from ${first} on`;
   const isPrefix =
     end.length === key.length &&
     end.at(-1) === (key.at(-1) ?? 0) + 1 &&
-    equalBytes(end.subarray(0, -1), key.subarray(0, -1));
+    areBytesEqual(end.subarray(0, -1), key.subarray(0, -1));
   return isPrefix
     ? `all keys that begin with ${first}`
-    : `all keys from ${first} to before ${quoted(textOf(end))}`;
+    : `all keys from ${first} to before ${quoted(decodeUtf8(end))}`;
 }
 
 /** etcdserverpb.TxnRequest: compare = 1, success = 2, failure = 3. What it does comes first, then the conditions. */
@@ -290,7 +290,7 @@ function quoted(text: string): string {
 
 /** Kubernetes stores objects that are not text. */
 function valueWords(value: Uint8Array): string {
-  const text = strictTextOf(value);
-  if (text !== undefined) return quotedValue(text);
-  return kubernetesWords(value) ?? counted(value.length, 'byte');
+  const text = tryDecodeUtf8(value);
+  if (text !== undefined) return quoteValue(text);
+  return kubernetesWords(value) ?? pluralize(value.length, 'byte');
 }

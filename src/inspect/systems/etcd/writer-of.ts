@@ -1,13 +1,13 @@
-import { equalBytes, startsWith, strictTextOf, textOf, utf8 } from '../../../lib/bytes.ts';
+import { areBytesEqual, decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 
 /** Before an object in Protocol Buffers (runtime.Unknown: the type = 1, the object = 2). */
-const MAGIC = utf8('k8s\0');
+const MAGIC = encodeUtf8('k8s\0');
 const CURLY = 0x7b;
 
 /** Each node has a Lease in this namespace, and renews it every 10 s. */
-const NODE_LEASES = utf8('kube-node-lease');
-const LEASE = utf8('Lease');
+const NODE_LEASES = encodeUtf8('kube-node-lease');
+const LEASE = encodeUtf8('Lease');
 
 /**
  * Who wrote an object of Kubernetes last: a program such as `kubelet`, or the node that holds a Lease. Undefined if the value
@@ -46,7 +46,7 @@ function writerIn(object: FieldReader, type: FieldReader): string | undefined {
   // meta/v1.ObjectMeta: namespace = 3, managedFields = 17.
   for (let field = metadata.next(); field !== 0; field = metadata.next()) {
     if (field === 3) {
-      if (equalBytes(metadata.bytes(), NODE_LEASES) && isLease(type)) return holderIn(object);
+      if (areBytesEqual(metadata.bytes(), NODE_LEASES) && isLease(type)) return holderIn(object);
     } else if (field === 17) {
       const write = writeIn(metadata.message());
       if (write.time < lastTime) continue;
@@ -60,7 +60,7 @@ function writerIn(object: FieldReader, type: FieldReader): string | undefined {
 /** runtime.TypeMeta: apiVersion = 1, kind = 2. */
 function isLease(type: FieldReader): boolean {
   for (let field = type.next(); field !== 0; field = type.next()) {
-    if (field === 2) return equalBytes(type.bytes(), LEASE);
+    if (field === 2) return areBytesEqual(type.bytes(), LEASE);
     type.skip();
   }
   return false;
@@ -74,7 +74,7 @@ function holderIn(lease: FieldReader): string | undefined {
 
 /** Undefined if it is empty. */
 function shortText(bytes: Uint8Array): string | undefined {
-  return (strictTextOf(bytes) ?? textOf(bytes)) || undefined;
+  return (tryDecodeUtf8(bytes) ?? decodeUtf8(bytes)) || undefined;
 }
 
 /** meta/v1.ManagedFieldsEntry: manager = 1, time = 4 in seconds = 1. */

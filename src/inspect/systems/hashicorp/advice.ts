@@ -1,4 +1,4 @@
-import { shellWord } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/shell-word.ts';
 import { freeName } from '../free-name.ts';
 import { CONSUL } from './consul/operator-commands.ts';
 import { NOMAD } from './nomad/operator-commands.ts';
@@ -35,7 +35,7 @@ export function replaceLines(program: Program, names: ServerNames): readonly str
     ];
   return [
     'If most of the other servers run, they have all data. Replace this one. On one of them:',
-    `  ${removePeer(id === undefined ? 'ID' : shellWord(id))}${id === undefined ? `   # ${idIs}` : ''}`,
+    `  ${removePeer(id === undefined ? 'ID' : quoteShellArg(id))}${id === undefined ? `   # ${idIs}` : ''}`,
     `Then here, with ${program} stopped:`,
     ...indented([...away, ...afterStart]),
     `If most of them are lost, but one is whole, let that one go on alone. On it, with ${program} stopped:`,

@@ -1,4 +1,4 @@
-import { concatBytes, EMPTY_BYTES, strictTextOf, textOf } from '../../../lib/bytes.ts';
+import { concatBytes, decodeUtf8, EMPTY_BYTES, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { TarReader } from '../../../logfmt/containers/tar.ts';
 import { Sha256 } from '../../../logfmt/sha256.ts';
 import type { ForeignFact, StateReport } from '../log-format.ts';
@@ -57,7 +57,7 @@ export class BackupCheck {
     if (this.#files.has(SEALED_SUMS)) return 'Vault';
     const state = this.#start(STATE);
     // Both begin with a map in MessagePack. That of Nomad is empty.
-    if (textOf(state.subarray(2, 11)) === 'LastIndex') return 'Consul';
+    if (decodeUtf8(state.subarray(2, 11)) === 'LastIndex') return 'Consul';
     return state[0] === 0x80 ? 'Nomad' : undefined;
   }
 
@@ -75,7 +75,7 @@ export class BackupCheck {
 
   #problems(): readonly string[] {
     const sums = new Map(
-      textOf(this.#start(SUMS))
+      decodeUtf8(this.#start(SUMS))
         .split('\n')
         .map((line) => [line.slice(66), line.slice(0, 64)]),
     );
@@ -103,7 +103,7 @@ export class BackupCheck {
         Index: index,
         Term: term,
         Size: stateBytes,
-      } = JSON.parse(strictTextOf(this.#start(DESCRIPTION)) ?? '');
+      } = JSON.parse(tryDecodeUtf8(this.#start(DESCRIPTION)) ?? '');
       return Object.entries({ index, term, stateBytes }).map(([name, value]) => ({
         name,
         value: String(value),

@@ -1,4 +1,4 @@
-import { shellWord } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/shell-word.ts';
 import type { Continuation } from '../log-format.ts';
 
 /** Consul, Nomad and Vault take their members from `peers.json` when they start, and then delete it. */
@@ -7,6 +7,6 @@ export const continuation: Continuation = {
   command: (file) => {
     const directory = /^(.*raft)\/(?:raft\.db|wal\/.*)$/.exec(file)?.[1] ?? 'DIRECTORY/raft';
     const members = '[{"id": "ID", "address": "HOST:PORT"}]';
-    return `echo '${members}' > ${shellWord(`${directory}/peers.json`)}   # then start only this server`;
+    return `echo '${members}' > ${quoteShellArg(`${directory}/peers.json`)}   # then start only this server`;
   },
 };

@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, textOf } from '../../../lib/bytes.ts';
+import { compareBytes, decodeUtf8, EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { type BucketRoot, bucketIn } from '../../../logfmt/containers/bbolt-buckets.ts';
 import {
   type Item,
@@ -101,7 +101,7 @@ export class BoltReader implements ForeignReader {
     if (confBucket !== undefined && !(yield* this.#visit(confBucket, { meta, from, leaf: collect(conf) })))
       return false;
     if (!(yield* isCurrent(meta))) return false;
-    this.#conf = new Map(conf.map((item) => [textOf(item.key), item.value]));
+    this.#conf = new Map(conf.map((item) => [decodeUtf8(item.key), item.value]));
     const logs = rootOf(buckets, 'logs');
     if (logs === undefined) {
       const detail = 'it has no bucket "logs", so it is not from raft-boltdb';
@@ -200,7 +200,7 @@ function* isCurrent({ transaction }: Meta): Reading<boolean> {
 }
 
 function rootOf(buckets: readonly Item[], name: string): BucketRoot | undefined {
-  const bucket = buckets.find(({ key, isBucket }) => isBucket && textOf(key) === name);
+  const bucket = buckets.find(({ key, isBucket }) => isBucket && decodeUtf8(key) === name);
   return bucket && bucketIn(bucket);
 }
 

@@ -1,6 +1,6 @@
-import { strictTextOf, utf8 } from '../../../lib/bytes.ts';
-import { counted } from '../../../lib/text/counted.ts';
-import { quotedValue } from '../../../lib/text/quoted-value.ts';
+import { encodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
+import { pluralize } from '../../../lib/text/counted.ts';
+import { quoteValue } from '../../../lib/text/quoted-value.ts';
 import type { KeyChange, LogEntry } from '../foreign-entry.ts';
 import type {
   ForeignChange,
@@ -59,7 +59,7 @@ export class KeyReplay implements ForeignReplay {
     for (const key of [...this.#items.keys()].sort()) {
       const item = this.#items.get(key);
       if (item === undefined) continue;
-      const words = strictTextOf(item.value) === undefined ? { words: shown(item.value) } : {};
+      const words = tryDecodeUtf8(item.value) === undefined ? { words: shown(item.value) } : {};
       yield { key, value: item.value, revision: Number(item.index) || undefined, ...words };
     }
   }
@@ -99,7 +99,7 @@ export class KeyReplay implements ForeignReplay {
   }
 
   #put(change: KeyChange, index: bigint, isAssumed: boolean): ForeignChange {
-    const { key, value, bytes = utf8(value), ifIndex = -1n } = change;
+    const { key, value, bytes = encodeUtf8(value), ifIndex = -1n } = change;
     const isKnown = this.#isKnown(change);
     const before = (isKnown && this.#items.get(key)?.value) || null;
     const verb = isKnown ? 'created' : 'written';
@@ -114,6 +114,6 @@ export class KeyReplay implements ForeignReplay {
 
 /** A value for people: Vault encrypts them, and so does Nomad. */
 export function shown(value: Uint8Array): string {
-  const text = strictTextOf(value);
-  return text === undefined ? counted(value.length, 'byte') : quotedValue(text);
+  const text = tryDecodeUtf8(value);
+  return text === undefined ? pluralize(value.length, 'byte') : quoteValue(text);
 }

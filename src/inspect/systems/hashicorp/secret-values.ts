@@ -1,4 +1,4 @@
-import { textOf } from '../../../lib/bytes.ts';
+import { decodeUtf8 } from '../../../lib/bytes.ts';
 
 /**
  * The fields of Consul and Nomad that have secrets, by their names from the outermost on. An ACL token has a public
@@ -32,6 +32,6 @@ export function isSecretValue(value: Uint8Array, path: string, name: string): bo
   return (
     SECRET_FIELDS.some((pattern) => pattern.test(path)) ||
     (SECRET_NAME.test(name) && !PROGRAM_FIELD.test(name)) ||
-    SECRET_TEXT.test(textOf(value))
+    SECRET_TEXT.test(decodeUtf8(value))
   );
 }

@@ -1,4 +1,4 @@
-import { concatBytes, textOf } from '../../../lib/bytes.ts';
+import { concatBytes, decodeUtf8 } from '../../../lib/bytes.ts';
 import { decodeMsgpack, isFields, msgpackBytes, type Value } from '../../../logfmt/containers/msgpack.ts';
 import { type EntryContent, MASK, maskedEntry } from '../foreign-entry.ts';
 import { isProtobufCommand } from './consul/words.ts';
@@ -62,7 +62,7 @@ function secretsIn(value: Value, path = '', name = ''): readonly Uint8Array[] {
       secretsIn(
         each,
         `${path}.${field}`,
-        field === 'Value' && key instanceof Uint8Array ? textOf(key) : field,
+        field === 'Value' && key instanceof Uint8Array ? decodeUtf8(key) : field,
       ),
     );
   }

@@ -1,4 +1,4 @@
-import { strictTextOf } from '../../../lib/bytes.ts';
+import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import { Crc64 } from '../../../logfmt/containers/crc64.ts';
 import type { Position } from '../../../logfmt/frame.ts';
@@ -84,7 +84,7 @@ export async function problemIn(
 }
 
 function* readDescription(fileBytes: number): Reading<Description | undefined> {
-  const text = strictTextOf(yield { position: 0, length: fileBytes });
+  const text = tryDecodeUtf8(yield { position: 0, length: fileBytes });
   try {
     const {
       Size: bytes,

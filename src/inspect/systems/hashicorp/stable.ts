@@ -1,4 +1,4 @@
-import { textOf } from '../../../lib/bytes.ts';
+import { decodeUtf8 } from '../../../lib/bytes.ts';
 import type { ForeignFact } from '../log-format.ts';
 
 /** The term and the vote of a server, by the names that hashicorp/raft gives them. */
@@ -14,6 +14,6 @@ export function stableFacts(
   const hasVoted = vote !== undefined && number('LastVoteTerm') === term;
   return [
     { name: 'term', value: String(term) },
-    ...(hasVoted ? [{ name: 'votedFor', value: textOf(vote) }] : []),
+    ...(hasVoted ? [{ name: 'votedFor', value: decodeUtf8(vote) }] : []),
   ];
 }

@@ -1,6 +1,6 @@
-import { strictTextOf, textOf } from '../../../lib/bytes.ts';
-import { counted } from '../../../lib/text/counted.ts';
-import { quotedValue } from '../../../lib/text/quoted-value.ts';
+import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
+import { pluralize } from '../../../lib/text/counted.ts';
+import { quoteValue } from '../../../lib/text/quoted-value.ts';
 import { isFields, type Value } from '../../../logfmt/containers/msgpack.ts';
 import type { ForeignPayload, KeyChange } from '../foreign-entry.ts';
 
@@ -24,17 +24,17 @@ export function messageCommand(
 }
 
 function changeWords({ op, key, value }: KeyChange): string {
-  return `${op} ${quoted(key)}${value === '' ? '' : ` = ${quotedValue(value)}`}`;
+  return `${op} ${quoted(key)}${value === '' ? '' : ` = ${quoteValue(value)}`}`;
 }
 
 export function wordsOf(value: Value | undefined): string {
   if (value === undefined || value === null) return '';
-  return value instanceof Uint8Array ? textOf(value) : JSON.stringify(plain(value));
+  return value instanceof Uint8Array ? decodeUtf8(value) : JSON.stringify(plain(value));
 }
 
 /** A value as JSON can have it. */
 function plain(value: Value): unknown {
-  if (value instanceof Uint8Array) return strictTextOf(value) ?? bytesWords(value);
+  if (value instanceof Uint8Array) return tryDecodeUtf8(value) ?? bytesWords(value);
   if (isFields(value)) return Object.fromEntries([...value].map(([name, each]) => [name, plain(each)]));
   if (typeof value === 'bigint') return String(value);
   return Array.isArray(value) ? value.map(plain) : value;
@@ -42,15 +42,15 @@ function plain(value: Value): unknown {
 
 /** Part of a change whose value is binary. */
 export function binaryValue(value: Value | undefined): { readonly bytes?: Uint8Array } {
-  return value instanceof Uint8Array && strictTextOf(value) === undefined ? { bytes: value } : {};
+  return value instanceof Uint8Array && tryDecodeUtf8(value) === undefined ? { bytes: value } : {};
 }
 
 export function textWords(data: Uint8Array): string {
-  return strictTextOf(data) ?? bytesWords(data);
+  return tryDecodeUtf8(data) ?? bytesWords(data);
 }
 
 export function bytesWords(data: Uint8Array): string {
-  return counted(data.length, 'byte');
+  return pluralize(data.length, 'byte');
 }
 
 export function quoted(text: string): string {

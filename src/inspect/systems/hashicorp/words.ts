@@ -1,4 +1,4 @@
-import { strictTextOf } from '../../../lib/bytes.ts';
+import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { decodeMsgpack, type Fields, isFields } from '../../../logfmt/containers/msgpack.ts';
 import type { ForeignPayload } from '../foreign-entry.ts';
 import { consulCommand } from './consul/words.ts';
@@ -64,7 +64,7 @@ export function serversIn(data: Uint8Array): readonly Server[] | undefined {
 
 /** Many small stores: JSON with an operation, a key and a value. */
 function jsonCommand(data: Uint8Array): Command | undefined {
-  const text = strictTextOf(data);
+  const text = tryDecodeUtf8(data);
   if (text === undefined || !text.startsWith('{')) return undefined;
   try {
     const { op, key, value }: { op?: unknown; key?: unknown; value?: unknown } = JSON.parse(text);

@@ -1,5 +1,5 @@
-import { strictTextOf } from '../../../lib/bytes.ts';
-import { shellWord } from '../../../lib/text/shell-word.ts';
+import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
+import { quoteShellArg } from '../../../lib/text/shell-word.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import { type CheckedLog, type Conclusion, factIn, type ServerFiles } from '../log-format.ts';
 import { replaceLines, type ServerNames } from './advice.ts';
@@ -156,9 +156,11 @@ async function namesOf(
 
 /** Quoted for a shell; undefined if the files are not in `raft`. */
 export function dataDirectoryAround({ directory }: ServerFiles): string | undefined {
-  return RAFT_DIRECTORY.test(directory) ? shellWord(directory.replace(RAFT_DIRECTORY, '') || '.') : undefined;
+  return RAFT_DIRECTORY.test(directory)
+    ? quoteShellArg(directory.replace(RAFT_DIRECTORY, '') || '.')
+    : undefined;
 }
 
 function* readText(fileBytes: number): Reading<string | undefined> {
-  return strictTextOf(yield { position: 0, length: fileBytes });
+  return tryDecodeUtf8(yield { position: 0, length: fileBytes });
 }

@@ -1,4 +1,4 @@
-import { httpStatusOf, type RaftErrorCode } from '../../../lib/errors.ts';
+import { getHttpStatus, type RaftErrorCode } from '../../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../../lib/limits.ts';
 import { PATHS } from '../../../net/http/paths.ts';
 import type { AnyRoute } from '../../../net/http/route.ts';
@@ -89,8 +89,8 @@ function responsesOf({ answer, answerHeaders, errors, statuses = {}, failure }: 
   const content = { ...json(errorBody), ...failure };
   const codes: readonly RaftErrorCode[] = ['not-permitted', ...errors];
   const usual = codes.map((code) => {
-    const same = codes.filter((each) => httpStatusOf(each) === httpStatusOf(code));
-    return [httpStatusOf(code), same.map((each) => `\`${each}\``).join(', ')] as const;
+    const same = codes.filter((each) => getHttpStatus(each) === getHttpStatus(code));
+    return [getHttpStatus(code), same.map((each) => `\`${each}\``).join(', ')] as const;
   });
   const failures = { ...Object.fromEntries(usual), ...statuses, default: 'Any other failure.' };
   return {

@@ -1,4 +1,4 @@
-import { counted } from '../../../lib/text/counted.ts';
+import { pluralize } from '../../../lib/text/counted.ts';
 import { type Finding, names } from '../../health/finding.ts';
 import { gaugeOf, growthOf, type Reading, type Times, timesOf } from '../metrics.ts';
 import { isRunning, type Member, type Observation, type RunningMember } from '../observation.ts';
@@ -151,7 +151,7 @@ function changesSinceStart({ members, atMs }: Observation): string | undefined {
   if (least === undefined || counts.some(({ isWatched }) => isWatched)) return undefined;
   const { name, changes, minutes } = least;
   if (changes < Math.max(ELECTIONS_A_MINUTE, minutes)) return undefined;
-  return `The leader changed ${changes} times in the ${counted(minutes, 'minute')} since ${name} started.`;
+  return `The leader changed ${changes} times in the ${pluralize(minutes, 'minute')} since ${name} started.`;
 }
 
 /**

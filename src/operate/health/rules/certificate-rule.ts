@@ -1,4 +1,4 @@
-import { counted } from '../../../lib/text/counted.ts';
+import { pluralize } from '../../../lib/text/counted.ts';
 import { DAY_MS } from '../../../lib/time.ts';
 import { expiresSoon } from '../../../net/tls/validity.ts';
 import { type Finding, names } from '../finding.ts';
@@ -31,6 +31,6 @@ export function expiringCertificates({ nodes }: Observation): readonly Finding[]
 
 function whenEnds(leftMs: readonly number[]): string {
   const days = Math.floor(Math.min(...leftMs) / DAY_MS);
-  const first = days < 0 ? 'has expired' : `expires ${days === 0 ? 'today' : `in ${counted(days, 'day')}`}`;
+  const first = days < 0 ? 'has expired' : `expires ${days === 0 ? 'today' : `in ${pluralize(days, 'day')}`}`;
   return leftMs.length === 1 ? first : `expire soon: the first ${first}`;
 }

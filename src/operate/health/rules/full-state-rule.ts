@@ -1,5 +1,5 @@
 import type { NodeReport } from '../../../client/protocol/schema.ts';
-import { largerHeap } from '../../../lib/state-limit.ts';
+import { suggestLargerHeap } from '../../../lib/state-limit.ts';
 import type { Finding, Suggestion } from '../finding.ts';
 import type { Observation } from '../observation.ts';
 
@@ -22,7 +22,7 @@ export function fullState({ leader, nodes }: Observation): readonly Finding[] {
 
 /** Each node has a limit of its own, and any of them may lead next. */
 function moreMemory(bytesMax: number): readonly Suggestion[] {
-  const heap = largerHeap(bytesMax);
+  const heap = suggestLargerHeap(bytesMax);
   if (heap === undefined) return [];
   return [
     {

@@ -1,4 +1,4 @@
-import { shellWord } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/shell-word.ts';
 import { type Finding, isDamaged, names, restartSuggestions, type Suggestion } from '../finding.ts';
 import type { Observation, ObservedNode } from '../observation.ts';
 import { canVote, isMajority } from '../reach.ts';
@@ -34,7 +34,7 @@ export function lostLogs({ nodes, source }: Observation): readonly Finding[] {
 
 /** A node that starts without its log copies that of the others, which need a majority: also those in `absent`. */
 function restart(lost: readonly ObservedNode[], absent: readonly ObservedNode[] = []): Suggestion {
-  const them = lost.map(({ name }) => shellWord(name)).join(' ');
+  const them = lost.map(({ name }) => quoteShellArg(name)).join(' ');
   const [first, once] =
     absent.length === 0 ? ['', ''] : [`once ${names(absent)} can vote: `, ` once ${names(absent)} can vote`];
   return {

@@ -1,4 +1,4 @@
-import { counted } from '../../../lib/text/counted.ts';
+import { pluralize } from '../../../lib/text/counted.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
 import { type Finding, names } from '../finding.ts';
 import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
@@ -126,7 +126,7 @@ export function nodesBehind(
     }
     if (lagMs !== null && lagMs >= BEHIND_MS && lacks > 0) {
       const waits = hasWriteQuorum(observation) ? '' : ' Writes wait for it.';
-      const message = `${node.name} is ${Math.round(lagMs / 1000)} s behind: it lacks ${counted(lacks, 'entry', 'entries')}.${waits}`;
+      const message = `${node.name} is ${Math.round(lagMs / 1000)} s behind: it lacks ${pluralize(lacks, 'entry', 'entries')}.${waits}`;
       const look = {
         text: 'Check again: if the gap has grown, its network or disk is too slow for the load.',
       };

@@ -1,4 +1,4 @@
-import { shellWord } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/shell-word.ts';
 import type { Finding, Suggestion } from '../finding.ts';
 import type { ObservedNode } from '../observation.ts';
 import type { Problem } from '../overview.ts';
@@ -39,6 +39,6 @@ function formatSuggestion(next: Suggestion, { isLocal, tlsDirectory }: Suggestio
   if ('text' in next) return next.text;
   if ('raft' in next) return `raft ${next.raft}`;
   if ('authority' in next)
-    return tlsDirectory === undefined ? next.else : `raft ${next.authority} ${shellWord(tlsDirectory)}`;
+    return tlsDirectory === undefined ? next.else : `raft ${next.authority} ${quoteShellArg(tlsDirectory)}`;
   return isLocal ? `raft ${next.local}` : next.else;
 }

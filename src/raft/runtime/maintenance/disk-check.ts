@@ -1,4 +1,4 @@
-import { asRaftError } from '../../../lib/errors.ts';
+import { toRaftError } from '../../../lib/errors.ts';
 import type { Clock, LogStore } from '../../ports.ts';
 
 /** A disk that has written something within this time is not tested, in milliseconds. */
@@ -51,7 +51,7 @@ export class DiskCheck {
       await this.#store.writeAgain?.();
       this.#failure = undefined;
     } catch (error) {
-      this.#failure = asRaftError(error).message.replace(/\.$/, '');
+      this.#failure = toRaftError(error).message.replace(/\.$/, '');
     }
     this.#beganMs = null;
     this.#endedMs = this.#clock.nowMs();

@@ -1,4 +1,4 @@
-import { asRaftError } from '../../../lib/errors.ts';
+import { toRaftError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { OpenedStore } from '../../ports.ts';
 
@@ -28,7 +28,7 @@ export class FreeSpace {
       this.#logBytes = logBytes;
     } catch (error) {
       // Some file systems do not report it. The node then works until a write fails.
-      if (!this.#hasFailed) this.#logger.warn(asRaftError(error).message);
+      if (!this.#hasFailed) this.#logger.warn(toRaftError(error).message);
       this.#hasFailed = true;
     }
   }

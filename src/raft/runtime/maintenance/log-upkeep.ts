@@ -1,4 +1,4 @@
-import { asRaftError } from '../../../lib/errors.ts';
+import { toRaftError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { CoreState } from '../../core/state.ts';
 import { INDEX_ZERO, type LogIndex } from '../../model/brands.ts';
@@ -37,7 +37,7 @@ export class LogUpkeep {
     try {
       await this.#store.saveCommitHint(this.#savedIndex);
     } catch (error) {
-      this.#logger.warn(`The commit hint was not saved: ${asRaftError(error).message}`);
+      this.#logger.warn(`The commit hint was not saved: ${toRaftError(error).message}`);
     }
   }
 

@@ -1,4 +1,4 @@
-import { asRaftError, RaftError } from '../../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { type LogIndex, logIndex } from '../../model/brands.ts';
 import type { Clock, LogStore, SnapshotStore } from '../../ports.ts';
@@ -47,7 +47,7 @@ export class Scrubber {
         snapshotter.renew();
       }
     } catch (error) {
-      if (!this.#isStopped) failed(asRaftError(error));
+      if (!this.#isStopped) failed(toRaftError(error));
     }
   }
 

@@ -1,7 +1,7 @@
 import { RaftError } from '../../../lib/errors.ts';
 import { SNAPSHOT_PART_BYTES } from '../../../lib/limits.ts';
 import type { Logger } from '../../../lib/logger.ts';
-import { otherVersion } from '../../../lib/other-version.ts';
+import { createOtherVersionError } from '../../../lib/other-version.ts';
 import { containsEntry } from '../../core/install-snapshot.ts';
 import type { InstallSnapshot } from '../../core/messages.ts';
 import type { CoreState } from '../../core/state.ts';
@@ -72,7 +72,7 @@ export class SnapshotTransfer {
     }
     const snapshot = await snapshots.received(index);
     if ((snapshot?.level ?? 0) > core.options.levelMax)
-      throw otherVersion(`Could not read the leader's snapshot ${index}`);
+      throw createOtherVersionError(`Could not read the leader's snapshot ${index}`);
     if (snapshot?.clusterId === clusterId) {
       logger.info(`received a snapshot of the state after entry ${index}: ${offset} bytes`);
       driver.enqueue({ type: 'snapshotReceived', snapshot });

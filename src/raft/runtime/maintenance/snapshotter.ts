@@ -1,4 +1,4 @@
-import { asRaftError } from '../../../lib/errors.ts';
+import { toRaftError } from '../../../lib/errors.ts';
 import { DISK_RESERVE_BYTES } from '../../../lib/limits.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { sleepOnClock } from '../../../lib/time.ts';
@@ -132,7 +132,7 @@ export class Snapshotter {
     } catch (error) {
       // The log still has everything.
       this.#hasFailed = true;
-      const { code, message } = asRaftError(error);
+      const { code, message } = toRaftError(error);
       if (code !== 'stopping')
         logger.warn(`The snapshot after entry ${position.index} was not saved: ${message}`);
     } finally {

@@ -1,4 +1,4 @@
-import { equalBytes } from '../../../lib/bytes.ts';
+import { areBytesEqual } from '../../../lib/bytes.ts';
 import { levelOfCommand, NEXT_RELEASE } from '../faults/releases.ts';
 import type { Applied } from '../node.ts';
 
@@ -58,9 +58,9 @@ function differenceOf(one: Applied, first: Applied): string | undefined {
   };
   const both = (words: (applied: Applied) => string) =>
     `${who(one)} ${words(one)}, but ${who(first)} ${words(first)}`;
-  if (one.level !== first.level || !equalBytes(one.command, first.command))
+  if (one.level !== first.level || !areBytesEqual(one.command, first.command))
     return `at index ${one.index}, ${both(({ command, level }) => `applies ${textOf(command)} at level ${level}`)}`;
-  if (!equalBytes(one.response, first.response))
+  if (!areBytesEqual(one.response, first.response))
     return `to the command ${textOf(one.command)} at index ${one.index}, ${both(({ response }) => `responds ${textOf(response)}`)}`;
   if (one.stateHash === undefined || first.stateHash === undefined || one.stateHash === first.stateHash)
     return undefined;

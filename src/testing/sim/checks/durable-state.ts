@@ -1,4 +1,4 @@
-import { present } from '../../../lib/assert.ts';
+import { requirePresent } from '../../../lib/assert.ts';
 import type { LoggedConfiguration } from '../../../raft/core/configuration.ts';
 import type { HardState } from '../../../raft/core/effects.ts';
 import type { TermRun } from '../../../raft/core/log.ts';
@@ -41,7 +41,7 @@ export class DurableState {
   }
 
   get configuration(): LoggedConfiguration {
-    return present(this.configurations.at(-1), 'a configuration');
+    return requirePresent(this.configurations.at(-1), 'a configuration');
   }
 
   at(index: number): LogPosition {

@@ -1,4 +1,4 @@
-import { present } from '../../../lib/assert.ts';
+import { requirePresent } from '../../../lib/assert.ts';
 import type {
   AppendEntries,
   Envelope,
@@ -42,7 +42,7 @@ export class NodeCheck implements Tap {
   }
 
   get #durable(): DurableState {
-    return present(this.durable, 'the state of a node that runs');
+    return requirePresent(this.durable, 'the state of a node that runs');
   }
 
   opened(store: OpenedStore): void {

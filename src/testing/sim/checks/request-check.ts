@@ -1,4 +1,4 @@
-import { equalBytes, textOf } from '../../../lib/bytes.ts';
+import { areBytesEqual, decodeUtf8 } from '../../../lib/bytes.ts';
 import type { CommandResult } from '../../../raft/service.ts';
 import type { Applied } from '../node.ts';
 import type { Fail } from './term-check.ts';
@@ -16,13 +16,13 @@ export class RequestCheck {
 
   /** A client is about to send a command that no other request has. */
   unique(command: Uint8Array): void {
-    this.#unique.set(textOf(command), 'sent');
+    this.#unique.set(decodeUtf8(command), 'sent');
   }
 
   /** Call it once for each index. */
   applied(applied: Applied): void {
     const { index, command } = applied;
-    const text = textOf(command);
+    const text = decodeUtf8(command);
     const known = this.#unique.get(text);
     this.#applied.set(index, applied);
     if (known === undefined) return;
@@ -33,7 +33,7 @@ export class RequestCheck {
   }
 
   notDone(command: Uint8Array): void {
-    const text = textOf(command);
+    const text = decodeUtf8(command);
     const known = this.#unique.get(text);
     if (typeof known === 'number') this.#wasDone(text, known);
     else if (known !== undefined) this.#unique.set(text, 'not-done');
@@ -41,11 +41,11 @@ export class RequestCheck {
 
   answered(command: Uint8Array, { index, response }: CommandResult): void {
     const applied = this.#applied.get(index);
-    const gets = () => `${textOf(command)} gets ${textOf(response)} with index ${index}`;
-    if (applied === undefined || !equalBytes(applied.command, command))
+    const gets = () => `${decodeUtf8(command)} gets ${decodeUtf8(response)} with index ${index}`;
+    if (applied === undefined || !areBytesEqual(applied.command, command))
       this.#fail('responses', `${gets()}, where it was not applied`);
-    else if (!equalBytes(applied.response, response))
-      this.#fail('responses', `${gets()}, but apply returned ${textOf(applied.response)}`);
+    else if (!areBytesEqual(applied.response, response))
+      this.#fail('responses', `${gets()}, but apply returned ${decodeUtf8(applied.response)}`);
   }
 
   #wasDone(text: string, index: number): void {

@@ -1,4 +1,4 @@
-import { textOf } from '../../../lib/bytes.ts';
+import { decodeUtf8 } from '../../../lib/bytes.ts';
 import type { KvCommand, TxnCommand } from '../../../raft/kv/protocol.ts';
 import type { Condition } from '../../../raft/model/transaction.ts';
 import { levelOfCommand } from '../faults/releases.ts';
@@ -34,14 +34,17 @@ export class StoreModel {
 
   /** Call it once for each index, in their order. */
   apply({ index, command: bytes, response, level }: Applied, nowMs: number): void {
-    const answer = JSON.parse(textOf(response));
+    const answer = JSON.parse(decodeUtf8(response));
     if (level < levelOfCommand(bytes)) return;
     if (answer.error?.code === 'bad-command')
-      return this.#fail('store', `at index ${index}, ${textOf(bytes)} is refused`);
-    const expected = this.#execute(index, parseCommand(textOf(bytes)), nowMs);
+      return this.#fail('store', `at index ${index}, ${decodeUtf8(bytes)} is refused`);
+    const expected = this.#execute(index, parseCommand(decodeUtf8(bytes)), nowMs);
     const found = answer.swapped ?? answer.applied ?? answer.found ?? answer.taken === undefined;
     if (expected !== found)
-      this.#fail('store', `at index ${index}, ${textOf(bytes)} gets the wrong response ${textOf(response)}`);
+      this.#fail(
+        'store',
+        `at index ${index}, ${decodeUtf8(bytes)} gets the wrong response ${decodeUtf8(response)}`,
+      );
   }
 
   /** A client has been told that a lease lasts until then. */

@@ -1,4 +1,4 @@
-import { concatBytes, textOf, utf8 } from '../../../lib/bytes.ts';
+import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../lib/bytes.ts';
 import { LEASE_TTL_MS_MIN } from '../../../lib/limits.ts';
 import { nextChance, nextInteger } from '../../../lib/prng.ts';
 import type { Server } from '../../../raft/server.ts';
@@ -43,7 +43,7 @@ export class AwkwardClient {
     const zeros = new Uint8Array(nextInteger(prng, 20, 1_800));
     if (nextChance(prng, 0.3)) zeros[nextInteger(prng, 0, zeros.length - 1)] = 1;
     const end = nextChance(prng, 0.5) ? 'end' : '';
-    const command = concatBytes([utf8(`put zeros ${++this.#commands}`), zeros, utf8(end)]);
+    const command = concatBytes([encodeUtf8(`put zeros ${++this.#commands}`), zeros, encodeUtf8(end)]);
     checks.requests.unique(command);
     this.#send(node, command);
   }
@@ -64,9 +64,9 @@ export class AwkwardClient {
     const { index: lease } = await this.#ask(node, (server) => server.command(command));
     await cluster.clock.sleep(ttlMs + nextInteger(prng, -EXPIRY_MS / 2, EXPIRY_MS));
     const sentMs = cluster.clock.nowMs();
-    const query = utf8(JSON.stringify({ op: 'renew', leases: [lease] }));
+    const query = encodeUtf8(JSON.stringify({ op: 'renew', leases: [lease] }));
     const { ended } = JSON.parse(
-      textOf(await this.#ask(node, (server) => server.query(query, 'linearizable'))),
+      decodeUtf8(await this.#ask(node, (server) => server.query(query, 'linearizable'))),
     );
     if (ended?.length === 0) model?.renewed(lease, sentMs + ttlMs);
   }
@@ -79,7 +79,7 @@ export class AwkwardClient {
   }
 
   #unique(fieldsWith: (value: string) => object): Uint8Array {
-    const command = utf8(JSON.stringify(fieldsWith(`awkward.${++this.#commands}`)));
+    const command = encodeUtf8(JSON.stringify(fieldsWith(`awkward.${++this.#commands}`)));
     this.#parts.checks.requests.unique(command);
     return command;
   }

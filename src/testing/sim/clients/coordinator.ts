@@ -1,7 +1,7 @@
 import { Coordinator } from '../../../client/coordination/coordinator.ts';
 import type { StoreOptions } from '../../../client/coordination/store.ts';
 import type { RaftError } from '../../../lib/errors.ts';
-import { notUpgraded } from '../../../lib/not-upgraded.ts';
+import { createNotUpgradedError } from '../../../lib/not-upgraded.ts';
 import type { Server } from '../../../raft/server.ts';
 import type { CommandResult } from '../../../raft/service.ts';
 import type { SimCluster } from '../cluster.ts';
@@ -31,7 +31,7 @@ export class SimCoordinator extends Coordinator {
   }
 
   protected async upgradeNeeded(): Promise<RaftError> {
-    return notUpgraded(['the leader']);
+    return createNotUpgradedError(['the leader']);
   }
 
   #ask<T>(request: (server: Server) => Promise<T>, timeoutMs: number): Promise<T> {

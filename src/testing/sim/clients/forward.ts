@@ -1,7 +1,7 @@
 import { HttpForward } from '../../../client/forward.ts';
-import { present } from '../../../lib/assert.ts';
-import { bytesOf, concatBytes, EMPTY_BYTES } from '../../../lib/bytes.ts';
-import { asRaftError } from '../../../lib/errors.ts';
+import { requirePresent } from '../../../lib/assert.ts';
+import { concatBytes, EMPTY_BYTES, toBytes } from '../../../lib/bytes.ts';
+import { toRaftError } from '../../../lib/errors.ts';
 import type { Exchange, ExchangeRequest } from '../../../net/http/exchange.ts';
 import {
   type AnyRoute,
@@ -66,16 +66,16 @@ async function serve(service: Server, clusterId: string, request: ExchangeReques
   const node = { clusterId, incarnation: '', version: '', pid: 0, machine: 'simulated' };
   const routes = routesOf.get(service) ?? userRoutes({ service, node });
   routesOf.set(service, routes);
-  const route = present(
+  const route = requirePresent(
     routes.find(({ path }) => path === request.path),
     request.path,
   );
-  const response = await handle(route, request).catch((error: unknown) => errorResponse(asRaftError(error)));
+  const response = await handle(route, request).catch((error: unknown) => errorResponse(toRaftError(error)));
   const { status } = response;
   if ('body' in response)
-    return { type: 'answered', status, headers: response.headers ?? {}, body: bytesOf(response.body) };
+    return { type: 'answered', status, headers: response.headers ?? {}, body: toBytes(response.body) };
   const chunks: Uint8Array[] = [];
-  for await (const chunk of response.chunks) chunks.push(bytesOf(chunk));
+  for await (const chunk of response.chunks) chunks.push(toBytes(chunk));
   return { type: 'answered', status, headers: {}, body: concatBytes(chunks) };
 }
 

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
-import { asRaftError } from '../../../lib/errors.ts';
+import { toRaftError } from '../../../lib/errors.ts';
 import { decodePeers } from '../../../logfmt/peers-record.ts';
 import type { ServiceStatus } from '../../../raft/service.ts';
 import { PEERS_FILE } from '../../../raft/storage/layout.ts';
@@ -102,7 +102,7 @@ export class Operator {
     this.#askAtMs = nowMs + REQUEST_MS;
     leader.server
       ?.changeConfiguration(request)
-      .catch((error: unknown) => asRaftError(error).code === 'unexpected' && unexpected(error))
+      .catch((error: unknown) => toRaftError(error).code === 'unexpected' && unexpected(error))
       .finally(() => {
         if (this.goals[0] === goal) this.#askAtMs = 0;
       });

@@ -1,6 +1,6 @@
-import { asRaftError } from '../../../lib/errors.ts';
+import { toRaftError } from '../../../lib/errors.ts';
 import { WATCH_SILENCE_MS } from '../../../lib/limits.ts';
-import { nextInteger, nextOf, type Prng } from '../../../lib/prng.ts';
+import { nextInteger, type Prng, pickRandom } from '../../../lib/prng.ts';
 import { logIndex } from '../../../raft/model/brands.ts';
 import type { WatchNews } from '../../../raft/service.ts';
 import type { ModelChange, StoreModel } from '../checks/store-model.ts';
@@ -24,14 +24,14 @@ export class SimWatcher {
 
   constructor(parts: WatcherParts) {
     this.#parts = parts;
-    this.#prefix = nextOf(parts.prng, ['', '', 'key/', 'brief/']);
+    this.#prefix = pickRandom(parts.prng, ['', '', 'key/', 'brief/']);
   }
 
   async run(stop: AbortSignal): Promise<void> {
     const { cluster, prng } = this.#parts;
     while (!stop.aborted) {
       await this.#follow(stop).catch((error: unknown) => {
-        if (asRaftError(error).code === 'compacted') this.#index = undefined;
+        if (toRaftError(error).code === 'compacted') this.#index = undefined;
         else fateAfter(error);
       });
       await cluster.clock.sleep(nextInteger(prng, 1, 200));
@@ -40,7 +40,7 @@ export class SimWatcher {
 
   async #follow(stop: AbortSignal): Promise<void> {
     const { cluster, prng, model, fail } = this.#parts;
-    const node = nextOf(prng, cluster.nodes);
+    const node = pickRandom(prng, cluster.nodes);
     const before = model.changes.at(-1)?.index ?? 0;
     const from = this.#index === undefined ? {} : { from: logIndex(this.#index + 1) };
     const selector = { type: 'prefix', prefix: this.#prefix } as const;

@@ -1,5 +1,5 @@
-import { assert, present } from '../../../lib/assert.ts';
-import { textOf, utf8 } from '../../../lib/bytes.ts';
+import { assert, requirePresent } from '../../../lib/assert.ts';
+import { decodeUtf8, encodeUtf8 } from '../../../lib/bytes.ts';
 import { nextInteger, type Prng } from '../../../lib/prng.ts';
 import { type SessionPlace, sessionIdOfBytes } from '../../../raft/model/session-command.ts';
 import type { Server } from '../../../raft/server.ts';
@@ -92,11 +92,11 @@ export class SimClient {
   async #read(key: string): Promise<boolean> {
     const answer = this.#parts.history.call(this.#number, key, { type: 'get' });
     const checkRead = this.#parts.checks.reading();
-    const query = utf8(JSON.stringify({ op: 'get', key }));
+    const query = encodeUtf8(JSON.stringify({ op: 'get', key }));
     const response = await this.#ask((server) => server.query(query, 'linearizable')).catch(fateAfter);
     if (typeof response === 'string') return false;
     checkRead();
-    const { value = null } = JSON.parse(textOf(response));
+    const { value = null } = JSON.parse(decodeUtf8(response));
     answer({ type: 'read', value });
     this.#seen.set(key, value);
     this.answered++;
@@ -142,7 +142,7 @@ export class SimClient {
       const isRefused =
         this.#parts.command === undefined &&
         place === undefined &&
-        textOf(result.response).startsWith('{"ok":false');
+        decodeUtf8(result.response).startsWith('{"ok":false');
       assert(
         !isRefused || !server.isRunning || server.status().levelMax === OLD_RELEASE,
         'A node of the next release let in a command before the upgrade was finished',
@@ -170,7 +170,7 @@ export class SimClient {
       for await (const result of server.commands(series)) {
         assert(result.index > last, 'The commands of a series were applied in another order');
         last = result.index;
-        checks.requests.answered(present(left.shift(), 'a command for each result'), result);
+        checks.requests.answered(requirePresent(left.shift(), 'a command for each result'), result);
         this.answered++;
       }
       assert(left.length === 0, 'A series ended early without an error');
@@ -190,7 +190,7 @@ export class SimClient {
 
   /** A command with a value is unique, so it can be looked for among the applied ones. */
   #encode(fields: { readonly op: string; readonly [name: string]: unknown }): Uint8Array {
-    const command = utf8(JSON.stringify(fields));
+    const command = encodeUtf8(JSON.stringify(fields));
     if (fields.op !== 'delete') this.#parts.checks.requests.unique(command);
     return command;
   }
@@ -215,6 +215,6 @@ export class SimClient {
 /** Undefined if it certainly had no effect. */
 function outcomeOf(fate: Fate): Outcome | undefined {
   if (typeof fate === 'string') return fate === 'unknown' ? { type: 'unknown' } : undefined;
-  const { ok, swapped } = JSON.parse(textOf(fate.response));
+  const { ok, swapped } = JSON.parse(decodeUtf8(fate.response));
   return ok ? { type: swapped === false ? 'refused' : 'done' } : undefined;
 }

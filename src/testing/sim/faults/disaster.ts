@@ -1,7 +1,7 @@
-import { present } from '../../../lib/assert.ts';
-import { EMPTY_BYTES, equalBytes, utf8 } from '../../../lib/bytes.ts';
-import { asRaftError } from '../../../lib/errors.ts';
-import { diskCodeOf } from '../../../lib/fs-errors.ts';
+import { requirePresent } from '../../../lib/assert.ts';
+import { areBytesEqual, EMPTY_BYTES, encodeUtf8 } from '../../../lib/bytes.ts';
+import { toRaftError } from '../../../lib/errors.ts';
+import { classifyDiskError } from '../../../lib/fs-errors.ts';
 import { MACHINE_STATE_BYTES_MAX } from '../../../lib/limits.ts';
 import { decodeIdentity } from '../../../logfmt/identity.ts';
 import { recoverNode } from '../../../operate/recovery/recover-node.ts';
@@ -22,7 +22,7 @@ import { createMachineOf } from './releases.ts';
 const PATIENCE_MS = 30_000;
 const STEP_MS = 250;
 
-const WRITE = utf8('put disaster over');
+const WRITE = encodeUtf8('put disaster over');
 const NEW_CLUSTER_ID = 'recovered';
 const PROPERTY = 'recover';
 
@@ -90,13 +90,13 @@ export async function recoverFrom(disaster: Disaster, parts: DisasterParts): Pro
   } catch (error) {
     // The temporary files are on a real disk, whose limits say nothing about the recovery.
     if (isDiskFull(error)) return 'skipped';
-    parts.fail(PROPERTY, directories.withoutRoot(asRaftError(error).message));
+    parts.fail(PROPERTY, directories.withoutRoot(toRaftError(error).message));
     return 'refused';
   }
 }
 
 function isDiskFull(error: unknown): boolean {
-  return diskCodeOf(error) === 'disk-full' || asRaftError(error).code === 'disk-full';
+  return classifyDiskError(error) === 'disk-full' || toRaftError(error).code === 'disk-full';
 }
 
 /** A cluster with the disks of a disaster, and without further faults. */
@@ -118,11 +118,11 @@ class Aftermath {
       log: (node, text) => note(`node${node.id}: ${text}`),
     });
     for (const [i, node] of this.#cluster.nodes.entries()) {
-      const { files, isInitial, births, survives } = present(disaster.disks[i], 'the disk of a node');
+      const { files, isInitial, births, survives } = requirePresent(disaster.disks[i], 'the disk of a node');
       this.#cluster.damageDisk(node, files);
       node.isInitial = isInitial;
       node.births = births;
-      node.timing = present(variety.timings[i], 'the timing of a node');
+      node.timing = requirePresent(variety.timings[i], 'the timing of a node');
       if (survives) this.#survivors.push(node);
     }
   }
@@ -150,7 +150,7 @@ class Aftermath {
   ): Promise<void> {
     const { note, fail } = this.#parts;
     const cluster = this.#cluster;
-    const first = present(
+    const first = requirePresent(
       cluster.nodes.find(({ id }) => id === best.identity.id),
       'the best survivor',
     );
@@ -166,7 +166,7 @@ class Aftermath {
     operator.members = { voters: [first], learners: [] };
     operator.goals.push({ voters, learners: [] });
     const hasJoined = await this.#runUntil(() => {
-      operator.changeMembers((error) => fail('assertions', asRaftError(error).message));
+      operator.changeMembers((error) => fail('assertions', toRaftError(error).message));
       return operator.isIdle;
     });
     if (hasJoined && (await this.#takesWrite())) this.#checkKept(Number(safeThrough));
@@ -194,8 +194,8 @@ class Aftermath {
       const broken = check.add(each);
       if (broken !== undefined) return fail(PROPERTY, broken.detail);
     }
-    const { restoredAt = 0, restoredHash } = present(
-      applied.find(({ command }) => equalBytes(command, WRITE)),
+    const { restoredAt = 0, restoredHash } = requirePresent(
+      applied.find(({ command }) => areBytesEqual(command, WRITE)),
       'the write',
     );
     const last = this.#disaster.applied.findLast(({ index }) => index <= restoredAt);

@@ -1,4 +1,4 @@
-import { createPrng, nextChance, nextInteger, nextOf, nextUint32, type Prng } from '../../../lib/prng.ts';
+import { createPrng, nextChance, nextInteger, nextUint32, type Prng, pickRandom } from '../../../lib/prng.ts';
 import { ALL_KINDS, type FaultKind, KINDS, SEQUENCE_KINDS, UPGRADE_KINDS } from './fault-kinds.ts';
 import { MOMENTS, type Moment } from './moments.ts';
 
@@ -27,7 +27,7 @@ export function planFaults(seed: number, durationMs: number, hasUpgrades: boolea
   const some = <T>(all: readonly T[], part: number) => all.filter(() => nextChance(prng, part));
   const kinds = [
     ...some(USUAL, 0.8),
-    ...some(Object.keys(KINDS) as FaultKind[], nextOf(prng, [0.1, 0.2, 0.5])),
+    ...some(Object.keys(KINDS) as FaultKind[], pickRandom(prng, [0.1, 0.2, 0.5])),
   ];
   const changes = nextChance(prng, 0.4);
   const moments: readonly Moment[] = [
@@ -37,7 +37,7 @@ export function planFaults(seed: number, durationMs: number, hasUpgrades: boolea
   ];
   const draw = (from: readonly FaultKind[], gapMsMax: number) => drawFaults(prng, from, gapMsMax, durationMs);
   const aim = (fault: Unnumbered) =>
-    nextChance(prng, 0.7) ? { ...fault, moment: nextOf(prng, moments) } : fault;
+    nextChance(prng, 0.7) ? { ...fault, moment: pickRandom(prng, moments) } : fault;
   return [
     ...draw(kinds.length === 0 ? USUAL : kinds, nextInteger(prng, 400, 3_000)).map(aim),
     ...(changes ? draw(['other-members'], nextInteger(prng, 1_000, 6_000)) : []),
@@ -60,8 +60,8 @@ function drawFaults(
     atMs <= durationMs;
     atMs += nextInteger(prng, 20, gapMsMax)
   ) {
-    const forMs = nextInteger(prng, 20, nextOf(prng, [200, 1_000, 2_000, 2_000, 6_000]));
-    const kind = nextOf(prng, kinds);
+    const forMs = nextInteger(prng, 20, pickRandom(prng, [200, 1_000, 2_000, 2_000, 6_000]));
+    const kind = pickRandom(prng, kinds);
     faults.push({
       kind,
       atMs,

@@ -1,4 +1,4 @@
-import { startsWith, utf8 } from '../../../lib/bytes.ts';
+import { encodeUtf8, startsWith } from '../../../lib/bytes.ts';
 import { nextChance, nextInteger, type Prng } from '../../../lib/prng.ts';
 import type { BuiltInMachine } from '../../../raft/built-in-machine.ts';
 import { KvMachine } from '../../../raft/kv/kv.ts';
@@ -11,8 +11,8 @@ import { LEVEL_MAX } from '../../../raft/model/level.ts';
 export const OLD_RELEASE = 0;
 export const NEXT_RELEASE = LEVEL_MAX;
 
-const SET_HEAD = utf8('{"op":"set",');
-const PUT_HEAD = utf8('{"op":"put",');
+const SET_HEAD = encodeUtf8('{"op":"set",');
+const PUT_HEAD = encodeUtf8('{"op":"put",');
 
 /** The level that a command needs. */
 export function levelOfCommand(command: Uint8Array): number {

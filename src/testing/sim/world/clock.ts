@@ -1,4 +1,4 @@
-import { present } from '../../../lib/assert.ts';
+import { requirePresent } from '../../../lib/assert.ts';
 import { sleepOnClock } from '../../../lib/time.ts';
 import type { Clock } from '../../../raft/ports.ts';
 
@@ -71,7 +71,7 @@ export class SimClock implements Clock {
     heap.push(event);
     while (position > 0) {
       const parent = (position - 1) >> 1;
-      const above = present(heap[parent], 'event');
+      const above = requirePresent(heap[parent], 'event');
       if (!isBefore(event, above)) break;
       heap[position] = above;
       position = parent;
@@ -90,7 +90,7 @@ export class SimClock implements Clock {
       if (left === undefined) break;
       const right = heap[child + 1];
       if (right !== undefined && isBefore(right, left)) child++;
-      const below = present(heap[child], 'event');
+      const below = requirePresent(heap[child], 'event');
       if (!isBefore(below, last)) break;
       heap[position] = below;
       position = child;

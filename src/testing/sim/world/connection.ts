@@ -1,5 +1,5 @@
 import { RaftError, type RaftErrorCode } from '../../../lib/errors.ts';
-import { nextChance, nextOf, type Prng } from '../../../lib/prng.ts';
+import { nextChance, type Prng, pickRandom } from '../../../lib/prng.ts';
 import type { Server } from '../../../raft/server.ts';
 import type { SimCluster } from '../cluster.ts';
 import type { SimNode } from '../node.ts';
@@ -43,8 +43,8 @@ export function askNode<T>(
 
 /** Chooses the node for each request of a client. It stays with one for a while, also if that is deposed or cut off. */
 export function nodeChooser(cluster: SimCluster, prng: Prng): () => SimNode | undefined {
-  const leaderPart = nextOf(prng, [0.3, 0.9, 1]);
-  const movePart = nextOf(prng, [0.1, 0.3, 0.6]);
+  const leaderPart = pickRandom(prng, [0.3, 0.9, 1]);
+  const movePart = pickRandom(prng, [0.1, 0.3, 0.6]);
   let node: SimNode | undefined;
   const isUsable = (each: SimNode) => each.server?.isRunning === true && !cluster.avoided.includes(each);
   return () => {
@@ -54,7 +54,7 @@ export function nodeChooser(cluster: SimCluster, prng: Prng): () => SimNode | un
       ? running.filter(({ server }) => server?.status().role === 'leader')
       : [];
     const from = leading.length > 0 ? leading : running;
-    node = from.length === 0 ? undefined : nextOf(prng, from);
+    node = from.length === 0 ? undefined : pickRandom(prng, from);
     return node;
   };
 }

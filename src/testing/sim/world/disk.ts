@@ -1,4 +1,4 @@
-import { assert, assertNever, present } from '../../../lib/assert.ts';
+import { assert, assertNever, requirePresent } from '../../../lib/assert.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { createPrng, nextChance, type Prng } from '../../../lib/prng.ts';
 import type { Disk } from '../../../raft/storage/disk.ts';
@@ -152,7 +152,7 @@ export class FakeDisk implements Medium {
   #put(path: string, bytes: Uint8Array): void {
     let directory = this.#root;
     const names = [...pathNames(path)];
-    const last = present(names.pop(), 'a name');
+    const last = requirePresent(names.pop(), 'a name');
     for (const name of names) {
       const known = directory.get(name);
       const next = known instanceof FakeDirectory ? known : new FakeDirectory();

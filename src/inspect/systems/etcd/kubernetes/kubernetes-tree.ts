@@ -1,5 +1,5 @@
-import { strictTextOf } from '../../../../lib/bytes.ts';
-import { counted } from '../../../../lib/text/counted.ts';
+import { tryDecodeUtf8 } from '../../../../lib/bytes.ts';
+import { pluralize } from '../../../../lib/text/counted.ts';
 import { Message } from '../../../../logfmt/containers/protobuf.ts';
 
 /**
@@ -170,16 +170,16 @@ function addBytes(leaves: Map<string, string>, bytes: Uint8Array, { type, path, 
     const value = type === 'Map' ? message?.bytes(2) : message?.message(2)?.bytes(1);
     leaves.set(
       `${path}.${message?.text(1) ?? ''}`,
-      printable(value ?? bytes) ?? counted(bytes.length, 'byte'),
+      printable(value ?? bytes) ?? pluralize(bytes.length, 'byte'),
     );
   } else if (message !== undefined && (type !== undefined || text === undefined || text.startsWith('\n')))
     // A message whose first field is a text can look like one.
     addMessage(leaves, message, { type, path: `${path}.`, depth: depth + 1 });
-  else leaves.set(path, text ?? counted(bytes.length, 'byte'));
+  else leaves.set(path, text ?? pluralize(bytes.length, 'byte'));
 }
 
 function printable(bytes: Uint8Array): string | undefined {
-  const text = strictTextOf(bytes);
+  const text = tryDecodeUtf8(bytes);
   return text === undefined || /[^\P{Cc}\n\r\t]/u.test(text) ? undefined : text;
 }
 

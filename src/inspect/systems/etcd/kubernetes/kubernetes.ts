@@ -1,12 +1,12 @@
-import { startsWith, strictTextOf, textOf, utf8 } from '../../../../lib/bytes.ts';
+import { decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { FieldReader, Message } from '../../../../logfmt/containers/protobuf.ts';
 import { fieldTree, timeIn } from './kubernetes-tree.ts';
 
 /** Before an object in Protocol Buffers (runtime.Unknown: the type = 1, the object = 2). Custom resources are JSON. */
-const MAGIC = utf8('k8s\0');
+const MAGIC = encodeUtf8('k8s\0');
 
 /** Before a value that Kubernetes has encrypted: `k8s:enc:PROVIDER:VERSION:KEY:`, then bytes. */
-const ENCRYPTED = utf8('k8s:enc:');
+const ENCRYPTED = encodeUtf8('k8s:enc:');
 
 /** An object that Kubernetes keeps in etcd. */
 export interface KubernetesObject {
@@ -25,7 +25,7 @@ export function kubernetesObject(value: Uint8Array): KubernetesObject | undefine
 }
 
 function encrypted(value: Uint8Array): KubernetesObject {
-  const head = textOf(value.subarray(ENCRYPTED.length, ENCRYPTED.length + 200));
+  const head = decodeUtf8(value.subarray(ENCRYPTED.length, ENCRYPTED.length + 200));
   const [how = ''] = /^(?:[\w.-]+:){0,3}/.exec(head) ?? [];
   const fields = new Map([['key', how.slice(0, -1)]]);
   return { kind: 'encrypted by Kubernetes', fields, tree: fields };
@@ -86,7 +86,7 @@ export function writeTime(value: Uint8Array): number | undefined {
   const unknown = new FieldReader(value, MAGIC.length);
   const type = unknown.next() === 1 ? unknown.message() : undefined;
   while (type !== undefined && type.next() === 1) type.skip();
-  const timeOf = OWN_TIMES[type === undefined ? '' : textOf(type.bytes())];
+  const timeOf = OWN_TIMES[type === undefined ? '' : decodeUtf8(type.bytes())];
   const object = timeOf && Message.decode(value.subarray(MAGIC.length))?.message(2);
   return object && timeOf(object);
 }
@@ -115,7 +115,7 @@ interface Json {
 
 /** Undefined if the value is not an object with a kind. */
 function jsonIn(value: Uint8Array): Json | undefined {
-  const text = strictTextOf(value);
+  const text = tryDecodeUtf8(value);
   // Most other JSON is found out without reading all of it.
   if (text === undefined || !/"kind"\s*:\s*"/.test(text)) return undefined;
   try {

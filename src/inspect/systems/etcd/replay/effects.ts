@@ -1,6 +1,6 @@
-import { equalBytes, strictTextOf, textOf, utf8 } from '../../../../lib/bytes.ts';
-import { counted } from '../../../../lib/text/counted.ts';
-import { quotedValue } from '../../../../lib/text/quoted-value.ts';
+import { areBytesEqual, decodeUtf8, encodeUtf8, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
+import { pluralize } from '../../../../lib/text/counted.ts';
+import { quoteValue } from '../../../../lib/text/quoted-value.ts';
 import type { LogEntry } from '../../foreign-entry.ts';
 import {
   type ForeignChange,
@@ -97,7 +97,7 @@ export class EtcdEffects implements ForeignReplay {
 const ALL = { key: binaryKey(Uint8Array.of(0)), end: binaryKey(Uint8Array.of(0)) };
 
 function keyText(key: BinaryKey): string {
-  return textOf(keyBytes(key));
+  return decodeUtf8(keyBytes(key));
 }
 
 function changeOf(change: StoreChange, why: string): ForeignChange {
@@ -110,7 +110,7 @@ function changeOf(change: StoreChange, why: string): ForeignChange {
     revisionBefore,
     assumes,
     ...(isUnknown || now === UNKNOWN_VALUE ? { isUnsure: true } : {}),
-    ...(covers === undefined ? {} : { covers: (text) => covers(binaryKey(utf8(text))) }),
+    ...(covers === undefined ? {} : { covers: (text) => covers(binaryKey(encodeUtf8(text))) }),
     get isSecret() {
       return [old, now].some((value) => value !== null && isSecret(keyText(key), value));
     },
@@ -139,11 +139,11 @@ function changeWords(
   if (object === undefined || former === undefined) return `${valueWords(before)} -> ${valueWords(after)}`;
   const changed = differenceWords(former, object);
   if (changed !== '') return changed;
-  return equalBytes(before, after) ? 'written again, unchanged' : `${object.kind} changed`;
+  return areBytesEqual(before, after) ? 'written again, unchanged' : `${object.kind} changed`;
 }
 
 /** Text as it is, other values by their length. */
 function valueWords(value: Uint8Array): string {
-  const text = strictTextOf(value);
-  return text === undefined ? counted(value.length, 'byte') : quotedValue(text);
+  const text = tryDecodeUtf8(value);
+  return text === undefined ? pluralize(value.length, 'byte') : quoteValue(text);
 }

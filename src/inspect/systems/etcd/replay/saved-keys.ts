@@ -1,4 +1,4 @@
-import { textOf } from '../../../../lib/bytes.ts';
+import { decodeUtf8 } from '../../../../lib/bytes.ts';
 import { readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
 import { type Item, readMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { FieldReader, Message } from '../../../../logfmt/containers/protobuf.ts';
@@ -22,7 +22,7 @@ const RACES_MAX = 5;
 export function* readKeys(isWanted: (key: string) => boolean): Reading<SavedReplay | undefined> {
   for (let races = 0; races <= RACES_MAX; races++) {
     const before = yield* readMeta();
-    const saved = yield* readAhead(readOnce((key) => isWanted(textOf(Buffer.from(key, 'latin1')))));
+    const saved = yield* readAhead(readOnce((key) => isWanted(decodeUtf8(Buffer.from(key, 'latin1')))));
     const after = yield* readMeta();
     if (before?.transaction === after?.transaction) return saved;
   }
@@ -41,8 +41,8 @@ function* readOnce(isWanted: (key: BinaryKey) => boolean): Reading<SavedReplay |
   const replay = new EtcdReplay({ keys, permissions });
   const meta = new Map<string, number>();
   const take: Readonly<Record<string, (item: Item) => void>> = {
-    meta: ({ key, value }) => meta.set(textOf(key), uint64Of(value)),
-    auth: ({ key, value }) => permissions.restoreSetting(textOf(key), value),
+    meta: ({ key, value }) => meta.set(decodeUtf8(key), uint64Of(value)),
+    auth: ({ key, value }) => permissions.restoreSetting(decodeUtf8(key), value),
     authUsers: ({ value }) => permissions.restoreUser(value),
     authRoles: ({ value }) => permissions.restoreRole(value),
     // Its key is the whole record (etcdserverpb.AlarmMember).

@@ -1,4 +1,4 @@
-import { equalBytes, textOf } from '../../../../lib/bytes.ts';
+import { areBytesEqual, decodeUtf8 } from '../../../../lib/bytes.ts';
 import { type BucketRoot, readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
 import { type Item, type Meta, readMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { Message } from '../../../../logfmt/containers/protobuf.ts';
@@ -113,8 +113,8 @@ function* readContents(): Reading<Contents> {
   for (const name of found?.buckets.keys() ?? []) {
     if (name === 'key') continue;
     yield* readAll(name, ({ key, value }) => {
-      if (name === 'meta') values.set(textOf(key), value);
-      if (name === 'members') members.push({ id: textOf(key), ...memberIn(textOf(value)) });
+      if (name === 'meta') values.set(decodeUtf8(key), value);
+      if (name === 'members') members.push({ id: decodeUtf8(key), ...memberIn(decodeUtf8(value)) });
       const isGood = !MESSAGES.has(name) || Message.decode(value) !== undefined;
       return isGood ? undefined : `a value in the bucket ${name} cannot be decoded`;
     });
@@ -135,5 +135,5 @@ function* isDisturbed({ meta }: Contents): Reading<boolean> {
 
 function* isHashRight(databaseBytes: number): Reading<boolean> {
   const hash = yield* readSha256(databaseBytes);
-  return equalBytes(hash, yield { position: databaseBytes, length: SHA256_BYTES });
+  return areBytesEqual(hash, yield { position: databaseBytes, length: SHA256_BYTES });
 }

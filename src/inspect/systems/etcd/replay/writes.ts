@@ -1,4 +1,4 @@
-import { strictTextOf, textOf } from '../../../../lib/bytes.ts';
+import { decodeUtf8, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
 import type { EntryWrites, KeyWrite, WritesOf } from '../../entry-writes.ts';
 import type { ForeignMember, LogEntry } from '../../foreign-entry.ts';
@@ -69,7 +69,7 @@ class WriteRequest {
   #readHeader(header: FieldReader): void {
     for (let field = header.next(); field !== 0; field = header.next()) {
       if (field === 1) this.id = header.uint64();
-      else if (field === 2) this.user = textOf(header.bytes());
+      else if (field === 2) this.user = decodeUtf8(header.bytes());
       else header.skip();
     }
   }
@@ -120,5 +120,5 @@ class WriteRequest {
 
 function keyIn(reader: FieldReader): string {
   const bytes = reader.bytes();
-  return strictTextOf(bytes) ?? textOf(bytes);
+  return tryDecodeUtf8(bytes) ?? decodeUtf8(bytes);
 }

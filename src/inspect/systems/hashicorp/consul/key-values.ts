@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, equalBytes } from '../../../../lib/bytes.ts';
+import { areBytesEqual, EMPTY_BYTES } from '../../../../lib/bytes.ts';
 import type { Fields } from '../../../../logfmt/containers/msgpack.ts';
 import { keptValue } from '../../kept-value.ts';
 import { indexIn, textIn } from './fields.ts';
@@ -247,6 +247,6 @@ function isSame(a: Item, b: Item): boolean {
     a.flags === b.flags &&
     a.session === b.session &&
     a.lockIndex === b.lockIndex &&
-    equalBytes(a.value, b.value)
+    areBytesEqual(a.value, b.value)
   );
 }

@@ -1,5 +1,5 @@
-import { EMPTY_BYTES, textOf } from '../../../../lib/bytes.ts';
-import { shellWord } from '../../../../lib/text/shell-word.ts';
+import { decodeUtf8, EMPTY_BYTES } from '../../../../lib/bytes.ts';
+import { quoteShellArg } from '../../../../lib/text/shell-word.ts';
 import { readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
 import { type Item, readMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { Message } from '../../../../logfmt/containers/protobuf.ts';
@@ -56,7 +56,12 @@ export const VAULT_STATE: StateFormat = {
         const filesThere = await files.list('.');
         if (!filesThere.includes('raft'))
           return ['It is the only server, so start it. vault.db has its data.'];
-        const names = { id: undefined, isAlone: true, dataDirectory: shellWord(files.directory), filesThere };
+        const names = {
+          id: undefined,
+          isAlone: true,
+          dataDirectory: quoteShellArg(files.directory),
+          filesThere,
+        };
         return replaceLines('Vault', { ...names, ownState });
       }
       const [report] = reports.values();
@@ -65,7 +70,7 @@ export const VAULT_STATE: StateFormat = {
         const what = isEmpty
           ? 'vault.db is empty, too. Vault would run, but stay sealed and uninitialized.'
           : 'vault.db is damaged, too, so Vault would not start.';
-        const names = { id: undefined, isAlone: false, dataDirectory: shellWord(files.directory) };
+        const names = { id: undefined, isAlone: false, dataDirectory: quoteShellArg(files.directory) };
         const filesThere = await files.list('.');
         return [what, ...replaceLines('Vault', { ...names, filesThere, ownState: undefined })];
       }
@@ -96,7 +101,7 @@ export async function readVaultState(dataDirectory: string, files: ServerFiles):
 export function* readVaultKeys(isWanted: (key: string) => boolean): Reading<SavedReplay | undefined> {
   for (let races = 0; races <= RACES_MAX; races++) {
     const replay = new KeyReplay({ isWhole: true, isWanted });
-    const state = yield* readAhead(readOnce(({ key, value }) => replay.restore(textOf(key), value, 0n)));
+    const state = yield* readAhead(readOnce(({ key, value }) => replay.restore(decodeUtf8(key), value, 0n)));
     const isBusy = (yield* readMeta())?.transaction !== state.transaction;
     if (!isBusy) return state.ok ? { replay, index: state.index, term: state.term } : undefined;
   }
@@ -130,7 +135,7 @@ function* readOnce(
       if (name === 'data') {
         keys += all.length;
         for (const item of onItem === undefined ? [] : all) onItem?.(item);
-      } else for (const { key, value } of all) config.set(textOf(key), value);
+      } else for (const { key, value } of all) config.set(decodeUtf8(key), value);
     };
     if (found !== undefined && root !== undefined) yield* readBucket(root, found.meta, { items, damaged });
   }

@@ -1,4 +1,4 @@
-import { strictTextOf, textOf } from '../../../../lib/bytes.ts';
+import { decodeUtf8, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
 import { type Item, readMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import type { Reading } from '../../../../logfmt/window.ts';
@@ -45,7 +45,7 @@ export function* readCatalog(): Reading<Catalog | undefined> {
       if (root !== undefined) yield* readBucket(root, meta, visitor);
     }
     if ((yield* readMeta())?.transaction !== meta.transaction) continue;
-    const values = new Map(items.map(({ key, value }) => [textOf(key), value]));
+    const values = new Map(items.map(({ key, value }) => [decodeUtf8(key), value]));
     const segments = segmentsIn(values.get('m'));
     return isDamaged || !buckets.has('wal-meta') || segments === undefined
       ? undefined
@@ -57,7 +57,7 @@ export function* readCatalog(): Reading<Catalog | undefined> {
 function segmentsIn(json: Uint8Array | undefined): readonly ListedSegment[] | undefined {
   if (json === undefined) return [];
   try {
-    const { Segments: listed }: { Segments?: unknown } = JSON.parse(strictTextOf(json) ?? '');
+    const { Segments: listed }: { Segments?: unknown } = JSON.parse(tryDecodeUtf8(json) ?? '');
     return Array.isArray(listed) ? listed.map(segmentIn) : undefined;
   } catch {
     // Damaged, as the caller reports.

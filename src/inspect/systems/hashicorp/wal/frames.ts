@@ -1,4 +1,4 @@
-import { startsWith, uint32At } from '../../../../lib/bytes.ts';
+import { getUint32, startsWith } from '../../../../lib/bytes.ts';
 import { crc32c } from '../../../../logfmt/containers/crc32c.ts';
 import type { Reading, Window } from '../../../../logfmt/window.ts';
 
@@ -56,8 +56,8 @@ export function* batchAt(
   }
   while (budget.bytesLeft > 0 && (yield* window.load(offset, FRAME_HEAD_BYTES))) {
     const at = offset - window.base;
-    const type = uint32At(window.bytes, at);
-    const value = uint32At(window.bytes, at + 4);
+    const type = getUint32(window.bytes, at);
+    const value = getUint32(window.bytes, at + 4);
     if (type === COMMIT)
       return { entries, end: offset + FRAME_HEAD_BYTES, crc: value, isIntact: value === crc };
     const bytes = frameBytes(value);
@@ -75,13 +75,13 @@ export function* batchAt(
 /** The frame of an entry at the start of some bytes. */
 export function frameIn(bytes: Uint8Array, offset: number): Frame | undefined {
   const length = frameBytesIn(bytes);
-  if (uint32At(bytes, 0) !== ENTRY || length > bytes.length) return undefined;
+  if (getUint32(bytes, 0) !== ENTRY || length > bytes.length) return undefined;
   return { offset, frameBytes: length, data: dataIn(bytes) };
 }
 
 /** The length of the frame at the start of some bytes. */
 export function frameBytesIn(bytes: Uint8Array): number {
-  return Math.min(FRAME_BYTES_MAX, frameBytes(uint32At(bytes, 4)));
+  return Math.min(FRAME_BYTES_MAX, frameBytes(getUint32(bytes, 4)));
 }
 
 function frameBytes(dataBytes: number): number {
@@ -89,5 +89,5 @@ function frameBytes(dataBytes: number): number {
 }
 
 function dataIn(frame: Uint8Array): Uint8Array {
-  return frame.subarray(FRAME_HEAD_BYTES, FRAME_HEAD_BYTES + uint32At(frame, 4));
+  return frame.subarray(FRAME_HEAD_BYTES, FRAME_HEAD_BYTES + getUint32(frame, 4));
 }
