@@ -3,7 +3,7 @@ import type { Command } from '@oclif/core/command';
 import { distance as editDistance } from 'fastest-levenshtein';
 import { RaftError } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/shell-word.ts';
-import { field, jsonIn } from '../net/http/json.ts';
+import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { type Failure, SEE_HELP } from './failure.ts';
 
 /** A suggested name differs from the typed one by at most this many letters. */
@@ -71,7 +71,9 @@ export function unknownCommand(args: readonly string[], commands: readonly strin
 /** The names of all commands, from the manifest beside package.json. */
 export async function commandNames(root: URL): Promise<readonly string[]> {
   const manifest = await readFile(new URL('oclif.manifest.json', root)).catch(() => new Uint8Array());
-  return Object.keys(field(jsonIn(manifest), 'commands') ?? {}).map((id) => id.replaceAll(':', ' '));
+  return Object.keys(getField(tryParseJsonBytes(manifest), 'commands') ?? {}).map((id) =>
+    id.replaceAll(':', ' '),
+  );
 }
 
 /** The command line with the right name, unless it is long. */
@@ -160,7 +162,7 @@ function parametersOf({ args, flags }: CommandClass): string {
 
 /** The first flag that oclif did not know, without dashes. */
 function unknownFlagOf(error: unknown): string | undefined {
-  const flags = field(error, 'flags');
+  const flags = getField(error, 'flags');
   const first: unknown = Array.isArray(flags) ? flags[0] : undefined;
   return typeof first === 'string' ? first.replace(/^-+/, '').replace(/=.*$/s, '') : undefined;
 }

@@ -10,8 +10,8 @@ import {
 } from '../lib/limits.ts';
 import { getDefaultScheme, parseBaseUrl, parseBaseUrls } from '../lib/node-url.ts';
 import { createNotUpgradedError } from '../lib/not-upgraded.ts';
-import { Agents, ExpectedCluster } from '../net/http/agents.ts';
-import type { Exchange } from '../net/http/exchange.ts';
+import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
+import type { ExchangeResult } from '../net/http/exchange.ts';
 import { PATHS } from '../net/http/paths.ts';
 import { systemClock } from '../raft/clock.ts';
 import type { NodeId } from '../raft/model/brands.ts';
@@ -96,9 +96,9 @@ class HttpClient extends Coordinator implements RaftClient {
    * Servers close connections that are idle for too long. The client closes them earlier, because a command that it
    * sends at that moment could be lost.
    */
-  readonly #agents: Agents;
+  readonly #agents: HttpAgents;
   /** For requests that wait at a node. They must not take all connections from the renewals of leases. */
-  readonly #waitingAgents: Agents;
+  readonly #waitingAgents: HttpAgents;
   readonly #leaderWatchdog = new LeaderWatchdog((server) => this.#isReplaced(server));
   #session: ClientSession | undefined;
   /**
@@ -117,8 +117,8 @@ class HttpClient extends Coordinator implements RaftClient {
       maxSockets: CLIENT_CONNECTIONS_MAX,
       timeout: IDLE_CONNECTION_TIMEOUT_MS / 2,
     };
-    this.#agents = new Agents(connections, options.credentials, new ExpectedCluster(options.clusterId));
-    this.#waitingAgents = new Agents(
+    this.#agents = new HttpAgents(connections, options.credentials, new ExpectedCluster(options.clusterId));
+    this.#waitingAgents = new HttpAgents(
       { ...connections, maxSockets: Number.POSITIVE_INFINITY },
       options.credentials,
       this.#agents.cluster,
@@ -265,7 +265,7 @@ class HttpClient extends Coordinator implements RaftClient {
   /** Sends commands in the client's session until they are answered or time is up. */
   async #apply<T>(
     commands: CommandRequest,
-    outcomeOf: (server: string, exchange: Exchange, count: number) => CommandOutcome<T>,
+    outcomeOf: (server: string, exchange: ExchangeResult, count: number) => CommandOutcome<T>,
     tries: SentCommand,
     options: CallOptions,
   ): Promise<T> {
@@ -289,7 +289,7 @@ class HttpClient extends Coordinator implements RaftClient {
     { path, body, count }: CommandRequest,
     tries: SentCommand,
     deadline: Deadline,
-  ): Promise<{ readonly server: string; readonly exchange: Exchange } | undefined> {
+  ): Promise<{ readonly server: string; readonly exchange: ExchangeResult } | undefined> {
     const server = await this.#findServerForWrites(deadline).catch((error: unknown) => {
       // No server is up, but an earlier try was sent. A server may come back in time to report the outcome.
       if (tries.isInDoubt) return undefined;
@@ -329,8 +329,8 @@ class HttpClient extends Coordinator implements RaftClient {
   /** Remembers a server that succeeds for the next request, and forgets one that does not. */
   #judge<T>(
     server: string,
-    exchange: Exchange,
-    judge: (server: string, exchange: Exchange) => Outcome<T>,
+    exchange: ExchangeResult,
+    judge: (server: string, exchange: ExchangeResult) => Outcome<T>,
   ): Outcome<T> {
     this.#serverForWrites = undefined;
     const outcome = judge(server, exchange);
@@ -377,7 +377,7 @@ class HttpClient extends Coordinator implements RaftClient {
   /**
    * For requests that are safe to repeat. If the leader hangs, they fail early, so that they can go to the next one.
    */
-  #postRepeatable(server: string, request: PostRequest, { signal }: Deadline): Promise<Exchange> {
+  #postRepeatable(server: string, request: PostRequest, { signal }: Deadline): Promise<ExchangeResult> {
     return this.#leaderWatchdog.during(server, (replaced) =>
       post(this.#agents, server, request, {
         signal: signal === undefined ? replaced : AbortSignal.any([signal, replaced]),

@@ -2,8 +2,8 @@ import { concatBytes } from '../lib/bytes.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { createNotUpgradedError } from '../lib/not-upgraded.ts';
 import { decodeEntries } from '../logfmt/frame.ts';
-import type { Agents } from '../net/http/agents.ts';
-import { errorIn } from '../net/http/error-body.ts';
+import type { HttpAgents } from '../net/http/agents.ts';
+import { parseErrorBody } from '../net/http/error-body.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import { logIndex } from '../raft/model/brands.ts';
 import type { LogPage } from '../raft/service.ts';
@@ -25,7 +25,7 @@ export interface LogRequest {
 }
 
 /** Committed entries from one node. Errors: `compacted`, `unreachable`, `unsupported` for an older release. */
-export async function fetchLog(agents: Agents, { from, ...request }: LogRequest): Promise<FetchedLog> {
+export async function fetchLog(agents: HttpAgents, { from, ...request }: LogRequest): Promise<FetchedLog> {
   const { server, silenceMs } = request;
   try {
     const response = await openStream(agents, {
@@ -35,7 +35,7 @@ export async function fetchLog(agents: Agents, { from, ...request }: LogRequest)
       answerMs: silenceMs,
     });
     if (response.status === 200) return await pageIn(response, from);
-    const error = errorIn(await response.body()) ?? noNode(server, response.status);
+    const error = parseErrorBody(await response.body()) ?? noNode(server, response.status);
     throw error.code === 'not-found' ? createNotUpgradedError([server]) : error;
   } catch (error) {
     throw error instanceof RaftError ? error : unreachable(server, toRaftError(error).message);

@@ -1,7 +1,7 @@
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { WATCH_SILENCE_MS } from '../lib/limits.ts';
-import { Agents, ExpectedCluster } from '../net/http/agents.ts';
-import { errorIn } from '../net/http/error-body.ts';
+import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
+import { parseErrorBody } from '../net/http/error-body.ts';
 import { PATHS } from '../net/http/paths.ts';
 import type { ClusterAccess } from './ask-statuses.ts';
 import { Deadline } from './deadline.ts';
@@ -23,7 +23,7 @@ export async function* fetchClusterSnapshot(
   { credentials, clusterId }: ClusterAccess,
   timeoutMs: number,
 ): AsyncGenerator<Uint8Array, void> {
-  const agents = new Agents({}, credentials, new ExpectedCluster(clusterId));
+  const agents = new HttpAgents({}, credentials, new ExpectedCluster(clusterId));
   const deadline = new Deadline(timeoutMs, undefined);
   const ask = (server: string) =>
     askStatus(agents, server, {
@@ -56,7 +56,7 @@ export async function* fetchSnapshot(
   { credentials, clusterId }: ClusterAccess,
   timeoutMs: number,
 ): AsyncGenerator<Uint8Array, void> {
-  const agents = new Agents({}, credentials, new ExpectedCluster(clusterId));
+  const agents = new HttpAgents({}, credentials, new ExpectedCluster(clusterId));
   let refusal = new RaftError('unreachable', 'No node answered.', {
     suggestions: ['raft status   # shows which nodes are down'],
   });
@@ -74,7 +74,7 @@ export async function* fetchSnapshot(
 
 /** The bytes of a snapshot as they arrive, or why the server does not send one. */
 async function requestSnapshot(
-  agents: Agents,
+  agents: HttpAgents,
   server: string,
   answerMs: number,
 ): Promise<AsyncIterable<Uint8Array> | RaftError> {
@@ -85,7 +85,7 @@ async function requestSnapshot(
     const { status } = response;
     // A proxy answers with 5xx while its node is down.
     const other = status < 500 ? noNode(server, status) : unreachable(server, `HTTP status ${status}`);
-    return errorIn(await response.body()) ?? other;
+    return parseErrorBody(await response.body()) ?? other;
   } catch (error) {
     return error instanceof RaftError ? error : unreachable(server, toRaftError(error).message);
   }

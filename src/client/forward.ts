@@ -9,8 +9,8 @@ import {
   REQUEST_TIMEOUT_MS,
   RESPONSE_BYTES_MAX,
 } from '../lib/limits.ts';
-import { errorIn } from '../net/http/error-body.ts';
-import { type Exchange, type ExchangeRequest, exchange } from '../net/http/exchange.ts';
+import { parseErrorBody } from '../net/http/error-body.ts';
+import { type ExchangeRequest, type ExchangeResult, sendExchange } from '../net/http/exchange.ts';
 import { openPool } from '../net/http/open-pool.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
@@ -41,7 +41,7 @@ export interface HttpForwardOptions {
   readonly clusterId: string;
   readonly credentials: Credentials | undefined;
   /** Replaces the connections, in simulations. */
-  readonly exchange?: (url: string, request: ExchangeRequest) => Promise<Exchange>;
+  readonly exchange?: (url: string, request: ExchangeRequest) => Promise<ExchangeResult>;
 }
 
 /** A request to the leader. */
@@ -56,7 +56,7 @@ interface ForwardRequest {
   readonly isCut?: boolean;
 }
 
-type Answered = Extract<Exchange, { readonly type: 'answered' }>;
+type Answered = Extract<ExchangeResult, { readonly type: 'answered' }>;
 
 /** Forwards requests to the leader over HTTP. A header marks them, so that they are forwarded only once. */
 export class HttpForward implements Forward {
@@ -103,7 +103,7 @@ export class HttpForward implements Forward {
     if (outcome.type === 'failed') throw unreachable(leader, outcome.reason);
     if (outcome.status === 200) return outcome.body;
     throw (
-      errorIn(outcome.body) ??
+      parseErrorBody(outcome.body) ??
       new RaftError(
         'unsupported',
         `The leader ${leader} does not support queries: it runs another program.`,
@@ -124,7 +124,7 @@ export class HttpForward implements Forward {
     });
     if (outcome.type === 'failed') throw unreachable(leader, outcome.reason);
     if (outcome.status === 200) return indexResultIn(outcome.body).index;
-    throw errorIn(outcome.body) ?? unreachable(leader, `status ${outcome.status}`);
+    throw parseErrorBody(outcome.body) ?? unreachable(leader, `status ${outcome.status}`);
   }
 
   /** Errors: those of `RaftService.changeConfiguration`. */
@@ -155,7 +155,7 @@ export class HttpForward implements Forward {
       throw outcomeUnknown(`The leader ${leader} did not answer: ${outcome.reason}.`);
     }
     if (outcome.status === 200) return outcome;
-    const error = errorIn(outcome.body);
+    const error = parseErrorBody(outcome.body);
     if (error !== undefined) throw outcomeAfter(`The leader ${leader}`, error);
     throw outcomeUnknown(`The leader ${leader} answered with status ${outcome.status}.`);
   }
@@ -179,7 +179,7 @@ export class HttpForward implements Forward {
     }
     if (outcome.status === 200) return outcome.body;
     throw (
-      errorIn(outcome.body) ??
+      parseErrorBody(outcome.body) ??
       new RaftError('unsupported', `The leader ${leader} does not support this: it runs another program.`)
     );
   }
@@ -189,12 +189,12 @@ export class HttpForward implements Forward {
     await Promise.all([...this.#pools.values()].map((pool) => pool.destroy()));
   }
 
-  async #post(leader: NodeId, request: ForwardRequest): Promise<Exchange> {
+  async #post(leader: NodeId, request: ForwardRequest): Promise<ExchangeResult> {
     const { path, headers, body, signal, isCut = false } = request;
     const url = this.#options.urlOf(leader);
     if (url === undefined)
       return { type: 'failed', sent: false, cause: 'connection', reason: 'its address is unknown' };
-    const send = this.#options.exchange ?? ((to, sent) => exchange(this.#poolFor(to), sent));
+    const send = this.#options.exchange ?? ((to, sent) => sendExchange(this.#poolFor(to), sent));
     return send(url, {
       method: 'POST',
       path,

@@ -2,21 +2,21 @@ import { type ClientRequest, type IncomingMessage, request as openRequest } from
 import { isIP, type Socket } from 'node:net';
 import { concatBytes } from '../lib/bytes.ts';
 import { RESPONSE_BYTES_MAX } from '../lib/limits.ts';
-import type { Agents, ExpectedCluster } from '../net/http/agents.ts';
-import type { Exchange, ExchangeRequest, FailureCause } from '../net/http/exchange.ts';
-import { tlsProblem } from '../net/http/tls-problem.ts';
+import type { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
+import type { ExchangeRequest, ExchangeResult, FailureCause } from '../net/http/exchange.ts';
+import { describeTlsError } from '../net/http/tls-problem.ts';
 
 /**
  * Sends one request with `node:http`, and resolves when it is answered or has failed. The command line uses this
  * instead of undici, which takes longer to load than most commands run.
  */
 export function httpCall(
-  agents: Pick<Agents, 'for' | 'cluster'>,
+  agents: Pick<HttpAgents, 'findAgent' | 'cluster'>,
   server: string,
   call: ExchangeRequest,
-): Promise<Exchange> {
+): Promise<ExchangeResult> {
   const { method, headers, body } = call;
-  const agent = agents.for(server);
+  const agent = agents.findAgent(server);
   if (agent === undefined) return Promise.resolve(NO_CERTIFICATE);
   let request: ClientRequest;
   try {
@@ -32,7 +32,7 @@ export function httpCall(
   return perform(request, call, agents.cluster);
 }
 
-const NO_CERTIFICATE: Exchange = {
+const NO_CERTIFICATE: ExchangeResult = {
   type: 'failed',
   sent: false,
   cause: 'certificate',
@@ -43,13 +43,13 @@ function perform(
   request: ClientRequest,
   call: ExchangeRequest,
   cluster: ExpectedCluster | undefined,
-): Promise<Exchange> {
+): Promise<ExchangeResult> {
   return new Promise((resolve) => {
     let sent = false;
     // Only a name has to be looked up.
     let missing: 'address' | 'connection' | 'answer' = isIP(request.host) === 0 ? 'address' : 'connection';
     const { body, signal } = call;
-    const end = (outcome: Exchange): void => {
+    const end = (outcome: ExchangeResult): void => {
       clearTimeout(timer);
       signal?.removeEventListener('abort', onAbort);
       resolve(outcome);
@@ -75,11 +75,11 @@ function perform(
     request.on('error', (error: NodeJS.ErrnoException) => {
       // Without a route, connecting fails so soon that the socket looks like one that was kept open.
       if (error.syscall === 'connect') sent = false;
-      const problem = sent ? undefined : tlsProblem(error);
+      const problem = sent ? undefined : describeTlsError(error);
       fail(problem === undefined ? 'connection' : 'certificate', problem ?? reasonOf(error), codeOf(error));
     });
     request.once('response', (response) => {
-      const other = cluster?.otherIn(response.headers);
+      const other = cluster?.findOtherClusterId(response.headers);
       if (other === undefined) return collect(response, call.responseBytesMax, end, fail);
       sent = false;
       fail('cluster', `it belongs to the cluster ${other}`);
@@ -103,7 +103,7 @@ function whenConnected(socket: Socket, connected: () => void): void {
 function collect(
   response: IncomingMessage,
   bytesMax: number,
-  end: (outcome: Exchange) => void,
+  end: (outcome: ExchangeResult) => void,
   fail: (cause: FailureCause, reason: string) => void,
 ): void {
   const chunks: Uint8Array[] = [];
@@ -147,11 +147,11 @@ export interface PostRequest {
 
 /** `httpCall` for a client's request with a body. */
 export function post(
-  agents: Agents,
+  agents: HttpAgents,
   server: string,
   { headers, ...request }: PostRequest,
   { signal }: { readonly signal?: AbortSignal | undefined },
-): Promise<Exchange> {
+): Promise<ExchangeResult> {
   return httpCall(agents, server, {
     ...request,
     method: 'POST',

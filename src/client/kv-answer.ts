@@ -1,11 +1,11 @@
 import { RaftError } from '../lib/errors.ts';
-import { field, jsonIn } from '../net/http/json.ts';
+import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 
 /** A response of the key-value store. Throws `machine-error` for a refusal, and for the response of another machine. */
 export function answerIn(response: Uint8Array): unknown {
   throwIfRefused(response);
-  const answer = jsonIn(response);
-  if (field(answer, 'ok') !== true) throw otherMachine();
+  const answer = tryParseJsonBytes(response);
+  if (getField(answer, 'ok') !== true) throw otherMachine();
   return answer;
 }
 
@@ -18,9 +18,9 @@ export function throwIfRefused(response: Uint8Array): void {
 
 /** The message of a response like `{"ok":false,"error":{"message"}}`. */
 export function refusalIn(response: Uint8Array): string | undefined {
-  const answer = jsonIn(response);
-  const message = field(field(answer, 'error'), 'message');
-  return field(answer, 'ok') === false && typeof message === 'string' ? message : undefined;
+  const answer = tryParseJsonBytes(response);
+  const message = getField(getField(answer, 'error'), 'message');
+  return getField(answer, 'ok') === false && typeof message === 'string' ? message : undefined;
 }
 
 export function otherMachine(): RaftError {

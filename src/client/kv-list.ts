@@ -1,5 +1,5 @@
 import { LIST_ITEMS_MAX } from '../lib/limits.ts';
-import { field } from '../net/http/json.ts';
+import { getField } from '../net/http/json.ts';
 import type { Consistency } from '../raft/service.ts';
 import type { RaftClient } from './client-types.ts';
 import { answerIn, otherMachine } from './kv-answer.ts';
@@ -27,11 +27,11 @@ export async function* listItems(
   for (let left = limit; left > 0; ) {
     const query = { op: 'list', prefix, after, limit: Math.min(left, LIST_ITEMS_MAX) };
     const answer = answerIn(await client.query(JSON.stringify(query), options));
-    const items = field(answer, 'items');
+    const items = getField(answer, 'items');
     if (!Array.isArray(items)) throw otherMachine();
     yield* items;
     left -= items.length;
     after = items.at(-1)?.key;
-    if (field(answer, 'more') !== true || after === undefined) return;
+    if (getField(answer, 'more') !== true || after === undefined) return;
   }
 }

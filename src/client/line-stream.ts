@@ -2,8 +2,8 @@ import { type IncomingMessage, request as openRequest } from 'node:http';
 import { TextDecoder } from 'node:util';
 import { concatBytes } from '../lib/bytes.ts';
 import { RESPONSE_BYTES_MAX } from '../lib/limits.ts';
-import type { Agents } from '../net/http/agents.ts';
-import { tlsProblem } from '../net/http/tls-problem.ts';
+import type { HttpAgents } from '../net/http/agents.ts';
+import { describeTlsError } from '../net/http/tls-problem.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
 import { notTrusted } from './response-outcome.ts';
 
@@ -32,10 +32,10 @@ export interface StreamResponse {
 }
 
 /** Resolves when the response begins. Rejects if it does not begin in time. */
-export function openStream(agents: Agents, call: StreamCall): Promise<StreamResponse> {
+export function openStream(agents: HttpAgents, call: StreamCall): Promise<StreamResponse> {
   const { server, path, headers, answerMs, silenceMs, signal } = call;
   return new Promise((resolve, reject) => {
-    const agent = agents.for(server);
+    const agent = agents.findAgent(server);
     if (agent === undefined) throw notTrusted(server, { reason: 'it needs a certificate' });
     const request = openRequest(`${server}${path}`, {
       agent,
@@ -47,12 +47,12 @@ export function openStream(agents: Agents, call: StreamCall): Promise<StreamResp
     // Keep this listener: a destroyed request may still emit an error.
     request.on('error', (error: NodeJS.ErrnoException) => {
       clearTimeout(timer);
-      const problem = tlsProblem(error);
+      const problem = describeTlsError(error);
       reject(problem === undefined ? error : notTrusted(server, { reason: problem, code: error.code }));
     });
     request.once('response', (response) => {
       clearTimeout(timer);
-      const other = agents.cluster?.otherIn(response.headers);
+      const other = agents.cluster?.findOtherClusterId(response.headers);
       if (other !== undefined) {
         request.destroy();
         return reject(new OtherClusterError(server, `it belongs to the cluster ${other}`));

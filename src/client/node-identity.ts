@@ -1,8 +1,8 @@
 import { decodeUtf8 } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
 import { PEER_RESPONSE_BYTES_MAX, PEER_TIMEOUT_MS } from '../lib/limits.ts';
-import { Agents } from '../net/http/agents.ts';
-import { errorIn } from '../net/http/error-body.ts';
+import { HttpAgents } from '../net/http/agents.ts';
+import { parseErrorBody } from '../net/http/error-body.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import { type NodeId, parseNodeId } from '../raft/model/brands.ts';
@@ -27,7 +27,7 @@ export async function askIdentity(
   credentials: Credentials | undefined,
   timeoutMs: number = PEER_TIMEOUT_MS,
 ): Promise<NodeIdentity> {
-  const agents = new Agents({}, credentials);
+  const agents = new HttpAgents({}, credentials);
   const outcome = await httpCall(agents, url, {
     method: 'GET',
     path: PATHS.id,
@@ -44,7 +44,7 @@ export async function askIdentity(
     });
   }
   const id = outcome.status === 200 ? parseNodeId(decodeUtf8(outcome.body).trim()) : undefined;
-  if (id === undefined) throw errorIn(outcome.body) ?? noRaftNode(url);
+  if (id === undefined) throw parseErrorBody(outcome.body) ?? noRaftNode(url);
   const header = (name: string): string | null => {
     const value = outcome.headers[name];
     return typeof value === 'string' ? value : null;

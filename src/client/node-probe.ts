@@ -1,8 +1,8 @@
 import { withoutScheme } from '../lib/node-url.ts';
-import { Agents } from '../net/http/agents.ts';
-import { errorIn, parseDenial } from '../net/http/error-body.ts';
-import type { Exchange } from '../net/http/exchange.ts';
-import { field, jsonIn } from '../net/http/json.ts';
+import { HttpAgents } from '../net/http/agents.ts';
+import { parseDenial, parseErrorBody } from '../net/http/error-body.ts';
+import type { ExchangeResult } from '../net/http/exchange.ts';
+import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import { classifyTlsError } from '../net/http/tls-problem.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
@@ -27,10 +27,10 @@ interface ProbeOptions {
  * could connect any more, for example after a certificate has expired.
  */
 export class NodeProbe {
-  readonly #agents: Agents;
+  readonly #agents: HttpAgents;
 
   constructor(credentials: Credentials | undefined) {
-    this.#agents = new Agents({}, credentials);
+    this.#agents = new HttpAgents({}, credentials);
   }
 
   /** Never rejects. */
@@ -38,13 +38,13 @@ export class NodeProbe {
     const endMs = performance.now() + options.timeoutMs;
     const exchange = await this.#get(url, PATHS.stats, options);
     if (exchange.type === 'failed') return failureAt(url, exchange);
-    const report = exchange.status === 200 ? reportIn(jsonIn(exchange.body)) : undefined;
+    const report = exchange.status === 200 ? reportIn(tryParseJsonBytes(exchange.body)) : undefined;
     if (report !== undefined) return { type: 'report', report };
     if (exchange.headers[HEADERS.firstRelease] !== undefined)
       return { type: 'incompatible', reason: 'it runs the first release' };
-    const error = errorIn(exchange.body);
+    const error = parseErrorBody(exchange.body);
     if (error?.code === 'not-permitted') {
-      const denial = parseDenial(field(jsonIn(exchange.body), 'error'));
+      const denial = parseDenial(getField(tryParseJsonBytes(exchange.body), 'error'));
       return {
         type: 'forbidden',
         reason: error.message.replace(/\.$/, ''),
@@ -66,7 +66,7 @@ export class NodeProbe {
   async askThrough(url: string, id: string, options: ProbeOptions): Promise<PeerAnswer | undefined> {
     const exchange = await this.#get(url, `${PATHS.peer}?id=${id}`, options);
     return exchange.type === 'answered' && exchange.status === 200
-      ? answerIn(jsonIn(exchange.body))
+      ? answerIn(tryParseJsonBytes(exchange.body))
       : undefined;
   }
 
@@ -74,7 +74,7 @@ export class NodeProbe {
     this.#agents.destroy();
   }
 
-  #get(url: string, path: string, options: ProbeOptions): Promise<Exchange> {
+  #get(url: string, path: string, options: ProbeOptions): Promise<ExchangeResult> {
     const request = { method: 'GET', path, headers: {}, responseBytesMax: REPORT_BYTES_MAX } as const;
     return httpCall(this.#agents, url, { ...request, ...options });
   }
@@ -83,7 +83,7 @@ export class NodeProbe {
 /** Why there is no answer at an address. */
 export function failureAt(
   url: string,
-  { cause, code, sent, reason, missing }: Extract<Exchange, { type: 'failed' }>,
+  { cause, code, sent, reason, missing }: Extract<ExchangeResult, { type: 'failed' }>,
 ): NoReport {
   const address = withoutScheme(url);
   if (cause === 'certificate') {
@@ -110,10 +110,10 @@ export function failureAt(
 }
 
 function answerIn(json: unknown): PeerAnswer | undefined {
-  const report = reportIn(field(json, 'report'));
+  const report = reportIn(getField(json, 'report'));
   if (report !== undefined) return { type: 'report', report };
-  const type = NO_REPORT.find((each) => each === field(json, 'type'));
-  const reason = field(json, 'reason');
+  const type = NO_REPORT.find((each) => each === getField(json, 'type'));
+  const reason = getField(json, 'reason');
   if (type === undefined || typeof reason !== 'string') return undefined;
   const denial = parseDenial(json);
   return { type, reason, ...(denial && { denial }) };
@@ -121,31 +121,31 @@ function answerIn(json: unknown): PeerAnswer | undefined {
 
 /** Checks the status field by field, but not the stats, which are only displayed. */
 function reportIn(json: unknown): NodeReport | undefined {
-  const status = nodeStatusIn(field(json, 'status'));
-  const stats = field(json, 'stats');
+  const status = nodeStatusIn(getField(json, 'status'));
+  const stats = getField(json, 'stats');
   if (status === undefined || !isStats(stats)) return undefined;
-  const certificate = validityIn(field(json, 'certificate'));
+  const certificate = validityIn(getField(json, 'certificate'));
   return { status, stats, ...(certificate === undefined ? {} : { certificate }) };
 }
 
 function validityIn(value: unknown): Validity | undefined {
-  const [startsMs, endsMs] = [field(value, 'startsMs'), field(value, 'endsMs')];
+  const [startsMs, endsMs] = [getField(value, 'startsMs'), getField(value, 'endsMs')];
   return typeof startsMs === 'number' && typeof endsMs === 'number' ? { startsMs, endsMs } : undefined;
 }
 
 function isStats(value: unknown): value is ServiceStats {
   return ['latencies', 'queues', 'peers', 'history', 'events'].every(
-    (name) => field(value, name) !== undefined,
+    (name) => getField(value, name) !== undefined,
   );
 }
 
 /** Sends a GET request for a path to one address. */
-export type Get = (path: string) => Promise<Exchange>;
+export type Get = (path: string) => Promise<ExchangeResult>;
 
 /** Programs that often use the same ports. Each is identified by the response to one path. */
 const PROGRAMS = [
-  ['etcd', '/version', (json: unknown) => field(json, 'etcdserver') !== undefined],
-  ['Vault', '/v1/sys/seal-status', (json: unknown) => field(json, 'sealed') !== undefined],
+  ['etcd', '/version', (json: unknown) => getField(json, 'etcdserver') !== undefined],
+  ['Vault', '/v1/sys/seal-status', (json: unknown) => getField(json, 'sealed') !== undefined],
   // Only Consul has this path. It needs neither a token nor a leader.
   ['Consul', '/v1/catalog/datacenters', Array.isArray],
   ['Consul or Nomad', '/v1/status/leader', (json: unknown) => typeof json === 'string'],
@@ -155,7 +155,7 @@ const PROGRAMS = [
 export async function nameProgram(get: Get): Promise<(typeof PROGRAMS)[number][0] | undefined> {
   for (const [name, path, isTheirs] of PROGRAMS) {
     const exchange = await get(path);
-    if (exchange.type === 'answered' && isTheirs(jsonIn(exchange.body))) return name;
+    if (exchange.type === 'answered' && isTheirs(tryParseJsonBytes(exchange.body))) return name;
   }
   return undefined;
 }

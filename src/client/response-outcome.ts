@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
-import { errorIn } from '../net/http/error-body.ts';
-import type { Exchange } from '../net/http/exchange.ts';
+import { parseErrorBody } from '../net/http/error-body.ts';
+import type { ExchangeResult } from '../net/http/exchange.ts';
 import { classifyTlsError } from '../net/http/tls-problem.ts';
 import type { CommandResult, SeriesResult } from '../raft/service.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
@@ -31,14 +31,14 @@ export type CommandOutcome<T> =
   | { readonly type: 'expired'; readonly error: RaftError };
 
 /** Throws if another try would fail in the same way. */
-export function commandOutcome(server: string, exchange: Exchange): CommandOutcome<CommandResult> {
+export function commandOutcome(server: string, exchange: ExchangeResult): CommandOutcome<CommandResult> {
   return outcomeOf(server, exchange, commandResultIn);
 }
 
 /** As `commandOutcome`, for `count` commands. */
 export function seriesOutcome(
   server: string,
-  exchange: Exchange,
+  exchange: ExchangeResult,
   count: number,
 ): CommandOutcome<SeriesResult> {
   const outcome = outcomeOf(server, exchange, (_, body) => seriesResultIn(body));
@@ -55,7 +55,7 @@ export function seriesOutcome(
 
 function outcomeOf<T>(
   server: string,
-  exchange: Exchange,
+  exchange: ExchangeResult,
   resultIn: (headers: IncomingHttpHeaders, body: Uint8Array) => T,
 ): CommandOutcome<T> {
   if (exchange.type === 'failed') {
@@ -67,7 +67,7 @@ function outcomeOf<T>(
   }
   const { status, headers, body } = exchange;
   if (status === 200) return { type: 'done', value: resultIn(headers, body) };
-  const error = errorIn(body);
+  const error = parseErrorBody(body);
   if (error === undefined) {
     if (status < 500) throw noNode(server, status);
     return { type: 'doubtful', error: outcomeUnknown(`${server} answered with HTTP status ${status}.`) };
@@ -97,7 +97,7 @@ const NOT_ASKED: ReadonlySet<RaftErrorCode> = new Set(['no-leader', 'not-leader'
 /** For requests that change the members or the leader. Throws the leader's errors. */
 export function administrationOutcome<T>(
   server: string,
-  exchange: Exchange,
+  exchange: ExchangeResult,
   resultIn: (body: Uint8Array) => T,
 ): Outcome<T> {
   if (exchange.type === 'failed') {
@@ -112,14 +112,14 @@ export function administrationOutcome<T>(
     );
   }
   if (exchange.status === 200) return { type: 'done', value: resultIn(exchange.body) };
-  const error = errorIn(exchange.body);
+  const error = parseErrorBody(exchange.body);
   if (error === undefined) throw noNode(server, exchange.status);
   if (NOT_ASKED.has(error.code)) return { type: 'again', error };
   throw error.code === 'not-found' ? tooOld(server, error) : error;
 }
 
 /** For queries, which are always safe to repeat. Throws if another try would fail in the same way. */
-export function queryOutcome(server: string, exchange: Exchange): Outcome<Uint8Array> {
+export function queryOutcome(server: string, exchange: ExchangeResult): Outcome<Uint8Array> {
   if (exchange.type === 'failed') {
     if (exchange.cause === 'certificate') throw notTrusted(server, exchange);
     if (exchange.cause === 'too-long') throw new RaftError('too-large', `${server}: ${exchange.reason}.`);
@@ -127,7 +127,7 @@ export function queryOutcome(server: string, exchange: Exchange): Outcome<Uint8A
   }
   const { status, body } = exchange;
   if (status === 200) return { type: 'done', value: body };
-  const error = errorIn(body);
+  const error = parseErrorBody(body);
   if (error === undefined) throw noNode(server, status);
   return retryOrThrow(error);
 }
@@ -147,7 +147,7 @@ function tooOld(server: string, cause: RaftError): RaftError {
 }
 
 /** Returns the error for a request that certainly had no effect, by the cause of its failure. */
-export function notReached(server: string, failure: Extract<Exchange, { type: 'failed' }>): RaftError {
+export function notReached(server: string, failure: Extract<ExchangeResult, { type: 'failed' }>): RaftError {
   const { cause, reason } = failure;
   if (cause === 'certificate') return notTrusted(server, failure);
   return cause === 'cluster' ? new OtherClusterError(server, reason) : unreachable(server, reason);
@@ -160,7 +160,7 @@ export function unreachable(server: string, reason: string): RaftError {
 }
 
 /** A failed TLS connection. `reason` is a clause about the server, and `code` the code of the error in Node. */
-type TlsFailure = Pick<Extract<Exchange, { type: 'failed' }>, 'reason' | 'code'>;
+type TlsFailure = Pick<Extract<ExchangeResult, { type: 'failed' }>, 'reason' | 'code'>;
 
 /** The error if a TLS connection could not be made. */
 export function notTrusted(server: string, failure: TlsFailure): RaftError {

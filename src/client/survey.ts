@@ -1,8 +1,8 @@
 import { RaftError } from '../lib/errors.ts';
 import { RESPONSE_BYTES_MAX } from '../lib/limits.ts';
-import type { Agents } from '../net/http/agents.ts';
-import { errorIn } from '../net/http/error-body.ts';
-import { field, jsonIn } from '../net/http/json.ts';
+import type { HttpAgents } from '../net/http/agents.ts';
+import { parseErrorBody } from '../net/http/error-body.ts';
+import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { PATHS } from '../net/http/paths.ts';
 import type { Turnout } from './deadline.ts';
 import { httpCall } from './http-call.ts';
@@ -190,7 +190,7 @@ function statusesIn(reports: readonly ServerReport[]): readonly NodeStatus[] {
 
 /** Asks a server for its status. Never rejects. */
 export async function askStatus(
-  agents: Agents,
+  agents: HttpAgents,
   server: string,
   { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal | undefined },
 ): Promise<ServerReport> {
@@ -208,9 +208,13 @@ export async function askStatus(
     const isRefused = !exchange.sent && exchange.cause === 'connection';
     return { server, type: 'silent', isRefused, error };
   }
-  const status = exchange.status === 200 ? nodeStatusIn(jsonIn(exchange.body)) : undefined;
+  const status = exchange.status === 200 ? nodeStatusIn(tryParseJsonBytes(exchange.body)) : undefined;
   if (status !== undefined) return { server, type: 'status', status };
-  return { server, type: 'no-status', error: errorIn(exchange.body) ?? noNode(server, exchange.status) };
+  return {
+    server,
+    type: 'no-status',
+    error: parseErrorBody(exchange.body) ?? noNode(server, exchange.status),
+  };
 }
 
 /** The status in a JSON value; undefined if another program answered. */
@@ -221,10 +225,10 @@ export function nodeStatusIn(value: unknown): NodeStatus | undefined {
 /** Checks only a few fields, which no other program has together. */
 function isNodeStatus(value: unknown): value is NodeStatus {
   return (
-    typeof field(value, 'id') === 'string' &&
-    Number.isSafeInteger(field(value, 'term')) &&
-    Array.isArray(field(value, 'members')) &&
-    typeof field(field(value, 'configuration'), 'phase') === 'string'
+    typeof getField(value, 'id') === 'string' &&
+    Number.isSafeInteger(getField(value, 'term')) &&
+    Array.isArray(getField(value, 'members')) &&
+    typeof getField(getField(value, 'configuration'), 'phase') === 'string'
   );
 }
 

@@ -3,9 +3,9 @@ import { encodeUtf8 } from '../lib/bytes.ts';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { WATCH_HEARTBEAT_MS, WATCH_SILENCE_MS, WATCH_STALE_MS } from '../lib/limits.ts';
 import { sleep } from '../lib/sys/sleep.ts';
-import type { Agents } from '../net/http/agents.ts';
-import { errorIn } from '../net/http/error-body.ts';
-import { field, jsonIn } from '../net/http/json.ts';
+import type { HttpAgents } from '../net/http/agents.ts';
+import { parseErrorBody } from '../net/http/error-body.ts';
+import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { PATHS } from '../net/http/paths.ts';
 import { giveUpError } from './deadline.ts';
 import { openStream, type StreamResponse } from './line-stream.ts';
@@ -43,7 +43,7 @@ export type WatchNotice =
 
 /** The parts of a client that a watch uses. */
 export interface WatchClient {
-  readonly agents: Agents;
+  readonly agents: HttpAgents;
   readonly servers: readonly string[];
   readonly timeoutMs: number;
   /** Aborted when the client is closed. */
@@ -184,7 +184,7 @@ class ClusterWatch {
     let goodMs = performance.now();
     const ofEntry: WatchEvent[] = [];
     for await (const text of response.lines()) {
-      const line = jsonIn(encodeUtf8(text));
+      const line = tryParseJsonBytes(encodeUtf8(text));
       if (!isWatchLine(line))
         return { server, error: noNode(server, response.status), source: 'client', isRefused: false };
       switch (line.type) {
@@ -303,8 +303,8 @@ class ClusterWatch {
 }
 
 function isWatchLine(value: unknown): value is WatchLine {
-  const type = field(value, 'type');
-  const hasIndex = Number.isSafeInteger(field(value, 'index'));
+  const type = getField(value, 'type');
+  const hasIndex = Number.isSafeInteger(getField(value, 'index'));
   return typeof type === 'string' && (hasIndex || !['put', 'delete', 'heartbeat'].includes(type));
 }
 
@@ -323,7 +323,7 @@ function targetOf({ key, prefix, from }: WatchOptions): URLSearchParams {
 }
 
 function answered(server: string, status: number, body: Uint8Array): ServerFailure {
-  const error = errorIn(body);
+  const error = parseErrorBody(body);
   return error === undefined
     ? { server, error: noNode(server, status), source: 'client', isRefused: false }
     : { server, error, source: 'node', isRefused: false };

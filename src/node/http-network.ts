@@ -9,8 +9,8 @@ import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';
 import { HttpServer } from '../net/http/http-server.ts';
 import { HEADERS } from '../net/http/paths.ts';
 import { RateLimitedLog } from '../net/http/rate-limited-log.ts';
-import { isTooOpen, type TlsOptions } from '../net/http/tls-connections.ts';
-import { isAboutCertificate } from '../net/http/tls-problem.ts';
+import { isPlaintextForbidden, type TlsOptions } from '../net/http/tls-connections.ts';
+import { isCertificateProblem } from '../net/http/tls-problem.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import { systemClock } from '../raft/clock.ts';
 import { type NodeId, parseNodeId } from '../raft/model/brands.ts';
@@ -99,7 +99,7 @@ export class HttpNetwork implements Network {
     const sockets = socketDial(tls, (url, problem, cause) => {
       // Unknown senders name their own addresses.
       if (refused.size >= MEMBERS_MAX) refused.clear();
-      if (isAboutCertificate(cause)) refused.add(url);
+      if (isCertificateProblem(cause)) refused.add(url);
       warnings.warn(`Could not connect to ${url}: ${problem}.`);
     });
     const dial = links === undefined ? sockets : links.dial(sockets, () => this.#listensAt ?? '');
@@ -141,9 +141,9 @@ export class HttpNetwork implements Network {
         [HEADERS.incarnation]: incarnation,
         [HEADERS.levelMax]: String(node.levelMax),
       },
-      ({ socket, head, caller, keep }) =>
+      ({ socket, head, caller, markAsPeer }) =>
         serveStream(socketStream(socket, head, caller?.name), receive, {
-          admitted: keep,
+          admitted: markAsPeer,
           failed: (error) => logger.warn(`A stream failed unexpectedly: ${toRaftError(error).message}`),
         }),
     );
@@ -169,7 +169,8 @@ export class HttpNetwork implements Network {
 
   #reachable(url: string | null | undefined): string | undefined {
     const { links, tls } = this.#options;
-    const isCut = links?.isCut(this.#listensAt ?? '', url ?? '') === true || isTooOpen(url ?? '', tls);
+    const isCut =
+      links?.isCut(this.#listensAt ?? '', url ?? '') === true || isPlaintextForbidden(url ?? '', tls);
     return isCut ? undefined : (url ?? undefined);
   }
 

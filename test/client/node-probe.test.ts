@@ -4,12 +4,12 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { NodeProbe } from '../../src/client/node-probe.ts';
-import { Authority } from '../../src/net/tls/authority.ts';
+import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 it('a node that takes connections and does not answer is silent, with TLS as well as without', async () => {
-  const authority = await Authority.create(join(temporaryDirectory(), 'tls'));
+  const authority = await CertificateAuthority.create(join(temporaryDirectory(), 'tls'));
   const ann = await authority.issueFile('ann', { name: 'ann', role: 'read', hosts: [], days: 1 });
   const server = createServer(() => {}).listen(0, '127.0.0.1');
   await once(server, 'listening');

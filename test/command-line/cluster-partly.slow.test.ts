@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { Authority } from '../../src/net/tls/authority.ts';
+import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { TestCluster } from './cluster-runner.ts';
 
 it('a cluster starts without the node whose certificate has expired, and says what helps', async () => {
@@ -11,7 +11,7 @@ it('a cluster starts without the node whose certificate has expired, and says wh
   const expire = async (node: string) => {
     const { id } = await cluster.node(node);
     const expired = { name: id, role: 'peer', hosts: [], days: -0.01 } as const;
-    await Authority.open(tls).issueFile(`node-${id}`, expired);
+    await CertificateAuthority.open(tls).issueFile(`node-${id}`, expired);
   };
   await expire('node3');
   const why =

@@ -4,8 +4,8 @@ import { createClient } from '../../src/client/client.ts';
 import { httpCall } from '../../src/client/http-call.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
-import { Agents } from '../../src/net/http/agents.ts';
-import { Authority } from '../../src/net/tls/authority.ts';
+import { HttpAgents } from '../../src/net/http/agents.ts';
+import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
 import { eventually } from '../support/eventually.ts';
 import { TestCluster } from './cluster-runner.ts';
@@ -34,7 +34,7 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 
 /** Sends a command with a token, as a program in any language would. Resolves with the HTTP status. */
 async function post(url: string, token: string, command: string): Promise<number | string> {
-  const agents = new Agents({}, new Credentials([join(cluster.dir, 'tls/ca.crt')]));
+  const agents = new HttpAgents({}, new Credentials([join(cluster.dir, 'tls/ca.crt')]));
   const headers = { authorization: `Bearer ${token}` };
   const call = { method: 'POST', path: '/raft/command', headers, body: encodeUtf8(command) } as const;
   const answer = await httpCall(agents, url, { ...call, timeoutMs: 60_000, responseBytesMax: 1_000 });
@@ -64,8 +64,8 @@ it('a cluster with TLS knows who does what, and its log says so', async () => {
   // The follower forwards it, with the name.
   expect((await as('writer', 'kv', 'put', 'color', 'green')).code).toBe(0);
   expect(await as('writer', 'config', 'remove', leader.id)).toMatchObject({ code: 77 });
-  const authority = Authority.open(tls);
-  const token = authority.token({ name: 'robot', role: 'write' }, 1);
+  const authority = CertificateAuthority.open(tls);
+  const token = authority.issueToken({ name: 'robot', role: 'write' }, 1);
   expect(await post(follower, token, 'put color gold')).toBe(200);
 
   const blame = await cluster.run('log', 'blame', 'color', leader.name, '--json');
@@ -83,7 +83,7 @@ it('a cluster with TLS knows who does what, and its log says so', async () => {
 it('every command says that the certificate has expired, and names the command that renews it', async () => {
   const tls = join(cluster.dir, 'tls');
   const wanted = { name: 'late', role: 'admin', hosts: [], days: -0.01 } as const;
-  const file = await Authority.open(tls).issueFile('late', wanted);
+  const file = await CertificateAuthority.open(tls).issueFile('late', wanted);
   const commands = [
     'status',
     'top --once',
@@ -109,7 +109,7 @@ it('every command says that the certificate has expired, and names the command t
 
 it('a benchmark that may not write says so', async () => {
   const wanted = { name: 'observer', role: 'read', hosts: [], days: 1 } as const;
-  const file = await Authority.open(join(cluster.dir, 'tls')).issueFile('observer', wanted);
+  const file = await CertificateAuthority.open(join(cluster.dir, 'tls')).issueFile('observer', wanted);
 
   expect(await raft(['bench', '--dir', cluster.dir, '--tls', file])).toMatchObject({
     code: 77,
@@ -176,7 +176,7 @@ it('a certificate that expires soon is a problem until the suggested command has
   expect(await problem()).toBeUndefined();
   // It began an hour ago, for clocks that differ, and has a quarter of an hour left.
   const wanted = { name: id, role: 'peer', hosts: [], days: 0.01 } as const;
-  await Authority.open(join(cluster.dir, 'tls')).issueFile(`node-${id}`, wanted);
+  await CertificateAuthority.open(join(cluster.dir, 'tls')).issueFile(`node-${id}`, wanted);
   const found = await eventually('the certificate is reported', problem);
   expect(found).toMatchObject({ nodes: [name], message: `The certificate of ${name} expires today.` });
   const [, ...renew] = found.suggestions[0].split(' ');

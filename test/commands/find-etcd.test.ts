@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { findAnyCluster } from '../../src/cli/cluster/find-etcd.ts';
-import { Authority } from '../../src/net/tls/authority.ts';
+import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { memberServer } from '../systems/etcd-live/member-server.ts';
 
@@ -31,7 +31,7 @@ describe.each([
     vi.stubEnv(variable, '/missing/file.crt');
     const { url } = await memberServer();
     await expect(findAnyCluster({ server: [url] })).rejects.toMatchObject({ code });
-    const authority = await Authority.create(join(temporaryDirectory(), 'tls'));
+    const authority = await CertificateAuthority.create(join(temporaryDirectory(), 'tls'));
     const file = await authority.issueFile('admin', { name: 'admin', role: 'admin', hosts: [], days: 1 });
     const { watcher } = await findAnyCluster({ server: [url], tls: [file] });
     watcher?.close();

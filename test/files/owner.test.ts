@@ -2,7 +2,7 @@ import { chown, mkdir, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { writeFileAtomic } from '../../src/lib/sys/whole-file.ts';
-import { Authority } from '../../src/net/tls/authority.ts';
+import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { createCluster } from '../../src/operate/local/cluster-file.ts';
 import { NodeDisk } from '../../src/raft/storage/node-disk.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -36,7 +36,7 @@ describe.skipIf(process.getuid?.() !== 0)(
 
     it('belongs to the service: certificates, which only their owner can read', async () => {
       const path = await ofService();
-      const authority = await Authority.create(join(path, 'new', 'tls'));
+      const authority = await CertificateAuthority.create(join(path, 'new', 'tls'));
       const file = await authority.issueFile('ann', { name: 'ann', role: 'read', hosts: [], days: 1 });
       expect(await lostTo(path)).toEqual([]);
       expect((await stat(file)).mode & 0o777).toBe(0o600);

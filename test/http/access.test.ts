@@ -10,15 +10,15 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest
 import { httpCall } from '../../src/client/http-call.ts';
 import { NodeProbe } from '../../src/client/node-probe.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
-import { Agents } from '../../src/net/http/agents.ts';
-import { errorIn } from '../../src/net/http/error-body.ts';
+import { HttpAgents } from '../../src/net/http/agents.ts';
+import { parseErrorBody } from '../../src/net/http/error-body.ts';
 import { HttpServer } from '../../src/net/http/http-server.ts';
 import { PATHS } from '../../src/net/http/paths.ts';
-import { type AnyRoute, TEXT } from '../../src/net/http/route.ts';
-import { Authority } from '../../src/net/tls/authority.ts';
+import { type AnyRoute, TEXT_TYPE } from '../../src/net/http/route.ts';
+import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
 import { ROLES, type Role } from '../../src/net/tls/roles.ts';
-import { validityOf } from '../../src/net/tls/validity.ts';
+import { getCertificateValidity } from '../../src/net/tls/validity.ts';
 import { eventually } from '../support/eventually.ts';
 
 const DAYS = 90;
@@ -27,14 +27,14 @@ const DAY_MS = 86_400_000;
 /** A file with a certificate for each role; that of the role `peer` belongs to node 7. */
 const files = new Map<Role, string>();
 let directory: string;
-let authority: Authority;
+let authority: CertificateAuthority;
 /** An authority that the server does not trust. */
-let other: Authority;
+let other: CertificateAuthority;
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'raft-test-'));
-  authority = await Authority.create(directory);
-  other = await Authority.create(join(directory, 'other'));
+  authority = await CertificateAuthority.create(directory);
+  other = await CertificateAuthority.create(join(directory, 'other'));
   for (const role of ROLES) {
     const name = role === 'peer' ? '7' : `${role}er`;
     files.set(role, await authority.issueFile(role, { name, role, hosts: [], days: DAYS }));
@@ -62,7 +62,7 @@ async function start({ acceptsPlain = false, credentials = credentialsOf('peer')
       role,
       bodyBytesMax: 1_000,
       isFrequent: true,
-      handle: async ({ caller }) => ({ status: 200, contentType: TEXT, body: caller?.name ?? 'nobody' }),
+      handle: async ({ caller }) => ({ status: 200, contentType: TEXT_TYPE, body: caller?.name ?? 'nobody' }),
     }),
   );
   const item: AnyRoute = {
@@ -71,7 +71,7 @@ async function start({ acceptsPlain = false, credentials = credentialsOf('peer')
     role: 'write',
     asksForToken: true,
     bodyBytesMax: 0,
-    handle: () => ({ status: 200, contentType: TEXT, body: '' }),
+    handle: () => ({ status: 200, contentType: TEXT_TYPE, body: '' }),
   };
   const stats: AnyRoute = {
     method: 'GET',
@@ -97,12 +97,12 @@ interface AskOptions {
 
 /** What the server answers, or why there was no answer. */
 async function ask(url: string, path: string, { credentials, headers = {} }: AskOptions): Promise<string> {
-  const agents = new Agents({}, credentials);
+  const agents = new HttpAgents({}, credentials);
   const call = { method: 'POST', path, headers, body: encodeUtf8('x'), timeoutMs: 10_000 } as const;
   const exchange = await httpCall(agents, url, { ...call, responseBytesMax: 10_000 });
   agents.destroy();
   if (exchange.type === 'failed') return `failed: ${exchange.reason}`;
-  return errorIn(exchange.body)?.message ?? decodeUtf8(exchange.body);
+  return parseErrorBody(exchange.body)?.message ?? decodeUtf8(exchange.body);
 }
 
 /** The fingerprint of the certificate that a new connection gets. */
@@ -134,7 +134,7 @@ describe('a server with TLS', () => {
     const url = await start();
     const bearer = async (token: string) =>
       ask(url, '/write', { credentials: trustOnly(), headers: { authorization: `Bearer ${token}` } });
-    const good = authority.token({ name: 'ann', role: 'write' }, DAYS);
+    const good = authority.issueToken({ name: 'ann', role: 'write' }, DAYS);
     const [head = '', claims = '', signature = ''] = good.split('.');
     const raised = Buffer.from(JSON.stringify({ sub: 'ann', role: 'admin', exp: 9e9 })).toString('base64url');
     const unsigned = Buffer.from(JSON.stringify({ alg: 'none', typ: 'JWT' })).toString('base64url');
@@ -142,10 +142,10 @@ describe('a server with TLS', () => {
     expect(await bearer(good)).toBe('ann');
     expect(await bearer(` ${good}`)).toBe('ann');
     for (const token of [
-      authority.token({ name: 'ann', role: 'read' }, DAYS),
-      authority.token({ name: 'ann', role: 'write' }, -1),
-      authority.token({ name: '7', role: 'peer' }, DAYS),
-      other.token({ name: 'ann', role: 'write' }, DAYS),
+      authority.issueToken({ name: 'ann', role: 'read' }, DAYS),
+      authority.issueToken({ name: 'ann', role: 'write' }, -1),
+      authority.issueToken({ name: '7', role: 'peer' }, DAYS),
+      other.issueToken({ name: 'ann', role: 'write' }, DAYS),
       `${head}.${raised}.${signature}`,
       `${unsigned}.${claims}.`,
       `${unsigned}.${claims}.${signature}`,
@@ -179,8 +179,8 @@ describe('a server with TLS', () => {
     const guest = await issue('guest', 'guest', DAYS);
     vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 2 * DAY_MS });
     const early = await issue('early', 'admin', DAYS).finally(() => vi.useRealTimers());
-    const tokenOf = (from: Authority, days: number) => {
-      const headers = { authorization: `Bearer ${from.token({ name: 'ann', role: 'read' }, days)}` };
+    const tokenOf = (from: CertificateAuthority, days: number) => {
+      const headers = { authorization: `Bearer ${from.issueToken({ name: 'ann', role: 'read' }, days)}` };
       return ask(url, '/read', { credentials: trustOnly(), headers });
     };
     const answers = [expired, guest, early, join(directory, 'ca.crt')].map((file) =>
@@ -213,7 +213,7 @@ describe('a server with TLS', () => {
       const answer = await prober.ask(address, { timeoutMs: 10_000 }).finally(() => prober.close());
       return answer.type === 'forbidden' ? answer.denial : answer;
     };
-    const readValidity = (file: string) => validityOf(new X509Certificate(readFileSync(file)));
+    const readValidity = (file: string) => getCertificateValidity(new X509Certificate(readFileSync(file)));
 
     expect(await probe(url, expired)).toEqual({
       cause: 'client-expired',
@@ -231,7 +231,7 @@ describe('a server with TLS', () => {
   it('asks a web client for a token, unless it is known', async () => {
     const url = await start();
     const statusOf = async (credentials: Credentials, authorization?: string) => {
-      const agents = new Agents({}, credentials);
+      const agents = new HttpAgents({}, credentials);
       const headers = authorization === undefined ? {} : { authorization };
       const call = { method: 'GET', path: '/item', headers, timeoutMs: 10_000 } as const;
       const exchange = await httpCall(agents, url, { ...call, responseBytesMax: 10_000 });
@@ -239,7 +239,7 @@ describe('a server with TLS', () => {
       return exchange.type === 'answered' && [exchange.status, exchange.headers['www-authenticate']];
     };
     const asked = [401, 'Bearer realm="raft"'];
-    const bearer = (role: Role) => `Bearer ${authority.token({ name: 'ann', role }, 1)}`;
+    const bearer = (role: Role) => `Bearer ${authority.issueToken({ name: 'ann', role }, 1)}`;
 
     expect(await statusOf(trustOnly())).toEqual(asked);
     expect(await statusOf(trustOnly(), 'Bearer forged')).toEqual(asked);
@@ -288,7 +288,7 @@ describe('a server with TLS', () => {
 
 it('takes up new certificates and a new authority while it serves, until the old ones are forgotten', async () => {
   const place = join(directory, 'renewed');
-  const first = await Authority.create(place);
+  const first = await CertificateAuthority.create(place);
   const node = await first.issueFile('node', { name: '7', role: 'peer', hosts: [], days: DAYS });
   const ann = await first.issueFile('ann', { name: 'ann', role: 'write', hosts: [], days: DAYS });
   const copy = join(directory, 'old-ann.pem');
@@ -299,14 +299,14 @@ it('takes up new certificates and a new authority while it serves, until the old
   });
   const before = await certificateOf(url);
   const askWith = (file: string) => ask(url, '/write', { credentials: new Credentials([file]) });
-  const token = first.token({ name: 'bob', role: 'write' }, DAYS);
+  const token = first.issueToken({ name: 'bob', role: 'write' }, DAYS);
   const askWithToken = () =>
     ask(url, '/write', {
       credentials: new Credentials([join(place, 'ca.crt')]),
       headers: { authorization: `Bearer ${token}` },
     });
 
-  const second = await first.replace();
+  const second = await first.rotate();
   await second.renew();
   await eventually(
     'the new certificate is in use',
@@ -319,7 +319,7 @@ it('takes up new certificates and a new authority while it serves, until the old
   await writeFile(reversed, blocks.reverse().join(''));
   expect(await askWith(reversed)).toBe('ann');
 
-  await (await second.forgetOthers()).renew();
+  await (await second.dropOldAuthorities()).renew();
   await eventually(
     'the old authority is forgotten',
     async () => /^failed/.test(await askWith(copy)) || undefined,

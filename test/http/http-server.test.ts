@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { RaftError } from '../../src/lib/errors.ts';
 import { CONNECTIONS_MAX, DESCRIPTORS_RESERVED } from '../../src/lib/limits.ts';
-import { connectionsMax } from '../../src/net/http/connections.ts';
+import { computeConnectionLimit } from '../../src/net/http/connections.ts';
 import { HttpServer } from '../../src/net/http/http-server.ts';
-import { type Route, TEXT } from '../../src/net/http/route.ts';
+import { type Route, TEXT_TYPE } from '../../src/net/http/route.ts';
 import { latch } from '../support/latch.ts';
 import { BODY_BYTES_MAX, bodyLength, postServers } from '../support/post-servers.ts';
 
@@ -149,7 +149,7 @@ describe.each([
   });
 
   it('answers HEAD like GET, without the body', async () => {
-    const { url } = await start(() => ({ status: 200, contentType: TEXT, body: 'hello' }));
+    const { url } = await start(() => ({ status: 200, contentType: TEXT_TYPE, body: 'hello' }));
     const response = await fetch(`${url}/get`, { method: 'HEAD' });
     expect(response.status).toBe(200);
     expect(response.headers.get('content-length')).toBe('5');
@@ -239,14 +239,17 @@ describe.each([
   it('ends a connection whose client takes nothing of its answer', async () => {
     const length = 64 * 1024 * 1024;
     let cutOff = latch();
-    const { port } = await start(() => ({ status: 200, contentType: TEXT, body: Buffer.alloc(length) }), {
-      logger: {
-        info: (message) => message.includes('did not read its response') && cutOff.open(),
-        warn: () => {},
+    const { port } = await start(
+      () => ({ status: 200, contentType: TEXT_TYPE, body: Buffer.alloc(length) }),
+      {
+        logger: {
+          info: (message) => message.includes('did not read its response') && cutOff.open(),
+          warn: () => {},
+        },
+        headersTimeoutMs: 100,
+        bodyTimeoutMs: 100,
       },
-      headersTimeoutMs: 100,
-      bodyTimeoutMs: 100,
-    });
+    );
     for (const request of ['GET /get HTTP/1.1\r\n', 'POST /post HTTP/1.1\r\nContent-Length: 0\r\n']) {
       cutOff = latch();
       const client = connect(port);
@@ -394,7 +397,7 @@ describe.each([
   });
 
   itWithNode('lives on where an answer cannot be sent, and where not even the error can', async () => {
-    const answer = { status: 200, contentType: TEXT, body: '', headers: { 'x-bad': 'a\nb' } };
+    const answer = { status: 200, contentType: TEXT_TYPE, body: '', headers: { 'x-bad': 'a\nb' } };
     const { url, server } = await start(() => answer);
     expect((await post(url, '')).status).toBe(500);
     server.serve([], { 'x-bad': '\u2603' });
@@ -406,7 +409,7 @@ describe.each([
   it('takes a target that is a whole URL, as proxies write it', async () => {
     const { port } = await start((request) => ({
       status: 200,
-      contentType: TEXT,
+      contentType: TEXT_TYPE,
       body: String(request.query),
     }));
     const client = connect(port);
@@ -473,15 +476,15 @@ describe('the number of connections', () => {
   const withSoftLimit = (soft: unknown) => ({ userLimits: { open_files: { soft } } });
 
   it('leaves descriptors to the log, whatever the process may open', () => {
-    expect(connectionsMax(withSoftLimit(1_024))).toBe(1_024 - DESCRIPTORS_RESERVED);
-    expect(connectionsMax(withSoftLimit(1_000_000))).toBe(CONNECTIONS_MAX);
-    expect(connectionsMax(withSoftLimit('unlimited'))).toBe(CONNECTIONS_MAX);
-    expect(connectionsMax(withSoftLimit(64))).toBe(1);
-    expect(connectionsMax({})).toBe(CONNECTIONS_MAX);
+    expect(computeConnectionLimit(withSoftLimit(1_024))).toBe(1_024 - DESCRIPTORS_RESERVED);
+    expect(computeConnectionLimit(withSoftLimit(1_000_000))).toBe(CONNECTIONS_MAX);
+    expect(computeConnectionLimit(withSoftLimit('unlimited'))).toBe(CONNECTIONS_MAX);
+    expect(computeConnectionLimit(withSoftLimit(64))).toBe(1);
+    expect(computeConnectionLimit({})).toBe(CONNECTIONS_MAX);
   });
 
   it('is limited by what this process may open', () => {
-    expect(connectionsMax()).toBeGreaterThan(0);
-    expect(connectionsMax()).toBeLessThanOrEqual(CONNECTIONS_MAX);
+    expect(computeConnectionLimit()).toBeGreaterThan(0);
+    expect(computeConnectionLimit()).toBeLessThanOrEqual(CONNECTIONS_MAX);
   });
 });

@@ -1,6 +1,6 @@
 import type { LookupAddress } from 'node:dns';
 import { expect, it } from 'vitest';
-import { nameLookup } from '../../src/net/http/name-lookup.ts';
+import { createCachingLookup } from '../../src/net/http/name-lookup.ts';
 
 type Answer = (error: NodeJS.ErrnoException | null, found: LookupAddress[]) => void;
 
@@ -8,7 +8,7 @@ const FAILURE = Object.assign(new Error('No name server answers'), { code: 'EAI_
 
 it('the last addresses of a name are used while the name servers do not answer, or fail', async () => {
   const questions: Answer[] = [];
-  const find = nameLookup((_name, _options, done) => void questions.push(done));
+  const find = createCachingLookup((_name, _options, done) => void questions.push(done));
   const addressOf = (name: string): Promise<unknown> =>
     new Promise((resolve) => find(name, {}, (error, address) => resolve(error?.code ?? address)));
 

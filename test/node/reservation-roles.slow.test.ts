@@ -6,9 +6,9 @@ import { post } from '../../src/client/http-call.ts';
 import { createClient, createServer, httpTransport } from '../../src/index.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { decodeUtf8, toBytes } from '../../src/lib/bytes.ts';
-import { Agents } from '../../src/net/http/agents.ts';
+import { HttpAgents } from '../../src/net/http/agents.ts';
 import { HEADERS, PATHS } from '../../src/net/http/paths.ts';
-import { Authority } from '../../src/net/tls/authority.ts';
+import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
 import type { Role } from '../../src/net/tls/roles.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
@@ -31,7 +31,7 @@ const credentials = new Map<Role, Credentials>();
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'raft-test-'));
-  const authority = await Authority.create(directory);
+  const authority = await CertificateAuthority.create(directory);
   const issue = async (name: string, role: Role) =>
     new Credentials([await authority.issueFile(name, { name, role, hosts: ['127.0.0.1'], days: 1 })]);
   for (const role of ['write', 'admin'] as const) credentials.set(role, await issue(role, role));
@@ -73,7 +73,7 @@ describe.each(['leader', 'follower'])('at a %s', (nodeRole) => {
         urls[servers.findIndex((server) => server.status().role === nodeRole)],
         nodeRole,
       );
-      const agents = new Agents({}, credentials.get(role));
+      const agents = new HttpAgents({}, credentials.get(role));
       const exchange = await post(agents, url, { path, body: toBytes(body), headers, timeoutMs: 30_000 }, {});
       agents.destroy();
       const answer = exchange.type === 'answered' ? decodeUtf8(exchange.body) : 'unreachable';

@@ -4,7 +4,7 @@ import { expect, it, onTestFailed } from 'vitest';
 import { dumpLog } from '../../src/inspect/entry/rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { PATHS } from '../../src/net/http/paths.ts';
-import { Authority } from '../../src/net/tls/authority.ts';
+import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
 import { encodeHello } from '../../src/raft/transport/hello-header.ts';
 import { exchangeRaw, type RawOutcome } from '../support/fuzz-connection.ts';
@@ -39,13 +39,13 @@ interface Intruder {
   readonly may: ReadonlySet<string>;
 }
 
-async function intrudersOf(authority: Authority, victim: RealNode): Promise<readonly Intruder[]> {
-  const other = await Authority.create(temporaryDirectory());
-  const pemOf = async (from: Authority, name: string, role: 'read' | 'peer') =>
+async function intrudersOf(authority: CertificateAuthority, victim: RealNode): Promise<readonly Intruder[]> {
+  const other = await CertificateAuthority.create(temporaryDirectory());
+  const pemOf = async (from: CertificateAuthority, name: string, role: 'read' | 'peer') =>
     new Credentials([await from.issueFile(`intruder-${role}`, { name, role, hosts: [], days: 1 })]).identity
       .pem;
-  const token = other.token({ name: 'client', role: 'admin' }, 1);
-  const expired = authority.token({ name: 'client', role: 'admin' }, -1);
+  const token = other.issueToken({ name: 'client', role: 'admin' }, 1);
+  const expired = authority.issueToken({ name: 'client', role: 'admin' }, -1);
   return [
     { who: 'nobody', tls: {}, token: '', may: FOR_ALL },
     { who: 'somebody without TLS', tls: undefined, token, may: new Set() },
@@ -93,7 +93,7 @@ function complaintAbout(request: FuzzRequest, { responses }: RawOutcome, { who, 
 
 it('nobody reads or writes more than the own role allows, whatever is forged', async () => {
   onTestFailed(() => void process.stderr.write(`SEED=${SEED} npx vitest run --project process intruders\n`));
-  const authority = await Authority.create(temporaryDirectory());
+  const authority = await CertificateAuthority.create(temporaryDirectory());
   const cluster = await RealCluster.start(3, authority, STEADY_LEADER);
   const writers = Writers.start(cluster, 2);
   const leader = await cluster.leader();

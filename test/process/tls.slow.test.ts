@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
 import { membershipOf } from '../../src/client/protocol/membership-plan.ts';
 import { decodeUtf8 } from '../../src/lib/bytes.ts';
-import { Authority } from '../../src/net/tls/authority.ts';
+import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 import { eventually } from '../support/eventually.ts';
@@ -42,17 +42,17 @@ function startLoad(servers: readonly string[], file: string) {
 
 it('certificates and their authority are replaced while clients come and go, and no command fails', async () => {
   const directory = temporaryDirectory();
-  const authority = await Authority.create(directory);
+  const authority = await CertificateAuthority.create(directory);
   const cluster = await RealCluster.start(3, authority);
   const file = await authority.issueFile('load', { name: 'load', role: 'write', hosts: [], days: DAYS });
   const servers = cluster.nodes.map(({ url }) => url);
   const load = startLoad(servers, file);
 
   await load.more(20);
-  const next = await authority.replace();
+  const next = await authority.rotate();
   await next.renew();
   await load.more(80);
-  await (await next.forgetOthers()).renew();
+  await (await next.dropOldAuthorities()).renew();
   await load.more(80);
   await load.stop();
 
@@ -65,7 +65,7 @@ it('a cluster moves to TLS while it serves', async () => {
   const cluster = await RealCluster.start(3);
   const writers = Writers.start(cluster, 2);
   await writers.more(10);
-  const authority = await Authority.create(temporaryDirectory());
+  const authority = await CertificateAuthority.create(temporaryDirectory());
   const files = new Map<string, string>();
   for (const { id } of cluster.nodes)
     files.set(id, await authority.issueFile(id, { name: id, role: 'peer', hosts: [], days: DAYS }));
@@ -109,7 +109,7 @@ it('a cluster moves to TLS while it serves', async () => {
 });
 
 it('a leader whose certificate expires hands over before, so that new clients can always write', async () => {
-  const authority = await Authority.create(temporaryDirectory());
+  const authority = await CertificateAuthority.create(temporaryDirectory());
   const cluster = await RealCluster.start(3, authority);
   const leader = await cluster.leader();
   const seconds = 12;

@@ -5,7 +5,7 @@ import { createClient } from '../../src/client/client.ts';
 import type { RaftClient } from '../../src/client/client-types.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { decodeUtf8 } from '../../src/lib/bytes.ts';
-import { Authority } from '../../src/net/tls/authority.ts';
+import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { LEASE_LEVEL } from '../../src/raft/model/level.ts';
 import { Counters } from '../support/counters.ts';
 import { eventually } from '../support/eventually.ts';
@@ -47,7 +47,7 @@ for (const { size, isSecure, release } of SCENARIOS) {
     `${name} are upgraded one by one under load, and go back`,
     async ({ annotate }) => {
       const old = await loadRelease(release);
-      const authority = isSecure ? await Authority.create(temporaryDirectory()) : undefined;
+      const authority = isSecure ? await CertificateAuthority.create(temporaryDirectory()) : undefined;
       const flags = ['--election-timeout-ms', String(ELECTION_TIMEOUT_MS)];
       const cluster = await RealCluster.start(size, authority, { program: old.program, flags });
       const counters = Counters.startWith(

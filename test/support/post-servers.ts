@@ -1,8 +1,8 @@
 import { afterEach } from 'vitest';
 import { HttpServer, type HttpServerOptions } from '../../src/net/http/http-server.ts';
 import {
-  type FrequentRoute,
-  jsonResponse,
+  buildJsonResponse,
+  type FastPathRoute,
   type Route,
   type RouteRequest,
   type RouteResponse,
@@ -15,7 +15,7 @@ export const BODY_BYTES_MAX = 1_000;
  * HTTP servers with the paths `/post` and `/get`, and clients for them. They end after each test. `frequent` says whether
  * simple requests to `/post` are served without `node:http`.
  */
-export function postServers(frequent: Partial<Pick<FrequentRoute, 'isFrequent'>>) {
+export function postServers(frequent: Partial<Pick<FastPathRoute, 'isFrequent'>>) {
   const servers: HttpServer[] = [];
   const clients: RawClient[] = [];
 
@@ -53,5 +53,5 @@ export function postServers(frequent: Partial<Pick<FrequentRoute, 'isFrequent'>>
 }
 
 export function bodyLength(request: RouteRequest): RouteResponse {
-  return { ...jsonResponse(200, null), body: String(request.body.length) };
+  return { ...buildJsonResponse(200, null), body: String(request.body.length) };
 }

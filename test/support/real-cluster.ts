@@ -9,7 +9,7 @@ import type { NodeStatus } from '../../src/client/protocol/schema.ts';
 import { type DumpRow, dumpLog } from '../../src/inspect/entry/rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
-import type { Authority } from '../../src/net/tls/authority.ts';
+import type { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
 import type { Caller } from '../../src/net/tls/roles.ts';
 import { freePorts } from '../../src/operate/local/free-ports.ts';
@@ -60,7 +60,11 @@ export class RealCluster {
   }
 
   /** Starts `size` nodes and waits until all of them follow one leader. `authority` issues certificates for them. */
-  static async start(size: number, authority?: Authority, first: FirstStart = {}): Promise<RealCluster> {
+  static async start(
+    size: number,
+    authority?: CertificateAuthority,
+    first: FirstStart = {},
+  ): Promise<RealCluster> {
     const directory = temporaryDirectory();
     const ports = await freePorts(size);
     const members = ports.map((port, i) => ({

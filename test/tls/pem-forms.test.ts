@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type RaftError, toRaftError } from '../../src/lib/errors.ts';
-import { Authority } from '../../src/net/tls/authority.ts';
+import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
 
 const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
@@ -26,7 +26,7 @@ function write(name: string, content: string | Uint8Array): string {
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'raft-test-'));
-  const authority = await Authority.create(directory);
+  const authority = await CertificateAuthority.create(directory);
   whole = readFileSync(
     await authority.issueFile('ann', { name: 'ann', role: 'read', hosts: [], days: 9 }),
     'utf8',
@@ -89,7 +89,7 @@ describe('the mistake is named', () => {
   });
 
   it('the key belongs to another certificate', async () => {
-    const other = await (await Authority.create(at('other'))).issue({
+    const other = await (await CertificateAuthority.create(at('other'))).issue({
       name: 'bob',
       role: 'read',
       hosts: [],
@@ -108,7 +108,7 @@ describe('the mistake is named', () => {
     rmSync(at('locked'), { recursive: true, force: true });
     execFileSync('cp', ['-r', at('other'), at('locked')]);
     write('locked/ca.key', protectedKey);
-    expect(() => Authority.open(at('locked'))).toThrow('is protected by a passphrase');
+    expect(() => CertificateAuthority.open(at('locked'))).toThrow('is protected by a passphrase');
   });
 });
 

@@ -4,7 +4,7 @@ import { getLocalZone } from '../../lib/sys/time-zone.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
-import { jsonIn } from '../../net/http/json.ts';
+import { tryParseJsonBytes } from '../../net/http/json.ts';
 import { VERSION } from '../../node/version.ts';
 import type { ClusterOverview } from '../../operate/health/overview.ts';
 import type { RecordingHeader } from '../../operate/recording/format.ts';
@@ -104,7 +104,7 @@ export class Recorder {
 
   #page(): string {
     const decoder = new OverviewDecoder();
-    const overviews = this.#lines.flatMap((line) => decoder.overview(jsonIn(line)) ?? []);
+    const overviews = this.#lines.flatMap((line) => decoder.overview(tryParseJsonBytes(line)) ?? []);
     if (overviews.length === 0)
       throw new RaftError('unreachable', 'There is no page: no node has answered yet.');
     return pageOf(pageDataOf(this.#header, overviews));

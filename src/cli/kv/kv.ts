@@ -5,7 +5,7 @@ import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { pluralizeNoun } from '../../lib/text/counted.ts';
 import { detectEncoding } from '../../lib/text/saved-text.ts';
-import { field } from '../../net/http/json.ts';
+import { getField } from '../../net/http/json.ts';
 import { encodeKvRequest, type KvAnswer, type KvRequest } from '../../raft/kv/protocol.ts';
 import { SAVE_AS_UTF8 } from '../../raft/kv/typed-command.ts';
 import { conditionWords, type Transaction } from '../../raft/model/transaction.ts';
@@ -60,13 +60,13 @@ export async function valueFrom(argument: string): Promise<string> {
 }
 
 export function textField(answer: unknown, name: string): string {
-  const value = field(answer, name);
+  const value = getField(answer, name);
   if (typeof value !== 'string') throw otherMachine();
   return value;
 }
 
 export function numberField(answer: unknown, name: string): number {
-  const value = field(answer, name);
+  const value = getField(answer, name);
   if (typeof value !== 'number') throw otherMachine();
   return value;
 }

@@ -2,7 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { decodeTextFile } from '../../lib/text/saved-text.ts';
-import { jsonIn } from '../../net/http/json.ts';
+import { tryParseJsonBytes } from '../../net/http/json.ts';
 import { parseTxn } from '../../raft/kv/txn-command.ts';
 import type { Condition, Transaction, Write } from '../../raft/model/transaction.ts';
 import { parseWholeNumber, usage } from '../flags/values.ts';
@@ -40,7 +40,7 @@ export const transactionFlags = {
 
 /** A transaction in JSON. Errors: `usage`. */
 export function transactionIn(bytes: Uint8Array): Transaction {
-  const json = jsonIn(encodeUtf8(decodeTextFile(bytes)?.trim() ?? ''));
+  const json = tryParseJsonBytes(encodeUtf8(decodeTextFile(bytes)?.trim() ?? ''));
   const parsed = typeof json === 'object' ? parseTxn({ ...json }) : undefined;
   if (parsed?.ok === true) return parsed.command;
   throw usage(`Invalid transaction: ${parsed?.problem.message ?? 'it is not an object in JSON'}.`, [

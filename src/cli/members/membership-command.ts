@@ -11,7 +11,7 @@ import { type ClusterView, nameIn } from '../../client/admin/cluster-view.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
 import { CHANGE_TIMEOUT_MS, INDEX_MAX } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/counted.ts';
-import { field } from '../../net/http/json.ts';
+import { getField } from '../../net/http/json.ts';
 import { quorumSize } from '../../raft/model/configuration.ts';
 import { BaseCommand } from '../base-command.ts';
 import { findCluster } from '../cluster/find-cluster.ts';
@@ -62,7 +62,7 @@ export abstract class MembershipCommand extends BaseCommand {
 
   /** In the first release (f11d6a8), --dry-run printed why the leader would refuse the change as `refusal`. */
   protected override printJson(value: unknown): void {
-    const refusal = field(value, 'error') ?? null;
+    const refusal = getField(value, 'error') ?? null;
     super.printJson(this.#isDryRun ? { ...Object(value), refusal } : value);
   }
 

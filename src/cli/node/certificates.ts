@@ -2,9 +2,15 @@ import type { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
-import { certificatesIn, hostsOf, isRoot, type PemFile, readPem } from '../../net/tls/pem.ts';
-import { mistakeIn } from '../../net/tls/pem-mistake.ts';
-import { callerIn, type Role } from '../../net/tls/roles.ts';
+import {
+  isRootCertificate,
+  listCertificateHosts,
+  type PemFile,
+  parsePemCertificates,
+  readPem,
+} from '../../net/tls/pem.ts';
+import { findPemMistake } from '../../net/tls/pem-mistake.ts';
+import { parseCertificateSubject, type Role } from '../../net/tls/roles.ts';
 import { DEFAULT_CLUSTER_DIR, TLS_DIR } from '../../operate/local/names.ts';
 import { renderTable } from '../io/table.ts';
 
@@ -50,12 +56,12 @@ function parse(pem: PemFile): readonly X509Certificate[] {
     new RaftError('configuration', `${file} has ${what}.`, { cause });
   let certificates: readonly X509Certificate[];
   try {
-    certificates = certificatesIn(text);
+    certificates = parsePemCertificates(text);
   } catch (cause) {
     throw invalid('a damaged certificate', cause);
   }
   if (certificates.length > 0) return certificates;
-  throw mistakeIn(pem) ?? invalid('no certificate');
+  throw findPemMistake(pem) ?? invalid('no certificate');
 }
 
 function rowOf(file: string, certificate: X509Certificate): CertificateRow {
@@ -63,8 +69,11 @@ function rowOf(file: string, certificate: X509Certificate): CertificateRow {
   return {
     file,
     name: String(subject.CN),
-    role: isRoot(certificate) || certificate.ca ? 'authority' : (callerIn({ ...subject })?.role ?? null),
-    hosts: hostsOf(certificate),
+    role:
+      isRootCertificate(certificate) || certificate.ca
+        ? 'authority'
+        : (parseCertificateSubject({ ...subject })?.role ?? null),
+    hosts: listCertificateHosts(certificate),
     validUntil: new Date(certificate.validTo).toISOString(),
   };
 }

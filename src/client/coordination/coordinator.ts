@@ -4,7 +4,7 @@ import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 import { isUnknownOperationMessage } from '../../lib/text/legacy-messages.ts';
-import { field, jsonIn } from '../../net/http/json.ts';
+import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import type { LockState } from '../../raft/model/lock.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
 import type { Clock } from '../../raft/ports.ts';
@@ -148,7 +148,7 @@ export abstract class Coordinator implements Coordination {
       const response = QUERIES.has(op)
         ? await this.query(request, options)
         : (await this.command(request, options)).response;
-      if (field(field(jsonIn(response), 'error'), 'code') === 'no-lease')
+      if (getField(getField(tryParseJsonBytes(response), 'error'), 'code') === 'no-lease')
         throw new RaftError('lease-lost', `Nothing was written: ${refusalIn(response)}.`);
       return answerIn(response) as Answers[Op];
     } catch (error) {

@@ -1,9 +1,9 @@
 import { concatBytes, encodeUtf8, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import type { RaftError } from '../../lib/errors.ts';
 import { splitLines } from '../../lib/text/lines.ts';
-import { errorIn } from '../../net/http/error-body.ts';
-import { field, jsonIn } from '../../net/http/json.ts';
-import { errorBody } from '../../net/http/route.ts';
+import { parseErrorBody } from '../../net/http/error-body.ts';
+import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
+import { toErrorBody } from '../../net/http/route.ts';
 import { logIndex, term } from '../../raft/model/brands.ts';
 import type { CommandResult, SeriesResult } from '../../raft/service.ts';
 import { outcomeUnknown } from './command-headers.ts';
@@ -32,7 +32,7 @@ export function resultLine({ index, term, response }: CommandResult): string {
 }
 
 export function errorLine(error: RaftError): string {
-  return `${JSON.stringify(errorBody(error))}\n`;
+  return `${JSON.stringify(toErrorBody(error))}\n`;
 }
 
 /** A text without its last line if that has no end. */
@@ -46,7 +46,7 @@ export function seriesResultIn(body: Uint8Array): SeriesResult {
   for (const line of splitLines(body)) {
     const result = resultIn(line);
     if (result === undefined) {
-      const failure = errorIn(line) ?? outcomeUnknown('The response is not from a Raft node.');
+      const failure = parseErrorBody(line) ?? outcomeUnknown('The response is not from a Raft node.');
       return { results, failure };
     }
     results.push(result);
@@ -55,11 +55,11 @@ export function seriesResultIn(body: Uint8Array): SeriesResult {
 }
 
 function resultIn(line: Uint8Array): CommandResult | undefined {
-  const value = jsonIn(line);
-  const index = field(value, 'index');
-  const entryTerm = field(value, 'term');
-  const text = field(value, 'response');
-  const base64 = field(value, 'responseBase64');
+  const value = tryParseJsonBytes(line);
+  const index = getField(value, 'index');
+  const entryTerm = getField(value, 'term');
+  const text = getField(value, 'response');
+  const base64 = getField(value, 'responseBase64');
   const response =
     typeof text === 'string'
       ? encodeUtf8(text)

@@ -1,7 +1,7 @@
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { isPeerUrl } from '../../lib/peer-url.ts';
-import { field, jsonIn } from '../../net/http/json.ts';
+import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { type LogIndex, logIndex, type NodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type {
@@ -25,11 +25,11 @@ export function membershipJson(request: MembershipRequest): unknown {
 
 /** Reads the body of `POST /raft/configuration`. Throws a `RaftError` (`bad-request`). */
 export function membershipIn(body: Uint8Array): MembershipRequest {
-  const json = jsonIn(body);
+  const json = tryParseJsonBytes(body);
   return {
-    voters: addressesIn(field(json, 'voters'), 'voters'),
-    learners: addressesIn(field(json, 'learners') ?? [], 'learners'),
-    expectIndex: expectIn(field(json, 'expect') ?? null),
+    voters: addressesIn(getField(json, 'voters'), 'voters'),
+    learners: addressesIn(getField(json, 'learners') ?? [], 'learners'),
+    expectIndex: expectIn(getField(json, 'expect') ?? null),
     isForced: flagIn(json, 'force'),
     isDryRun: flagIn(json, 'dryRun'),
   };
@@ -37,7 +37,7 @@ export function membershipIn(body: Uint8Array): MembershipRequest {
 
 /** Reads the body of `POST /raft/setconfiguration`, which lists only voters. Throws a `RaftError` (`bad-request`). */
 export function setConfigurationIn(body: Uint8Array): MembershipRequest {
-  const voters = addressesIn(field(jsonIn(body), 'peers'), 'peers');
+  const voters = addressesIn(getField(tryParseJsonBytes(body), 'peers'), 'peers');
   if (voters.length === 0) throw badRequest('A configuration needs at least one peer.');
   return { voters, learners: [], expectIndex: null, isForced: false };
 }
@@ -46,7 +46,7 @@ export function setConfigurationIn(body: Uint8Array): MembershipRequest {
  * Reads the body of `POST /raft/transfer`: the id of a node, or null for the most suitable voter. Throws `bad-request`.
  */
 export function transferTargetIn(body: Uint8Array): NodeId | null {
-  const target = field(jsonIn(body), 'target');
+  const target = getField(tryParseJsonBytes(body), 'target');
   if (target === null) return null;
   const id = typeof target === 'string' ? parseNodeId(target) : undefined;
   if (id === undefined) throw badRequest('"target" must be null, or a string with the id of a node.');
@@ -55,14 +55,14 @@ export function transferTargetIn(body: Uint8Array): NodeId | null {
 
 /** Reads a response that is an index, such as that to `POST /raft/configuration`. Throws a `RaftError` (`unsupported`) for anything else. */
 export function indexResultIn(body: Uint8Array): MembershipResult {
-  const index = field(jsonIn(body), 'index');
+  const index = getField(tryParseJsonBytes(body), 'index');
   if (typeof index !== 'number' || !Number.isSafeInteger(index) || index < 0) throw strangeAnswer();
   return { index: logIndex(index) };
 }
 
 /** Reads the response to `POST /raft/transfer`. Throws a `RaftError` (`unsupported`) for anything else. */
 export function transferResultIn(body: Uint8Array): TransferResult {
-  const id = field(jsonIn(body), 'leaderId');
+  const id = getField(tryParseJsonBytes(body), 'leaderId');
   const leaderId = typeof id === 'string' ? parseNodeId(id) : undefined;
   if (leaderId === undefined) throw strangeAnswer();
   return { leaderId };
@@ -70,14 +70,14 @@ export function transferResultIn(body: Uint8Array): TransferResult {
 
 /** Reads the response to `POST /raft/upgrade`. Throws a `RaftError` (`unsupported`) for anything else. */
 export function upgradeResultIn(body: Uint8Array): UpgradeResult {
-  const json = jsonIn(body);
-  const level = field(json, 'level');
+  const json = tryParseJsonBytes(body);
+  const level = getField(json, 'level');
   if (typeof level !== 'number') throw strangeAnswer();
-  return { level, isRaised: field(json, 'isRaised') === true };
+  return { level, isRaised: getField(json, 'isRaised') === true };
 }
 
 function flagIn(json: unknown, name: string): boolean {
-  const flag = field(json, name) ?? false;
+  const flag = getField(json, name) ?? false;
   if (typeof flag !== 'boolean') throw badRequest(`"${name}" must be true or false.`);
   return flag;
 }
@@ -95,8 +95,8 @@ function addressesIn(json: unknown, name: string): readonly PeerAddress[] {
 }
 
 function addressIn(json: unknown): PeerAddress {
-  const id = field(json, 'id');
-  const url = field(json, 'url');
+  const id = getField(json, 'id');
+  const url = getField(json, 'url');
   const parsed = typeof id === 'string' ? parseNodeId(id) : undefined;
   if (parsed === undefined)
     throw badRequest('The id of a peer must be a string with an integer from 1 to 18446744073709551615.');

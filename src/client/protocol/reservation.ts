@@ -1,23 +1,23 @@
 import { RaftError } from '../../lib/errors.ts';
-import { field, jsonIn } from '../../net/http/json.ts';
+import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
 import type { ReservationRequest, ReservationResult } from '../../raft/service.ts';
 
 /** The body of `POST /raft/reserve`. Errors: `bad-request`. */
 export function reservationIn(body: Uint8Array): ReservationRequest {
-  const json = jsonIn(body);
-  const [text, ttlMs, owner] = ['id', 'ttlMs', 'owner'].map((name) => field(json, name));
+  const json = tryParseJsonBytes(body);
+  const [text, ttlMs, owner] = ['id', 'ttlMs', 'owner'].map((name) => getField(json, name));
   const id = typeof text === 'string' ? parseNodeId(text) : undefined;
-  const isShared = field(json, 'isShared') === true;
+  const isShared = getField(json, 'isShared') === true;
   if (id !== undefined && typeof ttlMs === 'number' && typeof owner === 'string')
     return { id, ttlMs, owner, isShared };
   throw new RaftError('bad-request', 'Expected {"id":"2","ttlMs":600000,"owner":"a name of this request"}.');
 }
 
 export function reservationResultIn(body: Uint8Array): ReservationResult {
-  const json = jsonIn(body);
-  const index = field(json, 'index');
-  const ids = (name: string) => [field(json, name) ?? []].flat().map(String);
+  const json = tryParseJsonBytes(body);
+  const index = getField(json, 'index');
+  const ids = (name: string) => [getField(json, name) ?? []].flat().map(String);
   return {
     index: typeof index === 'number' ? index : null,
     reserved: ids('reserved'),

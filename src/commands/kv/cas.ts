@@ -10,7 +10,7 @@ import { prose } from '../../cli/io/prose.ts';
 import { lineFor } from '../../cli/io/terminal.ts';
 import { keyArgument, sendKv, textField, valueFrom } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { field } from '../../net/http/json.ts';
+import { getField } from '../../net/http/json.ts';
 
 export class KvCas extends BaseCommand {
   static override summary = 'Set a key if it has the expected value (compare and set).';
@@ -55,8 +55,8 @@ and the key must not exist.`;
     const { answer, index } = await this.whileSent(() =>
       withClient(flags, (client) => sendKv(client, { op: 'cas', key, expect, value })),
     );
-    if (field(answer, 'swapped') !== true) {
-      const isFound = field(answer, 'found') === true;
+    if (getField(answer, 'swapped') !== true) {
+      const isFound = getField(answer, 'found') === true;
       const current = isFound ? `is ${JSON.stringify(textField(answer, 'value'))}` : 'does not exist';
       throw new RaftError('answered-no', `Nothing was changed: the key "${key}" ${current}.`);
     }

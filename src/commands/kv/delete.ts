@@ -5,7 +5,7 @@ import { onceFlag } from '../../cli/flags/old-flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { lineFor } from '../../cli/io/terminal.ts';
 import { keyArgument, sendKv } from '../../cli/kv/kv.ts';
-import { field } from '../../net/http/json.ts';
+import { getField } from '../../net/http/json.ts';
 
 export class KvDelete extends BaseCommand {
   static override summary = 'Delete a key.';
@@ -20,7 +20,7 @@ export class KvDelete extends BaseCommand {
     const { answer, index } = await this.whileSent(() =>
       withClient(flags, (client) => sendKv(client, { op: 'delete', key })),
     );
-    const found = field(answer, 'found') === true;
+    const found = getField(answer, 'found') === true;
     this.printResult({ key, found, index }, () =>
       found
         ? `${lineFor(key)} was deleted at index ${index}`

@@ -6,7 +6,7 @@ import { prose } from '../../cli/io/prose.ts';
 import { linesFor } from '../../cli/io/terminal.ts';
 import { askKv, keyArgument, numberField, textField } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { field } from '../../net/http/json.ts';
+import { getField } from '../../net/http/json.ts';
 
 export class KvGet extends BaseCommand {
   static override summary = 'Print the value of a key.';
@@ -33,11 +33,11 @@ pipe or a file is exactly the value, without a trailing newline.`;
     const { key } = args;
     const consistency = flags.stale ? 'stale' : 'linearizable';
     const answer = await withClient(flags, (client) => askKv(client, { op: 'get', key }, consistency));
-    if (field(answer, 'found') !== true)
+    if (getField(answer, 'found') !== true)
       throw new RaftError('answered-no', `The key "${key}" does not exist.`);
     const value = textField(answer, 'value');
     if (this.jsonEnabled())
-      this.printJson({ key, value, index: numberField(answer, 'index'), lease: field(answer, 'lease') });
+      this.printJson({ key, value, index: numberField(answer, 'index'), lease: getField(answer, 'lease') });
     else if (process.stdout.isTTY) this.print(linesFor(value));
     else await this.write(value);
   }

@@ -4,7 +4,7 @@ import { parseDirectory } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { DEFAULT_TLS_DIR } from '../../cli/node/certificates.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
-import { Authority } from '../../net/tls/authority.ts';
+import { CertificateAuthority } from '../../net/tls/authority.ts';
 
 export class TlsInit extends BaseCommand {
   static override summary = 'Create a certificate authority for a cluster.';
@@ -28,7 +28,7 @@ not copy the directory to the nodes. Use a separate authority for each cluster.`
 
   async run(): Promise<void> {
     const { directory = DEFAULT_TLS_DIR } = (await this.parse(TlsInit)).args;
-    await Authority.create(directory);
+    await CertificateAuthority.create(directory);
     const flag = directory === DEFAULT_TLS_DIR ? '' : ` --ca ${quoteShellArg(directory)}`;
     this.printResult({ directory }, () =>
       [

@@ -12,7 +12,7 @@ import {
   readOwnCertificates,
 } from '../../cli/node/certificates.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { Authority } from '../../net/tls/authority.ts';
+import { CertificateAuthority } from '../../net/tls/authority.ts';
 import { type Caller, CLIENT_ROLES } from '../../net/tls/roles.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 
@@ -70,14 +70,14 @@ name with each write. A token is for clients that cannot use a certificate: they
     const { args, flags } = await this.parse(TlsIssue);
     const { node, days = DEFAULT_DAYS, host } = flags;
     const caller = callerOf(args.name, node, flags.role);
-    const authority = Authority.open(authorityDirectory(flags.ca));
+    const authority = CertificateAuthority.open(authorityDirectory(flags.ca));
     if (flags.token) {
-      const token = authority.token(caller, days);
+      const token = authority.issueToken(caller, days);
       this.printResult({ ...caller, token }, () => token);
       return;
     }
     const fileName = node === undefined ? caller.name : `node-${node}`;
-    const before = authority.ownerOf(fileName);
+    const before = authority.readCaller(fileName);
     if (before !== undefined && (before.name !== caller.name || before.role !== caller.role))
       throw new RaftError(
         'cannot-create',

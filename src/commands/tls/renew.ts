@@ -9,7 +9,7 @@ import {
   DEFAULT_TLS_DIR,
   readOwnCertificates,
 } from '../../cli/node/certificates.ts';
-import { Authority } from '../../net/tls/authority.ts';
+import { CertificateAuthority } from '../../net/tls/authority.ts';
 
 export class TlsRenew extends BaseCommand {
   static override summary = 'Renew all certificates of an authority.';
@@ -44,11 +44,11 @@ work together. Tokens of the old authority then stop working.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TlsRenew);
-    const current = Authority.open(authorityDirectory(args.directory));
+    const current = CertificateAuthority.open(authorityDirectory(args.directory));
     const authority = flags['new-ca']
-      ? await current.replace()
+      ? await current.rotate()
       : flags['forget-old-ca']
-        ? await current.forgetOthers()
+        ? await current.dropOldAuthorities()
         : current;
     const rows = readOwnCertificates(await authority.renew());
     this.printResult({ certificates: rows }, () =>

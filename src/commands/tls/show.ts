@@ -4,7 +4,7 @@ import { STREAM } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { readStandardInput } from '../../cli/io/standard-input.ts';
 import { certificateRows, certificateTable } from '../../cli/node/certificates.ts';
-import { pemOf, readPem } from '../../net/tls/pem.ts';
+import { readPem, toPemFile } from '../../net/tls/pem.ts';
 
 export class TlsShow extends BaseCommand {
   static override summary = 'Show the name, role and expiry date of certificates.';
@@ -24,7 +24,7 @@ export class TlsShow extends BaseCommand {
   async run(): Promise<void> {
     const { args } = await this.parse(TlsShow);
     const { file } = args;
-    const pem = file === STREAM ? pemOf(file, await readStandardInput()) : readPem(file);
+    const pem = file === STREAM ? toPemFile(file, await readStandardInput()) : readPem(file);
     const rows = certificateRows(pem);
     this.printResult({ certificates: rows }, () => certificateTable(rows));
   }

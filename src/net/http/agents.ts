@@ -1,30 +1,30 @@
 import { Agent, type AgentOptions, type IncomingHttpHeaders } from 'node:http';
 import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
 import type { Credentials } from '../tls/credentials.ts';
-import { findName } from './name-lookup.ts';
+import { lookUpHost } from './name-lookup.ts';
 import { HEADERS } from './paths.ts';
 
-/** The connections of a client to nodes, with and without TLS. */
-export class Agents {
+/** A client's connection pools to nodes: one for plain HTTP, and one for TLS if there are credentials. */
+export class HttpAgents {
   readonly #plain: Agent;
   readonly #secure: Agent | undefined;
-  /** Undefined if nodes of any cluster may answer. */
+  /** The cluster that responses must come from; undefined if any cluster is accepted. */
   readonly cluster: ExpectedCluster | undefined;
 
-  constructor(given: AgentOptions, credentials: Credentials | undefined, cluster?: ExpectedCluster) {
-    const options = { ...given, lookup: findName };
+  constructor(agentOptions: AgentOptions, credentials: Credentials | undefined, cluster?: ExpectedCluster) {
+    const options = { ...agentOptions, lookup: lookUpHost };
     this.cluster = cluster;
     this.#plain = new Agent(options);
     this.#secure = credentials?.agent(options);
   }
 
-  /** Of an address without one. */
+  /** The default scheme for addresses that have none. */
   get scheme(): Scheme {
     return getDefaultScheme(this.#secure);
   }
 
-  /** The agent for a base URL; undefined if that needs TLS, and there are no credentials. */
-  for(url: string): Agent | undefined {
+  /** Returns the agent for a base URL, or undefined if the URL needs TLS and there are no credentials. */
+  findAgent(url: string): Agent | undefined {
     return url.startsWith('https:') ? this.#secure : this.#plain;
   }
 
@@ -34,7 +34,7 @@ export class Agents {
   }
 }
 
-/** The cluster that a client talks to: a given one, or that of the first node that answers. */
+/** Pins a client to one cluster: the given one, or else the cluster of the first node that responds. */
 export class ExpectedCluster {
   #id: string | undefined;
 
@@ -46,13 +46,16 @@ export class ExpectedCluster {
     return this.#id !== undefined;
   }
 
-  /** A node of another cluster refuses a request with these headers. */
+  /** Request headers that make a node of another cluster reject the request. */
   get headers(): Readonly<Record<string, string>> {
     return this.#id === undefined ? {} : { [HEADERS.clusterId]: this.#id };
   }
 
-  /** The cluster of a response, if it is another one. Nodes that are starting, and other programs, do not name any. */
-  otherIn(headers: IncomingHttpHeaders): string | undefined {
+  /**
+   * Returns the cluster id of a response if it is not the expected one. Pins the first id that it sees. Starting
+   * nodes and other programs send no id.
+   */
+  findOtherClusterId(headers: IncomingHttpHeaders): string | undefined {
     const id = headers[HEADERS.clusterId];
     if (typeof id !== 'string') return undefined;
     this.#id ??= id;

@@ -3,142 +3,152 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Denial } from '../../lib/denial.ts';
 import type { Identity } from '../tls/credentials.ts';
-import { type Caller, callerIn, includesRole, type Role } from '../tls/roles.ts';
-import { callerInToken, type TokenCaller } from '../tls/token.ts';
-import { validityOf } from '../tls/validity.ts';
+import { type Caller, includesRole, parseCertificateSubject, type Role } from '../tls/roles.ts';
+import { type TokenCaller, verifyBearerToken } from '../tls/token.ts';
+import { getCertificateValidity } from '../tls/validity.ts';
 import { DeniedError } from './error-body.ts';
 import type { AnyRoute, Route } from './route.ts';
 import type { TlsOptions } from './tls-connections.ts';
 
-/** More signed tokens than this are verified again. */
-const TOKENS_MAX = 1_000;
+/** The cache of verified tokens is cleared when it reaches this size. */
+const CACHED_TOKENS_MAX = 1_000;
 
 const UNTRUSTED: Denial = { cause: 'client-untrusted' };
 
-/** The requested path and the role that it needs; null if no role is needed. */
+/** A request's method and path, and the role that it requires (null for none). */
 export type AccessTarget = Pick<AnyRoute, 'path' | 'role'> &
   Partial<Pick<Route, 'asksForToken'>> & { readonly method: string };
 
-/** The caller of a route with `asksForToken` is not known: it has no certificate or token that is valid here. */
+/**
+ * Thrown if a route with `asksForToken` is called without a valid certificate or token. The server responds with 401.
+ */
 export class TokenMissingError extends DeniedError {}
 
 /** Authorizes every request before its route runs. Without TLS, every request is allowed. */
 export class Authorizer {
   readonly #tls: TlsOptions | undefined;
-  /** The callers of TLS connections, by their certificates; null without a valid one. */
-  readonly #certified = new WeakMap<Socket, Caller | null>();
-  /** Signed tokens. Cached, because verifying a signature takes as long as a command. */
-  readonly #tokens = new Map<string, TokenCaller>();
-  /** The identity that verified them. */
+  /** The caller named by each TLS connection's client certificate; null if it has no valid one. */
+  readonly #certificateCallers = new WeakMap<Socket, Caller | null>();
+  /** Cached, because verifying a signature takes as long as processing a command. */
+  readonly #verifiedTokens = new Map<string, TokenCaller>();
+  /** The identity whose CAs verified the cached tokens. The cache is cleared when it changes. */
   #identity: Identity | undefined;
 
   constructor(tls: TlsOptions | undefined) {
     this.#tls = tls;
   }
 
-  /** Checks the certificate of a new connection. */
-  connected(socket: TLSSocket): void {
+  /** Records the caller named by the client certificate of a new TLS connection. */
+  registerConnection(socket: TLSSocket): void {
     const subject = socket.authorized ? socket.getPeerCertificate().subject : undefined;
-    this.#certified.set(socket, callerIn({ ...subject }) ?? null);
+    this.#certificateCallers.set(socket, parseCertificateSubject({ ...subject }) ?? null);
   }
 
-  /** Returns the caller of a request; undefined without TLS. Throws `not-permitted` if its role is not enough. */
+  /**
+   * Returns the caller of a request, or undefined without TLS. Throws `not-permitted` if the caller lacks the
+   * required role.
+   */
   authorize(
     socket: Socket,
     headers: IncomingHttpHeaders,
     { method, path, role, asksForToken }: AccessTarget,
   ): Caller | undefined {
-    const certified = this.#certified.get(socket);
-    if (certified === undefined && (this.#tls === undefined || this.#tls.acceptsPlain)) return undefined;
+    const certificateCaller = this.#certificateCallers.get(socket);
+    if (certificateCaller === undefined && (this.#tls === undefined || this.#tls.acceptsPlain))
+      return undefined;
     const token = /^Bearer +(.+)$/i.exec(headers.authorization ?? '')?.[1];
-    const signed = token === undefined ? undefined : this.#signed(token);
-    const bearer = signed !== undefined && signed.expiresMs > Date.now() ? signed : undefined;
-    const caller = token === undefined ? (certified ?? undefined) : bearer;
+    const verified = token === undefined ? undefined : this.#verifyToken(token);
+    const bearer = verified !== undefined && verified.expiresMs > Date.now() ? verified : undefined;
+    const caller = token === undefined ? (certificateCaller ?? undefined) : bearer;
     if (role === null || (caller !== undefined && includesRole(caller.role, role))) return caller;
     const { what, suggestion, denial }: CallerProblem =
       caller !== undefined
-        ? { what: `${caller.name} has the role ${caller.role}`, suggestion: issueFor(role) }
+        ? { what: `${caller.name} has the role ${caller.role}`, suggestion: suggestIssueCommand(role) }
         : token !== undefined
-          ? tokenProblem(signed, role)
-          : certificateProblem(socket, role);
+          ? diagnoseToken(verified, role)
+          : diagnoseCertificate(socket, role);
     const message = `${what}, and ${method} ${path} needs the role ${role}.`;
     if (caller === undefined && asksForToken === true)
       throw new TokenMissingError(message, denial, [suggestion]);
     throw new DeniedError(message, denial, [suggestion]);
   }
 
-  /** The content of a token; undefined if no trusted authority has signed it. It may have expired. */
-  #signed(token: string): TokenCaller | undefined {
+  /** Returns a token's claims, or undefined if no trusted CA signed it. Does not check expiry. */
+  #verifyToken(token: string): TokenCaller | undefined {
     const identity = this.#tls?.credentials.identity;
-    if (identity !== this.#identity || this.#tokens.size >= TOKENS_MAX) this.#tokens.clear();
+    if (identity !== this.#identity || this.#verifiedTokens.size >= CACHED_TOKENS_MAX)
+      this.#verifiedTokens.clear();
     this.#identity = identity;
-    const signed = this.#tokens.get(token) ?? callerInToken(token, identity?.roots ?? []);
-    if (signed !== undefined) this.#tokens.set(token, signed);
+    const signed = this.#verifiedTokens.get(token) ?? verifyBearerToken(token, identity?.roots ?? []);
+    if (signed !== undefined) this.#verifiedTokens.set(token, signed);
     return signed;
   }
 }
 
 /** Why a request does not have the role that it needs. */
 export interface CallerProblem {
-  /** A clause about the caller. */
+  /** A clause that describes the caller or its credentials. */
   readonly what: string;
   readonly suggestion: string;
   readonly denial?: Denial;
 }
 
-/** The command that creates a certificate with a role. */
-function issueFor(role: Role): string {
+/** Returns the command that issues a certificate with `role`. */
+function suggestIssueCommand(role: Role): string {
   return role === 'peer' ? 'raft tls issue --node ID' : `raft tls issue NAME --role ${role}`;
 }
 
-/** `signed` is the content of the token if an authority that this node trusts has signed it. */
-function tokenProblem(signed: TokenCaller | undefined, needed: Role): CallerProblem {
-  const suggestion = `${issueFor(needed)}${needed === 'peer' ? '' : ' --token'}`;
-  if (signed !== undefined)
-    return { ...describeExpiry(`The token of ${signed.name}`, signed.expiresMs), suggestion };
+/**
+ * Explains why a token was rejected. `verified` holds its claims if a trusted CA signed it, which means that it has
+ * expired.
+ */
+function diagnoseToken(verified: TokenCaller | undefined, needed: Role): CallerProblem {
+  const suggestion = `${suggestIssueCommand(needed)}${needed === 'peer' ? '' : ' --token'}`;
+  if (verified !== undefined)
+    return { ...describeExpiry(`The token of ${verified.name}`, verified.expiresMs), suggestion };
   return { what: 'The token is not from an authority that this node trusts', suggestion, denial: UNTRUSTED };
 }
 
-/** What is wrong with the certificate of a connection, or that it has none. */
-function certificateProblem(socket: Socket, needed: Role): CallerProblem {
-  const suggestion = issueFor(needed);
+/** Explains why a connection's client certificate identifies no caller, or that there is none. */
+function diagnoseCertificate(socket: Socket, needed: Role): CallerProblem {
+  const suggestion = suggestIssueCommand(needed);
   const tls = socket instanceof TLSSocket ? socket : undefined;
   const certificate = tls?.getPeerX509Certificate();
   if (certificate === undefined) return { what: 'The request has no certificate or token', suggestion };
   const { subject } = certificate.toLegacyObject();
-  const whose = `The certificate of ${callerIn({ ...subject })?.name ?? 'the client'}`;
-  const { startsMs, endsMs } = validityOf(certificate);
+  const label = `The certificate of ${parseCertificateSubject({ ...subject })?.name ?? 'the client'}`;
+  const { startsMs, endsMs } = getCertificateValidity(certificate);
   const nowMs = Date.now();
   if (endsMs < nowMs)
     return {
-      ...describeExpiry(whose, endsMs),
+      ...describeExpiry(label, endsMs),
       suggestion: 'raft tls renew   # if that clock is right; then copy the new file over the old one',
     };
   if (startsMs > nowMs)
     return {
-      what: `${whose} is not valid before ${timeOf(startsMs)}`,
-      suggestion: `Check the clocks: the clock of the node shows ${timeOf(nowMs)}.`,
+      what: `${label} is not valid before ${formatUtcMinute(startsMs)}`,
+      suggestion: `Check the clocks: the clock of the node shows ${formatUtcMinute(nowMs)}.`,
       denial: { cause: 'client-not-yet-valid', limitMs: startsMs },
     };
-  if (tls?.authorized === true) return { what: `${whose} does not name a role`, suggestion };
-  // The type is wrong: Node has the code here, not an error.
+  if (tls?.authorized === true) return { what: `${label} does not name a role`, suggestion };
+  // Despite its declared type, `authorizationError` is an error code, not an `Error`.
   return String(tls?.authorizationError) === 'INVALID_PURPOSE'
-    ? { what: `${whose} is not for clients (clientAuth)`, suggestion }
-    : { what: `${whose} is not from an authority that this node trusts`, suggestion, denial: UNTRUSTED };
+    ? { what: `${label} is not for clients (clientAuth)`, suggestion }
+    : { what: `${label} is not from an authority that this node trusts`, suggestion, denial: UNTRUSTED };
 }
 
 /** Describes an expiry with the date on this node, because the clock of the node can be the one that is wrong. */
 function describeExpiry(what: string, endedMs: number): Omit<CallerProblem, 'suggestion'> {
   return {
-    what: `${what} expired on ${dayOf(endedMs)}, by the clock of the node (${dayOf(Date.now())})`,
+    what: `${what} expired on ${formatUtcDate(endedMs)}, by the clock of the node (${formatUtcDate(Date.now())})`,
     denial: { cause: 'client-expired', limitMs: endedMs },
   };
 }
 
-function dayOf(ms: number): string {
+function formatUtcDate(ms: number): string {
   return new Date(ms).toISOString().slice(0, 10);
 }
 
-function timeOf(ms: number): string {
+function formatUtcMinute(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 }

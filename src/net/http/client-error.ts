@@ -1,42 +1,44 @@
+// Error responses written directly to a socket, for cases in which `node:http` provides no response object.
+
 import { STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { RaftError } from '../../lib/errors.ts';
-import { endConnection } from './end-connection.ts';
-import { errorResponse, type RouteResponse } from './route.ts';
+import { closeWithLinger } from './end-connection.ts';
+import { buildErrorResponse, type RouteResponse } from './route.ts';
 
 /**
- * Answers errors of the HTTP parser, for which there is no request and so no route: data that is not HTTP, headers that
- * are too large, a client that is too slow. Closes the connection in every case.
+ * Responds to an error from the HTTP parser, for which there is no request and so no route: data that is not HTTP,
+ * oversized headers, or a client that is too slow. Always closes the connection.
  */
-export function answerClientError(error: Error, socket: Duplex): void {
+export function respondToClientError(error: Error, socket: Duplex): void {
   if (!socket.writable) {
     socket.destroy();
     return;
   }
-  const { status, sentence } = explain(codeOf(error));
-  endWith(socket, errorResponse(new RaftError('bad-request', sentence), status));
+  const { status, sentence } = describeClientError(getErrorCode(error));
+  respondAndClose(socket, buildErrorResponse(new RaftError('bad-request', sentence), status));
 }
 
-/** The error of `node:http` for a client that is too slow. */
-export function requestTimeout(): Error {
+/** Creates the error that `node:http` raises for a client that is too slow. */
+export function createRequestTimeoutError(): Error {
   return Object.assign(new Error('The request did not arrive in time.'), {
     code: 'ERR_HTTP_REQUEST_TIMEOUT',
   });
 }
 
-/** Answers a connection that is not served at all. */
+/** Sends an error response on a connection that will not be served, and closes it. */
 export function refuseConnection(socket: Duplex, error: RaftError): void {
   socket.on('error', () => socket.destroy());
-  endWith(socket, errorResponse(error));
+  respondAndClose(socket, buildErrorResponse(error));
 }
 
-/** Answers CONNECT, for which there is no response object either. A node is not a proxy. */
+/** Rejects a CONNECT request: a node is not a proxy. */
 export function refuseTunnel(socket: Duplex): void {
   refuseConnection(socket, new RaftError('method-not-allowed', 'CONNECT is not supported.'));
 }
 
 /** Writes a response without `node:http`, and closes the connection. */
-function endWith(socket: Duplex, { status, contentType, body: text }: RouteResponse): void {
+function respondAndClose(socket: Duplex, { status, contentType, body: text }: RouteResponse): void {
   const body = Buffer.from(text);
   const head = [
     `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}`,
@@ -45,10 +47,10 @@ function endWith(socket: Duplex, { status, contentType, body: text }: RouteRespo
     'Connection: close',
   ].join('\r\n');
   socket.write(Buffer.concat([Buffer.from(`${head}\r\n\r\n`), body]));
-  endConnection(socket);
+  closeWithLinger(socket);
 }
 
-function explain(code: string): { readonly status: number; readonly sentence: string } {
+function describeClientError(code: string): { readonly status: number; readonly sentence: string } {
   switch (code) {
     case 'ERR_HTTP_REQUEST_TIMEOUT':
       return { status: 408, sentence: 'The request did not arrive in time.' };
@@ -59,6 +61,6 @@ function explain(code: string): { readonly status: number; readonly sentence: st
   }
 }
 
-function codeOf(error: Error): string {
+function getErrorCode(error: Error): string {
   return 'code' in error && typeof error.code === 'string' ? error.code : '';
 }

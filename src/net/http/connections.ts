@@ -1,75 +1,79 @@
 import type { Socket } from 'node:net';
 import { requirePresent } from '../../lib/assert.ts';
 import { CONNECTIONS_MAX, DESCRIPTORS_RESERVED } from '../../lib/limits.ts';
-import { field } from './json.ts';
+import { getField } from './json.ts';
 
 interface ConnectionState {
-  /** Counts how often a connection became idle, to find the longest idle one. Infinity while it must not be closed. */
+  /**
+   * A logical timestamp of when the connection became idle; the lowest is closed first. Infinity while it must not be
+   * closed.
+   */
   idleSince: number;
   isPeer: boolean;
 }
 
 /**
- * The open connections of a server. If there are too many, the one that has been idle longest is closed, so that idle
- * clients do not keep out others. A connection counts as idle until its request has arrived completely. Connections of
- * peers are kept.
+ * Limits the open connections of a server. At the limit, it closes the one that has been idle longest, so that idle
+ * clients cannot lock out others. A connection counts as idle until its request has arrived completely. Peer
+ * connections are exempt.
  */
-export class Connections {
+export class ConnectionLimiter {
   readonly #max: number;
   readonly #open = new Map<Socket, ConnectionState>();
-  #peers = 0;
-  #turn = 0;
+  #peerCount = 0;
+  #idleCounter = 0;
 
   constructor(max: number) {
     this.#max = max;
   }
 
   /**
-   * Adds a connection. Returns false if one had to be closed for it: the longest idle one, or this one if all others
-   * are busy.
+   * Adds a connection. Returns false if the limit forced one to close: the longest idle one, or the new one if all
+   * others are busy.
    */
   add(socket: Socket): boolean {
     socket.once('close', () => this.#remove(socket));
-    this.#open.set(socket, { idleSince: this.#turn++, isPeer: false });
+    this.#open.set(socket, { idleSince: this.#idleCounter++, isPeer: false });
     if (this.#open.size <= this.#max) return true;
-    const longestIdle = this.#longestIdle();
+    const longestIdle = this.#findLongestIdle();
     this.#remove(longestIdle);
     longestIdle.destroy();
     return false;
   }
 
-  /** A connection continues as the TLS connection on top of it. */
-  replace(socket: Socket, upper: Socket): void {
-    const use = this.#open.get(socket);
+  /** Tracks a TLS socket in place of the raw socket that it wraps. */
+  replace(socket: Socket, tlsSocket: Socket): void {
+    const state = this.#open.get(socket);
     this.#open.delete(socket);
-    if (use !== undefined) this.#open.set(upper, use);
-    upper.once('close', () => this.#remove(upper));
+    if (state !== undefined) this.#open.set(tlsSocket, state);
+    tlsSocket.once('close', () => this.#remove(tlsSocket));
   }
 
-  /** A complete request has arrived and is being processed. */
-  busy(socket: Socket): void {
-    const use = this.#open.get(socket);
-    if (use !== undefined) use.idleSince = Number.POSITIVE_INFINITY;
+  /** Protects a connection from being closed while its complete request is processed. */
+  markBusy(socket: Socket): void {
+    const state = this.#open.get(socket);
+    if (state !== undefined) state.idleSince = Number.POSITIVE_INFINITY;
   }
 
-  /** The response is on its way. From now on, the connection may be closed, even if the client reads slowly. */
-  idle(socket: Socket): void {
-    const use = this.#open.get(socket);
-    if (use !== undefined && !use.isPeer) use.idleSince = this.#turn++;
+  /** Allows a connection to be closed again once its response is being sent, even if the client reads slowly. */
+  markIdle(socket: Socket): void {
+    const state = this.#open.get(socket);
+    if (state !== undefined && !state.isPeer) state.idleSince = this.#idleCounter++;
   }
 
   /**
-   * Keeps the connection of a peer. Any client can pretend to be a peer, so half of the connections remain for others.
+   * Exempts a peer's connection from being closed. Any client can pretend to be a peer, so at most half of the limit
+   * is exempted.
    */
-  keep(socket: Socket): void {
-    const use = this.#open.get(socket);
-    if (use === undefined || use.isPeer || this.#peers >= this.#max / 2) return;
-    this.#peers++;
-    use.isPeer = true;
-    use.idleSince = Number.POSITIVE_INFINITY;
+  markAsPeer(socket: Socket): void {
+    const state = this.#open.get(socket);
+    if (state === undefined || state.isPeer || this.#peerCount >= this.#max / 2) return;
+    this.#peerCount++;
+    state.isPeer = true;
+    state.idleSince = Number.POSITIVE_INFINITY;
   }
 
-  #longestIdle(): Socket {
+  #findLongestIdle(): Socket {
     let found: Socket | undefined;
     let since = Number.POSITIVE_INFINITY;
     for (const [socket, { idleSince }] of this.#open) {
@@ -81,17 +85,17 @@ export class Connections {
   }
 
   #remove(socket: Socket): void {
-    if (this.#open.get(socket)?.isPeer === true) this.#peers--;
+    if (this.#open.get(socket)?.isPeer === true) this.#peerCount--;
     this.#open.delete(socket);
   }
 }
 
 /**
- * How many connections a server may accept in this process. Clients must not use up the file descriptors that the log
- * needs. If the system reports no limit (`unlimited`, or on Windows), only `CONNECTIONS_MAX` applies.
+ * Returns how many connections a server in this process may accept. Clients must not use up the file descriptors that
+ * the log needs. If the OS reports no limit (`unlimited`, or on Windows), only `CONNECTIONS_MAX` applies.
  */
-export function connectionsMax(report: object = process.report.getReport()): number {
-  const openFilesMax = Number(field(field(field(report, 'userLimits'), 'open_files'), 'soft'));
+export function computeConnectionLimit(report: object = process.report.getReport()): number {
+  const openFilesMax = Number(getField(getField(getField(report, 'userLimits'), 'open_files'), 'soft'));
   if (Number.isNaN(openFilesMax)) return CONNECTIONS_MAX;
   return Math.max(1, Math.min(CONNECTIONS_MAX, openFilesMax - DESCRIPTORS_RESERVED));
 }

@@ -1,8 +1,8 @@
 import { DENIAL_CAUSES, type Denial } from '../../lib/denial.ts';
 import { isRaftErrorCode, type LeaderHint, RaftError, type RaftErrorCode } from '../../lib/errors.ts';
-import { field, jsonIn } from './json.ts';
+import { getField, tryParseJsonBytes } from './json.ts';
 
-/** The body of every error response to users. */
+/** The JSON body of every error response to a client. */
 export interface ErrorBody {
   readonly error: {
     readonly code: RaftErrorCode;
@@ -26,30 +26,32 @@ export class DeniedError extends RaftError {
 
 /** Parses the key `denial` of an object. Returns undefined if it is missing, or has a cause of a later release. */
 export function parseDenial(parent: unknown): Denial | undefined {
-  const denial = field(parent, 'denial');
-  const cause = DENIAL_CAUSES.find((each) => each === field(denial, 'cause'));
-  const limitMs = field(denial, 'limitMs');
+  const denial = getField(parent, 'denial');
+  const cause = DENIAL_CAUSES.find((each) => each === getField(denial, 'cause'));
+  const limitMs = getField(denial, 'limitMs');
   const isTime = typeof limitMs === 'number' && !Number.isNaN(new Date(limitMs).getTime());
   return cause && { cause, ...(isTime && { limitMs }) };
 }
 
-/** The error in a node's response; undefined if the body is not an `ErrorBody` that this version knows. */
-export function errorIn(body: Uint8Array): RaftError | undefined {
-  const error = field(jsonIn(body), 'error');
-  const code = field(error, 'code');
-  const message = field(error, 'message');
+/**
+ * Parses the error in a node's response. Returns undefined if the body is not an `ErrorBody` that this version knows.
+ */
+export function parseErrorBody(body: Uint8Array): RaftError | undefined {
+  const error = getField(tryParseJsonBytes(body), 'error');
+  const code = getField(error, 'code');
+  const message = getField(error, 'message');
   if (typeof code !== 'string' || typeof message !== 'string' || !isRaftErrorCode(code)) return undefined;
-  const suggestions = field(error, 'suggestions');
-  const leader = leaderIn(field(error, 'leader'));
+  const suggestions = getField(error, 'suggestions');
+  const leader = parseLeaderHint(getField(error, 'leader'));
   return new RaftError(code, message, {
     suggestions: Array.isArray(suggestions) ? suggestions.filter((line) => typeof line === 'string') : [],
     ...(leader === undefined ? {} : { leader }),
   });
 }
 
-function leaderIn(value: unknown): LeaderHint | undefined {
-  const id = field(value, 'id');
-  const url = field(value, 'url');
+function parseLeaderHint(value: unknown): LeaderHint | undefined {
+  const id = getField(value, 'id');
+  const url = getField(value, 'url');
   if (typeof id !== 'string') return undefined;
   return typeof url === 'string' ? { id, url } : { id };
 }

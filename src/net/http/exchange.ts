@@ -1,3 +1,5 @@
+// Sends one HTTP request with undici. An "exchange" is a request together with its response or failure.
+
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Dispatcher } from 'undici';
 import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
@@ -8,16 +10,16 @@ export interface ExchangeRequest {
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
-  /** Time limit of the whole exchange, in milliseconds. */
+  /** Timeout for the request and the complete response, in milliseconds. */
   readonly timeoutMs: number;
   readonly responseBytesMax: number;
-  /** Keep that much of a longer response, instead of failing. */
+  /** Whether a response longer than `responseBytesMax` is truncated instead of failing. */
   readonly isCut?: boolean;
   readonly signal?: AbortSignal;
 }
 
 /** The result of an exchange. Network failures are expected, so they are results and not exceptions. */
-export type Exchange =
+export type ExchangeResult =
   | {
       readonly type: 'answered';
       readonly status: number;
@@ -26,41 +28,46 @@ export type Exchange =
     }
   | {
       readonly type: 'failed';
-      /** False only if certainly no byte of the request was sent. */
+      /** Whether the server may have received the request. False only if no byte of it was sent. */
       readonly sent: boolean;
       readonly cause: FailureCause;
       readonly reason: string;
-      /** The code of the system or of Node for it, such as `ECONNREFUSED`. */
+      /** The OS or Node.js error code, such as `ECONNREFUSED`. */
       readonly code?: string | undefined;
-      /** What had not come when the time limit was reached; undefined if that is not known. */
+      /** What the request was still waiting for when it timed out; undefined if unknown. */
       readonly missing?: 'address' | 'connection' | 'answer' | undefined;
     };
 
 /**
- * `certificate`: one side does not accept the other. `cluster`: a node of another cluster answered, which does nothing that
- * the request asks for. `connection`: it could not be made, or it broke. `time`: the time limit was reached. `cancelled`: the
- * caller cancelled it. `too-long`: the response exceeded its limit.
+ * Why an exchange failed:
+ * - `certificate`: one side rejects the other's certificate.
+ * - `cluster`: a node of another cluster responded, without executing the request.
+ * - `connection`: the connection could not be established, or it broke.
+ * - `time`: the request timed out.
+ * - `cancelled`: the caller cancelled the request.
+ * - `too-long`: the response exceeded its size limit.
  */
 export type FailureCause = 'certificate' | 'cluster' | 'connection' | 'time' | 'cancelled' | 'too-long';
 
-/** Sends one request through a connection pool, and resolves when it is answered or has failed. */
-export function exchange(dispatcher: Dispatcher, request: ExchangeRequest): Promise<Exchange> {
+/** Sends one request through a connection pool. Resolves with the response or the failure. */
+export function sendExchange(dispatcher: Dispatcher, request: ExchangeRequest): Promise<ExchangeResult> {
   return new Promise((resolve) => {
-    const attempt = new Attempt(request, resolve);
+    const handler = new ExchangeHandler(request, resolve);
     const { method, path, headers, body } = request;
-    dispatcher.dispatch({ method, path, headers, body: body ?? null }, attempt);
+    dispatcher.dispatch({ method, path, headers, body: body ?? null }, handler);
   });
 }
 
 /**
- * One exchange. It has its own timer, because those of undici are only accurate to half a second. Until undici has a
- * connection, there is nothing to abort. An attempt that ends before that is aborted when undici is about to send it.
+ * Collects the response to one request. It has its own timer, because undici's timers are only accurate to half a
+ * second. Until undici has a connection there is nothing to abort, so a request that fails earlier is aborted when
+ * undici is about to send it.
  */
-class Attempt implements Dispatcher.DispatchHandler {
+class ExchangeHandler implements Dispatcher.DispatchHandler {
   readonly #request: ExchangeRequest;
-  readonly #resolve: (outcome: Exchange) => void;
+  readonly #resolve: (outcome: ExchangeResult) => void;
   readonly #timer: NodeJS.Timeout;
-  readonly #onAbort = (): void => this.#end('cancelled', 'the request was cancelled');
+  readonly #onAbort = (): void => this.#fail('cancelled', 'the request was cancelled');
   readonly #chunks: Uint8Array[] = [];
   #length = 0;
   #status = 0;
@@ -68,11 +75,11 @@ class Attempt implements Dispatcher.DispatchHandler {
   #controller: Dispatcher.DispatchController | undefined;
   #failure: Error | undefined;
 
-  constructor(request: ExchangeRequest, resolve: (outcome: Exchange) => void) {
+  constructor(request: ExchangeRequest, resolve: (outcome: ExchangeResult) => void) {
     this.#request = request;
     this.#resolve = resolve;
     this.#timer = setTimeout(
-      () => this.#end('time', `there was no answer within ${request.timeoutMs} ms`),
+      () => this.#fail('time', `there was no answer within ${request.timeoutMs} ms`),
       request.timeoutMs,
     );
     if (request.signal?.aborted === true) this.#onAbort();
@@ -95,24 +102,24 @@ class Attempt implements Dispatcher.DispatchHandler {
     else if (this.#request.isCut === true) {
       this.onResponseEnd();
       controller.abort(new Error('the rest is not needed'));
-    } else this.#end('too-long', `the response is longer than ${this.#request.responseBytesMax} bytes`);
+    } else this.#fail('too-long', `the response is longer than ${this.#request.responseBytesMax} bytes`);
   }
 
   onResponseEnd(): void {
     if (this.#failure !== undefined) return;
     this.#release();
-    const only = this.#chunks[0];
-    const body = this.#chunks.length === 1 ? (only ?? EMPTY_BYTES) : concatBytes(this.#chunks);
+    const firstChunk = this.#chunks[0];
+    const body = this.#chunks.length === 1 ? (firstChunk ?? EMPTY_BYTES) : concatBytes(this.#chunks);
     this.#resolve({ type: 'answered', status: this.#status, headers: this.#headers, body });
   }
 
   onResponseError(_: Dispatcher.DispatchController, error: Error): void {
-    // The words of the HTTP parser for a server that dies while it answers.
+    // The HTTP parser reports this if the server dies in the middle of a response.
     const isBroken = error.message.includes('Invalid EOF state');
-    this.#end('connection', isBroken ? 'the connection broke' : error.message);
+    this.#fail('connection', isBroken ? 'the connection broke' : error.message);
   }
 
-  #end(cause: FailureCause, reason: string): void {
+  #fail(cause: FailureCause, reason: string): void {
     if (this.#failure !== undefined) return;
     this.#release();
     this.#failure = new Error(reason);

@@ -11,72 +11,74 @@ import {
 import type { Logger } from '../../lib/logger.ts';
 import type { Caller } from '../tls/roles.ts';
 import { type AccessTarget, Authorizer, TokenMissingError } from './authorizer.ts';
-import { answerClientError, refuseConnection, refuseTunnel } from './client-error.ts';
-import { Connections, connectionsMax } from './connections.ts';
-import { discardRest } from './end-connection.ts';
-import { listenError } from './listen-error.ts';
+import { refuseConnection, refuseTunnel, respondToClientError } from './client-error.ts';
+import { ConnectionLimiter, computeConnectionLimit } from './connections.ts';
+import { discardUnreadBody } from './end-connection.ts';
+import { createListenError } from './listen-error.ts';
 import { STREAM_TARGET } from './paths.ts';
-import { Pipelines } from './pipelines.ts';
-import { QuickConnections } from './quick-connections.ts';
+import { PipelinedRequests } from './pipelines.ts';
+import { FastPath } from './quick-connections.ts';
 import { RateLimitedLog } from './rate-limited-log.ts';
-import { checkHead, unknownExpectation } from './refused-requests.ts';
+import { createExpectationError, validateRequestHeaders } from './refused-requests.ts';
 import { type Expectation, RequestBodies } from './request-bodies.ts';
 import {
   type AnyRoute,
-  errorResponse,
-  type FrequentRoute,
+  buildErrorResponse,
+  type FastPathRoute,
   type RouteResponse,
   type RouteStream,
 } from './route.ts';
-import { sendStream } from './send-stream.ts';
-import { ServedRequest } from './served-request.ts';
-import { TlsConnections, type TlsOptions } from './tls-connections.ts';
+import { sendResponseStream } from './send-stream.ts';
+import { NodeHttpRequest } from './served-request.ts';
+import { TlsAcceptor, type TlsOptions } from './tls-connections.ts';
 
-/** What a connection between nodes needs. */
+/** The access rule for the CONNECT request that opens a stream between nodes. */
 export const STREAM_ROUTE: AccessTarget = { method: 'CONNECT', path: STREAM_TARGET, role: 'peer' };
 
-const ASKS_FOR_TOKEN = { status: 401, headers: { 'www-authenticate': 'Bearer realm="raft"' } };
+const BEARER_CHALLENGE = { status: 401, headers: { 'www-authenticate': 'Bearer realm="raft"' } };
 
-/** How often `node:http` checks for connections that have exceeded their time, in milliseconds. */
+/** How often `node:http` checks its connections for timeouts. */
 const CONNECTIONS_CHECK_INTERVAL_MS = 250;
 
 export interface HttpServerOptions {
-  /** Available immediately. Other paths return 503 until `serve` is called. */
+  /** The routes available during startup. Other paths return 503 until `serve` is called. */
   readonly routes: readonly AnyRoute[];
-  /** Sent with every response but those to POST, until `serve` is called. */
+  /** Headers added to every response except those to POST, until `serve` replaces them. */
   readonly headers: Readonly<Record<string, string>>;
-  /** Default: no TLS, and everybody may do everything. */
+  /** Default: no TLS, and every request is allowed. */
   readonly tls?: TlsOptions | undefined;
   /** Receives the details of unexpected failures, which clients do not see. */
   readonly logger?: Logger;
-  /** A client must send all headers within this time, in milliseconds. */
+  /** Time for a client to send all request headers, in milliseconds. */
   readonly headersTimeoutMs?: number;
   /**
-   * A client must send its whole request within this time, and must not pause for longer while it reads the response.
-   * In milliseconds.
+   * Time for a client to send its complete request, and the longest it may pause while reading the response, in
+   * milliseconds.
    */
   readonly bodyTimeoutMs?: number;
-  /** See `IDLE_CONNECTION_TIMEOUT_MS`, the default. */
+  /** Default: `IDLE_CONNECTION_TIMEOUT_MS`. */
   readonly idleTimeoutMs?: number;
-  /** Limit for the bodies of all requests to one path together, in bytes. */
+  /** Limit on the total size of all concurrent request bodies for one path, in bytes. */
   readonly bodiesBytesMax?: number;
   /** Limit for open connections. */
   readonly connectionsMax?: number;
-  /** Serve simple requests without `node:http` (decision 21). Default: true. */
+  /**
+   * Whether to serve simple requests on the fast path, without `node:http` (docs/decisions/0021-quick-http.md).
+   * Default: true.
+   */
   readonly quick?: boolean | undefined;
 }
 
-/**
- * Takes over a connection of a peer that has left HTTP. `head` was already read from it. After `keep`, it is not closed to
- * make room for others.
- */
-export type OpenStream = (connection: StreamConnection) => void;
+/** Takes over a peer's connection after a successful CONNECT. */
+export type PeerStreamHandler = (connection: StreamConnection) => void;
 
 export interface StreamConnection {
   readonly socket: Socket;
+  /** Bytes that were already read from the socket. */
   readonly head: Uint8Array;
   readonly caller: Caller | undefined;
-  keep(): void;
+  /** Exempts the connection from being closed to make room for others. */
+  markAsPeer(): void;
 }
 
 export interface ListenAddress {
@@ -85,26 +87,25 @@ export interface ListenAddress {
 }
 
 /**
- * A node's HTTP server, for peers and users. Routes receive only complete requests within the size limits. Neither a
- * client nor an exception in a route can end the process.
+ * A node's HTTP server, for both peers and clients. Routes receive only complete requests within the size limits.
+ * Neither a client nor an exception in a route can crash the process.
  */
 export class HttpServer {
   readonly #server: Server;
   #routes: readonly AnyRoute[];
   #headers: Readonly<Record<string, string>>;
   #phase: 'starting' | 'serving' = 'starting';
-  #openStream: OpenStream | undefined;
-  readonly #streams = new Set<Socket>();
-  readonly #quick: QuickConnections;
-  /** Set when the server closes. */
+  #onPeerStream: PeerStreamHandler | undefined;
+  readonly #peerSockets = new Set<Socket>();
+  readonly #fastPath: FastPath;
   #isClosing = false;
   readonly #logger: Logger | undefined;
   readonly #bodyTimeoutMs: number;
   readonly #bodies: RequestBodies;
-  readonly #connections: Connections;
+  readonly #connections: ConnectionLimiter;
   readonly #authorizer: Authorizer;
-  readonly #tls: TlsConnections | undefined;
-  readonly #limits: RateLimitedLog;
+  readonly #tls: TlsAcceptor | undefined;
+  readonly #limitWarnings: RateLimitedLog;
   readonly #inProgress = new Set<AbortController>();
 
   constructor(options: HttpServerOptions) {
@@ -113,66 +114,67 @@ export class HttpServer {
     this.#logger = options.logger;
     this.#bodyTimeoutMs = options.bodyTimeoutMs ?? BODY_TIMEOUT_MS;
     this.#bodies = new RequestBodies(options.bodiesBytesMax ?? BODIES_BYTES_MAX, this.#bodyTimeoutMs);
-    const openMax = options.connectionsMax ?? connectionsMax();
-    this.#connections = new Connections(openMax);
-    this.#limits = new RateLimitedLog(options.logger);
+    const openMax = options.connectionsMax ?? computeConnectionLimit();
+    this.#connections = new ConnectionLimiter(openMax);
+    this.#limitWarnings = new RateLimitedLog(options.logger);
     const headersTimeout = options.headersTimeoutMs ?? HEADERS_TIMEOUT_MS;
     const idleTimeoutMs = options.idleTimeoutMs ?? IDLE_CONNECTION_TIMEOUT_MS;
     this.#server = createServer({
       headersTimeout,
-      // `RequestBodies` has a timeout. A stream may take any time.
+      // `RequestBodies` enforces its own timeout, and a streamed request has none.
       requestTimeout: 0,
       keepAliveTimeout: idleTimeoutMs,
       connectionsCheckingInterval: CONNECTIONS_CHECK_INTERVAL_MS,
       noDelay: true,
-      // Node's own response has an empty body. #answer explains what is missing.
+      // Node's own rejection has an empty body. `validateRequestHeaders` explains what is missing.
       requireHostHeader: false,
     });
-    // A client that has nothing more to send still wants its answer (RFC 9112, section 9.6). Node documents this nowhere.
+    // A client that has half-closed its connection still expects its response (RFC 9112, section 9.6). This Node.js
+    // option is undocumented.
     Object.assign(this.#server, { httpAllowHalfOpen: true });
-    this.#quick = new QuickConnections(this.#server, {
+    this.#fastPath = new FastPath(this.#server, {
       connections: this.#connections,
-      isOn: options.quick ?? true,
-      firstRequestMs: headersTimeout,
+      isEnabled: options.quick ?? true,
+      firstRequestTimeoutMs: headersTimeout,
       idleTimeoutMs,
       readTimeoutMs: this.#bodyTimeoutMs,
-      cutOff: (socket) => this.#cutOff(socket),
+      disconnectSlowClient: (socket) => this.#disconnectSlowClient(socket),
       find: (path) =>
-        this.#routes.find((route): route is FrequentRoute => route.path === path && 'isFrequent' in route),
+        this.#routes.find((route): route is FastPathRoute => route.path === path && 'isFrequent' in route),
       authorize: (socket, headers, route) => this.#authorizer.authorize(socket, headers, route),
-      refusal: ({ path }, error) => errorResponse(this.#forTheClient(`POST ${path}`, error)),
+      refusal: ({ path }, error) => buildErrorResponse(this.#toClientError(`POST ${path}`, error)),
     });
     this.#authorizer = new Authorizer(options.tls);
     this.#tls =
       options.tls &&
-      new TlsConnections({
+      new TlsAcceptor({
         ...options.tls,
         handshakeMs: headersTimeout,
-        plain: (socket) => this.#quick.add(socket),
-        secure: (socket, raw) => {
+        onPlain: (socket) => this.#fastPath.add(socket),
+        onSecure: (socket, raw) => {
           this.#connections.replace(raw, socket);
-          this.#authorizer.connected(socket);
-          this.#quick.add(socket);
+          this.#authorizer.registerConnection(socket);
+          this.#fastPath.add(socket);
         },
       });
     this.#server.on('connection', (socket) => {
       if (!this.#connections.add(socket))
-        this.#limits.warn(
+        this.#limitWarnings.warn(
           `limit reached: ${openMax} connections are open; the longest idle one is closed for each new one.`,
         );
-      if (!socket.destroyed) (this.#tls ?? this.#quick).add(socket);
+      if (!socket.destroyed) (this.#tls ?? this.#fastPath).add(socket);
     });
-    const pipelines = new Pipelines();
+    const pipelines = new PipelinedRequests();
     const serve = (expectation: Expectation) => (request: IncomingMessage, response: ServerResponse) =>
-      pipelines.add(request, response, () => void this.#serve(request, response, expectation));
+      pipelines.add(request, response, () => void this.#serveRequest(request, response, expectation));
     this.#server.on('request', serve('none'));
     this.#server.on('checkContinue', serve('100-continue'));
     this.#server.on('checkExpectation', serve('unknown'));
     this.#server.on('connect', (request, socket, head) =>
-      pipelines.end(socket as Socket, () => this.#connect(request, socket as Socket, head)),
+      pipelines.end(socket as Socket, () => this.#handleConnect(request, socket as Socket, head)),
     );
     this.#server.on('clientError', (error, socket) =>
-      pipelines.end(socket as Socket, () => answerClientError(error, socket)),
+      pipelines.end(socket as Socket, () => respondToClientError(error, socket)),
     );
   }
 
@@ -183,8 +185,8 @@ export class HttpServer {
   async listen(options: { readonly host?: string; readonly port: number }): Promise<ListenAddress> {
     const host = options.host ?? '127.0.0.1';
     await new Promise<void>((resolve, reject) => {
-      // Keep this listener: an error of a later accept (too many open files) must not end the process.
-      this.#server.on('error', (error) => reject(listenError(error, host, options.port)));
+      // This listener stays registered: a later accept error (too many open files) must not crash the process.
+      this.#server.on('error', (error) => reject(createListenError(error, host, options.port)));
       this.#server.listen(options.port, host, resolve);
     });
     const address = this.#server.address();
@@ -192,22 +194,23 @@ export class HttpServer {
   }
 
   /**
-   * Replaces the routes and headers, and accepts streams. A node listens before it has read its identity from disk.
+   * Replaces the startup routes and headers, and starts accepting peer streams. This is a separate step because a
+   * node listens before it has read its identity from disk.
    */
   serve(
     routes: readonly AnyRoute[],
     headers: Readonly<Record<string, string>>,
-    openStream?: OpenStream,
+    onPeerStream?: PeerStreamHandler,
   ): void {
-    this.#openStream = openStream;
+    this.#onPeerStream = onPeerStream;
     this.#routes = routes;
     this.#headers = headers;
     this.#phase = 'serving';
   }
 
   /**
-   * Accepts no more connections. Closes idle ones immediately, and the others after their response or after `graceMs`.
-   * Resolves when the last connection is closed.
+   * Stops accepting connections. Closes idle ones immediately, and the others after their response or after
+   * `graceMs`. Resolves when the last connection is closed.
    */
   async close(graceMs: number): Promise<void> {
     if (!this.#server.listening) return;
@@ -216,44 +219,51 @@ export class HttpServer {
       const timer = setTimeout(() => {
         for (const controller of this.#inProgress) controller.abort();
         this.#server.closeAllConnections();
-        this.#quick.destroy();
+        this.#fastPath.destroy();
       }, graceMs);
       this.#server.close(() => {
         clearTimeout(timer);
         resolve();
       });
       this.#server.closeIdleConnections();
-      for (const socket of this.#streams) socket.destroy();
+      for (const socket of this.#peerSockets) socket.destroy();
       this.#tls?.close();
-      this.#quick.close();
+      this.#fastPath.close();
     });
   }
 
-  async #serve(request: IncomingMessage, response: ServerResponse, expectation: Expectation): Promise<void> {
+  async #serveRequest(
+    request: IncomingMessage,
+    response: ServerResponse,
+    expectation: Expectation,
+  ): Promise<void> {
     try {
-      const answer = await this.#answer(request, response, expectation);
+      const answer = await this.#dispatch(request, response, expectation);
       if (answer === undefined) return;
-      if ('chunks' in answer) await this.#stream(request, response, answer);
+      if ('chunks' in answer) await this.#sendStreamed(request, response, answer);
       else this.#send(request, response, answer);
     } catch (error) {
-      const answer = errorResponse(this.#forTheClient(`${request.method} ${request.url}`, error));
-      const isAsked = error instanceof TokenMissingError;
-      this.#fail(request, response, isAsked ? { ...answer, ...ASKS_FOR_TOKEN } : answer);
+      const answer = buildErrorResponse(this.#toClientError(`${request.method} ${request.url}`, error));
+      const needsToken = error instanceof TokenMissingError;
+      this.#sendError(request, response, needsToken ? { ...answer, ...BEARER_CHALLENGE } : answer);
     } finally {
-      this.#connections.idle(request.socket);
+      this.#connections.markIdle(request.socket);
     }
   }
 
-  /** The response, or undefined if the client disconnected before it had sent the whole request. */
-  async #answer(
+  /**
+   * Routes, authorizes and handles a request. Returns undefined if the client disconnected before it had sent the
+   * complete request.
+   */
+  async #dispatch(
     request: IncomingMessage,
     response: ServerResponse,
     expectation: Expectation,
   ): Promise<RouteResponse | RouteStream | undefined> {
-    checkHead(request);
-    if (expectation === 'unknown') return errorResponse(unknownExpectation(), 417);
+    validateRequestHeaders(request);
+    if (expectation === 'unknown') return buildErrorResponse(createExpectationError(), 417);
     const [path, query] = splitTarget(request.url ?? '/');
-    const found = this.#find(path, request.method ?? 'GET');
+    const found = this.#findRoute(path, request.method ?? 'GET');
     if (found.type === 'refused') return found.answer;
     const { route } = found;
     const caller = this.#authorizer.authorize(request.socket, request.headers, route);
@@ -261,22 +271,22 @@ export class HttpServer {
     if ('handleStream' in route) {
       if (expectation === '100-continue') response.writeContinue();
       return route.handleStream(
-        new ServedRequest(request, response, { caller, query, rest, body: EMPTY_BYTES }, this.#inProgress),
+        new NodeHttpRequest(request, response, { caller, query, rest, body: EMPTY_BYTES }, this.#inProgress),
       );
     }
     const body = await this.#bodies.read(request, response, route, expectation);
     if (body === undefined) return undefined;
-    this.#connections.busy(request.socket);
+    this.#connections.markBusy(request.socket);
     const answer = await route.handle(
-      new ServedRequest(request, response, { caller, query, rest, body }, this.#inProgress),
+      new NodeHttpRequest(request, response, { caller, query, rest, body }, this.#inProgress),
     );
-    if (route.isForPeers && answer.status === 200) this.#connections.keep(request.socket);
+    if (route.isForPeers && answer.status === 200) this.#connections.markAsPeer(request.socket);
     return answer;
   }
 
-  /** Hands a connection to the transport between nodes. */
-  #connect(request: IncomingMessage, socket: Socket, head: Uint8Array): void {
-    if (request.url !== STREAM_TARGET || this.#openStream === undefined || this.#isClosing) {
+  /** Authorizes a CONNECT request and hands its connection to the peer transport. */
+  #handleConnect(request: IncomingMessage, socket: Socket, head: Uint8Array): void {
+    if (request.url !== STREAM_TARGET || this.#onPeerStream === undefined || this.#isClosing) {
       refuseTunnel(socket);
       return;
     }
@@ -284,56 +294,59 @@ export class HttpServer {
     try {
       caller = this.#authorizer.authorize(socket, request.headers, STREAM_ROUTE);
     } catch (error) {
-      refuseConnection(socket, this.#forTheClient(`CONNECT ${request.url}`, error));
+      refuseConnection(socket, this.#toClientError(`CONNECT ${request.url}`, error));
       return;
     }
-    this.#streams.add(socket);
-    socket.once('close', () => this.#streams.delete(socket));
+    this.#peerSockets.add(socket);
+    socket.once('close', () => this.#peerSockets.delete(socket));
     socket.write('HTTP/1.1 200 Connected\r\n\r\n');
-    this.#openStream({ socket, head, caller, keep: () => this.#connections.keep(socket) });
+    this.#onPeerStream({ socket, head, caller, markAsPeer: () => this.#connections.markAsPeer(socket) });
   }
 
-  #find(
+  #findRoute(
     path: string,
     method: string,
   ):
     | { readonly type: 'route'; readonly route: AnyRoute }
     | { readonly type: 'refused'; readonly answer: RouteResponse } {
-    const here = this.#routes.filter(
+    const routesAtPath = this.#routes.filter(
       (route) => route.path === path || (route.path.endsWith('/') && `${path}/`.startsWith(route.path)),
     );
-    const route = here.find((candidate) => candidate.method === (method === 'HEAD' ? 'GET' : method));
+    const route = routesAtPath.find((candidate) => candidate.method === (method === 'HEAD' ? 'GET' : method));
     if (route !== undefined) return { type: 'route', route };
-    if (here.length === 0) throw this.#unknownPath(path);
-    const allowed = here.map((candidate) => candidate.method);
+    if (routesAtPath.length === 0) throw this.#createUnknownPathError(path);
+    const allowed = routesAtPath.map((candidate) => candidate.method);
     const error = new RaftError(
       'method-not-allowed',
       `${path} takes ${allowed.join(' and ')}, not ${method}.`,
     );
-    return { type: 'refused', answer: { ...errorResponse(error), headers: { allow: allowed.join(', ') } } };
+    return {
+      type: 'refused',
+      answer: { ...buildErrorResponse(error), headers: { allow: allowed.join(', ') } },
+    };
   }
 
-  /** A starting node does not have all routes yet, so it must not report that a path does not exist. */
-  #unknownPath(path: string): RaftError {
+  /** A starting node does not have all its routes yet, so it asks for a retry instead of reporting `not-found`. */
+  #createUnknownPathError(path: string): RaftError {
     return this.#phase === 'starting'
       ? new RaftError('stopping', 'This node is starting. Try again later.')
       : new RaftError('not-found', `Unknown path: ${path}.`);
   }
 
-  /** The error for the client. The details of unexpected failures are only logged. */
-  #forTheClient(request: string, error: unknown): RaftError {
+  /** Returns the error to send to the client. The details of an unexpected failure are logged, not sent. */
+  #toClientError(request: string, error: unknown): RaftError {
     if (error instanceof RaftError) {
-      if (error.code === 'too-many') this.#limits.warn(`limit reached: ${error.message}`);
+      if (error.code === 'too-many') this.#limitWarnings.warn(`limit reached: ${error.message}`);
       return error;
     }
-    const insides = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    this.#logger?.warn(`${request} failed unexpectedly: ${insides}`);
+    const details = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    this.#logger?.warn(`${request} failed unexpectedly: ${details}`);
     return new RaftError('unexpected', 'An unexpected error occurred on this node.');
   }
 
   #send(request: IncomingMessage, response: ServerResponse, answer: RouteResponse): void {
     if (response.headersSent || response.destroyed) {
-      // A broken stream must not look complete.
+      // Destroy the connection, so that a broken stream does not look complete.
       response.destroy();
       return;
     }
@@ -349,30 +362,37 @@ export class HttpServer {
       response.end(body);
     } else {
       response.write(body);
-      void discardRest(request).then(() => response.end());
+      void discardUnreadBody(request).then(() => response.end());
     }
-    // Usually, the system has taken all of it.
+    // The kernel usually accepts the entire response at once, and no timeout is needed.
     if (request.socket.writableLength > 0)
-      response.setTimeout(this.#bodyTimeoutMs, () => this.#cutOff(request.socket));
+      response.setTimeout(this.#bodyTimeoutMs, () => this.#disconnectSlowClient(request.socket));
   }
 
-  async #stream(request: IncomingMessage, response: ServerResponse, answer: RouteStream): Promise<void> {
-    const slow = { timeoutMs: this.#bodyTimeoutMs, cutOff: () => this.#cutOff(request.socket) };
-    await sendStream(response, answer, this.#headers, slow);
-    await discardRest(request);
+  async #sendStreamed(
+    request: IncomingMessage,
+    response: ServerResponse,
+    answer: RouteStream,
+  ): Promise<void> {
+    const slow = {
+      timeoutMs: this.#bodyTimeoutMs,
+      disconnect: () => this.#disconnectSlowClient(request.socket),
+    };
+    await sendResponseStream(response, answer, this.#headers, slow);
+    await discardUnreadBody(request);
     response.end();
   }
 
-  /** A client that does not read its response would hold memory and a connection forever. */
-  #cutOff(socket: Socket): void {
+  /** Disconnects a client that does not read its response. It would otherwise hold memory and a connection forever. */
+  #disconnectSlowClient(socket: Socket): void {
     this.#logger?.info(
       `A client did not read its response for ${this.#bodyTimeoutMs} ms and was disconnected.`,
     );
     socket.destroy();
   }
 
-  /** Sends an error response. If that fails too, it closes the connection, because nothing may throw here. */
-  #fail(request: IncomingMessage, response: ServerResponse, answer: RouteResponse): void {
+  /** Sends an error response, or closes the connection if that fails too. Never throws. */
+  #sendError(request: IncomingMessage, response: ServerResponse, answer: RouteResponse): void {
     try {
       this.#send(request, response, answer);
     } catch (error) {
@@ -382,9 +402,9 @@ export class HttpServer {
   }
 }
 
-/** Path and query of a request's target. Clients of proxies send a whole URL (RFC 9112, section 3.2.2). */
+/** Splits a request target into path and query. Proxy clients send an absolute URL (RFC 9112, section 3.2.2). */
 function splitTarget(target: string): readonly [path: string, query: string] {
   const relative = target.startsWith('/') ? target : target.replace(/^https?:\/\/[^/?]*/i, '');
-  const mark = relative.indexOf('?');
-  return mark === -1 ? [relative, ''] : [relative.slice(0, mark), relative.slice(mark + 1)];
+  const queryStart = relative.indexOf('?');
+  return queryStart === -1 ? [relative, ''] : [relative.slice(0, queryStart), relative.slice(queryStart + 1)];
 }

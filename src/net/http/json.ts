@@ -1,13 +1,13 @@
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { isObject, tryParseJson } from '../../lib/json.ts';
 
-/** Parses JSON; undefined if the bytes are not JSON. */
-export function jsonIn(body: Uint8Array): unknown {
+/** Parses JSON. Returns undefined if the bytes are not valid UTF-8 or not JSON. */
+export function tryParseJsonBytes(body: Uint8Array): unknown {
   return tryParseJson(tryDecodeUtf8(body));
 }
 
-/** An own property of a value of unknown shape. */
-export function field(value: unknown, name: string): unknown {
+/** Returns an own property of a value of unknown shape, or undefined if there is none. */
+export function getField(value: unknown, name: string): unknown {
   if (!isObject(value)) return undefined;
   return Object.getOwnPropertyDescriptor(value, name)?.value;
 }

@@ -1,6 +1,7 @@
 import { RaftError } from '../../lib/errors.ts';
 
-export function listenError(error: NodeJS.ErrnoException, host: string, port: number): RaftError {
+/** Converts a failure to listen on a port into a `RaftError` with advice. */
+export function createListenError(error: NodeJS.ErrnoException, host: string, port: number): RaftError {
   const address = `${host.includes(':') ? `[${host}]` : host}:${port}`;
   switch (error.code) {
     case 'EADDRINUSE':

@@ -2,50 +2,50 @@ import { type LookupAddress, lookup } from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 
-/** After this time, the last known addresses of a name are used, in milliseconds. */
-const PATIENCE_MS = 300;
+/** If a DNS lookup takes longer than this, the cached addresses are used. */
+const FALLBACK_AFTER_MS = 300;
 
-/** More names than a cluster has. */
-const NAMES_MAX = 4 * MEMBERS_MAX;
+/** The cache is cleared at this size, which exceeds the host names of any cluster. */
+const CACHED_NAMES_MAX = 4 * MEMBERS_MAX;
 
-type Answer = (error: NodeJS.ErrnoException | null, addresses: LookupAddress[]) => void;
+type LookupCallback = (error: NodeJS.ErrnoException | null, addresses: LookupAddress[]) => void;
 
-type System = (name: string, options: { readonly all: true }, done: Answer) => void;
+type SystemLookup = (name: string, options: { readonly all: true }, done: LookupCallback) => void;
 
 /**
- * Finds the addresses of names, as sockets do. While the name servers fail, it goes on with what they said last, so that the
- * nodes of a cluster can still connect to each other. Each name is asked for once at a time, because the system has few
- * threads for that.
+ * Creates a `lookup` function for sockets that falls back to the last known addresses while DNS is failing or slow,
+ * so that nodes can still reach each other. Concurrent lookups of a name share one query, because few threads are
+ * available for lookups.
  */
-export function nameLookup(system: System = lookup): LookupFunction {
-  const known = new Map<string, LookupAddress[]>();
-  const underWay = new Map<string, Answer[]>();
+export function createCachingLookup(systemLookup: SystemLookup = lookup): LookupFunction {
+  const cache = new Map<string, LookupAddress[]>();
+  const inFlight = new Map<string, LookupCallback[]>();
   return (name, options, done) => {
     let isDone = false;
-    const answer: Answer = (error, addresses) => {
+    const finish: LookupCallback = (error, addresses) => {
       if (isDone) return;
       isDone = true;
       clearTimeout(timer);
       if (options.all === true) done(error, addresses);
       else done(error, addresses[0]?.address ?? '', addresses[0]?.family);
     };
-    const last = known.get(name);
-    const timer = last && setTimeout(() => answer(null, last), PATIENCE_MS);
-    const waiting = underWay.get(name);
-    if (waiting !== undefined) return void waiting.push(answer);
-    const asking = [answer];
-    underWay.set(name, asking);
-    system(name, { ...options, all: true }, (error, found) => {
-      underWay.delete(name);
-      if (known.size >= NAMES_MAX) known.clear();
-      if (error === null) known.set(name, found);
-      // The name servers work: there is no such name any more.
-      if (error?.code === 'ENOTFOUND') known.delete(name);
-      const addresses = known.get(name);
-      for (const each of asking) each(addresses === undefined ? error : null, addresses ?? []);
+    const cached = cache.get(name);
+    const timer = cached && setTimeout(() => finish(null, cached), FALLBACK_AFTER_MS);
+    const waiting = inFlight.get(name);
+    if (waiting !== undefined) return void waiting.push(finish);
+    const callbacks = [finish];
+    inFlight.set(name, callbacks);
+    systemLookup(name, { ...options, all: true }, (error, found) => {
+      inFlight.delete(name);
+      if (cache.size >= CACHED_NAMES_MAX) cache.clear();
+      if (error === null) cache.set(name, found);
+      // DNS works and reports that the name no longer exists, so do not fall back.
+      if (error?.code === 'ENOTFOUND') cache.delete(name);
+      const addresses = cache.get(name);
+      for (const each of callbacks) each(addresses === undefined ? error : null, addresses ?? []);
     });
   };
 }
 
-/** That of this process. */
-export const findName = nameLookup();
+/** The caching DNS lookup that all connections of this process share. */
+export const lookUpHost = createCachingLookup();

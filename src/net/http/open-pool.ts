@@ -1,11 +1,11 @@
 import { buildConnector, Pool } from 'undici';
 import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import type { Credentials } from '../tls/credentials.ts';
-import { findName } from './name-lookup.ts';
+import { lookUpHost } from './name-lookup.ts';
 
-/** Connections from one node to another. Requests have their own timeouts. */
+/** Opens a connection pool to another node. Only connecting has a timeout here: each request brings its own. */
 export function openPool(url: string, connections: number, credentials: Credentials | undefined): Pool {
-  const common = { timeout: PEER_TIMEOUT_MS, lookup: findName };
+  const common = { timeout: PEER_TIMEOUT_MS, lookup: lookUpHost };
   const connect: buildConnector.connector | typeof common =
     credentials === undefined
       ? common

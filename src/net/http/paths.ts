@@ -1,4 +1,4 @@
-/** The paths of a node. The first five are those of peterbourgon/raft. */
+/** The HTTP paths that a node serves. The first five are compatible with peterbourgon/raft. */
 export const PATHS = {
   id: '/raft/id',
   requestVote: '/raft/requestvote',
@@ -7,7 +7,7 @@ export const PATHS = {
   setConfiguration: '/raft/setconfiguration',
   greeting: '/raft/greeting',
   preVote: '/raft/prevote',
-  /** A command in a session, which is applied once. */
+  /** A command with session headers, which is applied at most once. */
   sessionCommand: '/raft/sessioncommand',
   installSnapshot: '/raft/installsnapshot',
   timeoutNow: '/raft/timeoutnow',
@@ -19,53 +19,58 @@ export const PATHS = {
   query: '/raft/query',
   snapshot: '/raft/snapshot',
   log: '/raft/log',
-  /** Reserves the stop of a node. */
+  /** Reserves the right to stop a node. */
   reserve: '/raft/reserve',
   readIndex: '/raft/readindex',
   watch: '/raft/watch',
   status: '/raft/status',
   stats: '/raft/stats',
-  /** The stats of another member, as this node receives them. */
+  /** Another member's stats, fetched through this node. */
   peer: '/raft/peer',
   metrics: '/metrics',
   live: '/livez',
   ready: '/readyz',
   description: '/openapi.json',
-  /** The items of the key-value store, by their keys. */
+  /** The prefix of `/kv/KEY`, the items of the key-value store. */
   items: '/kv/',
 } as const;
 
-/** The target of the CONNECT request for a stream between nodes. It must look like an address. */
+/** The target of the CONNECT request that opens a stream between nodes. HTTP requires the form `host:port`. */
 export const STREAM_TARGET = 'raft-stream:2';
 
 export const HEADERS = {
   /** Index and term of a command's log entry, in the response to `POST /raft/command`. */
   index: 'raft-index',
   term: 'raft-term',
-  /** In the response to `GET /raft/log`: see `LogPage`. */
+  /** This header and the next accompany the response to `GET /raft/log`: see `LogPage`. */
   commitIndex: 'raft-commit-index',
   stateHash: 'raft-state-hash',
-  /** A command's place in its session (`SessionPlace`). */
+  /** This header and the next three give a command's position in its session (`SessionPlace`). */
   session: 'raft-session',
   sequence: 'raft-sequence',
   acknowledged: 'raft-acknowledged',
   sessionOpened: 'raft-session-opened',
-  /** Marks a request from a follower, so that it is not forwarded again. */
+  /** Marks a request that a follower has forwarded, so that it is not forwarded again. */
   forwarded: 'raft-forwarded',
-  /** Who sent a request that a node forwards. */
+  /** The name of the original client of a forwarded request. */
   caller: 'raft-caller',
-  /** The node that forwards a request has checked it against the role of its client. Those of 0.2.0 do not send it. */
+  /**
+   * Shows that the forwarding node has checked the request against its client's role. Version 0.2.0 does not send it.
+   */
   roleChecked: 'raft-role-checked',
-  /** The cluster, id and incarnation of the node that responds. A forwarded request names its cluster, too. */
+  /** This header and the next two identify the responding node. A forwarded request also carries its cluster id. */
   clusterId: 'raft-cluster-id',
   nodeId: 'raft-node-id',
   incarnation: 'raft-incarnation',
-  /** The highest level that the program of the node knows. */
+  /** The highest cluster feature level that the node's version supports. */
   levelMax: 'raft-level-max',
-  /** Between nodes: the sender, and what is on its disk (`Hello` in JSON). */
+  /** The handshake header between nodes: the sender's identity and the state of its data (`Hello` as JSON). */
   hello: 'raft-hello',
-  /** Why a node ignores the sender (`Problem`). */
+  /** Why a node rejects the sender's messages (`AdmissionProblem`). */
   refused: 'raft-refused',
-  /** Only nodes of the first release send it, with every request and response. They cannot work with later ones. */
+  /**
+   * Identifies a node with data format 1, which cannot work with later versions. Only such nodes send it, with every
+   * request and response.
+   */
   firstRelease: 'raft-run',
 } as const;

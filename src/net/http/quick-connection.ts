@@ -1,17 +1,19 @@
+// The HTTP fast path (docs/decisions/0021-quick-http.md). A "head" is the request line and headers of a request.
+
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import type { Caller } from '../tls/roles.ts';
-import type { FrequentRoute, RouteResponse } from './route.ts';
+import type { FastPathRoute, RouteResponse } from './route.ts';
 
-/** A longer head is left to `node:http`. */
+/** Requests with a longer head fall back to `node:http`. */
 const HEAD_BYTES_MAX = 4 * 1024;
 
 const HEAD_END = Buffer.from('\r\n\r\n');
 
-/** Headers that change how a request is read or answered. Requests with them are left to `node:http`. */
-const SPECIAL: ReadonlySet<string> = new Set([
+/** Headers that change how a request is read or answered. Requests with one of them fall back to `node:http`. */
+const SLOW_PATH_HEADERS: ReadonlySet<string> = new Set([
   'connection',
   'expect',
   'origin',
@@ -22,61 +24,64 @@ const SPECIAL: ReadonlySet<string> = new Set([
   'http2-settings',
 ]);
 
-export interface QuickOptions {
-  /** The route for a path; undefined if `node:http` must serve it. */
-  find(path: string): FrequentRoute | undefined;
+export interface FastPathOptions {
+  /** Returns the route for a path, or undefined if `node:http` must serve it. */
+  find(path: string): FastPathRoute | undefined;
   /** See `Authorizer.authorize`. */
   authorize(
     socket: Socket,
     headers: Readonly<Record<string, string>>,
-    route: FrequentRoute,
+    route: FastPathRoute,
   ): Caller | undefined;
-  /** The response to a request that the route has refused with this error. */
-  refusal(route: FrequentRoute, error: unknown): RouteResponse;
-  /** A request has arrived, and the connection is ready for the next one. */
-  busy(socket: Socket): void;
-  idle(socket: Socket): void;
-  /** A response waits until the client has read some of it. `idle` follows, unless the client is too slow. */
-  full(socket: Socket): void;
-  /** Passes the connection to `node:http`, with bytes that were already read. */
-  leave(socket: Socket, bytes: Uint8Array): void;
+  /** Builds the response to a request that failed with `error`. */
+  refusal(route: FastPathRoute, error: unknown): RouteResponse;
+  /** Called when a request has arrived. */
+  onBusy(socket: Socket): void;
+  /** Called when the connection is ready for the next request. */
+  onIdle(socket: Socket): void;
+  /** Called when a response fills the socket's buffer. `onIdle` follows, unless the client reads too slowly. */
+  onBackpressure(socket: Socket): void;
+  /** Hands the connection to `node:http`, along with the bytes that were already read. */
+  fallBackToNode(socket: Socket, bytes: Uint8Array): void;
 }
 
-/** The first lines of a request, which are usually the same for all requests of a connection. */
-interface Head {
-  /** Including the empty line. */
+/**
+ * A parsed request line and headers. It is cached, because it is usually identical for all requests of a connection.
+ */
+interface RequestHead {
+  /** The raw head, including the empty line that ends it. */
   readonly bytes: Buffer;
-  readonly route: FrequentRoute;
+  readonly route: FastPathRoute;
   readonly headers: Readonly<Record<string, string>>;
   readonly bodyBytes: number;
 }
 
 /**
- * Serves simple requests without `node:http`, which takes three times as long as everything else that a node does for a
- * command: POST to one of a few paths, with a short body, all of it in one piece. With the first request that is not
- * like this, the connection goes over to `node:http`.
+ * Serves simple requests without `node:http`, which takes three times as long as all the rest of a node's work for a
+ * command. A simple request is a POST to one of a few paths, with a short body, that arrives in one chunk. The first
+ * other request hands the connection to `node:http` for good.
  */
-export class QuickConnection {
+export class FastPathConnection {
   readonly #socket: Socket;
-  readonly #options: QuickOptions;
-  #head: Head | undefined;
+  readonly #options: FastPathOptions;
+  #head: RequestHead | undefined;
   #isBusy = false;
-  /** Whether a request has arrived since this was last set to false. */
+  /** Whether a request has arrived since the idle check last reset this flag. */
   wasUsed = false;
-  /** Whether the connection ends with the request that is being served. */
+  /** Whether to close the connection after the current request. */
   isLast = false;
 
-  constructor(socket: Socket, options: QuickOptions) {
+  constructor(socket: Socket, options: FastPathOptions) {
     this.#socket = socket;
     this.#options = options;
     socket.on('data', this.#receive);
-    // Node calls this with each chunk that it has read. A whole request is taken here, which saves 1 µs. Everything else
-    // goes through the stream to `#receive`, as all chunks would if Node no longer called this.
+    // Node.js calls `push` with each chunk that it reads. Serving a complete request right here saves 1 µs.
+    // Everything else goes through the stream to `#receive`, as all chunks would if Node.js stopped calling `push`.
     socket.push = (chunk: unknown, encoding?: BufferEncoding): boolean =>
-      (chunk instanceof Buffer && !this.#isBusy && socket.readableLength === 0 && this.#take(chunk)) ||
+      (chunk instanceof Buffer && !this.#isBusy && socket.readableLength === 0 && this.#tryServe(chunk)) ||
       Readable.prototype.push.call(socket, chunk, encoding);
     socket.on('error', ignore);
-    socket.on('end', this.#end);
+    socket.on('end', this.#onClientEnd);
   }
 
   get isBusy(): boolean {
@@ -84,32 +89,36 @@ export class QuickConnection {
   }
 
   readonly #receive = (chunk: Buffer): void => {
-    // The connection is ending, and its client does not know yet. It may send this request again on another one.
+    // The connection is closing, and the client does not know yet. Drop the request: the client may retry it on a new
+    // connection.
     if (!this.#socket.writable) return;
     if (!this.#isBusy) {
-      if (!this.#take(chunk)) this.#leave(chunk);
+      if (!this.#tryServe(chunk)) this.#fallBackToNode(chunk);
       return;
     }
-    // Few clients send a request before they have the last response, so this need not be fast.
+    // Few clients pipeline requests, so this case need not be fast.
     this.#socket.pause();
     this.#socket.unshift(chunk);
   };
 
-  /** Returns false if the chunk is not a whole simple request, or if the response could no longer be sent. */
-  #take(chunk: Buffer): boolean {
+  /**
+   * Serves a chunk if it is exactly one simple request. Returns false if it is not, or if the socket is no longer
+   * writable.
+   */
+  #tryServe(chunk: Buffer): boolean {
     if (!this.#socket.writable) return false;
-    const head = this.#headOf(chunk);
+    const head = this.#findHead(chunk);
     if (head === undefined || chunk.length !== head.bytes.length + head.bodyBytes) return false;
     this.#head = head;
     this.#isBusy = true;
     this.wasUsed = true;
-    this.#options.busy(this.#socket);
+    this.#options.onBusy(this.#socket);
     const body = new Uint8Array(chunk.buffer, chunk.byteOffset + head.bytes.length, head.bodyBytes);
     this.#serve(head, body);
     return true;
   }
 
-  #headOf(chunk: Buffer): Head | undefined {
+  #findHead(chunk: Buffer): RequestHead | undefined {
     const last = this.#head;
     const isSame =
       last !== undefined &&
@@ -121,63 +130,67 @@ export class QuickConnection {
     return parseHead(chunk.subarray(0, end + HEAD_END.length), (path) => this.#options.find(path));
   }
 
-  #serve({ route, headers }: Head, body: Uint8Array): void {
+  #serve({ route, headers }: RequestHead, body: Uint8Array): void {
     try {
       const caller = this.#options.authorize(this.#socket, headers, route);
       route
-        .handle({ headers, caller, body, query: NO_QUERY, signal: NEVER, headersOnly: false })
-        .then(this.#reply, this.#refuse);
+        .handle({ headers, caller, body, query: NO_QUERY, signal: NEVER_ABORTED, headersOnly: false })
+        .then(this.#reply, this.#replyWithError);
     } catch (error) {
-      this.#refuse(error);
+      this.#replyWithError(error);
     }
   }
 
-  readonly #refuse = (error: unknown): void => {
+  readonly #replyWithError = (error: unknown): void => {
     if (this.#head !== undefined) this.#reply(this.#options.refusal(this.#head.route, error));
   };
 
   readonly #reply = (answer: RouteResponse): void => {
-    const isTaken = !this.#socket.writable || this.#socket.write(responseText(answer, this.isLast), 'latin1');
-    if (isTaken) {
-      this.#next();
+    const isFlushed =
+      !this.#socket.writable || this.#socket.write(formatResponse(answer, this.isLast), 'latin1');
+    if (isFlushed) {
+      this.#finishRequest();
       return;
     }
-    // A client that reads nothing gets no further response, which would only fill the memory.
-    this.#socket.once('drain', this.#next);
-    this.#options.full(this.#socket);
+    // Serve nothing more until the client reads: further responses would only fill up memory.
+    this.#socket.once('drain', this.#finishRequest);
+    this.#options.onBackpressure(this.#socket);
   };
 
-  readonly #next = (): void => {
+  readonly #finishRequest = (): void => {
     if (this.isLast) this.#socket.end();
     this.#isBusy = false;
-    this.#options.idle(this.#socket);
-    if (this.#socket.readableEnded) this.#end();
+    this.#options.onIdle(this.#socket);
+    if (this.#socket.readableEnded) this.#onClientEnd();
     else if (!this.#socket.writable) this.#socket.resume();
-    else if (this.#socket.readableLength > 0) this.#leave(EMPTY_BYTES);
+    else if (this.#socket.readableLength > 0) this.#fallBackToNode(EMPTY_BYTES);
   };
 
-  /** The client sends no more. If it waits for a response, it gets that first. */
-  readonly #end = (): void => {
+  /** Handles the client's half-close. A request in progress still gets its response first. */
+  readonly #onClientEnd = (): void => {
     if (!this.#isBusy) this.#socket.end();
   };
 
-  #leave(bytes: Uint8Array): void {
+  #fallBackToNode(bytes: Uint8Array): void {
     this.#socket.push = Readable.prototype.push;
     this.#socket.off('data', this.#receive);
     this.#socket.off('error', ignore);
-    this.#socket.off('end', this.#end);
-    this.#options.leave(this.#socket, bytes);
+    this.#socket.off('end', this.#onClientEnd);
+    this.#options.fallBackToNode(this.#socket, bytes);
   }
 }
 
 function ignore(): void {}
 
-/** These requests are not cancelled when their client leaves: a command may be in the log already. */
-const NEVER = new AbortController().signal;
+/** Fast-path requests are not cancelled when their client disconnects: a command may already be in the log. */
+const NEVER_ABORTED = new AbortController().signal;
 const NO_QUERY = new URLSearchParams();
 
-/** Undefined if anything is unusual. */
-function parseHead(bytes: Buffer, find: (path: string) => FrequentRoute | undefined): Head | undefined {
+/** Parses the head of a simple request. Returns undefined for anything unusual, which `node:http` must handle. */
+function parseHead(
+  bytes: Buffer,
+  find: (path: string) => FastPathRoute | undefined,
+): RequestHead | undefined {
   const [requestLine = '', ...lines] = bytes
     .toString('latin1', 0, bytes.length - HEAD_END.length)
     .split('\r\n');
@@ -189,43 +202,46 @@ function parseHead(bytes: Buffer, find: (path: string) => FrequentRoute | undefi
     const [, name = '', value = ''] = /^([\w-]+):[ \t]*([ -~]*?)[ \t]*$/.exec(line) ?? [];
     const key = name.toLowerCase();
     const isKeepAlive = key === 'connection' && value.toLowerCase() === 'keep-alive';
-    if (key === '' || key in headers || (SPECIAL.has(key) && !isKeepAlive)) return undefined;
+    if (key === '' || key in headers || (SLOW_PATH_HEADERS.has(key) && !isKeepAlive)) return undefined;
     headers[key] = value;
   }
   const length = headers['content-length'] ?? '';
   if (headers.host === undefined || !/^\d{1,6}$/.test(length) || Number(length) > route.bodyBytesMax)
     return undefined;
-  // A copy, because the memory of a request is large.
+  // Copy the head, so that caching it does not retain the request's large buffer.
   return { bytes: Buffer.from(bytes), route, headers, bodyBytes: Number(length) };
 }
 
-/** The whole response as one string of bytes, so that it takes one call to the system. */
-function responseText({ status, contentType, body, headers = {} }: RouteResponse, isLast: boolean): string {
-  const text = typeof body === 'string' ? Buffer.from(body).toString('latin1') : latin1Of(body);
+/** Formats a complete response as one Latin-1 string, so that sending it takes one system call. */
+function formatResponse({ status, contentType, body, headers = {} }: RouteResponse, isLast: boolean): string {
+  const text = typeof body === 'string' ? Buffer.from(body).toString('latin1') : toLatin1(body);
   let head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\ncontent-type: ${contentType}\r\ncontent-length: ${text.length}\r\n`;
   for (const name in headers) head += `${name}: ${headers[name]}\r\n`;
   if (isLast) head += 'connection: close\r\n';
-  return `${head}date: ${dateText()}\r\n\r\n${text}`;
+  return `${head}date: ${formatDateHeader()}\r\n\r\n${text}`;
 }
 
 const scratch = Buffer.alloc(1024);
 
-/** V8 must move a short array to get a `Buffer` of its memory, which takes many times as long as to copy it. */
-function latin1Of(bytes: Uint8Array): string {
+/**
+ * Converts bytes to a Latin-1 string. Short arrays go through `scratch`: to wrap one in a `Buffer`, V8 must move its
+ * memory, which takes many times as long as copying it.
+ */
+function toLatin1(bytes: Uint8Array): string {
   if (bytes.length > scratch.length)
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
   scratch.set(bytes);
   return scratch.toString('latin1', 0, bytes.length);
 }
 
-let dateSecond = 0;
-let date = '';
+let cachedDateSecond = 0;
+let cachedDate = '';
 
-function dateText(): string {
+function formatDateHeader(): string {
   const second = Math.floor(Date.now() / 1000);
-  if (second !== dateSecond) {
-    dateSecond = second;
-    date = new Date().toUTCString();
+  if (second !== cachedDateSecond) {
+    cachedDateSecond = second;
+    cachedDate = new Date().toUTCString();
   }
-  return date;
+  return cachedDate;
 }

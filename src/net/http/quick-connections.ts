@@ -1,51 +1,49 @@
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { answerClientError, requestTimeout } from './client-error.ts';
-import type { Connections } from './connections.ts';
-import { QuickConnection, type QuickOptions } from './quick-connection.ts';
+import { createRequestTimeoutError, respondToClientError } from './client-error.ts';
+import type { ConnectionLimiter } from './connections.ts';
+import { FastPathConnection, type FastPathOptions } from './quick-connection.ts';
 
-export interface QuickConnectionsOptions extends Pick<QuickOptions, 'find' | 'authorize' | 'refusal'> {
-  readonly connections: Connections;
-  /** Whether simple requests are served without `node:http`. */
-  readonly isOn: boolean;
-  /** A client must send its first request within this time, in milliseconds. */
-  readonly firstRequestMs: number;
-  /** A connection without a request for this long is closed, or up to twice as long. In milliseconds. */
+export interface FastPathServerOptions extends Pick<FastPathOptions, 'find' | 'authorize' | 'refusal'> {
+  readonly connections: ConnectionLimiter;
+  /** If false, every connection goes straight to `node:http`. */
+  readonly isEnabled: boolean;
+  /** Time for a client to send its first request, in milliseconds. */
+  readonly firstRequestTimeoutMs: number;
+  /** An idle connection is closed after one to two times this duration, in milliseconds. */
   readonly idleTimeoutMs: number;
-  /** A client must not pause for longer while it reads a response, in milliseconds. */
+  /** The longest that a client may pause while reading a response, in milliseconds. */
   readonly readTimeoutMs: number;
-  /** Disconnects a client that does. */
-  cutOff(socket: Socket): void;
+  /** Disconnects a client that has exceeded `readTimeoutMs`. */
+  disconnectSlowClient(socket: Socket): void;
 }
 
-/**
- * Receives the connections of a `node:http` server first, and passes on those that a `QuickConnection` cannot serve.
- */
-export class QuickConnections {
-  readonly #options: QuickConnectionsOptions;
+/** Intercepts the connections of a `node:http` server, and passes on those that a `FastPathConnection` cannot serve. */
+export class FastPath {
+  readonly #options: FastPathServerOptions;
   readonly #serveWithNode: (socket: Socket) => void;
-  readonly #quickOptions: QuickOptions;
-  readonly #open = new Map<Socket, QuickConnection>();
+  readonly #connectionOptions: FastPathOptions;
+  readonly #open = new Map<Socket, FastPathConnection>();
   readonly #idleTimer: NodeJS.Timeout;
 
-  constructor(server: Server, options: QuickConnectionsOptions) {
+  constructor(server: Server, options: FastPathServerOptions) {
     this.#options = options;
     const { find, authorize, refusal, connections } = options;
     const [serveWithNode] = server.listeners('connection');
     server.removeAllListeners('connection');
     this.#serveWithNode = (socket) => serveWithNode?.call(server, socket);
     this.#idleTimer = setInterval(() => this.#closeUnused(), options.idleTimeoutMs).unref();
-    this.#quickOptions = {
+    this.#connectionOptions = {
       find,
       authorize,
       refusal,
-      busy: (socket) => connections.busy(socket),
-      idle: (socket) => this.#idle(socket),
-      full: (socket) => {
-        connections.idle(socket);
+      onBusy: (socket) => connections.markBusy(socket),
+      onIdle: (socket) => this.#markIdle(socket),
+      onBackpressure: (socket) => {
+        connections.markIdle(socket);
         socket.setTimeout(options.readTimeoutMs);
       },
-      leave: (socket, bytes) => {
+      fallBackToNode: (socket, bytes) => {
         socket.setTimeout(0).removeAllListeners('timeout');
         this.#open.delete(socket);
         this.#serveWithNode(socket);
@@ -56,14 +54,14 @@ export class QuickConnections {
   }
 
   add(socket: Socket): void {
-    if (!this.#options.isOn) {
+    if (!this.#options.isEnabled) {
       this.#serveWithNode(socket);
       return;
     }
-    this.#open.set(socket, new QuickConnection(socket, this.#quickOptions));
+    this.#open.set(socket, new FastPathConnection(socket, this.#connectionOptions));
     socket.once('close', () => this.#open.delete(socket));
-    socket.setTimeout(this.#options.firstRequestMs);
-    socket.on('timeout', () => this.#expire(socket));
+    socket.setTimeout(this.#options.firstRequestTimeoutMs);
+    socket.on('timeout', () => this.#handleTimeout(socket));
   }
 
   /** Closes idle connections now, and the others after their response. */
@@ -79,13 +77,13 @@ export class QuickConnections {
     for (const socket of this.#open.keys()) socket.destroy();
   }
 
-  #idle(socket: Socket): void {
-    this.#options.connections.idle(socket);
-    // From now on, `#closeUnused` closes it. Node would restart a timer with each read and each write.
+  #markIdle(socket: Socket): void {
+    this.#options.connections.markIdle(socket);
+    // `#closeUnused` takes over from the socket timeout, whose timer Node.js would restart on every read and write.
     if (socket.timeout !== 0) socket.setTimeout(0);
   }
 
-  /** Closes the connections that had no request since the last call. A request that is on its way is not served. */
+  /** Closes the connections that have had no request since the last call. A request still in transit is not served. */
   #closeUnused(): void {
     for (const [socket, connection] of this.#open) {
       if (socket.timeout === 0 && !connection.isBusy && !connection.wasUsed) socket.destroy();
@@ -93,9 +91,10 @@ export class QuickConnections {
     }
   }
 
-  /** The client has not sent its first request in time, or does not read its response. */
-  #expire(socket: Socket): void {
-    if (socket.writableNeedDrain) this.#options.cutOff(socket);
-    else if (this.#open.get(socket)?.isBusy === false) answerClientError(requestTimeout(), socket);
+  /** Handles a client that has not sent its first request in time, or does not read its response. */
+  #handleTimeout(socket: Socket): void {
+    if (socket.writableNeedDrain) this.#options.disconnectSlowClient(socket);
+    else if (this.#open.get(socket)?.isBusy === false)
+      respondToClientError(createRequestTimeoutError(), socket);
   }
 }

@@ -2,7 +2,8 @@ import { LIMIT_QUIET_MS } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
 
 /**
- * Logs a warning, and again only after `LIMIT_QUIET_MS` without it. Otherwise many clients could flood the log.
+ * Logs a warning once, and again only after it has not occurred for `LIMIT_QUIET_MS`. Otherwise clients could flood
+ * the log.
  */
 export class RateLimitedLog {
   readonly #logger: Logger | undefined;
@@ -12,11 +13,14 @@ export class RateLimitedLog {
     this.#logger = logger;
   }
 
-  /** `sentence` identifies the warning, so it must always be the same. */
-  warn(sentence: string): void {
+  /**
+   * Logs `message` unless it occurred recently. Repeats are recognized by their text, so it must have no varying
+   * parts.
+   */
+  warn(message: string): void {
     const nowMs = performance.now();
-    const lastMs = this.#lastMs.get(sentence) ?? Number.NEGATIVE_INFINITY;
-    this.#lastMs.set(sentence, nowMs);
-    if (nowMs - lastMs > LIMIT_QUIET_MS) this.#logger?.warn(sentence);
+    const lastMs = this.#lastMs.get(message) ?? Number.NEGATIVE_INFINITY;
+    this.#lastMs.set(message, nowMs);
+    if (nowMs - lastMs > LIMIT_QUIET_MS) this.#logger?.warn(message);
   }
 }

@@ -2,29 +2,29 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { assert } from '../../lib/assert.ts';
 import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 import type { RaftError } from '../../lib/errors.ts';
-import { answerClientError, requestTimeout } from './client-error.ts';
-import { overBudget, tooLarge } from './refused-requests.ts';
+import { createRequestTimeoutError, respondToClientError } from './client-error.ts';
+import { createBodyBudgetError, createBodyTooLargeError } from './refused-requests.ts';
 import type { Route } from './route.ts';
 
 /** The `Expect` header: the client may wait for `100 Continue` before it sends the body. */
 export type Expectation = 'none' | '100-continue' | 'unknown';
 
-/** Reads the bodies of requests, within the limits of their routes and of the server. */
+/** Reads request bodies, enforcing each route's size limit and the server's memory budget. */
 export class RequestBodies {
   readonly #bytesMax: number;
   readonly #timeoutMs: number;
-  /** Each path has its own budget, so that uploads of clients take nothing from peers. */
+  /** Each path has its own budget, so that client uploads cannot starve peers. */
   readonly #budgets = new Map<string, BodyBudget>();
 
-  /** `bytesMax` is the limit for all requests to one path together; `timeoutMs` is that of one body. */
+  /** `bytesMax` limits the total of all concurrent bodies for one path. `timeoutMs` applies to each body. */
   constructor(bytesMax: number, timeoutMs: number) {
     this.#bytesMax = bytesMax;
     this.#timeoutMs = timeoutMs;
   }
 
   /**
-   * The body of a request, or undefined if the client disconnected or was too slow before it had sent all of it. Throws if
-   * the body exceeds a limit, or if the budget has no room for it.
+   * Reads a request's body. Returns undefined if the client disconnects or times out first. Throws if the body
+   * exceeds the route's limit or the remaining budget.
    */
   async read(
     request: IncomingMessage,
@@ -32,27 +32,28 @@ export class RequestBodies {
     route: Route,
     expectation: Expectation,
   ): Promise<Uint8Array | undefined> {
-    if (Number(request.headers['content-length'] ?? 0) > route.bodyBytesMax) throw tooLarge(route);
+    if (Number(request.headers['content-length'] ?? 0) > route.bodyBytesMax)
+      throw createBodyTooLargeError(route);
     if (expectation === '100-continue') response.writeContinue();
     if (!hasBody(request)) return EMPTY_BYTES;
-    const budget = this.#budgetOf(route);
+    const budget = this.#getBudget(route);
     // The route may use the body until the response is sent.
     response.once('close', () => budget.release(request));
     let timer: NodeJS.Timeout | undefined;
     try {
       return await new Promise((resolve, reject) => {
         timer = setTimeout(() => {
-          answerClientError(requestTimeout(), request.socket);
+          respondToClientError(createRequestTimeoutError(), request.socket);
           resolve(undefined);
         }, this.#timeoutMs);
-        collect(request, route, budget, resolve, reject);
+        collectBody(request, route, budget, resolve, reject);
       });
     } finally {
       clearTimeout(timer);
     }
   }
 
-  #budgetOf({ path }: Route): BodyBudget {
+  #getBudget({ path }: Route): BodyBudget {
     const budget = this.#budgets.get(path) ?? new BodyBudget(this.#bytesMax);
     this.#budgets.set(path, budget);
     return budget;
@@ -65,8 +66,8 @@ function hasBody(request: IncomingMessage): boolean {
   );
 }
 
-/** Resolves with the whole body, or with undefined if the client disconnects. */
-function collect(
+/** Calls `resolve` with the complete body, or with undefined if the client disconnects. */
+function collectBody(
   request: IncomingMessage,
   route: Route,
   budget: BodyBudget,
@@ -85,59 +86,63 @@ function collect(
   request.on('data', (chunk: Uint8Array) => {
     if (isRefused) return;
     length += chunk.length;
-    if (length > route.bodyBytesMax) refuse(tooLarge(route));
-    else if (!budget.take(request, chunk.length, () => refuse(overBudget()))) refuse(overBudget());
+    if (length > route.bodyBytesMax) refuse(createBodyTooLargeError(route));
+    else if (!budget.reserve(request, chunk.length, () => refuse(createBodyBudgetError())))
+      refuse(createBodyBudgetError());
     else chunks.push(chunk);
   });
   request.once('end', () => {
-    budget.arrived(request);
+    budget.markComplete(request);
     // Most bodies arrive in one piece, which need not be copied.
-    const [only] = chunks;
-    resolve(chunks.length === 1 && only !== undefined ? only : concatBytes(chunks));
+    const [firstChunk] = chunks;
+    resolve(chunks.length === 1 && firstChunk !== undefined ? firstChunk : concatBytes(chunks));
   });
   request.once('error', () => resolve(undefined));
   request.once('close', () => resolve(undefined));
 }
 
 /**
- * Limits the memory for the request bodies of one path. If there is no room, the uploads that have stalled longest are
- * cut off, so that they do not keep out others.
+ * Limits the memory for the request bodies of one path. When it runs out, the uploads that have stalled longest are
+ * aborted, so that they cannot lock out others.
  */
 class BodyBudget {
   readonly #bytesMax: number;
-  readonly #held = new Map<object, number>();
-  /** How to cut off each body that is still arriving. The longest stalled one comes first. */
+  readonly #bytesByRequest = new Map<object, number>();
+  /** The abort callback of each body that is still arriving, longest stalled first. */
   readonly #arriving = new Map<object, () => void>();
-  #taken = 0;
+  #reservedBytes = 0;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
 
-  /** Reserves room for more of a request's body. Returns false if complete bodies leave too little. */
-  take(request: object, bytes: number, cutOff: () => void): boolean {
+  /**
+   * Reserves memory for the next chunk of a body, aborting stalled uploads if needed. Returns false if complete
+   * bodies leave too little room.
+   */
+  reserve(request: object, bytes: number, abortUpload: () => void): boolean {
     this.#arriving.delete(request);
-    for (const [stalled, cut] of this.#arriving) {
-      if (this.#taken + bytes <= this.#bytesMax) break;
+    for (const [stalled, abortStalled] of this.#arriving) {
+      if (this.#reservedBytes + bytes <= this.#bytesMax) break;
       this.release(stalled);
-      cut();
+      abortStalled();
     }
-    if (this.#taken + bytes > this.#bytesMax) return false;
-    this.#taken += bytes;
-    this.#held.set(request, (this.#held.get(request) ?? 0) + bytes);
-    this.#arriving.set(request, cutOff);
+    if (this.#reservedBytes + bytes > this.#bytesMax) return false;
+    this.#reservedBytes += bytes;
+    this.#bytesByRequest.set(request, (this.#bytesByRequest.get(request) ?? 0) + bytes);
+    this.#arriving.set(request, abortUpload);
     return true;
   }
 
-  /** The body is complete. It keeps its room until `release`. */
-  arrived(request: object): void {
+  /** Protects a complete body from being aborted. Its memory stays reserved until `release`. */
+  markComplete(request: object): void {
     this.#arriving.delete(request);
   }
 
   release(request: object): void {
-    this.#taken -= this.#held.get(request) ?? 0;
-    assert(this.#taken >= 0, 'More was released than taken');
-    this.#held.delete(request);
+    this.#reservedBytes -= this.#bytesByRequest.get(request) ?? 0;
+    assert(this.#reservedBytes >= 0, 'More was released than taken');
+    this.#bytesByRequest.delete(request);
     this.#arriving.delete(request);
   }
 }

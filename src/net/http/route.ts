@@ -3,35 +3,41 @@ import { getHttpStatus, type RaftError } from '../../lib/errors.ts';
 import type { Caller, Role } from '../tls/roles.ts';
 import { DeniedError, type ErrorBody } from './error-body.ts';
 
-/** One path of a node's HTTP server. */
+/** A method and path of a node's HTTP server, with its handler. */
 export interface Route {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
-  /** With a slash at its end, it is the beginning of all paths that the route serves. */
+  /** A path that ends with a slash is a prefix: the route serves every path below it. */
   readonly path: string;
-  /** The role that a caller needs; null if everybody may call it. See `Authorizer`. */
+  /** The role that a caller needs; null if anyone may call the route. See `Authorizer`. */
   readonly role: Role | null;
-  /** A caller that is not known gets 401 with `WWW-Authenticate`, as web clients expect. The first routes answer 403. */
+  /**
+   * Respond to an unauthenticated caller with 401 and `WWW-Authenticate`, as web clients expect. Other routes respond
+   * with 403.
+   */
   readonly asksForToken?: true;
-  /** Other nodes of the cluster use it, so their connections are not closed to make room for others. */
+  /** Marks a route that other nodes call. Their connections are not closed to make room for others. */
   readonly isForPeers?: true;
   /** A longer body is rejected with `too-large` (413). */
   readonly bodyBytesMax: number;
-  /** A thrown `RaftError` becomes its status and `ErrorBody`, any other exception a 500. */
+  /**
+   * Handles a request. A thrown `RaftError` is sent as an `ErrorBody` with the status of its code; any other
+   * exception as a 500.
+   */
   handle(request: RouteRequest): RouteResponse | Promise<RouteResponse | RouteStream>;
 }
 
-/** A path that clients call so often that simple requests are served without `node:http`. */
-export interface FrequentRoute extends Route {
+/** A route that is called so often that its simple requests are served on the fast path, without `node:http`. */
+export interface FastPathRoute extends Route {
   readonly isFrequent: true;
   handle(request: RouteRequest): Promise<RouteResponse>;
 }
 
-/** A path whose requests are processed while their body arrives, however long it is. */
+/** A route that processes the request body as it arrives, with no limit on its length. */
 export interface StreamRoute extends Pick<Route, 'method' | 'path' | 'role'> {
   handleStream(request: StreamRequest): RouteStream;
 }
 
-export type AnyRoute = Route | FrequentRoute | StreamRoute;
+export type AnyRoute = Route | FastPathRoute | StreamRoute;
 
 /** A request with its complete body. */
 export interface RouteRequest {
@@ -39,20 +45,20 @@ export interface RouteRequest {
   /** Undefined without TLS, or without a certificate or token. */
   readonly caller: Caller | undefined;
   readonly query: URLSearchParams;
-  /** What follows a path with a slash at its end, as the client has written it. */
+  /** The part of the path after a prefix route's own path, not yet percent-decoded. */
   readonly rest?: string;
   readonly body: Uint8Array;
   /**
-   * Aborted if the connection breaks or the server closes. A client that leaves ends its side first, like one that still
-   * waits for its response: that it has left shows when something is sent to it.
+   * Aborted if the connection breaks or the server closes. A client that disconnects looks like one that has
+   * half-closed and still awaits its response, so a disconnect is detected only at the next write.
    */
   readonly signal: AbortSignal;
-  /** The client wants only the headers (HEAD). */
+  /** Whether this is a HEAD request. */
   readonly headersOnly: boolean;
 }
 
 export interface StreamRequest extends Pick<RouteRequest, 'headers' | 'caller' | 'signal'> {
-  /** The body as it arrives, but no faster than it is read here. */
+  /** The body as it arrives, with backpressure. */
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
@@ -64,8 +70,8 @@ export interface RouteResponse {
 }
 
 /**
- * A response that is sent in parts, for as long as both sides want. If `chunks` throws, the connection is closed before
- * the response is complete.
+ * A response of unlimited length that is sent in chunks. If `chunks` throws, the connection is closed with the
+ * response incomplete.
  */
 export interface RouteStream {
   readonly status: number;
@@ -74,24 +80,27 @@ export interface RouteStream {
 }
 
 /** One JSON document per line. */
-export const NDJSON = 'application/x-ndjson';
+export const NDJSON_TYPE = 'application/x-ndjson';
 
-/** The content type of text from Go's server, and so from peterbourgon/raft. */
-export const TEXT = 'text/plain; charset=utf-8';
+/** The content type that Go's HTTP server, and therefore peterbourgon/raft, sends for text. */
+export const TEXT_TYPE = 'text/plain; charset=utf-8';
 
 const JSON_TYPE = 'application/json; charset=utf-8';
 
-/** A JSON response. It ends with a line feed, for people who read it in a terminal. */
-export function jsonResponse(status: number, value: unknown): RouteResponse {
+/** Builds a JSON response. The body ends with a line feed, for readability in a terminal. */
+export function buildJsonResponse(status: number, value: unknown): RouteResponse {
   return { status, contentType: JSON_TYPE, body: `${JSON.stringify(value)}\n` };
 }
 
-/** An error response. Its status follows from the error's code unless it is given. */
-export function errorResponse(error: RaftError, status: number = getHttpStatus(error.code)): RouteResponse {
-  return jsonResponse(status, errorBody(error));
+/** Builds an error response. The status defaults to the one for the error's code. */
+export function buildErrorResponse(
+  error: RaftError,
+  status: number = getHttpStatus(error.code),
+): RouteResponse {
+  return buildJsonResponse(status, toErrorBody(error));
 }
 
-export function errorBody(error: RaftError): ErrorBody {
+export function toErrorBody(error: RaftError): ErrorBody {
   const { code, message, suggestions, leader } = error;
   const denial = error instanceof DeniedError ? error.denial : undefined;
   return { error: { code, message, suggestions, ...(leader && { leader }), ...(denial && { denial }) } };

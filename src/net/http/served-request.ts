@@ -2,8 +2,8 @@ import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:
 import type { Caller } from '../tls/roles.ts';
 import type { RouteRequest, StreamRequest } from './route.ts';
 
-/** A request. Fields that few routes need are created on demand, because they are expensive. */
-export class ServedRequest implements RouteRequest, StreamRequest {
+/** Adapts a `node:http` request for routes. Expensive fields that few routes need are created on demand. */
+export class NodeHttpRequest implements RouteRequest, StreamRequest {
   readonly headers: IncomingHttpHeaders;
   readonly caller: Caller | undefined;
   readonly headersOnly: boolean;
@@ -15,11 +15,11 @@ export class ServedRequest implements RouteRequest, StreamRequest {
   readonly #inProgress: Set<AbortController>;
   #signal: AbortSignal | undefined;
 
-  /** `inProgress` gets the controllers that the server must abort when it closes. */
+  /** `inProgress` collects the controllers that the server must abort when it closes. */
   constructor(
     request: IncomingMessage,
     response: ServerResponse,
-    content: Pick<ServedRequest, 'caller' | 'body' | 'rest'> & { readonly query: string },
+    content: Pick<NodeHttpRequest, 'caller' | 'body' | 'rest'> & { readonly query: string },
     inProgress: Set<AbortController>,
   ) {
     this.#request = request;
@@ -53,7 +53,7 @@ export class ServedRequest implements RouteRequest, StreamRequest {
     this.#inProgress.add(controller);
     this.#response.once('close', () => {
       this.#inProgress.delete(controller);
-      // An abort is expensive, because it creates an error with a stack. After a complete response, nothing needs it.
+      // Aborting is expensive, because it creates an error with a stack trace. Skip it after a complete response.
       if (!this.#response.writableFinished) controller.abort();
     });
     return controller.signal;

@@ -6,90 +6,90 @@ import { refuseConnection } from './client-error.ts';
 import { DeniedError } from './error-body.ts';
 
 /** The first byte of a TLS connection. No HTTP request begins with it. */
-const HANDSHAKE = 0x16;
+const TLS_HANDSHAKE_BYTE = 0x16;
 
-/** Otherwise a session could be resumed after its authority is no longer trusted. */
+/** Disables session tickets, with which a session could be resumed after its CA is no longer trusted. */
 const secureOptions = constants.SSL_OP_NO_TICKET;
 
 export interface TlsOptions {
   readonly credentials: Credentials;
-  /** Also serve connections without TLS, while a cluster is moved to TLS. */
+  /** Whether to also serve plaintext connections, while a cluster migrates to TLS. */
   readonly acceptsPlain: boolean;
 }
 
-/** Whether a node that requires TLS may not connect to an address, because it is not encrypted. */
-export function isTooOpen(url: string, tls: TlsOptions | undefined): boolean {
+/** Whether `url` is unencrypted although this node requires TLS, so that the node must not connect to it. */
+export function isPlaintextForbidden(url: string, tls: TlsOptions | undefined): boolean {
   return tls !== undefined && !tls.acceptsPlain && url.startsWith('http:');
 }
 
-export interface TlsConnectionsOptions extends TlsOptions {
-  /** A client must finish the handshake within this time, in milliseconds. */
+export interface TlsAcceptorOptions extends TlsOptions {
+  /** Time for a client to finish the TLS handshake, in milliseconds. */
   readonly handshakeMs: number;
-  /** A TLS connection is ready for HTTP. `raw` is the connection below it. */
-  secure(socket: TLSSocket, raw: Socket): void;
-  plain(socket: Socket): void;
+  /** Called when the handshake is complete. `raw` is the underlying TCP socket. */
+  onSecure(socket: TLSSocket, raw: Socket): void;
+  onPlain(socket: Socket): void;
 }
 
-/** Receives connections before the HTTP server, and detects TLS by the first byte. */
-export class TlsConnections {
-  readonly #options: TlsConnectionsOptions;
+/** Accepts connections ahead of the HTTP server, detects TLS by the first byte, and performs the handshake. */
+export class TlsAcceptor {
+  readonly #options: TlsAcceptorOptions;
   readonly #server: Server;
-  /** Connections during the handshake, by the address of the client. */
-  readonly #starting = new Map<string, Socket>();
+  /** Connections that are not ready for HTTP yet, by remote address. */
+  readonly #handshaking = new Map<string, Socket>();
   #identity: Identity;
 
-  constructor(options: TlsConnectionsOptions) {
+  constructor(options: TlsAcceptorOptions) {
     this.#options = options;
     this.#identity = options.credentials.identity;
     this.#server = createServer({
       ...this.#identity.pem,
       secureOptions,
       handshakeTimeout: options.handshakeMs,
-      // Clients may have a token instead, and probes need neither.
+      // A client certificate is optional: clients may send a token instead, and health probes need neither.
       requestCert: true,
       rejectUnauthorized: false,
     });
     this.#server.on('tlsClientError', (_, socket) => socket.destroy());
     this.#server.on('secureConnection', (socket) => {
-      const client = clientOf(socket);
-      const raw = this.#starting.get(client);
+      const client = formatRemoteAddress(socket);
+      const raw = this.#handshaking.get(client);
       if (raw === undefined) return socket.destroy();
-      this.#leave(client, raw);
-      return options.secure(socket, raw);
+      this.#untrack(client, raw);
+      return options.onSecure(socket, raw);
     });
   }
 
   add(socket: Socket): void {
-    const client = clientOf(socket);
-    this.#starting.set(client, socket);
-    socket.once('close', () => this.#leave(client, socket));
-    const end = () => socket.destroy();
-    socket.on('error', end).setTimeout(this.#options.handshakeMs, end);
-    const begin = (): void => {
+    const client = formatRemoteAddress(socket);
+    this.#handshaking.set(client, socket);
+    socket.once('close', () => this.#untrack(client, socket));
+    const destroy = () => socket.destroy();
+    socket.on('error', destroy).setTimeout(this.#options.handshakeMs, destroy);
+    const detectProtocol = (): void => {
       const first: Buffer | null = socket.read(1);
       if (first === null) {
-        socket.once('readable', begin);
+        socket.once('readable', detectProtocol);
         return;
       }
       socket.unshift(first);
-      socket.setTimeout(0, end).off('error', end);
-      if (first[0] === HANDSHAKE) this.#secure(socket);
+      socket.setTimeout(0, destroy).off('error', destroy);
+      if (first[0] === TLS_HANDSHAKE_BYTE) this.#startHandshake(socket);
       else this.#servePlain(client, socket);
     };
-    begin();
+    detectProtocol();
   }
 
-  /** Ends connections that have not got as far as HTTP. */
+  /** Closes the connections that are not ready for HTTP yet. */
   close(): void {
-    for (const socket of this.#starting.values()) socket.destroy();
+    for (const socket of this.#handshaking.values()) socket.destroy();
   }
 
-  /** The address may have been reused for another connection. */
-  #leave(client: string, socket: Socket): void {
-    if (this.#starting.get(client) === socket) this.#starting.delete(client);
+  /** Stops tracking `socket`, unless a newer connection has reused its remote address. */
+  #untrack(client: string, socket: Socket): void {
+    if (this.#handshaking.get(client) === socket) this.#handshaking.delete(client);
   }
 
-  #secure(raw: Socket): void {
+  #startHandshake(raw: Socket): void {
     const { identity } = this.#options.credentials;
     if (identity !== this.#identity) {
       this.#identity = identity;
@@ -99,8 +99,8 @@ export class TlsConnections {
   }
 
   #servePlain(client: string, socket: Socket): void {
-    this.#leave(client, socket);
-    if (this.#options.acceptsPlain) this.#options.plain(socket);
+    this.#untrack(client, socket);
+    if (this.#options.acceptsPlain) this.#options.onPlain(socket);
     else
       refuseConnection(
         socket,
@@ -109,6 +109,6 @@ export class TlsConnections {
   }
 }
 
-function clientOf({ remoteAddress, remotePort }: Socket): string {
+function formatRemoteAddress({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`;
 }

@@ -18,7 +18,7 @@ const CAUSES: Readonly<Record<string, TlsCause>> = {
 };
 
 /** Clauses about the server. */
-const PROBLEMS: Readonly<Record<TlsCause, string>> = {
+const DESCRIPTIONS_BY_CODE: Readonly<Record<TlsCause, string>> = {
   'server-expired': 'its certificate has expired',
   'server-not-yet-valid': 'its certificate is not valid yet: check the clocks',
   'server-untrusted': 'its certificate is from an authority that is not trusted here',
@@ -31,13 +31,16 @@ export function classifyTlsError(code: string | undefined): TlsCause | undefined
   return CAUSES[code ?? ''];
 }
 
-/** Why a TLS connection to a server could not be made, as a clause; undefined if the reason is another one. */
-export function tlsProblem(error: NodeJS.ErrnoException): string | undefined {
+/**
+ * Describes why a TLS connection failed, as a clause about the server. Returns undefined if `error` is not a known
+ * TLS error.
+ */
+export function describeTlsError(error: NodeJS.ErrnoException): string | undefined {
   const cause = classifyTlsError(error.code);
-  return cause && PROBLEMS[cause];
+  return cause && DESCRIPTIONS_BY_CODE[cause];
 }
 
-/** Whether the server uses TLS, but its certificate was refused. */
-export function isAboutCertificate(cause: DenialCause | undefined): boolean {
-  return cause !== undefined && cause in PROBLEMS && cause !== 'server-without-tls';
+/** Whether a result of `describeTlsError` means that the server uses TLS, but its certificate was rejected. */
+export function isCertificateProblem(cause: DenialCause | undefined): boolean {
+  return cause !== undefined && cause in DESCRIPTIONS_BY_CODE && cause !== 'server-without-tls';
 }

@@ -9,46 +9,52 @@ import { writeFileAtomic } from '../../lib/sys/whole-file.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import type { CertificateContent, Issuer } from './certificate.ts';
-import { certificatesIn, hostsOf, isRoot, pemOf, privateKeyIn } from './pem.ts';
-import { isProtected } from './pem-mistake.ts';
-import { type Caller, callerIn, unitOf } from './roles.ts';
+import {
+  findPemPrivateKey,
+  isRootCertificate,
+  listCertificateHosts,
+  parsePemCertificates,
+  toPemFile,
+} from './pem.ts';
+import { hasEncryptedKey } from './pem-mistake.ts';
+import { type Caller, parseCertificateSubject, toOrganizationalUnit } from './roles.ts';
 import { signToken } from './token.ts';
-import { validityOf } from './validity.ts';
+import { getCertificateValidity } from './validity.ts';
 
 const CERTIFICATE_FILE = 'ca.crt';
 const KEY_FILE = 'ca.key';
-const ISSUED_FILE = /\.pem$/;
+const ISSUED_FILE_PATTERN = /\.pem$/;
 
 const AUTHORITY_DAYS = 3_650;
 
-/** Every node has these names on its own machine. */
+/** Every node certificate includes these hosts, for connections from the node's own host. */
 const LOCAL_HOSTS: readonly string[] = ['localhost', '127.0.0.1', '::1'];
 
-/** The content of a certificate for a node or a client. */
-export interface Wanted extends Caller {
-  /** More names and addresses of a node, for clients that check them. */
+/** The subject and lifetime of a node or client certificate to issue. */
+export interface CertificateRequest extends Caller {
+  /** Additional host names and IP addresses of a node, for clients that verify them. */
   readonly hosts: readonly string[];
   readonly days: number;
 }
 
 /**
- * A certificate authority for one cluster, in a directory. `ca.crt` has its own certificate, and those of earlier
- * authorities that are still trusted; `ca.key` has the same and its private key.
+ * A cluster's certificate authority (CA), stored in a directory. `ca.crt` contains its certificate and those of
+ * earlier CAs that are still trusted. `ca.key` contains the same certificates and the private key.
  */
-export class Authority {
+export class CertificateAuthority {
   readonly #directory: string;
-  /** The content of `ca.crt`. The first certificate is that of this authority. */
-  readonly #trusted: string;
+  /** The content of `ca.crt`. This CA's own certificate comes first. */
+  readonly #trustedPem: string;
   readonly #key: KeyObject;
 
   private constructor(directory: string, trusted: string, key: KeyObject) {
     this.#directory = directory;
-    this.#trusted = trusted;
+    this.#trustedPem = trusted;
     this.#key = key;
   }
 
-  /** Errors: `cannot-create` if the directory has an authority already. */
-  static async create(directory: string): Promise<Authority> {
+  /** Creates a new CA in `directory`. Throws `cannot-create` if one exists there. */
+  static async create(directory: string): Promise<CertificateAuthority> {
     await makeDirectories(directory).catch((cause: unknown) => {
       throw createWriteError(directory, cause);
     });
@@ -56,23 +62,26 @@ export class Authority {
       throw new RaftError('cannot-create', `${directory} already has a certificate authority.`, {
         suggestions: ['To replace it: raft tls renew --new-ca'],
       });
-    const key = newKey();
-    return Authority.#save(directory, await newRoot(key), key);
+    const key = generatePrivateKey();
+    return CertificateAuthority.#save(directory, await createRootCertificate(key), key);
   }
 
-  static async openOrCreate(directory: string): Promise<Authority> {
-    return existsSync(join(directory, KEY_FILE)) ? Authority.open(directory) : Authority.create(directory);
+  static async openOrCreate(directory: string): Promise<CertificateAuthority> {
+    return existsSync(join(directory, KEY_FILE))
+      ? CertificateAuthority.open(directory)
+      : CertificateAuthority.create(directory);
   }
 
-  /** Errors: `no-such-file`, `configuration`. */
-  static open(directory: string): Authority {
+  /** Loads the CA in `directory`. Throws `no-such-file` if there is none, or `configuration` if it is unusable. */
+  static open(directory: string): CertificateAuthority {
     try {
-      const { file, text } = pemOf(join(directory, KEY_FILE), readFileSync(join(directory, KEY_FILE)));
-      const key = privateKeyIn(text);
-      if (key === undefined && isProtected(text)) throw protectedKey(file, join(directory, CERTIFICATE_FILE));
-      const certificates = certificatesIn(text);
-      assert(certificates.some(isRoot), 'It has a certificate');
-      return new Authority(directory, certificates.join(''), createPrivateKey(key ?? ''));
+      const { file, text } = toPemFile(join(directory, KEY_FILE), readFileSync(join(directory, KEY_FILE)));
+      const key = findPemPrivateKey(text);
+      if (key === undefined && hasEncryptedKey(text))
+        throw createPassphraseError(file, join(directory, CERTIFICATE_FILE));
+      const certificates = parsePemCertificates(text);
+      assert(certificates.some(isRootCertificate), 'It has a certificate');
+      return new CertificateAuthority(directory, certificates.join(''), createPrivateKey(key ?? ''));
     } catch (cause) {
       if (cause instanceof RaftError) throw cause;
       throw new RaftError(
@@ -83,59 +92,62 @@ export class Authority {
     }
   }
 
-  /** Returns a new private key, its certificate and the trusted authorities, in PEM. */
-  async issue({ name, role, hosts, days }: Wanted): Promise<string> {
-    const key = newKey();
+  /** Returns a new private key, its certificate and the trusted CA certificates, as PEM. */
+  async issue({ name, role, hosts, days }: CertificateRequest): Promise<string> {
+    const key = generatePrivateKey();
     const usage =
       role === 'peer'
         ? ({ type: 'node', hosts: [...new Set([...LOCAL_HOSTS, ...hosts])] } as const)
         : ({ type: 'client' } as const);
-    const certificate = await certificateOf({ name, unit: unitOf(role), key, days, usage }, this.#issuer);
-    return `${textOf(key)}${certificate}${this.#trusted}`;
+    const certificate = await signCertificate(
+      { name, unit: toOrganizationalUnit(role), key, days, usage },
+      this.#issuer,
+    );
+    return `${toPem(key)}${certificate}${this.#trustedPem}`;
   }
 
-  /** Issues a certificate into a file of the directory, and returns its path. Replaces an older one. */
-  async issueFile(fileName: string, wanted: Wanted): Promise<string> {
-    return write(join(this.#directory, `${fileName}.pem`), await this.issue(wanted));
+  /** Issues a certificate to `<fileName>.pem` in the CA's directory, replacing any existing file. Returns its path. */
+  async issueFile(fileName: string, request: CertificateRequest): Promise<string> {
+    return writePemFile(join(this.#directory, `${fileName}.pem`), await this.issue(request));
   }
 
-  /** The name and role in the certificate of a file; undefined without one. */
-  ownerOf(fileName: string): Caller | undefined {
+  /** Returns the name and role in `<fileName>.pem`, or undefined if there is no such certificate. */
+  readCaller(fileName: string): Caller | undefined {
     const path = join(this.#directory, `${fileName}.pem`);
-    const [own] = existsSync(path) ? certificatesIn(readFileSync(path, 'utf8')) : [];
-    return callerIn({ ...own?.toLegacyObject().subject });
+    const [leaf] = existsSync(path) ? parsePemCertificates(readFileSync(path, 'utf8')) : [];
+    return parseCertificateSubject({ ...leaf?.toLegacyObject().subject });
   }
 
-  /** A token for clients without a certificate. */
-  token(caller: Caller, days: number): string {
+  /** Issues a bearer token, for clients without a certificate. */
+  issueToken(caller: Caller, days: number): string {
     return signToken(caller, Date.now() + days * DAY_MS, this.#key);
   }
 
-  /** Replaces all certificates in the directory by new ones with the same content. Returns their paths. */
+  /** Reissues every certificate in the directory with the same subject, hosts and lifetime. Returns their paths. */
   async renew(): Promise<readonly string[]> {
-    const files = readdirSync(this.#directory).filter((name) => ISSUED_FILE.test(name));
+    const files = readdirSync(this.#directory).filter((name) => ISSUED_FILE_PATTERN.test(name));
     const renewed: string[] = [];
     for (const file of files) {
-      const [own] = certificatesIn(readFileSync(join(this.#directory, file), 'utf8'));
-      const caller = callerIn({ ...own?.toLegacyObject().subject });
-      if (own === undefined || caller === undefined) continue;
-      const { startsMs, endsMs } = validityOf(own);
-      // One that had to end with its authority may have been shorter than a day.
+      const [leaf] = parsePemCertificates(readFileSync(join(this.#directory, file), 'utf8'));
+      const caller = parseCertificateSubject({ ...leaf?.toLegacyObject().subject });
+      if (leaf === undefined || caller === undefined) continue;
+      const { startsMs, endsMs } = getCertificateValidity(leaf);
+      // A certificate that was capped at its CA's expiry may have lasted less than a day.
       const days = Math.max(1, Math.round((endsMs - startsMs) / DAY_MS));
-      const wanted = { ...caller, hosts: hostsOf(own), days };
-      renewed.push(await this.issueFile(file.slice(0, -'.pem'.length), wanted));
+      const request = { ...caller, hosts: listCertificateHosts(leaf), days };
+      renewed.push(await this.issueFile(file.slice(0, -'.pem'.length), request));
     }
     return renewed;
   }
 
   /**
-   * Replaces this authority by a new one, which trusts both. The old authority signs the certificate of the new one,
-   * so clients that trust only the old one accept certificates of the new one.
+   * Replaces this CA with a new one; both stay trusted. The old CA cross-signs the new one, so clients that trust
+   * only the old CA accept the new certificates.
    */
-  async replace(): Promise<Authority> {
-    const key = newKey();
-    const root = await newRoot(key);
-    const [certificate] = certificatesIn(root);
+  async rotate(): Promise<CertificateAuthority> {
+    const key = generatePrivateKey();
+    const root = await createRootCertificate(key);
+    const [certificate] = parsePemCertificates(root);
     const name = String(certificate?.toLegacyObject().subject.CN);
     const content = {
       name,
@@ -144,24 +156,24 @@ export class Authority {
       days: AUTHORITY_DAYS,
       usage: { type: 'authority' },
     } as const;
-    const bridge = await certificateOf(content, this.#issuer);
-    return Authority.#save(this.#directory, `${root}${bridge}${this.#trusted}`, key);
+    const crossSigned = await signCertificate(content, this.#issuer);
+    return CertificateAuthority.#save(this.#directory, `${root}${crossSigned}${this.#trustedPem}`, key);
   }
 
-  /** Ends the trust in earlier authorities. */
-  forgetOthers(): Promise<Authority> {
-    return Authority.#save(this.#directory, this.#certificate, this.#key);
+  /** Stops trusting the CAs that this one has replaced. */
+  dropOldAuthorities(): Promise<CertificateAuthority> {
+    return CertificateAuthority.#save(this.#directory, this.#certificate, this.#key);
   }
 
-  static async #save(directory: string, trusted: string, key: KeyObject): Promise<Authority> {
-    // One file has all that belongs together, so that no interruption can separate it.
-    await write(join(directory, KEY_FILE), `${textOf(key)}${trusted}`);
-    await write(join(directory, CERTIFICATE_FILE), trusted, 0o644);
-    return new Authority(directory, trusted, key);
+  static async #save(directory: string, trusted: string, key: KeyObject): Promise<CertificateAuthority> {
+    // `ca.key` includes the certificates, so that a crash between the two writes cannot separate them from the key.
+    await writePemFile(join(directory, KEY_FILE), `${toPem(key)}${trusted}`);
+    await writePemFile(join(directory, CERTIFICATE_FILE), trusted, 0o644);
+    return new CertificateAuthority(directory, trusted, key);
   }
 
   get #certificate(): string {
-    return `${certificatesIn(this.#trusted).find(isRoot)}`;
+    return `${parsePemCertificates(this.#trustedPem).find(isRootCertificate)}`;
   }
 
   get #issuer(): Issuer {
@@ -169,8 +181,11 @@ export class Authority {
   }
 }
 
-/** The file needs the certificates beside the key, and `openssl` writes only the key. */
-function protectedKey(file: string, certificates: string): RaftError {
+/**
+ * Creates the error for an encrypted `ca.key`. The suggested command appends the certificates, because `openssl`
+ * writes only the key.
+ */
+function createPassphraseError(file: string, certificates: string): RaftError {
   const [key, next] = [quoteShellArg(file), quoteShellArg(`${file}.new`)];
   return new RaftError('configuration', `${file} is protected by a passphrase.`, {
     suggestions: [
@@ -179,29 +194,31 @@ function protectedKey(file: string, certificates: string): RaftError {
   });
 }
 
-function newRoot(key: KeyObject): Promise<string> {
+function createRootCertificate(key: KeyObject): Promise<string> {
   // Two authorities of the same cluster must have different names.
   const name = `raft CA ${randomBytes(4).toString('hex')}`;
   const content = { name, unit: undefined, key, days: AUTHORITY_DAYS, usage: { type: 'authority' } } as const;
-  return certificateOf(content, { certificate: undefined, key });
+  return signCertificate(content, { certificate: undefined, key });
 }
 
-/** Loading the library takes longer than most commands run. */
-async function certificateOf(content: CertificateContent, issuer: Issuer): Promise<string> {
+/**
+ * Calls `createCertificate`, which is imported lazily: loading its X.509 library takes longer than most commands run.
+ */
+async function signCertificate(content: CertificateContent, issuer: Issuer): Promise<string> {
   const { createCertificate } = await import('./certificate.ts');
   return createCertificate(content, issuer);
 }
 
-function newKey(): KeyObject {
+function generatePrivateKey(): KeyObject {
   return generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
 }
 
-function textOf(key: KeyObject): string {
+function toPem(key: KeyObject): string {
   return String(key.export({ format: 'pem', type: 'pkcs8' }));
 }
 
-/** Replaces a file at once, and returns its path. Errors: `cannot-create`, `disk-full`, `disk-failed`. */
-async function write(path: string, text: string, mode = 0o600): Promise<string> {
+/** Replaces a file atomically and returns its path. Throws `cannot-create`, `disk-full` or `disk-failed`. */
+async function writePemFile(path: string, text: string, mode = 0o600): Promise<string> {
   await writeFileAtomic(path, [text], { replaces: true, mode }).catch((cause: unknown) => {
     throw createWriteError(path, cause);
   });

@@ -18,31 +18,31 @@ import { DAY_MS } from '../../lib/time.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
-/** The clocks of two machines may differ by this much. */
-const CLOCK_DIFFERENCE_MS = 3_600_000;
+/** Certificates are backdated by this much, to tolerate clock skew between hosts. */
+const CLOCK_SKEW_MS = 3_600_000;
 const SERIAL_BYTES = 16;
 
-/** A certificate authority, or one that is being created. */
+/** The CA that signs a certificate. */
 export interface Issuer {
-  /** In PEM; undefined for an authority that signs its own certificate. */
+  /** The CA's certificate as PEM; undefined when a new CA signs its own certificate. */
   readonly certificate: string | undefined;
   readonly key: KeyObject;
 }
 
 export interface CertificateContent {
   readonly name: string;
-  /** The organizational unit. */
+  /** The subject's organizational unit (OU). */
   readonly unit: string | undefined;
   readonly key: KeyObject;
   readonly days: number;
   readonly usage:
     | { readonly type: 'authority' }
     | { readonly type: 'client' }
-    /** `hosts`: DNS names and IP addresses, for clients that check them. */
+    /** `hosts`: DNS names and IP addresses, for clients that verify them. */
     | { readonly type: 'node'; readonly hosts: readonly string[] };
 }
 
-/** Creates a certificate, and returns it in PEM. It is not valid for longer than that of its issuer. */
+/** Creates a certificate and returns it as PEM. It expires no later than its issuer's certificate. */
 export async function createCertificate(content: CertificateContent, issuer: Issuer): Promise<string> {
   const { name, unit, days } = content;
   const subject = new Name([
@@ -52,26 +52,26 @@ export async function createCertificate(content: CertificateContent, issuer: Iss
   const parent = issuer.certificate === undefined ? undefined : new X509Certificate(issuer.certificate);
   const nowMs = Date.now();
   const endMs = Math.min(nowMs + days * DAY_MS, parent?.notAfter.getTime() ?? Number.POSITIVE_INFINITY);
-  const publicKey = await publicKeyOf(content.key);
+  const publicKey = await importPublicKey(content.key);
   const certificate = await X509CertificateGenerator.create({
     subject,
     issuer: parent?.subjectName ?? subject,
     publicKey,
-    signingKey: await signingKeyOf(issuer.key),
-    notBefore: new Date(nowMs - CLOCK_DIFFERENCE_MS),
+    signingKey: await importSigningKey(issuer.key),
+    notBefore: new Date(nowMs - CLOCK_SKEW_MS),
     notAfter: new Date(endMs),
-    serialNumber: serialNumber(),
+    serialNumber: generateSerialNumber(),
     signingAlgorithm: ALGORITHM,
     extensions: [
       await SubjectKeyIdentifierExtension.create(publicKey),
       ...(parent === undefined ? [] : [await AuthorityKeyIdentifierExtension.create(parent)]),
-      ...extensionsFor(content.usage),
+      ...buildExtensions(content.usage),
     ],
   });
   return `${certificate.toString('pem')}\n`;
 }
 
-function extensionsFor(usage: CertificateContent['usage']) {
+function buildExtensions(usage: CertificateContent['usage']) {
   const { clientAuth, serverAuth } = ExtendedKeyUsage;
   switch (usage.type) {
     case 'authority':
@@ -93,19 +93,19 @@ function extensionsFor(usage: CertificateContent['usage']) {
   }
 }
 
-/** A random number that is positive as a signed integer. */
-function serialNumber(): string {
+/** Returns a random serial number in hex that is positive when read as a signed integer. */
+function generateSerialNumber(): string {
   const bytes = randomBytes(SERIAL_BYTES);
   bytes[0] = ((bytes[0] ?? 0) & 0x7f) | 0x40;
   return bytes.toString('hex');
 }
 
-function publicKeyOf(key: KeyObject): Promise<webcrypto.CryptoKey> {
+function importPublicKey(key: KeyObject): Promise<webcrypto.CryptoKey> {
   const der = createPublicKey(key).export({ format: 'der', type: 'spki' });
   return webcrypto.subtle.importKey('spki', der, ALGORITHM, true, ['verify']);
 }
 
-function signingKeyOf(key: KeyObject): Promise<webcrypto.CryptoKey> {
+function importSigningKey(key: KeyObject): Promise<webcrypto.CryptoKey> {
   const der = key.export({ format: 'der', type: 'pkcs8' });
   return webcrypto.subtle.importKey('pkcs8', der, ALGORITHM, false, ['sign']);
 }

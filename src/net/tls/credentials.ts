@@ -12,78 +12,84 @@ import {
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { DAY_MS } from '../../lib/time.ts';
-import { certificatesIn, isRoot, privateKeyIn, readPem } from './pem.ts';
-import { mistakeIn } from './pem-mistake.ts';
-import { type Caller, callerIn } from './roles.ts';
-import { expiresSoon, type Validity, validityOf } from './validity.ts';
+import { findPemPrivateKey, isRootCertificate, parsePemCertificates, readPem } from './pem.ts';
+import { findPemMistake } from './pem-mistake.ts';
+import { type Caller, parseCertificateSubject } from './roles.ts';
+import { getCertificateValidity, isDueForRenewal, type Validity } from './validity.ts';
 
 /** How often the files are checked for changes, in milliseconds. */
 const CHECK_INTERVAL_MS = 1_000;
 
 /**
- * With the other curves of the default, a handshake takes three times as long, and many clients at once would delay
- * heartbeats. The cipher is faster than the first one of the default, and no less safe.
+ * With the other default curves, a handshake takes three times as long, and a burst of clients would delay
+ * heartbeats. The preferred cipher is faster than the default's first choice, and no less secure.
  */
-const FAST = {
+const FAST_TLS_OPTIONS = {
   ecdhCurve: 'X25519:P-256',
   ciphers: ['TLS_AES_128_GCM_SHA256', ...DEFAULT_CIPHERS.split(':')].join(':'),
 };
 
 export interface CredentialsOptions {
-  /** Throws if the content cannot be used. It is called again for new files. */
+  /** Validates the files, and throws if they cannot be used. Called again whenever they change. */
   check?(identity: Identity): void;
-  /** Is told about new files that are invalid, and about a certificate that expires soon. */
+  /** Called if changed files are invalid, or if the certificate expires soon. */
   warn?(message: string): void;
 }
 
-/** What the files of a certificate contain. */
+/** The parsed content of a set of credential files. */
 export interface Identity {
   /** The name and role in the certificate; undefined without a certificate. */
   readonly caller: Caller | undefined;
-  /** The certificate and its issuers, but not the roots. */
+  /** The certificate and its intermediate issuers, without the roots. */
   readonly chain: readonly X509Certificate[];
-  /** The certificate authorities to trust. */
+  /** The trusted CA certificates. */
   readonly roots: readonly X509Certificate[];
-  /** The same in PEM, to create a context. */
+  /** The key, chain and roots as PEM, with the curve and cipher preferences: the options that create `context`. */
   readonly pem: Pick<SecureContextOptions, 'ca' | 'cert' | 'key' | 'ecdhCurve' | 'ciphers'>;
   readonly context: SecureContext;
 }
 
-/** What a TLS connection to a node needs. */
+/** The options for a TLS connection to a node. */
 export interface ClientTlsOptions {
   readonly secureContext: SecureContext;
   readonly checkServerIdentity: typeof checkServerIdentity;
 }
 
 /**
- * A private key, its certificate and the certificate authorities to trust, from PEM files in any order. New files are
- * taken up with the next connection. If they are invalid, the old content stays in use.
+ * A private key, its certificate and the trusted CA certificates, loaded from PEM files in any order. Changed files
+ * are reloaded for the next connection. If they are invalid, the previous content stays in use.
+ *
+ * @example
+ * ```ts
+ * const credentials = new Credentials(['./tls/alice.pem']);
+ * const client = createClient({ servers: ['https://127.0.0.1:7600'], credentials });
+ * ```
  */
 export class Credentials {
   readonly files: readonly string[];
   readonly #options: CredentialsOptions;
   #identity: Identity;
-  #stamp: string;
+  #fileStamp: string;
   #checkedMs = performance.now();
   #warnedMs = 0;
 
-  /** Errors: `no-such-file`, `not-permitted`, `configuration`, and those of `check`. */
+  /** Loads the files. Throws `no-such-file`, `not-permitted`, `configuration`, or whatever `options.check` throws. */
   constructor(files: readonly string[], options: CredentialsOptions = {}) {
     this.files = files;
     this.#options = options;
-    this.#stamp = stampOf(files);
+    this.#fileStamp = readFileStamp(files);
     this.#identity = this.#read();
   }
 
-  /** The current content of the files. The same object as long as they do not change. */
+  /** The current content of the files. The same object is returned until they change. */
   get identity(): Identity {
     const nowMs = performance.now();
     if (nowMs - this.#checkedMs < CHECK_INTERVAL_MS) return this.#identity;
     this.#checkedMs = nowMs;
-    this.#warnBeforeEnd();
-    const stamp = stampOf(this.files);
-    if (stamp === this.#stamp) return this.#identity;
-    this.#stamp = stamp;
+    this.#warnIfExpiring();
+    const stamp = readFileStamp(this.files);
+    if (stamp === this.#fileStamp) return this.#identity;
+    this.#fileStamp = stamp;
     try {
       this.#identity = this.#read();
     } catch (error) {
@@ -92,45 +98,53 @@ export class Credentials {
     return this.#identity;
   }
 
-  /** How long the certificate is valid; undefined without one. */
+  /** The certificate's validity period; undefined without a certificate. */
   get validity(): Validity | undefined {
-    const [own] = this.identity.chain;
-    return own && validityOf(own);
+    const [leaf] = this.identity.chain;
+    return leaf && getCertificateValidity(leaf);
   }
 
-  /** When the certificate expires, in milliseconds since 1970; undefined without one. For programs that use the library. */
+  /**
+   * When the certificate expires, in milliseconds since the Unix epoch; undefined without a certificate. A
+   * convenience for library users.
+   */
   get endsMs(): number | undefined {
     return this.validity?.endsMs;
   }
 
   /** Options for a new connection to a node. */
   get client(): ClientTlsOptions {
-    return { secureContext: this.identity.context, checkServerIdentity: checkNode };
+    return { secureContext: this.identity.context, checkServerIdentity: checkNodeIdentity };
   }
 
   #read(): Identity {
-    const identity = identityIn(this.files);
+    const identity = readIdentity(this.files);
     this.#options.check?.(identity);
     return identity;
   }
 
-  /** Once a day, when the certificate expires soon. */
-  #warnBeforeEnd(): void {
-    const [own] = this.#identity.chain;
+  /** Warns at most once a day if the certificate expires soon or has expired. */
+  #warnIfExpiring(): void {
+    const [leaf] = this.#identity.chain;
     const nowMs = Date.now();
-    if (own === undefined || nowMs - this.#warnedMs < DAY_MS || !expiresSoon(validityOf(own), nowMs)) return;
+    if (
+      leaf === undefined ||
+      nowMs - this.#warnedMs < DAY_MS ||
+      !isDueForRenewal(getCertificateValidity(leaf), nowMs)
+    )
+      return;
     this.#warnedMs = nowMs;
-    const expires = validityOf(own).endsMs < nowMs ? 'expired' : 'expires';
-    this.#options.warn?.(`The certificate in ${this.files.join(', ')} ${expires} on ${own.validTo}.`);
+    const expires = getCertificateValidity(leaf).endsMs < nowMs ? 'expired' : 'expires';
+    this.#options.warn?.(`The certificate in ${this.files.join(', ')} ${expires} on ${leaf.validTo}.`);
   }
 
   agent(options: AgentOptions): Agent {
-    return new FreshAgent(options, this);
+    return new ReloadingAgent(options, this);
   }
 }
 
-/** Uses the current certificate for each new connection. */
-class FreshAgent extends Agent {
+/** An HTTPS agent that uses the current certificate for each new connection. */
+class ReloadingAgent extends Agent {
   readonly #credentials: Credentials;
 
   constructor(options: AgentOptions, credentials: Credentials) {
@@ -143,62 +157,66 @@ class FreshAgent extends Agent {
   }
 }
 
-/** A node may have any address. Its certificate says that it is one. A proxy needs a certificate for its host name. */
-function checkNode(host: string, certificate: PeerCertificate): Error | undefined {
-  return callerIn({ ...certificate.subject })?.role === 'peer'
+/**
+ * Accepts a certificate with the `peer` role at any address. Any other server, such as a proxy, needs a certificate
+ * for its host name.
+ */
+function checkNodeIdentity(host: string, certificate: PeerCertificate): Error | undefined {
+  return parseCertificateSubject({ ...certificate.subject })?.role === 'peer'
     ? undefined
     : checkServerIdentity(host, certificate);
 }
 
-/** Changes with the content of the files. */
-function stampOf(files: readonly string[]): string {
+/** Returns a string that changes whenever one of the files does. */
+function readFileStamp(files: readonly string[]): string {
   return files
     .map((file) => {
       try {
         const { ino, size, mtimeMs } = statSync(file);
         return `${ino} ${size} ${mtimeMs}`;
       } catch (error) {
-        // Reading the file will report it.
+        // The error is reported later, when the file is read.
         return String(error);
       }
     })
     .join();
 }
 
-/** Reads PEM files. Errors: `no-such-file`, `not-permitted`, `configuration`. */
-function identityIn(files: readonly string[]): Identity {
+/** Reads and validates PEM files. Throws `no-such-file`, `not-permitted` or `configuration`. */
+function readIdentity(files: readonly string[]): Identity {
   const names = files.join(', ');
   const pems = files.map(readPem);
   const text = pems.map((pem) => pem.text).join('\n');
-  const shown = pems.find((pem) => pem.text.includes('BEGIN CERTIFICATE')) ?? pems[0];
-  const invalid = (what: string): RaftError =>
-    new RaftError('configuration', `${names} ${what}.`, {
-      suggestions: [`raft tls show ${quoteShellArg(shown?.file ?? '')}`],
+  const fileToShow = pems.find((pem) => pem.text.includes('BEGIN CERTIFICATE')) ?? pems[0];
+  const createInvalidError = (problem: string): RaftError =>
+    new RaftError('configuration', `${names} ${problem}.`, {
+      suggestions: [`raft tls show ${quoteShellArg(fileToShow?.file ?? '')}`],
     });
   try {
-    const certificates = certificatesIn(text);
-    const roots = certificates.filter(isRoot);
-    const own = certificates.find((each) => !each.ca);
-    // The authorities may include one that is signed by an earlier authority, even without a client certificate.
-    const issuers = certificates.filter((each) => each !== own && !isRoot(each));
-    const chain = own === undefined ? [] : [own, ...issuers];
-    const key = privateKeyIn(text);
-    // Useless files are ignored if the others are complete.
-    const isComplete = roots.length > 0 && own !== undefined && key !== undefined;
-    const mistake = isComplete ? undefined : pems.map(mistakeIn).find((each) => each !== undefined);
+    const certificates = parsePemCertificates(text);
+    const roots = certificates.filter(isRootCertificate);
+    const leaf = certificates.find((each) => !each.ca);
+    // The CA certificates may include one cross-signed by an earlier CA, even without a client certificate.
+    const issuers = certificates.filter((each) => each !== leaf && !isRootCertificate(each));
+    const chain = leaf === undefined ? [] : [leaf, ...issuers];
+    const key = findPemPrivateKey(text);
+    // Ignore unusable files if the others provide a CA, a certificate and a key.
+    const isComplete = roots.length > 0 && leaf !== undefined && key !== undefined;
+    const mistake = isComplete ? undefined : pems.map(findPemMistake).find((each) => each !== undefined);
     if (mistake !== undefined) throw mistake;
-    if (roots.length === 0) throw invalid('has no CA certificate');
-    if (own !== undefined && key === undefined) throw invalid('has a certificate, but not its private key');
-    if (own !== undefined && !own.checkPrivateKey(createPrivateKey(key ?? '')))
-      throw invalid('has a private key that does not match its certificate');
+    if (roots.length === 0) throw createInvalidError('has no CA certificate');
+    if (leaf !== undefined && key === undefined)
+      throw createInvalidError('has a certificate, but not its private key');
+    if (leaf !== undefined && !leaf.checkPrivateKey(createPrivateKey(key ?? '')))
+      throw createInvalidError('has a private key that does not match its certificate');
     const pem = {
-      ...FAST,
+      ...FAST_TLS_OPTIONS,
       ca: roots.map(String),
-      ...(own === undefined ? {} : { cert: chain.map(String).join(''), key }),
+      ...(leaf === undefined ? {} : { cert: chain.map(String).join(''), key }),
     };
-    const caller = callerIn({ ...own?.toLegacyObject().subject });
+    const caller = parseCertificateSubject({ ...leaf?.toLegacyObject().subject });
     return { caller, chain, roots, pem, context: createSecureContext(pem) };
   } catch (error) {
-    throw error instanceof RaftError ? error : invalid('has a damaged certificate or key');
+    throw error instanceof RaftError ? error : createInvalidError('has a damaged certificate or key');
   }
 }

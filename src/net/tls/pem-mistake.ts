@@ -1,34 +1,43 @@
+// Recognizes common mistakes with certificate and key files, and suggests the command that corrects each.
+
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { PemFile } from './pem.ts';
 
-const ISSUE = 'raft tls issue --help   # creates a certificate';
+const ISSUE_SUGGESTION = 'raft tls issue --help   # creates a certificate';
 
-/** A private key with a passphrase, in the format of today and in the old one. */
-const PROTECTED = /BEGIN ENCRYPTED PRIVATE KEY|Proc-Type: 4,ENCRYPTED/;
+/** Matches a passphrase-protected private key, in PKCS#8 or the legacy PEM format. */
+const ENCRYPTED_KEY_PATTERN = /BEGIN ENCRYPTED PRIVATE KEY|Proc-Type: 4,ENCRYPTED/;
 
-/** What a text can have instead of a certificate or a private key, and what to do then. */
-const TEXTS: readonly (readonly [RegExp, string, (file: string) => string])[] = [
+/**
+ * Text that is mistaken for a usable certificate or key: its pattern, the problem, and the suggestion for a given
+ * file.
+ */
+const TEXT_MISTAKES: readonly (readonly [RegExp, string, (file: string) => string])[] = [
   [
-    PROTECTED,
+    ENCRYPTED_KEY_PATTERN,
     'has a private key that is protected by a passphrase',
     (file) =>
-      `openssl pkey -in ${quoteShellArg(file)} -out ${converted(file)}   # removes it; then add the new file to --tls`,
+      `openssl pkey -in ${quoteShellArg(file)} -out ${formatConvertedPath(file)}   # removes it; then add the new file to --tls`,
   ],
-  [/BEGIN (NEW )?CERTIFICATE REQUEST/, 'has a certificate request, not a signed certificate', () => ISSUE],
+  [
+    /BEGIN (NEW )?CERTIFICATE REQUEST/,
+    'has a certificate request, not a signed certificate',
+    () => ISSUE_SUGGESTION,
+  ],
   [
     /BEGIN PKCS7/,
     'has its certificates in the format PKCS#7, not in PEM',
-    (file) => `openssl pkcs7 -print_certs -in ${quoteShellArg(file)} -out ${converted(file)}`,
+    (file) => `openssl pkcs7 -print_certs -in ${quoteShellArg(file)} -out ${formatConvertedPath(file)}`,
   ],
   [
     /BEGIN TRUSTED CERTIFICATE/,
     'has a certificate in the OpenSSL format TRUSTED CERTIFICATE',
-    (file) => `openssl x509 -in ${quoteShellArg(file)} -out ${converted(file)}`,
+    (file) => `openssl x509 -in ${quoteShellArg(file)} -out ${formatConvertedPath(file)}`,
   ],
-  [/BEGIN OPENSSH PRIVATE KEY|^ssh-/, 'has an SSH key, not a TLS key', () => ISSUE],
-  [/BEGIN (RSA )?PUBLIC KEY/, 'has a public key, not a certificate or a private key', () => ISSUE],
+  [/BEGIN OPENSSH PRIVATE KEY|^ssh-/, 'has an SSH key, not a TLS key', () => ISSUE_SUGGESTION],
+  [/BEGIN (RSA )?PUBLIC KEY/, 'has a public key, not a certificate or a private key', () => ISSUE_SUGGESTION],
   [
     /BEGIN (CERTIFICATE|(EC |RSA )?PRIVATE KEY)-----[^-]*$/,
     'ends in the middle of a certificate or key',
@@ -36,43 +45,59 @@ const TEXTS: readonly (readonly [RegExp, string, (file: string) => string])[] = 
   ],
 ];
 
-/** Whether a text has a private key that is protected by a passphrase. */
-export function isProtected(text: string): boolean {
-  return PROTECTED.test(text);
+/** Whether PEM text contains a passphrase-protected private key. */
+export function hasEncryptedKey(text: string): boolean {
+  return ENCRYPTED_KEY_PATTERN.test(text);
 }
 
-/** The error for an ordinary mistake with a certificate or key: another format, a passphrase, a copy that is cut short. */
-export function mistakeIn({ file, bytes, text }: PemFile): RaftError | undefined {
-  if (bytes.length === 0 || (text !== '' && text.trim() === '')) return mistake(file, 'is empty', ISSUE);
-  for (const [pattern, what, advice] of TEXTS)
-    if (pattern.test(text)) return mistake(file, what, advice(file));
-  // All of these formats are a sequence of ASN.1.
-  return bytes[0] === 0x30 ? mistakeInBinary(file, bytes) : undefined;
+/**
+ * Returns an error if a file shows a common mistake: it is empty, truncated, passphrase-protected or in another
+ * format.
+ */
+export function findPemMistake({ file, bytes, text }: PemFile): RaftError | undefined {
+  if (bytes.length === 0 || (text !== '' && text.trim() === ''))
+    return createMistakeError(file, 'is empty', ISSUE_SUGGESTION);
+  for (const [pattern, problem, advice] of TEXT_MISTAKES)
+    if (pattern.test(text)) return createMistakeError(file, problem, advice(file));
+  // DER and PKCS#12 files both begin with an ASN.1 SEQUENCE tag.
+  return bytes[0] === 0x30 ? findBinaryMistake(file, bytes) : undefined;
 }
 
-function mistakeInBinary(file: string, bytes: Uint8Array): RaftError | undefined {
-  const convert = (command: string): string =>
-    `openssl ${command} -in ${quoteShellArg(file)} -out ${converted(file)}   # then use the new file`;
-  if (isArchive(bytes))
-    return mistake(file, 'is in the format PKCS#12, not in PEM', convert('pkcs12 -nodes'));
-  if (isValid(() => new X509Certificate(bytes)))
-    return mistake(file, 'has a certificate in the format DER, not in PEM', convert('x509 -inform DER'));
+function findBinaryMistake(file: string, bytes: Uint8Array): RaftError | undefined {
+  const suggestConversion = (command: string): string =>
+    `openssl ${command} -in ${quoteShellArg(file)} -out ${formatConvertedPath(file)}   # then use the new file`;
+  if (isPkcs12(bytes))
+    return createMistakeError(
+      file,
+      'is in the format PKCS#12, not in PEM',
+      suggestConversion('pkcs12 -nodes'),
+    );
+  if (canParse(() => new X509Certificate(bytes)))
+    return createMistakeError(
+      file,
+      'has a certificate in the format DER, not in PEM',
+      suggestConversion('x509 -inform DER'),
+    );
   const isKey = (['pkcs8', 'pkcs1', 'sec1'] as const).some((type) =>
-    isValid(() => createPrivateKey({ key: Buffer.from(bytes), format: 'der', type })),
+    canParse(() => createPrivateKey({ key: Buffer.from(bytes), format: 'der', type })),
   );
   return isKey
-    ? mistake(file, 'has a private key in the format DER, not in PEM', convert('pkey -inform DER'))
+    ? createMistakeError(
+        file,
+        'has a private key in the format DER, not in PEM',
+        suggestConversion('pkey -inform DER'),
+      )
     : undefined;
 }
 
-/** Whether the sequence begins with the version of PKCS#12, which is 3. */
-function isArchive(bytes: Uint8Array): boolean {
+/** Whether an ASN.1 sequence begins with the PKCS#12 version number, 3. */
+function isPkcs12(bytes: Uint8Array): boolean {
   const lengthBytes = (bytes[1] ?? 0) > 0x80 ? (bytes[1] ?? 0) - 0x80 : 0;
   const [type, length, version] = bytes.subarray(2 + lengthBytes);
   return type === 2 && length === 1 && version === 3;
 }
 
-function isValid(parse: () => unknown): boolean {
+function canParse(parse: () => unknown): boolean {
   try {
     parse();
     return true;
@@ -81,10 +106,10 @@ function isValid(parse: () => unknown): boolean {
   }
 }
 
-function mistake(file: string, what: string, advice: string): RaftError {
-  return new RaftError('configuration', `${file} ${what}.`, { suggestions: [advice] });
+function createMistakeError(file: string, problem: string, advice: string): RaftError {
+  return new RaftError('configuration', `${file} ${problem}.`, { suggestions: [advice] });
 }
 
-function converted(file: string): string {
+function formatConvertedPath(file: string): string {
   return quoteShellArg(`${file}.pem`);
 }

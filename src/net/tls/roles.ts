@@ -1,33 +1,40 @@
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { CALLER_NAME_BYTES_MAX } from '../../lib/limits.ts';
 
-/** What a caller may do. Each role includes those before it. A node may do everything, because it has the whole log. */
+/**
+ * The access roles, in increasing order: each includes those before it. A node (`peer`) may do everything, because it
+ * has the entire log anyway.
+ */
 export const ROLES = ['read', 'write', 'admin', 'peer'] as const;
 export type Role = (typeof ROLES)[number];
 
-/** The roles of people and programs. */
+/** The roles available to clients, as opposed to nodes. */
 export const CLIENT_ROLES = ['read', 'write', 'admin'] as const;
 
-/** Who sends a request. */
+/** The authenticated sender of a request. */
 export interface Caller {
-  /** Of a node, its id. */
+  /** A client's name, or a node's id. */
   readonly name: string;
   readonly role: Role;
 }
 
-/** In a certificate, the organizational unit (OU) is `raft-` and the role, and the common name (CN) is the name. */
+/**
+ * A certificate's organizational unit (OU) is this prefix followed by the role. Its common name (CN) is the caller's
+ * name.
+ */
 const UNIT_PREFIX = 'raft-';
 
-/** The organizational unit for a role. */
-export function unitOf(role: Role): string {
+export function toOrganizationalUnit(role: Role): string {
   return `${UNIT_PREFIX}${role}`;
 }
 
-/** The caller that the subject of a certificate names; undefined if it names none. */
-export function callerIn(subject: Readonly<Record<string, unknown>> | undefined): Caller | undefined {
+/** Returns the caller in a certificate's subject, or undefined if the name or role is missing or invalid. */
+export function parseCertificateSubject(
+  subject: Readonly<Record<string, unknown>> | undefined,
+): Caller | undefined {
   const name = subject?.CN;
   const units = [subject?.OU].flat();
-  const role = ROLES.findLast((each) => units.includes(unitOf(each)));
+  const role = ROLES.findLast((each) => units.includes(toOrganizationalUnit(each)));
   if (typeof name !== 'string' || role === undefined || !isCallerName(name)) return undefined;
   return { name, role };
 }
@@ -36,7 +43,7 @@ export function isCallerName(name: string): boolean {
   return name !== '' && encodeUtf8(name).length <= CALLER_NAME_BYTES_MAX;
 }
 
-/** Whether a role includes another one. */
+/** Whether `role` grants at least the permissions of `needed`. */
 export function includesRole(role: Role, needed: Role): boolean {
   return ROLES.indexOf(role) >= ROLES.indexOf(needed);
 }

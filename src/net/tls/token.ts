@@ -1,39 +1,44 @@
 import { type KeyObject, sign, verify, type X509Certificate } from 'node:crypto';
 import { type Caller, CLIENT_ROLES, isCallerName } from './roles.ts';
 
-/** Tokens are JSON Web Tokens (RFC 7519) with this header, and no other is accepted. */
-const HEADER = encode({ alg: 'ES256', typ: 'JWT' });
+/** Tokens are JSON Web Tokens (RFC 7519). Only this exact header is accepted. */
+const JWT_HEADER = encodeJwtPart({ alg: 'ES256', typ: 'JWT' });
 
-/** Signs a token with the key of a certificate authority. `expiresMs` is in milliseconds since 1970. */
+/** Signs a token with a CA's key. `expiresMs` is in milliseconds since the Unix epoch. */
 export function signToken({ name, role }: Caller, expiresMs: number, key: KeyObject): string {
-  const content = `${HEADER}.${encode({ sub: name, role, exp: Math.floor(expiresMs / 1000) })}`;
+  const content = `${JWT_HEADER}.${encodeJwtPart({ sub: name, role, exp: Math.floor(expiresMs / 1000) })}`;
   const signature = sign('sha256', Buffer.from(content), { key, dsaEncoding: 'ieee-p1363' });
   return `${content}.${signature.toString('base64url')}`;
 }
 
 export interface TokenCaller extends Caller {
-  /** In milliseconds since 1970. */
+  /** When the token expires, in milliseconds since the Unix epoch. */
   readonly expiresMs: number;
 }
 
-/** The caller that a token names; undefined if no certificate authority in `roots` has signed it. */
-export function callerInToken(token: string, roots: readonly X509Certificate[]): TokenCaller | undefined {
+/**
+ * Returns the caller that a token names, or undefined if it is invalid or no CA in `roots` signed it. Does not check
+ * expiry.
+ */
+export function verifyBearerToken(token: string, roots: readonly X509Certificate[]): TokenCaller | undefined {
   const [header, claims = '', signature = '', ...rest] = token.split('.');
-  if (header !== HEADER || rest.length > 0) return undefined;
+  if (header !== JWT_HEADER || rest.length > 0) return undefined;
   const content = Buffer.from(`${header}.${claims}`);
   const bytes = Buffer.from(signature, 'base64url');
   const isSigned = roots.some(
     ({ publicKey: key }) =>
       key.asymmetricKeyType === 'ec' && verify('sha256', content, { key, dsaEncoding: 'ieee-p1363' }, bytes),
   );
-  // Only what an authority has signed is parsed.
+  // Parse the claims only after the signature is verified.
   if (!isSigned) return undefined;
   const { sub, role, exp } = JSON.parse(Buffer.from(claims, 'base64url').toString());
-  const known = CLIENT_ROLES.find((each) => each === role);
+  const clientRole = CLIENT_ROLES.find((each) => each === role);
   const isValid = typeof sub === 'string' && isCallerName(sub) && typeof exp === 'number';
-  return isValid && known !== undefined ? { name: sub, role: known, expiresMs: exp * 1000 } : undefined;
+  return isValid && clientRole !== undefined
+    ? { name: sub, role: clientRole, expiresMs: exp * 1000 }
+    : undefined;
 }
 
-function encode(value: unknown): string {
+function encodeJwtPart(value: unknown): string {
   return Buffer.from(JSON.stringify(value)).toString('base64url');
 }

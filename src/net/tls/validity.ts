@@ -1,20 +1,23 @@
 import type { X509Certificate } from 'node:crypto';
 import { DAY_MS } from '../../lib/time.ts';
 
-/** For a certificate of a year. One that lives for less than three months is reported in its last third. */
+/**
+ * Expiry warnings start 30 days ahead. For a certificate valid for less than three months, they start in the last
+ * third of its lifetime.
+ */
 const WARNING_MS_MAX = 30 * DAY_MS;
 
-/** From when until when a certificate is valid, in milliseconds since 1970. */
+/** A certificate's validity period, in milliseconds since the Unix epoch. */
 export interface Validity {
   readonly startsMs: number;
   readonly endsMs: number;
 }
 
-export function validityOf({ validFrom, validTo }: X509Certificate): Validity {
+export function getCertificateValidity({ validFrom, validTo }: X509Certificate): Validity {
   return { startsMs: Date.parse(validFrom), endsMs: Date.parse(validTo) };
 }
 
-/** Whether it is time to renew a certificate. */
-export function expiresSoon({ startsMs, endsMs }: Validity, nowMs: number): boolean {
+/** Whether a certificate has expired or expires soon. */
+export function isDueForRenewal({ startsMs, endsMs }: Validity, nowMs: number): boolean {
   return endsMs - nowMs < Math.min(WARNING_MS_MAX, (endsMs - startsMs) / 3);
 }

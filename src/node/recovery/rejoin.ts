@@ -15,8 +15,8 @@ import {
 } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 import { IDENTITY_FORMAT_VERSION } from '../../logfmt/identity.ts';
-import { Agents } from '../../net/http/agents.ts';
-import { errorIn } from '../../net/http/error-body.ts';
+import { HttpAgents } from '../../net/http/agents.ts';
+import { parseErrorBody } from '../../net/http/error-body.ts';
 import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { INDEX_ZERO, nodeId, TERM_ZERO } from '../../raft/model/brands.ts';
@@ -219,7 +219,7 @@ async function requireAdmission(
     commitIndex: INDEX_ZERO,
     stateHashes: [],
   };
-  const agents = new Agents({}, certificate);
+  const agents = new HttpAgents({}, certificate);
   const answer = await httpCall(agents, leader.leaderUrl ?? '', {
     method: 'POST',
     path: PATHS.greeting,
@@ -230,7 +230,7 @@ async function requireAdmission(
   agents.destroy();
   const isAnswered = answer.type === 'answered' && answer.headers[HEADERS.hello] !== undefined;
   if (isAnswered && answer.headers[HEADERS.refused] !== FINAL) return;
-  const reason = answer.type === 'failed' ? `${answer.reason}.` : errorIn(answer.body)?.message;
+  const reason = answer.type === 'failed' ? `${answer.reason}.` : parseErrorBody(answer.body)?.message;
   throw new RaftError(
     isAnswered ? 'unsupported' : 'unreachable',
     `The leader ${isAnswered ? 'would refuse this node' : 'did not confirm that it would accept this node'} if it joined again. Nothing was changed. ${reason ?? ''}`.trim(),

@@ -4,11 +4,11 @@ import { getHttpStatus, toRaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { PATHS } from '../../net/http/paths.ts';
 import {
-  jsonResponse,
+  buildJsonResponse,
   type Route,
   type RouteRequest,
   type RouteResponse,
-  TEXT,
+  TEXT_TYPE,
 } from '../../net/http/route.ts';
 import type { RaftService, RequestOptions } from '../../raft/service.ts';
 
@@ -29,17 +29,17 @@ export function administrationRoutes(
   });
   return [
     post(PATHS.configuration, async (body, options) =>
-      jsonResponse(200, await service.changeConfiguration(membershipIn(body), options)),
+      buildJsonResponse(200, await service.changeConfiguration(membershipIn(body), options)),
     ),
     post(PATHS.setConfiguration, (body, options) => setConfiguration(service, body, options)),
     post(PATHS.transfer, async (body, options) =>
-      jsonResponse(200, await service.transferLeadership(transferTargetIn(body), options)),
+      buildJsonResponse(200, await service.transferLeadership(transferTargetIn(body), options)),
     ),
     // Not forwarded: only the leader answers.
     post(PATHS.reserve, async (body, options) =>
-      jsonResponse(200, await service.reserveStop(reservationIn(body), options)),
+      buildJsonResponse(200, await service.reserveStop(reservationIn(body), options)),
     ),
-    post(PATHS.upgrade, async (_, options) => jsonResponse(200, await service.finishUpgrade(options))),
+    post(PATHS.upgrade, async (_, options) => buildJsonResponse(200, await service.finishUpgrade(options))),
   ];
 }
 
@@ -66,5 +66,5 @@ async function setConfiguration(
 }
 
 function compatibleAnswer(status: number, body: unknown): RouteResponse {
-  return { status, contentType: TEXT, body: `${JSON.stringify(body)}\n` };
+  return { status, contentType: TEXT_TYPE, body: `${JSON.stringify(body)}\n` };
 }

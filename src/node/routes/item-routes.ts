@@ -4,12 +4,12 @@ import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, LIST_ITEMS_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { PATHS } from '../../net/http/paths.ts';
 import {
-  errorResponse,
-  jsonResponse,
+  buildErrorResponse,
+  buildJsonResponse,
   type Route,
   type RouteRequest,
   type RouteResponse,
-  TEXT,
+  TEXT_TYPE,
 } from '../../net/http/route.ts';
 import type { KvAnswer, KvRequest } from '../../raft/kv/protocol.ts';
 
@@ -81,11 +81,11 @@ async function read(store: ItemStore, request: RouteRequest): Promise<RouteRespo
   if (hasVersion(headers, index))
     return {
       status: NOT_MODIFIED,
-      contentType: TEXT,
+      contentType: TEXT_TYPE,
       body: '',
       headers: { ...common, 'content-length': String(body.length) },
     };
-  return { status: 200, contentType: TEXT, body, headers: common };
+  return { status: 200, contentType: TEXT_TYPE, body, headers: common };
 }
 
 async function list(store: ItemStore, request: RouteRequest): Promise<RouteResponse> {
@@ -97,7 +97,7 @@ async function list(store: ItemStore, request: RouteRequest): Promise<RouteRespo
   const items = page?.items;
   const last = items?.at(-1)?.key;
   const next = new URLSearchParams({ ...Object.fromEntries(query), prefix, after: String(last) });
-  return jsonResponse(200, { items, next: page?.more === true ? `${PATHS.items}?${next}` : null });
+  return buildJsonResponse(200, { items, next: page?.more === true ? `${PATHS.items}?${next}` : null });
 }
 
 /** Writes an item, or deletes it if the value is null. */
@@ -110,7 +110,7 @@ async function write(store: ItemStore, request: RouteRequest, value: string | nu
   const { index, answer } = await store.command(request, command);
   const rejection = findRejection(key, command.op, answer);
   if (rejection !== undefined) return rejection;
-  const written = jsonResponse(200, { index });
+  const written = buildJsonResponse(200, { index });
   return value === null ? written : { ...written, headers: { etag: tagOf(index) } };
 }
 
@@ -176,14 +176,14 @@ function limitIn(query: URLSearchParams): number {
 }
 
 function missing(key: string): RouteResponse {
-  return errorResponse(new RaftError('answered-no', `There is no key "${key}".`), NOT_FOUND);
+  return buildErrorResponse(new RaftError('answered-no', `There is no key "${key}".`), NOT_FOUND);
 }
 
 /** `index` is that of the present item, if there is one and it is known. */
 function otherVersion(key: string, index: number | undefined): RouteResponse {
   const now = index === undefined ? '' : ` It has the ETag ${tagOf(index)} now.`;
   const error = new RaftError('answered-no', `The condition for "${key}" does not hold.${now}`);
-  const answer = errorResponse(error, PRECONDITION_FAILED);
+  const answer = buildErrorResponse(error, PRECONDITION_FAILED);
   return index === undefined ? answer : { ...answer, headers: { etag: tagOf(index) } };
 }
 

@@ -4,16 +4,16 @@ import type { NodeReport, NodeStatus } from '../../client/protocol/schema.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, READY_TIMEOUT_MS, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import { field, jsonIn } from '../../net/http/json.ts';
+import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import {
   type AnyRoute,
-  errorResponse,
-  jsonResponse,
+  buildErrorResponse,
+  buildJsonResponse,
   type Route,
   type RouteRequest,
   type RouteResponse,
-  TEXT,
+  TEXT_TYPE,
 } from '../../net/http/route.ts';
 import { includesRole, type Role } from '../../net/tls/roles.ts';
 import type { Validity } from '../../net/tls/validity.ts';
@@ -76,10 +76,10 @@ export function userRoutes(options: UserRoutesOptions): readonly AnyRoute[] {
     ...(node.machine === 'kv' ? itemRoutes(itemStore(service, node.clusterId)) : []),
     logRoute(service, (request) => refuseOtherCluster(node.clusterId, request)),
     watchRoute(service, (request) => refuseOtherCluster(node.clusterId, request)),
-    get(PATHS.status, 'read', () => jsonResponse(200, statusOf(options))),
+    get(PATHS.status, 'read', () => buildJsonResponse(200, statusOf(options))),
     get(PATHS.stats, 'read', async () => {
       await options.checkDisk?.();
-      return jsonResponse(200, reportOf(options));
+      return buildJsonResponse(200, reportOf(options));
     }),
     get(PATHS.peer, 'read', (request) => peerAnswer(options, request)),
     get(PATHS.metrics, 'read', () => ({
@@ -105,21 +105,23 @@ function itemStore(service: RaftService, clusterId: string): ItemStore {
       const { index, response } = await service
         .command(encodeUtf8(JSON.stringify(command)), options)
         .catch(fail);
-      const answer = jsonIn(response);
-      const refusal = field(field(answer, 'error'), 'message');
+      const answer = tryParseJsonBytes(response);
+      const refusal = getField(getField(answer, 'error'), 'message');
       if (typeof refusal === 'string') throw new RaftError('bad-request', `Nothing was written: ${refusal}.`);
       return { index, answer };
     },
     query: async (request, query) => {
       const options = optionsOf(refuseOtherCluster(clusterId, request));
-      return jsonIn(await service.query(encodeUtf8(JSON.stringify(query)), consistencyOf(request), options));
+      return tryParseJsonBytes(
+        await service.query(encodeUtf8(JSON.stringify(query)), consistencyOf(request), options),
+      );
     },
   };
 }
 
 /** Succeeds whenever the process responds: a restart would not help a node that is still starting or has no leader. */
 export function liveRoute(): Route {
-  return get(PATHS.live, null, () => ({ status: 200, contentType: TEXT, body: 'ok\n' }));
+  return get(PATHS.live, null, () => ({ status: 200, contentType: TEXT_TYPE, body: 'ok\n' }));
 }
 
 function get(
@@ -214,9 +216,9 @@ function consistencyOf(request: RouteRequest): Consistency {
 async function readiness(service: RaftService): Promise<RouteResponse> {
   try {
     await service.ready({ timeoutMs: READY_TIMEOUT_MS });
-    return { status: 200, contentType: TEXT, body: 'ready\n' };
+    return { status: 200, contentType: TEXT_TYPE, body: 'ready\n' };
   } catch (error) {
-    return errorResponse(toRaftError(error), 503);
+    return buildErrorResponse(toRaftError(error), 503);
   }
 }
 
@@ -236,8 +238,8 @@ async function peerAnswer(options: UserRoutesOptions, { query }: RouteRequest): 
   const isSelf = report.status.id === id;
   const answer = isSelf ? { type: 'report' as const, report } : await options.askPeer?.(id);
   if (answer === undefined) throw new RaftError('bad-request', `There is no member with the id "${id}".`);
-  if (answer.type === 'report') return jsonResponse(200, answer);
-  return jsonResponse(200, { type: answer.type, reason: answer.reason, denial: answer.denial });
+  if (answer.type === 'report') return buildJsonResponse(200, answer);
+  return buildJsonResponse(200, { type: answer.type, reason: answer.reason, denial: answer.denial });
 }
 
 function statusOf({ service, node }: UserRoutesOptions): NodeStatus {
@@ -254,7 +256,7 @@ const SNIFFED_BYTES = 512;
 function contentTypeOf(bytes: Uint8Array): string {
   const length = Math.min(bytes.length, SNIFFED_BYTES);
   for (let i = 0; i < length; i++) if (isBinary(bytes[i] ?? 0)) return 'application/octet-stream';
-  return TEXT;
+  return TEXT_TYPE;
 }
 
 /** A "binary data byte" of the WHATWG MIME sniffing standard, which Go implements. */

@@ -1,7 +1,7 @@
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { encodeSnapshot } from '../../logfmt/snapshot.ts';
 import { PATHS } from '../../net/http/paths.ts';
-import { jsonResponse, type Route, type RouteRequest } from '../../net/http/route.ts';
+import { buildJsonResponse, type Route, type RouteRequest } from '../../net/http/route.ts';
 import type { RaftService, RequestOptions } from '../../raft/service.ts';
 
 /**
@@ -28,7 +28,8 @@ export function snapshotRoutes(
       path: PATHS.readIndex,
       role: 'peer',
       bodyBytesMax: SMALL_BODY_BYTES_MAX,
-      handle: async (request) => jsonResponse(200, { index: await service.readIndex(optionsOf(request)) }),
+      handle: async (request) =>
+        buildJsonResponse(200, { index: await service.readIndex(optionsOf(request)) }),
     },
   ];
 }

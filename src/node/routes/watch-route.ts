@@ -3,7 +3,13 @@ import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { INDEX_MAX, KEY_BYTES_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { PATHS } from '../../net/http/paths.ts';
-import { errorBody, NDJSON, type Route, type RouteRequest, type RouteStream } from '../../net/http/route.ts';
+import {
+  NDJSON_TYPE,
+  type Route,
+  type RouteRequest,
+  type RouteStream,
+  toErrorBody,
+} from '../../net/http/route.ts';
 import { type LogIndex, logIndex } from '../../raft/model/brands.ts';
 import type { RaftService, Watch, WatchNews } from '../../raft/service.ts';
 import type { ChangeSelector } from '../../raft/state-machine.ts';
@@ -32,7 +38,7 @@ async function handleWatch(
   });
   if (signal.aborted || headersOnly) watch.close();
   else signal.addEventListener('abort', () => watch.close(), { once: true });
-  return { status: 200, contentType: NDJSON, chunks: linesOf(watch, service) };
+  return { status: 200, contentType: NDJSON_TYPE, chunks: linesOf(watch, service) };
 }
 
 /** Ends when the watch is closed. If the watch fails, the last line is its error. */
@@ -41,7 +47,7 @@ async function* linesOf(watch: Watch, service: RaftService): AsyncGenerator<stri
     for (let news = await watch.next(); news !== undefined; news = await watch.next())
       yield textOf(news, memberUrls(service));
   } catch (error) {
-    yield lineOf({ type: 'error', ...errorBody(toRaftError(error)) });
+    yield lineOf({ type: 'error', ...toErrorBody(toRaftError(error)) });
   } finally {
     watch.close();
   }

@@ -11,7 +11,7 @@ import { createReadError, createWriteError, getSystemErrorCode } from '../../lib
 import { createOtherVersionError } from '../../lib/other-version.ts';
 import { type AtomicWriteOptions, writeFileAtomic } from '../../lib/sys/whole-file.ts';
 import { decodeEntries, encodeFrames } from '../../logfmt/frame.ts';
-import { field, jsonIn } from '../../net/http/json.ts';
+import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { decodePayload, type Entry, timeOf } from '../../raft/model/entry.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import {
@@ -186,9 +186,9 @@ async function unpack(
   const finishFlush = bytesMax === undefined ? constants.Z_FINISH : constants.Z_SYNC_FLUSH;
   const bytes = await promisify(gunzip)(packed, { finishFlush }).catch(() => Buffer.alloc(0));
   const lineEnd = bytes.indexOf(LINE_FEED) + 1;
-  const header = jsonIn(bytes.subarray(0, lineEnd));
-  if (field(header, 'format') !== FORMAT) throw damaged(file, 'is damaged');
-  if (field(header, 'version') !== VERSION) throw createOtherVersionError(`Could not read ${file.path}`);
+  const header = tryParseJsonBytes(bytes.subarray(0, lineEnd));
+  if (getField(header, 'format') !== FORMAT) throw damaged(file, 'is damaged');
+  if (getField(header, 'version') !== VERSION) throw createOtherVersionError(`Could not read ${file.path}`);
   return { header: header as EntriesHeader, frames: bytes.subarray(lineEnd) };
 }
 

@@ -8,7 +8,7 @@ import { areBytesEqual } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { encodeFrames } from '../../logfmt/frame.ts';
-import { Agents, ExpectedCluster } from '../../net/http/agents.ts';
+import { ExpectedCluster, HttpAgents } from '../../net/http/agents.ts';
 import type { Entry } from '../../raft/model/entry.ts';
 import type { FoundCluster } from '../found-cluster.ts';
 import { findTail } from './end.ts';
@@ -37,7 +37,7 @@ interface Wanted {
 export class BackupSource {
   readonly clusterId: string | undefined;
   readonly #found: FoundCluster;
-  readonly #agents: Agents;
+  readonly #agents: HttpAgents;
   #servers: string[];
   #silenceMs: number = SILENCE_MS.min;
   /** The highest index that a node has called committed. */
@@ -47,7 +47,11 @@ export class BackupSource {
   constructor(found: FoundCluster, view: ClusterView) {
     this.clusterId = found.clusterId;
     this.#found = found;
-    this.#agents = new Agents({ keepAlive: true }, found.credentials, new ExpectedCluster(found.clusterId));
+    this.#agents = new HttpAgents(
+      { keepAlive: true },
+      found.credentials,
+      new ExpectedCluster(found.clusterId),
+    );
     this.#servers = serversIn(view);
   }
 

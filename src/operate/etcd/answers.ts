@@ -1,4 +1,4 @@
-import { field } from '../../net/http/json.ts';
+import { getField } from '../../net/http/json.ts';
 
 /** The answer to `maintenance/status`. Ids are hexadecimal, as `etcdctl` writes them. */
 export interface MemberStatus {
@@ -31,39 +31,39 @@ export interface ListedMember {
 
 /** etcd leaves out fields that are 0, false or empty, and writes numbers of 64 bits as text. */
 export function statusIn(json: unknown): MemberStatus | undefined {
-  const header = field(json, 'header');
-  const version = field(json, 'version');
-  const id = hexId(field(header, 'member_id'));
+  const header = getField(json, 'header');
+  const version = getField(json, 'version');
+  const id = hexId(getField(header, 'member_id'));
   if (id === null || typeof version !== 'string') return undefined;
   return {
     id,
-    clusterId: hexId(field(header, 'cluster_id')) ?? '',
+    clusterId: hexId(getField(header, 'cluster_id')) ?? '',
     version,
-    leaderId: hexId(field(json, 'leader')),
-    term: numberIn(field(json, 'raftTerm')),
-    revision: numberIn(field(header, 'revision')),
-    commitIndex: numberIn(field(json, 'raftIndex')),
-    appliedIndex: numberIn(field(json, 'raftAppliedIndex')),
-    isLearner: field(json, 'isLearner') === true,
-    dbBytes: numberIn(field(json, 'dbSize')),
-    dbBytesInUse: numberIn(field(json, 'dbSizeInUse')),
-    errors: textsIn(field(json, 'errors')),
+    leaderId: hexId(getField(json, 'leader')),
+    term: numberIn(getField(json, 'raftTerm')),
+    revision: numberIn(getField(header, 'revision')),
+    commitIndex: numberIn(getField(json, 'raftIndex')),
+    appliedIndex: numberIn(getField(json, 'raftAppliedIndex')),
+    isLearner: getField(json, 'isLearner') === true,
+    dbBytes: numberIn(getField(json, 'dbSize')),
+    dbBytesInUse: numberIn(getField(json, 'dbSizeInUse')),
+    errors: textsIn(getField(json, 'errors')),
   };
 }
 
 export function memberListIn(json: unknown): readonly ListedMember[] | undefined {
-  const members = field(json, 'members');
+  const members = getField(json, 'members');
   if (!Array.isArray(members)) return undefined;
   return members.flatMap((member: unknown) => {
-    const id = hexId(field(member, 'ID'));
+    const id = hexId(getField(member, 'ID'));
     if (id === null) return [];
-    const name = field(member, 'name');
+    const name = getField(member, 'name');
     return {
       id,
       name: typeof name === 'string' ? name : '',
-      peerUrls: textsIn(field(member, 'peerURLs')),
-      clientUrls: textsIn(field(member, 'clientURLs')),
-      isLearner: field(member, 'isLearner') === true,
+      peerUrls: textsIn(getField(member, 'peerURLs')),
+      clientUrls: textsIn(getField(member, 'clientURLs')),
+      isLearner: getField(member, 'isLearner') === true,
     };
   });
 }

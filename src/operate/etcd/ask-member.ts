@@ -2,8 +2,8 @@ import { ONLY_HTTP2 } from '../../client/http-call.ts';
 import { failureAt } from '../../client/node-probe.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
-import type { Exchange } from '../../net/http/exchange.ts';
-import { field, jsonIn } from '../../net/http/json.ts';
+import type { ExchangeResult } from '../../net/http/exchange.ts';
+import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { clockReading } from '../health/clock-reading.ts';
 import type { ProbeFailure } from '../health/observation.ts';
 import { alarmsIn, memberListIn, statusIn } from './answers.ts';
@@ -35,7 +35,7 @@ export async function askMember(
   const first = await client.send(url, REQUESTS.status, options);
   if (first.type === 'failed')
     return { url, readings: [], failure: failureOf(url, first), members: before?.members };
-  const status = first.status === 200 ? statusIn(jsonIn(first.body)) : undefined;
+  const status = first.status === 200 ? statusIn(tryParseJsonBytes(first.body)) : undefined;
   const isCorrupt = alarmsIn(status?.errors ?? []).some(({ type }) => type === 'CORRUPT');
   const isSame = before?.hash?.round === options.hashRound && before.status?.id === status?.id;
   const answer: MemberAnswer = {
@@ -60,7 +60,7 @@ export async function askMember(
     isCorrupt && answer.hash === undefined ? await client.send(url, REQUESTS.hash, options) : undefined;
   return {
     ...answer,
-    members: bodyOf(members, (body) => memberListIn(jsonIn(body))) ?? answer.members,
+    members: bodyOf(members, (body) => memberListIn(tryParseJsonBytes(body))) ?? answer.members,
     alarms: health?.type === 'answered' ? healthAlarms(health.body) : undefined,
     hash: hash === undefined ? answer.hash : { round: options.hashRound, ...bodyOf(hash, hashIn) },
     readings: withReading(
@@ -84,7 +84,7 @@ const INVALID_TOKEN = 'the login has ended';
 /** Of members that want a login. */
 export const ONLY_ROOT = 'it tells its status only to root (--user root)';
 
-function bodyOf<T>(exchange: Exchange, read: (body: Uint8Array) => T): T | undefined {
+function bodyOf<T>(exchange: ExchangeResult, read: (body: Uint8Array) => T): T | undefined {
   return exchange.type === 'answered' && exchange.status === 200 ? read(exchange.body) : undefined;
 }
 
@@ -99,21 +99,21 @@ function withReading(
 }
 
 function healthAlarms(body: Uint8Array): MemberAnswer['alarms'] {
-  const reason = field(jsonIn(body), 'reason');
+  const reason = getField(tryParseJsonBytes(body), 'reason');
   return alarmsIn(typeof reason === 'string' ? [reason] : []);
 }
 
 function hashIn(body: Uint8Array): Omit<DataHash, 'round'> {
-  const json = jsonIn(body);
-  const hash = field(json, 'hash');
+  const json = tryParseJsonBytes(body);
+  const hash = getField(json, 'hash');
   return {
     value: typeof hash === 'number' ? hash : undefined,
-    revision: String(field(field(json, 'header'), 'revision')),
+    revision: String(getField(getField(json, 'header'), 'revision')),
   };
 }
 
 /** The `Date` of an answer has whole seconds. */
-function clockIn(exchange: Exchange, askedMs: number): MemberAnswer['clock'] {
+function clockIn(exchange: ExchangeResult, askedMs: number): MemberAnswer['clock'] {
   const atMs = exchange.type === 'answered' ? Date.parse(exchange.headers.date ?? '') : Number.NaN;
   if (Number.isNaN(atMs)) return undefined;
   const { aheadMs, errorMs } = clockReading(atMs + 500, askedMs, performance.now());
@@ -121,7 +121,7 @@ function clockIn(exchange: Exchange, askedMs: number): MemberAnswer['clock'] {
 }
 
 /** With TLS 1.3, a server refuses a client after the connection was made. */
-function failureOf(url: string, exchange: Extract<Exchange, { type: 'failed' }>): ProbeFailure {
+function failureOf(url: string, exchange: Extract<ExchangeResult, { type: 'failed' }>): ProbeFailure {
   const { cause, code = '', sent } = exchange;
   if (/CERTIFICATE_REQUIRED|HANDSHAKE_FAILURE/.test(code))
     return { type: 'forbidden', reason: 'it asks for the certificate of a client (--cert, --key)' };
@@ -142,7 +142,7 @@ function failureOf(url: string, exchange: Extract<Exchange, { type: 'failed' }>)
 }
 
 /** Why a member that answers does not tell its status. `/metrics` may still have it. */
-function refusalIn(exchange: Extract<Exchange, { type: 'answered' }>): string {
+function refusalIn(exchange: Extract<ExchangeResult, { type: 'answered' }>): string {
   const text = decodeUtf8(exchange.body).slice(0, 500);
   if (/invalid auth token/.test(text)) return INVALID_TOKEN;
   if (/user name|user not found|permission denied/.test(text)) return ONLY_ROOT;

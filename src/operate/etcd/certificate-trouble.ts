@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { isAboutCertificate } from '../../net/http/tls-problem.ts';
+import { isCertificateProblem } from '../../net/http/tls-problem.ts';
 import type { ProbeFailure } from '../health/observation.ts';
 import type { MemberTls } from './member-client.ts';
 
@@ -24,6 +24,6 @@ export function clientCertificateTrouble({ cert, ca }: MemberTls): string | unde
 export function serverCertificateAdvice(failure: ProbeFailure | undefined, name: string): string | undefined {
   const cause = failure?.denial?.cause;
   if (cause === 'server-expired') return `Renew the certificate of ${name}, which is in its --cert-file.`;
-  if (!isAboutCertificate(cause)) return undefined;
+  if (!isCertificateProblem(cause)) return undefined;
   return `Compare the certificate in the --cert-file of ${name} with its address, and with the authority in --cacert here.`;
 }

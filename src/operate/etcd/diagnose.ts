@@ -1,6 +1,6 @@
 import { pluralize } from '../../lib/text/counted.ts';
 import { DAY_MS } from '../../lib/time.ts';
-import { expiresSoon, type Validity } from '../../net/tls/validity.ts';
+import { isDueForRenewal, type Validity } from '../../net/tls/validity.ts';
 import { type Finding, names } from '../health/finding.ts';
 import type { Problem } from '../health/overview.ts';
 import { differentClocks } from '../health/rules/clock-rule.ts';
@@ -36,7 +36,7 @@ const SHORT_MS = 7 * DAY_MS;
 
 function endsSoon(validity: Validity, nowMs: number): boolean {
   const isShort = validity.endsMs - validity.startsMs <= SHORT_MS;
-  return isShort ? expiresSoon(validity, nowMs) : validity.endsMs - nowMs < WARNING_MS;
+  return isShort ? isDueForRenewal(validity, nowMs) : validity.endsMs - nowMs < WARNING_MS;
 }
 
 const expiringCertificates: Rule = ({ atMs, members }) =>

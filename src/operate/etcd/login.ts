@@ -1,6 +1,6 @@
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { field, jsonIn } from '../../net/http/json.ts';
+import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import type { MemberClient } from './member-client.ts';
 import { loginRequest } from './requests.ts';
 
@@ -59,14 +59,14 @@ export class Login {
       const exchange = await this.#client.send(url, request, { timeoutMs: TIMEOUT_MS });
       // Without a leader, a member cannot tell.
       if (exchange.type === 'failed' || exchange.status >= 500) continue;
-      const json = jsonIn(exchange.body);
-      const token = field(json, 'token');
+      const json = tryParseJsonBytes(exchange.body);
+      const token = getField(json, 'token');
       if (typeof token === 'string') {
         this.#token = token;
         this.#count++;
         return;
       }
-      const reason = String(field(json, 'message') ?? decodeUtf8(exchange.body).trim().slice(0, 500));
+      const reason = String(getField(json, 'message') ?? decodeUtf8(exchange.body).trim().slice(0, 500));
       const why = reason === '' ? `HTTP status ${exchange.status}` : reason;
       throw new RaftError('not-permitted', `${url} does not log in ${name}: ${why}.`);
     }

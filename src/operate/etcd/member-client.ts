@@ -3,8 +3,8 @@ import { Agent, type AgentOptions } from 'node:https';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { httpCall } from '../../client/http-call.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
-import type { Exchange } from '../../net/http/exchange.ts';
-import { findName } from '../../net/http/name-lookup.ts';
+import type { ExchangeResult } from '../../net/http/exchange.ts';
+import { lookUpHost } from '../../net/http/name-lookup.ts';
 import type { Validity } from '../../net/tls/validity.ts';
 import type { MemberRequest } from './requests.ts';
 
@@ -38,7 +38,7 @@ export class MemberClient {
     url: string,
     request: MemberRequest,
     { timeoutMs, token }: { readonly timeoutMs: number; readonly token?: string | undefined },
-  ): Promise<Exchange> {
+  ): Promise<ExchangeResult> {
     const connection = this.#connectionTo(url);
     const { agent, validity, renewedMs } = connection;
     if (validity !== undefined && performance.now() - renewedMs >= HANDSHAKE_INTERVAL_MS) {
@@ -54,11 +54,11 @@ export class MemberClient {
       timeoutMs,
       responseBytesMax: bytesMax,
     };
-    const exchange = await httpCall({ for: () => agent, cluster: undefined }, url, call);
+    const exchange = await httpCall({ findAgent: () => agent, cluster: undefined }, url, call);
     // The member may have closed the connection while it was not used.
     const isBroken = exchange.type === 'failed' && exchange.code === 'ECONNRESET';
     return isBroken && request.writes !== true
-      ? httpCall({ for: () => agent, cluster: undefined }, url, call)
+      ? httpCall({ findAgent: () => agent, cluster: undefined }, url, call)
       : exchange;
   }
 
@@ -74,7 +74,7 @@ export class MemberClient {
   #connectionTo(url: string): Connection {
     const known = this.#connections.get(url);
     if (known !== undefined) return known;
-    const options = { keepAlive: true, lookup: findName };
+    const options = { keepAlive: true, lookup: lookUpHost };
     const check = (host: string, certificate: PeerCertificate): Error | undefined => {
       const { valid_from, valid_to } = certificate;
       connection.validity = { startsMs: Date.parse(valid_from), endsMs: Date.parse(valid_to) };

@@ -1,6 +1,6 @@
 import { type Get, nameProgram } from '../../client/node-probe.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
-import { field, jsonIn } from '../../net/http/json.ts';
+import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 
 /** What Consul, Nomad or Vault says about itself without a token, and its own commands that show more. */
 export interface OtherProgram {
@@ -22,7 +22,7 @@ export async function otherProgramAt(
     commands,
   });
   const first = await getTrusted(name === 'Vault' ? '/v1/sys/seal-status' : '/v1/status/leader');
-  const json = first.type === 'answered' ? jsonIn(first.body) : undefined;
+  const json = first.type === 'answered' ? tryParseJsonBytes(first.body) : undefined;
   const failure = first.type === 'failed' ? `is in an unknown state: ${first.reason}` : undefined;
   if (name !== 'Vault') {
     // Even with -stale, Consul lists no peers if it has had no leader since its start.
@@ -32,13 +32,14 @@ export async function otherProgramAt(
   }
   const vault = (command: string) => `vault ${command} -address=${address}`;
   if (failure !== undefined) return says(failure, vault('status'));
-  if (field(json, 'initialized') === false) return says('is not initialized', vault('status'));
-  if (field(json, 'sealed') === true)
-    return says('is sealed', vault(field(json, 'type') === 'shamir' ? 'operator unseal' : 'status'));
-  if (field(json, 'storage_type') !== 'raft')
+  if (getField(json, 'initialized') === false) return says('is not initialized', vault('status'));
+  if (getField(json, 'sealed') === true)
+    return says('is sealed', vault(getField(json, 'type') === 'shamir' ? 'operator unseal' : 'status'));
+  if (getField(json, 'storage_type') !== 'raft')
     return says('does not report Raft as its storage', vault('status'));
   const second = await getTrusted('/v1/sys/leader');
-  const leader = second.type === 'answered' ? field(jsonIn(second.body), 'leader_address') : undefined;
+  const leader =
+    second.type === 'answered' ? getField(tryParseJsonBytes(second.body), 'leader_address') : undefined;
   return leader
     ? says(
         leaderWords(leader),

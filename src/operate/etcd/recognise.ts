@@ -1,7 +1,7 @@
 import { ONLY_HTTP2 } from '../../client/http-call.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { field, jsonIn } from '../../net/http/json.ts';
+import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { MemberClient, type MemberTls } from './member-client.ts';
 import { metricsIn } from './metrics.ts';
 import { type OtherProgram, otherProgramAt } from './other-programs.ts';
@@ -88,8 +88,8 @@ async function askVersion(
 ): Promise<boolean | 'closed' | 'grpc' | 'other' | undefined> {
   const exchange = await client.send(url, REQUESTS.version, { timeoutMs: TIMEOUT_MS });
   if (exchange.type === 'answered') {
-    const json = jsonIn(exchange.body);
-    if (json !== undefined) return field(json, 'etcdserver') !== undefined;
+    const json = tryParseJsonBytes(exchange.body);
+    if (json !== undefined) return getField(json, 'etcdserver') !== undefined;
     // An address of --listen-metrics-urls has no version.
     const metrics = await client.send(url, REQUESTS.metrics, { timeoutMs: TIMEOUT_MS });
     if (metrics.type === 'failed') return undefined;

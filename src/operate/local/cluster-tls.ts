@@ -34,8 +34,8 @@ async function createMissing(cluster: Cluster): Promise<void> {
   ];
   const missing = wanted.filter(({ file }) => !existsSync(join(directory, `${file}.pem`)));
   if (missing.length === 0) return;
-  const { Authority } = await import('../../net/tls/authority.ts');
-  const authority = await Authority.openOrCreate(directory);
+  const { CertificateAuthority } = await import('../../net/tls/authority.ts');
+  const authority = await CertificateAuthority.openOrCreate(directory);
   for (const { file, name, role } of missing)
     await authority.issueFile(file, { name, role, hosts: [], days: CERTIFICATE_DAYS });
 }

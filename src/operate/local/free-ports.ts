@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
-import { listenError } from '../../net/http/listen-error.ts';
+import { createListenError } from '../../net/http/listen-error.ts';
 
 const HOST = '127.0.0.1';
 
@@ -16,7 +16,7 @@ export function isPortFree(port: number): Promise<boolean> {
     const server = createServer();
     server.once('error', (error: NodeJS.ErrnoException) => {
       if (error.code === 'EADDRINUSE') resolve(false);
-      else reject(listenError(error, HOST, port));
+      else reject(createListenError(error, HOST, port));
     });
     server.listen({ port, host: HOST, exclusive: true }, () => server.close(() => resolve(true)));
   });

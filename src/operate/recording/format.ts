@@ -1,6 +1,6 @@
 import { RaftError } from '../../lib/errors.ts';
 import { SECOND_MS } from '../../lib/time.ts';
-import { field } from '../../net/http/json.ts';
+import { getField } from '../../net/http/json.ts';
 import { EVENTS_MAX } from '../health/cluster-events.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { changed, changeOf, type Json } from './change.ts';
@@ -26,11 +26,11 @@ export function headerLine(header: RecordingHeader): string {
 
 /** Undefined if it is another line. Throws `unsupported` for a recording of a later format. */
 export function headerIn(value: unknown): RecordingHeader | undefined {
-  if (field(value, 'format') !== FORMAT) return undefined;
+  if (getField(value, 'format') !== FORMAT) return undefined;
   const [intervalMs, version, offset] = ['intervalMs', 'version', 'utcOffsetMinutes'].map((name) =>
-    field(value, name),
+    getField(value, name),
   );
-  if (field(value, 'formatVersion') !== FORMAT_VERSION)
+  if (getField(value, 'formatVersion') !== FORMAT_VERSION)
     throw new RaftError('unsupported', `The recording was written by a newer raft, ${version}.`, {
       suggestions: [`Play it with raft ${version} or newer.`],
     });
@@ -76,7 +76,7 @@ export class OverviewDecoder {
 
   /** Undefined if the line is damaged. */
   overview(line: unknown): ClusterOverview | undefined {
-    const change = field(line, 'change');
+    const change = getField(line, 'change');
     const overview = change === undefined ? whole(line) : this.#changed(change, line);
     this.#before = overview ?? this.#before;
     return overview;
@@ -88,9 +88,9 @@ export class OverviewDecoder {
     const now = changed(withoutPast(before), change as Json);
     const overview = whole({
       ...(now as object),
-      areAllEvents: field(line, 'areAllEvents'),
-      events: field(line, 'events'),
-      history: field(line, 'history'),
+      areAllEvents: getField(line, 'areAllEvents'),
+      events: getField(line, 'events'),
+      history: getField(line, 'history'),
     });
     if (overview === undefined) return undefined;
     const { areAllEvents, events, history, ...rest } = overview as ClusterOverview & {
@@ -116,17 +116,17 @@ export class OverviewDecoder {
 
 /** An overview, if the value looks like one. Earlier releases did not have all keys. */
 function whole(value: unknown): ClusterOverview | undefined {
-  const nodes = field(value, 'nodes');
+  const nodes = getField(value, 'nodes');
   const isOverview =
-    typeof field(value, 'atMs') === 'number' &&
+    typeof getField(value, 'atMs') === 'number' &&
     Array.isArray(nodes) &&
     nodes.every(
-      (node) => typeof field(node, 'url') === 'string' && typeof field(node, 'state') === 'string',
+      (node) => typeof getField(node, 'url') === 'string' && typeof getField(node, 'state') === 'string',
     ) &&
-    Array.isArray(field(value, 'problems')) &&
-    Array.isArray(field(value, 'events')) &&
-    Array.isArray(field(field(value, 'history'), 'writesPerSecond')) &&
-    Array.isArray(field(field(value, 'history'), 'commitP99Ms'));
+    Array.isArray(getField(value, 'problems')) &&
+    Array.isArray(getField(value, 'events')) &&
+    Array.isArray(getField(getField(value, 'history'), 'writesPerSecond')) &&
+    Array.isArray(getField(getField(value, 'history'), 'commitP99Ms'));
   if (!isOverview) return undefined;
   const overview = value as ClusterOverview;
   const { canWrite, writes, canElect, upgrade, nodes: all } = overview;

@@ -3,7 +3,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { getLocalZone } from '../../lib/sys/time-zone.ts';
 import { readLineBatches } from '../../lib/text/lines.ts';
-import { jsonIn } from '../../net/http/json.ts';
+import { tryParseJsonBytes } from '../../net/http/json.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { headerIn, OverviewDecoder, type RecordingHeader } from './format.ts';
 
@@ -33,7 +33,7 @@ export async function readRecording(path: string): Promise<Recording> {
     for await (const lines of readLineBatches(createReadStream(path), limit))
       for (const line of lines) {
         count++;
-        const value = jsonIn(line);
+        const value = tryParseJsonBytes(line);
         if (count === 1) header = headerIn(value);
         if (damaged !== undefined || (count === 1 && header !== undefined)) continue;
         const overview = decoder.overview(value);

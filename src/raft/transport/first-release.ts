@@ -1,6 +1,6 @@
 import { RaftError } from '../../lib/errors.ts';
 import { HEADERS } from '../../net/http/paths.ts';
-import { errorResponse, type RouteRequest, type RouteResponse } from '../../net/http/route.ts';
+import { buildErrorResponse, type RouteRequest, type RouteResponse } from '../../net/http/route.ts';
 import { type NodeId, parseNodeId } from '../model/brands.ts';
 import type { Self } from '../ports.ts';
 
@@ -25,7 +25,7 @@ export function refuseFirstRelease(
     'configuration',
     'it runs a later release, which cannot work with this one: stop this node, then start it with the later release.',
   );
-  const answer = { ...errorResponse(error), headers };
+  const answer = { ...buildErrorResponse(error), headers };
   return (request) => {
     const sender = request.headers[HEADERS.nodeId];
     const isOld = request.headers[HEADERS.hello] === undefined && typeof sender === 'string';

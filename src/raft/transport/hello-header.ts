@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { INDEX_MAX, MEMBERS_MAX } from '../../lib/limits.ts';
 import { isPeerUrl } from '../../lib/peer-url.ts';
-import { field } from '../../net/http/json.ts';
+import { getField } from '../../net/http/json.ts';
 import { HEADERS } from '../../net/http/paths.ts';
 import { parseNodeId } from '../model/brands.ts';
 import type { Hello } from '../ports.ts';
@@ -61,7 +61,8 @@ function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
     (url === null || (typeof url === 'string' && isPeerUrl(url) && URL.canParse(url))) &&
     [format, startCount, value.term, levelMax].every((count) => isWhole(count, Number.MAX_SAFE_INTEGER)) &&
     [value.lastIndex, value.commitIndex, value.memberAt ?? 0].every((index) => isWhole(index, INDEX_MAX)) &&
-    (atStart === undefined || ['term', 'lastIndex'].every((key) => Number.isInteger(field(atStart, key)))) &&
+    (atStart === undefined ||
+      ['term', 'lastIndex'].every((key) => Number.isInteger(getField(atStart, key)))) &&
     isGroup(value.group) &&
     (value.comparison === undefined || isComparison(value.comparison)) &&
     Array.isArray(value.stateHashes) &&
@@ -70,15 +71,17 @@ function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
 }
 
 function isGroup(value: unknown): boolean {
-  const [members, size] = [field(value, 'members'), field(value, 'size')];
+  const [members, size] = [getField(value, 'members'), getField(value, 'size')];
   const isWhole = typeof members === 'string' && members.length <= MEMBERS_TEXT_LENGTH_MAX;
   return value === undefined || (isWhole && Number.isInteger(size) && Number(size) > 0);
 }
 
 function isComparison(value: unknown): boolean {
-  const finding = field(value, 'finding');
+  const finding = getField(value, 'finding');
   const isFinding = finding === 'complete' || isDataLoss(finding);
-  return isFinding && Number.isInteger(field(value, 'asOf') ?? 0) && areVoterGroups(field(value, 'voters'));
+  return (
+    isFinding && Number.isInteger(getField(value, 'asOf') ?? 0) && areVoterGroups(getField(value, 'voters'))
+  );
 }
 
 function areVoterGroups(value: unknown): boolean {

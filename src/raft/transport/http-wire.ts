@@ -8,16 +8,16 @@ import {
   PEER_TIMEOUT_MS,
   SMALL_BODY_BYTES_MAX,
 } from '../../lib/limits.ts';
-import { errorIn } from '../../net/http/error-body.ts';
-import { type Exchange, exchange } from '../../net/http/exchange.ts';
+import { parseErrorBody } from '../../net/http/error-body.ts';
+import { type ExchangeResult, sendExchange } from '../../net/http/exchange.ts';
 import { openPool } from '../../net/http/open-pool.ts';
 import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import {
-  errorResponse,
+  buildErrorResponse,
   type Route,
   type RouteRequest,
   type RouteResponse,
-  TEXT,
+  TEXT_TYPE,
 } from '../../net/http/route.ts';
 import type { Request } from '../core/messages.ts';
 import type { NodeId } from '../model/brands.ts';
@@ -65,7 +65,7 @@ export class HttpWire implements Wire {
       return;
     }
     link.requests++;
-    void exchange(link.pool, {
+    void sendExchange(link.pool, {
       ...(message === null
         ? { method: 'POST', path: PATHS.greeting }
         : { method: 'POST', path: PATHS[message.type], body: encodeRequest(message) }),
@@ -110,14 +110,14 @@ export class HttpWire implements Wire {
   }
 }
 
-function replyIn(outcome: Exchange, message: Request | null): Reply {
+function replyIn(outcome: ExchangeResult, message: Request | null): Reply {
   if (outcome.type === 'failed') return LOST;
   const { status, headers, body } = outcome;
   const hello = helloIn(headers);
   if (hello === undefined) return LOST;
   const problem = PROBLEMS.find((each) => each === headers[HEADERS.refused]);
   if (problem !== undefined) {
-    const sentence = errorIn(body)?.message ?? 'no reason given.';
+    const sentence = parseErrorBody(body)?.message ?? 'no reason given.';
     return { type: 'refused', hello, problem, reason: sentence.replace(REFUSED_BECAUSE, '').slice(0, -1) };
   }
   if (status !== 200) return { type: 'lost', hello };
@@ -172,7 +172,7 @@ export function idRoute(id: NodeId): Route {
 
 /** Another process may take over the address at any time, so the response must not be cached. */
 function idAnswer(id: NodeId): RouteResponse {
-  return { status: 200, contentType: TEXT, body: id, headers: { 'cache-control': 'no-store' } };
+  return { status: 200, contentType: TEXT_TYPE, body: id, headers: { 'cache-control': 'no-store' } };
 }
 
 function takeRequest(
@@ -185,7 +185,7 @@ function takeRequest(
   if (message === undefined) return malformed(type);
   return answerOf({ ...sender, message }, receive, (reply) => {
     const body = reply.response === null ? '' : encodeResponse(reply.response);
-    return { status: 200, contentType: TEXT, body };
+    return { status: 200, contentType: TEXT_TYPE, body };
   });
 }
 
@@ -205,7 +205,7 @@ function answerOf(
   answered: (reply: Extract<Reply, { type: 'answered' }>) => RouteResponse,
 ): Promise<RouteResponse> {
   return new Promise((resolve) => {
-    const timer = setTimeout(() => resolve(errorResponse(NO_ANSWER)), PEER_TIMEOUT_MS);
+    const timer = setTimeout(() => resolve(buildErrorResponse(NO_ANSWER)), PEER_TIMEOUT_MS);
     receive(parcel, (reply) => {
       clearTimeout(timer);
       resolve(withHello(reply.hello, reply.type === 'answered' ? answered(reply) : refusal(reply)));
@@ -217,8 +217,8 @@ const NO_ANSWER = new RaftError('too-many', `This node did not answer within ${P
 
 function refusal(reply: Exclude<Reply, { type: 'answered' }>): RouteResponse {
   if (reply.type === 'lost')
-    return errorResponse(new RaftError('stopping', 'This node is not ready for messages.'));
-  const answer = errorResponse(new RaftError('configuration', `${REFUSED_BECAUSE}${reply.reason}.`));
+    return buildErrorResponse(new RaftError('stopping', 'This node is not ready for messages.'));
+  const answer = buildErrorResponse(new RaftError('configuration', `${REFUSED_BECAUSE}${reply.reason}.`));
   return { ...answer, headers: { [HEADERS.refused]: reply.problem } };
 }
 
@@ -233,5 +233,5 @@ function withHello(hello: Hello | undefined, answer: RouteResponse): RouteRespon
  */
 function malformed(type: RequestType): RouteResponse {
   const body = `${encodeResponse(emptyResponse(type)).toString('latin1')}\n`;
-  return { status: 400, contentType: TEXT, body, headers: { 'x-content-type-options': 'nosniff' } };
+  return { status: 400, contentType: TEXT_TYPE, body, headers: { 'x-content-type-options': 'nosniff' } };
 }

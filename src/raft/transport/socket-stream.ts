@@ -2,11 +2,11 @@ import { request } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
-import { Agents } from '../../net/http/agents.ts';
+import { HttpAgents } from '../../net/http/agents.ts';
 import { STREAM_TARGET } from '../../net/http/paths.ts';
-import { isTooOpen, type TlsOptions } from '../../net/http/tls-connections.ts';
-import { classifyTlsError, type TlsCause, tlsProblem } from '../../net/http/tls-problem.ts';
-import { callerIn } from '../../net/tls/roles.ts';
+import { isPlaintextForbidden, type TlsOptions } from '../../net/http/tls-connections.ts';
+import { classifyTlsError, describeTlsError, type TlsCause } from '../../net/http/tls-problem.ts';
+import { parseCertificateSubject } from '../../net/tls/roles.ts';
 import type { Accept, Dial, Stream, StreamEvents } from './stream.ts';
 
 /** A peer whose machine has lost power does not close its connections. */
@@ -22,11 +22,11 @@ export function socketDial(
   tls: TlsOptions | undefined,
   failed: (url: string, problem: string, cause?: TlsCause) => void = () => {},
 ): Dial {
-  const agents = new Agents({}, tls?.credentials);
+  const agents = new HttpAgents({}, tls?.credentials);
   return (url, events) => {
     const early: Uint8Array[] = [];
     let stream: Stream | undefined;
-    const agent = isTooOpen(url, tls) ? undefined : agents.for(url);
+    const agent = isPlaintextForbidden(url, tls) ? undefined : agents.findAgent(url);
     if (agent === undefined) {
       const isPlain = url.startsWith('http:');
       failed(
@@ -39,7 +39,7 @@ export function socketDial(
     const connecting = request(new URL(url), { method: 'CONNECT', path: STREAM_TARGET, agent });
     connecting.setTimeout(PEER_TIMEOUT_MS, () => connecting.destroy());
     connecting.once('error', (error: NodeJS.ErrnoException) => {
-      const problem = tlsProblem(error);
+      const problem = describeTlsError(error);
       if (problem !== undefined) failed(url, problem, classifyTlsError(error.code));
       events.closed();
     });
@@ -69,7 +69,7 @@ const DEAD: Stream = { waitingBytes: 0, certifiedId: undefined, write: () => {},
 /** The id in the certificate of a server; undefined without TLS, and null if it is not the certificate of a node. */
 function nodeBehind(socket: Socket): string | null | undefined {
   if (!(socket instanceof TLSSocket)) return undefined;
-  const caller = callerIn({ ...socket.getPeerCertificate().subject });
+  const caller = parseCertificateSubject({ ...socket.getPeerCertificate().subject });
   return caller?.role === 'peer' ? caller.name : null;
 }
 

@@ -2,7 +2,7 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 import type { RaftError } from '../../lib/errors.ts';
 import { REQUEST_TIMEOUT_MS } from '../../lib/limits.ts';
-import { errorIn } from '../../net/http/error-body.ts';
+import { parseErrorBody } from '../../net/http/error-body.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 
 /**
@@ -51,7 +51,7 @@ export class LoadConnection {
 
   /** The error in the last response; undefined if it has none. */
   get error(): RaftError | undefined {
-    return errorIn(Buffer.from(this.#received.replace(/^.*?\r\n\r\n/s, ''), 'latin1'));
+    return parseErrorBody(Buffer.from(this.#received.replace(/^.*?\r\n\r\n/s, ''), 'latin1'));
   }
 
   close(): void {

@@ -1,13 +1,16 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { Authority } from '../../../src/net/tls/authority.ts';
+import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { clientCertificateTrouble } from '../../../src/operate/etcd/certificate-trouble.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 it('names what is wrong with the certificate that members do not accept', async () => {
   const [own, other] = [temporaryDirectory(), temporaryDirectory()];
-  const [authority, foreign] = [await Authority.create(own), await Authority.create(other)];
+  const [authority, foreign] = [
+    await CertificateAuthority.create(own),
+    await CertificateAuthority.create(other),
+  ];
   const ca = readFileSync(join(own, 'ca.crt'), 'utf8');
   const client = { name: 'anna', role: 'read', hosts: [], days: 1 } as const;
   const certificates = [

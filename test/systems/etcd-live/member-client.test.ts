@@ -3,13 +3,13 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { credentialsIn } from '../../../src/cli/cluster/find-cluster.ts';
-import { Authority } from '../../../src/net/tls/authority.ts';
+import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { MemberClient } from '../../../src/operate/etcd/member-client.ts';
 import { REQUESTS } from '../../../src/operate/etcd/requests.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 it('a renewed certificate is seen after a minute', async () => {
-  const authority = await Authority.create(join(temporaryDirectory(), 'tls'));
+  const authority = await CertificateAuthority.create(join(temporaryDirectory(), 'tls'));
   const issue = async (name: string, days: number) => {
     const file = await authority.issueFile(name, { name, role: 'peer', hosts: ['127.0.0.1'], days });
     const { ca, cert, key } = (await credentialsIn([file]))?.identity.pem ?? {};

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
-import type { Exchange } from '../../../src/net/http/exchange.ts';
+import type { ExchangeResult } from '../../../src/net/http/exchange.ts';
 import { askMember } from '../../../src/operate/etcd/ask-member.ts';
 import { etcdctlCommand } from '../../../src/operate/etcd/etcdctl.ts';
 import { type MemberAnswer, observe } from '../../../src/operate/etcd/observation.ts';
@@ -67,7 +67,7 @@ function metricsAt(situation: string, moment: string): ReadonlyMap<string, strin
 function clientOf({ answers }: RecordedMember, metrics: string | undefined) {
   return {
     validityOf: () => undefined,
-    send: async (_: string, { method, path, body }: MemberRequest): Promise<Exchange> => {
+    send: async (_: string, { method, path, body }: MemberRequest): Promise<ExchangeResult> => {
       const text = `${method} ${path}${body === undefined ? '' : ` ${body}`}`;
       const found = answers.find(({ request }) => request.replaceAll(': ', ':') === text) ?? answers[0];
       if (found === undefined || found.status === 0) return failed(found?.error ?? '');
@@ -77,13 +77,13 @@ function clientOf({ answers }: RecordedMember, metrics: string | undefined) {
   };
 }
 
-function answered(status: number, body: unknown): Exchange {
+function answered(status: number, body: unknown): ExchangeResult {
   const text = typeof body === 'string' ? body : JSON.stringify(body ?? null);
   return { type: 'answered', status, headers: {}, body: encodeUtf8(text) };
 }
 
 /** What Node says for the errors of the program that recorded them. */
-function failed(error: string): Exchange {
+function failed(error: string): ExchangeResult {
   if (error.startsWith('ConnectionRefused'))
     return { type: 'failed', sent: false, cause: 'connection', reason: error, code: 'ECONNREFUSED' };
   if (error.startsWith('Timeout'))

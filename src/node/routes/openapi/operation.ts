@@ -1,6 +1,6 @@
 import type { RaftErrorCode } from '../../../lib/errors.ts';
 import { HEADERS } from '../../../net/http/paths.ts';
-import { NDJSON } from '../../../net/http/route.ts';
+import { NDJSON_TYPE } from '../../../net/http/route.ts';
 import { bytes, choice, integer, type Schema, string } from './schema.ts';
 
 /** One request of the API. Its route has the rest, such as the role of the caller. */
@@ -47,7 +47,7 @@ export function json(schema: Schema<never>): Content {
 
 /** A JSON document per line. OpenAPI 3.0 has no word for it, so the schema of a line is in an extension. */
 export function lines(line: Schema<never>): Content {
-  return { [NDJSON]: { schema: { ...string, 'x-line': line } } };
+  return { [NDJSON_TYPE]: { schema: { ...string, 'x-line': line } } };
 }
 
 export function query(name: string, description: string, schema: Schema<never> = string): Parameter {

@@ -1,6 +1,6 @@
 import { pluralize } from '../../../lib/text/counted.ts';
 import { DAY_MS } from '../../../lib/time.ts';
-import { expiresSoon } from '../../../net/tls/validity.ts';
+import { isDueForRenewal } from '../../../net/tls/validity.ts';
 import { type Finding, names } from '../finding.ts';
 import { isRunning, type Observation } from '../observation.ts';
 
@@ -9,7 +9,7 @@ export function expiringCertificates({ nodes }: Observation): readonly Finding[]
   const expiring = nodes.filter(isRunning).flatMap((node) => {
     // Nodes without TLS, and those of earlier releases, do not report it.
     const { certificate, stats } = node.report;
-    if (certificate === undefined || !expiresSoon(certificate, stats.atMs)) return [];
+    if (certificate === undefined || !isDueForRenewal(certificate, stats.atMs)) return [];
     return [{ node, leftMs: certificate.endsMs - stats.atMs }];
   });
   if (expiring.length === 0) return [];

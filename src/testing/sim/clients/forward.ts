@@ -2,10 +2,10 @@ import { HttpForward } from '../../../client/forward.ts';
 import { requirePresent } from '../../../lib/assert.ts';
 import { concatBytes, EMPTY_BYTES, toBytes } from '../../../lib/bytes.ts';
 import { toRaftError } from '../../../lib/errors.ts';
-import type { Exchange, ExchangeRequest } from '../../../net/http/exchange.ts';
+import type { ExchangeRequest, ExchangeResult } from '../../../net/http/exchange.ts';
 import {
   type AnyRoute,
-  errorResponse,
+  buildErrorResponse,
   type RouteResponse,
   type RouteStream,
 } from '../../../net/http/route.ts';
@@ -42,9 +42,9 @@ function exchange(
   { clusterId, from, clock, carry, serverAt }: ForwardParts,
   to: string,
   request: ExchangeRequest,
-): Promise<Exchange> {
+): Promise<ExchangeResult> {
   return new Promise((resolve) => {
-    const end = (result: Exchange): void => {
+    const end = (result: ExchangeResult): void => {
       cancelTimer();
       request.signal?.removeEventListener('abort', giveUp);
       resolve(result);
@@ -54,7 +54,7 @@ function exchange(
     request.signal?.addEventListener('abort', giveUp);
     carry(from, to, request.body?.length ?? 0, async () => {
       const server = serverAt(to);
-      const result: Exchange = server?.isRunning
+      const result: ExchangeResult = server?.isRunning
         ? await serve(server, clusterId, request)
         : { type: 'failed', sent: false, cause: 'connection', reason: 'connection refused' };
       if (serverAt(to) === server) carry(to, from, 0, () => end(result));
@@ -62,7 +62,7 @@ function exchange(
   });
 }
 
-async function serve(service: Server, clusterId: string, request: ExchangeRequest): Promise<Exchange> {
+async function serve(service: Server, clusterId: string, request: ExchangeRequest): Promise<ExchangeResult> {
   const node = { clusterId, incarnation: '', version: '', pid: 0, machine: 'simulated' };
   const routes = routesOf.get(service) ?? userRoutes({ service, node });
   routesOf.set(service, routes);
@@ -70,7 +70,9 @@ async function serve(service: Server, clusterId: string, request: ExchangeReques
     routes.find(({ path }) => path === request.path),
     request.path,
   );
-  const response = await handle(route, request).catch((error: unknown) => errorResponse(toRaftError(error)));
+  const response = await handle(route, request).catch((error: unknown) =>
+    buildErrorResponse(toRaftError(error)),
+  );
   const { status } = response;
   if ('body' in response)
     return { type: 'answered', status, headers: response.headers ?? {}, body: toBytes(response.body) };
