@@ -2,13 +2,16 @@ import { crc32 as crc32OfLarge } from 'node:zlib';
 import smallCrc32 from 'crc-32';
 
 /**
- * Below this length, JavaScript is faster than a call into native code. On Node 20.20, 24 bytes take 41 ns instead of
- * 98, and 64 KiB take 28,600 ns instead of 9,600.
+ * The input size from which the native CRC is used. Below it, JavaScript is faster than a call into native code. On
+ * Node 20.20, JavaScript takes 41 ns for 24 bytes (native: 98 ns) and 28,600 ns for 64 KiB (native: 9,600 ns).
  */
-const LARGE_BYTES_MIN = 448;
+const NATIVE_CRC_BYTES_MIN = 448;
 
-/** CRC-32 (IEEE 802.3, as in zlib and Go's `crc32.ChecksumIEEE`) of the bytes from `start` to before `end`. */
+/**
+ * Computes the CRC-32 (IEEE 802.3, as in zlib and Go's `crc32.ChecksumIEEE`) of `bytes` from `start` to `end`
+ * (exclusive).
+ */
 export function crc32(bytes: Uint8Array, start = 0, end: number = bytes.length): number {
   const range = start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end);
-  return range.length < LARGE_BYTES_MIN ? smallCrc32.buf(range) >>> 0 : crc32OfLarge(range);
+  return range.length < NATIVE_CRC_BYTES_MIN ? smallCrc32.buf(range) >>> 0 : crc32OfLarge(range);
 }

@@ -1,99 +1,109 @@
+// Classifies the damage that a scan finds in a log file. TERM, INDEX and SIZE are the fields of a frame header (see
+// `frame.ts`).
+
 import { assertNever } from '../lib/assert.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { FRAME_BYTES_MIN, FRAME_HEADER_BYTES } from './frame.ts';
 import {
-  type Expectation,
-  type Header,
+  countPlausibleFields,
+  type ExpectedEntry,
   isPlausiblePrefix,
   isPlausibleSize,
-  plausibleFields,
+  type RawFrameHeader,
 } from './header.ts';
-import type { Disorder } from './run.ts';
+import type { OrderViolation } from './run.ts';
 
-/** The kinds of damage. docs/FORMAT.md explains them, and what a node does about each. */
+/** The kinds of damage. docs/FORMAT.md explains each kind and how a node handles it. */
 export type ProblemKind =
   /** The last write did not finish, so nothing from here on was acknowledged. */
   | 'torn-tail'
   /** Preallocated zeros. Normal after a crash. */
   | 'zero-tail'
-  /** Bytes after the last frame that are neither zeros nor a part of the log. */
+  /** Bytes after the last frame that are neither zeros nor part of the log. */
   | 'garbage-tail'
-  /** A frame with a wrong checksum that is not the last one. */
+  /** A frame other than the last one has a wrong checksum. */
   | 'checksum-mismatch'
-  /** SIZE is beyond the end of the file or the limit. */
+  /** A frame's SIZE exceeds the limit or reaches past the end of the file. */
   | 'oversized'
-  /** Entries are missing between two valid frames, or at the end although they are known to be committed. */
+  /** Entries are missing between two valid frames, or committed entries are missing at the end. */
   | 'index-gap'
   /** A valid frame repeats an earlier index. */
   | 'index-repeat'
-  /** A valid frame has a lower term than the one before. */
+  /** A valid frame has a lower term than the previous frame. */
   | 'term-regression'
   /** The file has no valid frame. */
   | 'not-a-log'
-  /** Only in a file of bbolt: a page or an entry cannot be decoded. */
+  /** A page or an entry of a bbolt file cannot be decoded. */
   | 'damaged-page';
 
-/** A damaged place. */
+/** A damaged region of a log file. */
 export interface Problem {
   readonly kind: ProblemKind;
   /** Bytes from the start of the file. */
   readonly offset: number;
   /**
-   * The number of damaged bytes. It is 0 if the frame that follows is valid but out of order, or if entries are missing
-   * at the end. Valid frames and problems together cover each byte of a file exactly once.
+   * The number of damaged bytes. It is 0 if the next frame is valid but out of order, or if entries are missing at
+   * the end. Valid frames and problems together cover each byte of a file exactly once.
    */
   readonly length: number;
-  /** The index that is or should be here, if known. */
+  /** The log index found or expected at this offset, if known. */
   readonly index?: bigint;
-  /** A description for people. */
+  /** A human-readable description. */
   readonly detail: string;
-  /** A node would refuse to start. */
+  /** Whether this problem makes a node refuse to start. */
   readonly fatal: boolean;
 }
 
 /**
- * Whether these are preallocated zeros at the end of a log. Every crash leaves them, so they do not count as damage.
+ * Whether a problem is only the preallocated zeros at the end of a log. Every crash leaves them, so they do not count
+ * as damage.
  */
 export function isPreallocated({ kind, fatal }: Pick<Problem, 'kind' | 'fatal'>): boolean {
   return kind === 'zero-tail' && !fatal;
 }
 
-/** `log` if the file has valid frames. Only then can a header with a wrong checksum count as a damaged frame. */
-export type Trust = 'log' | 'unknown';
+/**
+ * Whether a file is known to be a log: `log` once it has a valid frame. Only in a known log does a header with a
+ * wrong checksum count as a damaged frame.
+ */
+export type LogTrust = 'log' | 'unknown';
 
-/** What a scan knows about a damaged place. Offsets are from the start of the file. */
-export interface Evidence {
+/** What a scan knows about a damaged region. Offsets are from the start of the file. */
+export interface DamageEvidence {
   readonly offset: number;
   /** The offset of the next valid frame, or the end of the file. */
   readonly end: number;
-  /** The index of the frame at `end`, if there is one. */
+  /** The log index of the frame at `end`; undefined if no valid frame follows. */
   readonly nextIndex: bigint | undefined;
-  /** The end of the last byte that is not zero. It is after `offset`. */
+  /** The offset just past the last nonzero byte of the file. Always greater than `offset`. */
   readonly dataEnd: number;
   readonly fileBytes: number;
   readonly segment: 'last' | 'earlier';
-  readonly header: Header;
-  readonly expected: Expectation;
-  /** `log` if there are valid frames before. */
-  readonly trust: Trust;
-  /** The correct SIZE if the frame here is intact except for one bit. Only the first damage of a file is checked. */
+  readonly header: RawFrameHeader;
+  readonly expected: ExpectedEntry;
+  /** `log` if valid frames precede the damage. */
+  readonly trust: LogTrust;
+  /**
+   * The correct SIZE if the frame is intact except for one flipped bit. Only the first damage in a file is checked
+   * for this.
+   */
   readonly sizeIfFlipped: number | undefined;
-  /** A sector in this range was written but never reached the disk. */
+  /** Whether a sector in this region was written but never reached the disk. */
   readonly lostSector: boolean;
-  /** The data from here on fits into one unsynced batch. */
+  /** Whether the data from `offset` on is small enough to be one unsynced batch. */
   readonly withinBatch: boolean;
-  /** The search for the next frame took too long. */
+  /** Whether the search for the next valid frame ran out of its work budget. */
   readonly gaveUp: boolean;
 }
 
-export interface Verdict {
+export interface DamageVerdict {
   readonly kind: ProblemKind;
   readonly detail: string;
 }
 
-/** Classifies damage. The order of the checks is that of the table in docs/FORMAT.md. */
-export function classify(evidence: Evidence): Verdict {
-  const frame = describeFrame(evidence);
+/** Classifies a damaged region. The checks follow the order of the table in docs/FORMAT.md. */
+export function classifyDamage(evidence: DamageEvidence): DamageVerdict {
+  const frameLabel = describeFrame(evidence);
   if (evidence.gaveUp) {
     return {
       kind: 'checksum-mismatch',
@@ -101,83 +111,93 @@ export function classify(evidence: Evidence): Verdict {
         'the search for the next valid frame took too long: too many bytes after this look like frames but are not',
     };
   }
-  if (evidence.lostSector && evidence.withinBatch && evidence.segment === 'last' && isLog(evidence)) {
+  if (evidence.lostSector && evidence.withinBatch && evidence.segment === 'last' && mayBeLog(evidence)) {
     const detail =
       evidence.sizeIfFlipped === undefined
-        ? `a sector of the last batch never reached the disk, so ${frame} is incomplete`
-        : `${frame} has one wrong bit, from an interrupted write or from later damage`;
+        ? `a sector of the last batch never reached the disk, so ${frameLabel} is incomplete`
+        : `${frameLabel} has one wrong bit, from an interrupted write or from later damage`;
     return { kind: 'torn-tail', detail };
   }
-  if (evidence.nextIndex !== undefined) return classifyFollowed(evidence, frame);
-  const tail = classifyTail(evidence, frame);
-  if (evidence.trust === 'log' || (tail.kind === 'torn-tail' && isLog(evidence))) return tail;
+  if (evidence.nextIndex !== undefined) return classifyMidLogDamage(evidence, frameLabel);
+  const tail = classifyTail(evidence, frameLabel);
+  if (evidence.trust === 'log' || (tail.kind === 'torn-tail' && mayBeLog(evidence))) return tail;
   return { kind: 'not-a-log', detail: 'it has no valid entries' };
 }
 
-/** The end of the frame according to its header; undefined if SIZE is invalid. */
-export function promisedEnd(evidence: Pick<Evidence, 'offset' | 'header'>): number | undefined {
+/** Returns the offset at which a frame ends according to its header, or undefined if its SIZE is invalid. */
+export function getDeclaredFrameEnd(evidence: Pick<DamageEvidence, 'offset' | 'header'>): number | undefined {
   if (!isPlausibleSize(evidence.header.size)) return undefined;
   return evidence.offset + FRAME_HEADER_BYTES + evidence.header.size;
 }
 
-function classifyFollowed(evidence: Evidence, frame: string): Verdict {
-  const end = promisedEnd(evidence);
+/** Classifies damage that is followed by a valid frame. */
+function classifyMidLogDamage(evidence: DamageEvidence, frameLabel: string): DamageVerdict {
+  const end = getDeclaredFrameEnd(evidence);
   if (evidence.header.size > FRAME_COMMAND_BYTES_MAX || (end !== undefined && end > evidence.fileBytes)) {
     return {
       kind: 'oversized',
-      detail: `${frame} claims ${evidence.header.size} bytes of command${lost(evidence)}`,
+      detail: `${frameLabel} claims ${evidence.header.size} bytes of command${describeLostEntries(evidence)}`,
     };
   }
   return {
     kind: 'checksum-mismatch',
-    detail: `the checksum of ${frame} does not match its bytes${lost(evidence)}`,
+    detail: `the checksum of ${frameLabel} does not match its bytes${describeLostEntries(evidence)}`,
   };
 }
 
-/** Names the lost entries, if there are more than one. */
-function lost({ expected, nextIndex, offset, end }: Evidence): string {
+/** Returns a message suffix that lists the lost entries, or an empty string unless several were lost. */
+function describeLostEntries({ expected, nextIndex, offset, end }: DamageEvidence): string {
   if (expected.index === undefined || nextIndex === undefined || nextIndex <= expected.index + 1n) return '';
-  return nextIndex <= expected.index + lostMax(offset, end)
+  return nextIndex <= expected.index + countEntriesThatFit(offset, end)
     ? `; entries ${expected.index} to ${nextIndex - 1n} are damaged`
     : '';
 }
 
-/** The maximum number of entries that fit between two offsets. */
-export function lostMax(offset: number, end: number): bigint {
+/** Returns the maximum number of entries that fit between two offsets. */
+export function countEntriesThatFit(offset: number, end: number): bigint {
   return BigInt(Math.floor((end - offset) / FRAME_BYTES_MIN));
 }
 
-/** Classifies damage without a valid frame after it. */
-function classifyTail(evidence: Evidence, frame: string): Verdict {
+/** Classifies damage that no valid frame follows. */
+function classifyTail(evidence: DamageEvidence, frameLabel: string): DamageVerdict {
   const { header, expected, dataEnd, offset, fileBytes } = evidence;
   const writtenBytes = dataEnd - offset;
   if (writtenBytes < FRAME_HEADER_BYTES || header.bytes < FRAME_HEADER_BYTES) {
     if (isPlausiblePrefix(header, Math.min(header.bytes, writtenBytes), expected)) {
-      return { kind: 'torn-tail', detail: `${frame} is cut short inside its header` };
+      return { kind: 'torn-tail', detail: `${frameLabel} is cut short inside its header` };
     }
-    return garbage(evidence);
+    return createGarbageVerdict(evidence);
   }
-  if (plausibleFields(header, expected) < 2) return garbage(evidence);
-  const end = promisedEnd(evidence);
+  if (countPlausibleFields(header, expected) < 2) return createGarbageVerdict(evidence);
+  const end = getDeclaredFrameEnd(evidence);
   if (end === undefined) {
     if (header.size > FRAME_COMMAND_BYTES_MAX) {
-      return { kind: 'oversized', detail: `${frame} claims ${header.size} bytes of command, over the limit` };
+      return {
+        kind: 'oversized',
+        detail: `${frameLabel} claims ${header.size} bytes of command, over the limit`,
+      };
     }
-    return { kind: 'checksum-mismatch', detail: `${frame} claims to have no command` };
+    return { kind: 'checksum-mismatch', detail: `${frameLabel} claims to have no command` };
   }
   if (end > fileBytes) {
-    return { kind: 'torn-tail', detail: `${frame} is cut short: ${end - fileBytes} bytes of it are missing` };
+    return {
+      kind: 'torn-tail',
+      detail: `${frameLabel} is cut short: ${end - fileBytes} bytes of it are missing`,
+    };
   }
   if (dataEnd <= end) {
-    return { kind: 'torn-tail', detail: `${frame} is the last, and its checksum does not match its bytes` };
+    return {
+      kind: 'torn-tail',
+      detail: `${frameLabel} is the last, and its checksum does not match its bytes`,
+    };
   }
   return {
     kind: 'checksum-mismatch',
-    detail: `the checksum of ${frame} does not match, and no valid frame follows`,
+    detail: `the checksum of ${frameLabel} does not match, and no valid frame follows`,
   };
 }
 
-function garbage(evidence: Evidence): Verdict {
+function createGarbageVerdict(evidence: DamageEvidence): DamageVerdict {
   const bytes = evidence.dataEnd - evidence.offset;
   return {
     kind: 'garbage-tail',
@@ -186,31 +206,31 @@ function garbage(evidence: Evidence): Verdict {
 }
 
 /**
- * Whether a file without a valid frame can still be a log, because its first write was torn. If it starts with zeros,
- * it counts as a log only if the caller expects one.
+ * Whether the file may be a log, even one without a valid frame because its first write was torn. A file that starts
+ * with zeros counts as a log only if the caller expects one.
  */
-function isLog(evidence: Evidence): boolean {
+function mayBeLog(evidence: DamageEvidence): boolean {
   if (evidence.trust === 'log' || evidence.nextIndex !== undefined) return true;
   if (evidence.dataEnd - evidence.offset < FRAME_HEADER_BYTES) return evidence.expected.index !== undefined;
   const isLostHeader = evidence.header.term === 0n && evidence.header.index === 0n;
   if (isLostHeader) return evidence.expected.index !== undefined;
-  return plausibleFields(evidence.header, evidence.expected) === 3;
+  return countPlausibleFields(evidence.header, evidence.expected) === 3;
 }
 
-function describeFrame(evidence: Evidence): string {
+function describeFrame(evidence: DamageEvidence): string {
   return evidence.expected.index === undefined
     ? 'the frame here'
     : `the frame of index ${evidence.expected.index}`;
 }
 
-export function describeDisorder(disorder: Disorder): string {
+export function describeDisorder(disorder: OrderViolation): string {
   const { kind, previous, found } = disorder;
   switch (kind) {
     case 'index-gap': {
       const missing = found.index - previous.index - 1n;
-      const which =
+      const missingRange =
         missing === 1n ? `${previous.index + 1n} is` : `${previous.index + 1n} to ${found.index - 1n} are`;
-      return `index ${found.index} follows ${previous.index}: ${which} missing`;
+      return `index ${found.index} follows ${previous.index}: ${missingRange} missing`;
     }
     case 'index-repeat':
       return `index ${found.index} (term ${found.term}) follows ${previous.index}: it is repeated`;

@@ -2,35 +2,32 @@ import { crc32 } from './crc.ts';
 import { FOLD_MODULE } from './fold-module.ts';
 import { FRAME_HEADER_BYTES, type Position } from './frame.ts';
 
-/** Consecutive frames. */
-export interface Stretch {
-  /** The end of the last frame in the given bytes. */
+/** The result of checking consecutive frames in one pass. */
+export interface FrameBatch {
+  /** The offset in the given bytes at which the last frame ends. */
   readonly end: number;
   readonly entries: number;
   readonly last: Position;
-  /** All checksums are valid. If several are wrong, one combination in 2^32 is missed. */
-  readonly isGood: boolean;
+  /** Whether all checksums are valid. If several are wrong, the error is missed with a probability of 2^-32. */
+  readonly isValid: boolean;
 }
 
-interface StretchRequest {
+interface FrameBatchRequest {
   readonly bytes: Uint8Array;
-  /** The start of the first frame. */
+  /** The offset of the first frame in `bytes`. */
   readonly from: number;
-  /** The entry before the first frame. */
+  /** The index and term of the entry before the first frame. */
   readonly previous: Position;
 }
 
-/**
- * The best length of a read: long enough to make the fixed costs small, and short enough for the processor's last-level
- * cache.
- */
-export const FOLD_CHUNK_BYTES = 2 * 1024 * 1024;
+/** The best read size: large enough to amortize the fixed costs, and small enough for the CPU's last-level cache. */
+export const BATCH_CRC_CHUNK_BYTES = 2 * 1024 * 1024;
 
-/** The module accesses this many bytes after the frames. */
-const BEHIND_BYTES = 128;
+/** How many bytes past the last frame the WebAssembly module accesses. */
+const TRAILING_PADDING_BYTES = 128;
 
-/** See fold.wat. */
-interface FoldExports {
+/** The exports of the WebAssembly module, whose source is `fold.wat`. */
+interface WasmExports {
   readonly memory: { readonly buffer: ArrayBuffer };
   readonly remainderBytes: { readonly value: number };
   readonly framesAt: { readonly value: number };
@@ -39,74 +36,79 @@ interface FoldExports {
   readonly check: (start: number, until: number, length: number) => number;
 }
 
-/** WebAssembly does not exist in a process with `--jitless`. */
+/** The WebAssembly global, which is undefined in a process started with `--jitless`. */
 declare const WebAssembly:
   | {
       readonly Module: new (bytes: Uint8Array) => object;
-      readonly Instance: new (module: object) => { readonly exports: FoldExports };
+      readonly Instance: new (module: object) => { readonly exports: WasmExports };
     }
   | undefined;
 
 /**
- * Checks the checksums of many frames at once, several times as fast as one by one.
+ * Verifies the checksums of many frames at once, several times as fast as one by one.
  *
  * CRC-32 is the remainder of a polynomial division over GF(2). If the first four bytes of a message are inverted and
- * its inverted checksum is appended, the remainder is 0. The same is true for a sum of such codewords at any positions.
- * A frame has its checksum in front. If every checksum is moved behind its frame, into the first four bytes of the next
- * frame, a stretch of frames becomes such a sum, so it is valid if its remainder is 0. One damaged frame always changes
- * the remainder. If several are damaged, one combination in 2^32 is missed.
+ * its inverted checksum is appended, the remainder is 0. The same holds for a sum of such codewords at any positions.
+ * A frame starts with its checksum. Moving each checksum after its frame, into the first four bytes of the next
+ * frame, turns a batch of frames into such a sum, so the batch is valid if its remainder is 0. One damaged frame
+ * always changes the remainder. Damage to several frames is missed with a probability of 2^-32.
  *
- * Only the last 4018 bytes need a real division. 1 + y^1837 + y^2091 + y^4018, where y is eight bits, is a multiple of
- * the CRC-32 polynomial. So every earlier byte can be replaced by the same byte 1927, 2181 and 4018 bytes later, with
- * three additions of 16 bytes at a time (the idea of the CRC algorithm Chorba; Russell, 2024). The work needs only a
- * few thousand bytes of memory at a time, which stay in the first-level cache.
+ * Only the last 4018 bytes need a real division. 1 + y^1837 + y^2091 + y^4018, where y is eight bits, is a multiple
+ * of the CRC-32 polynomial. So every earlier byte can be folded forward: it is replaced by the same byte 1927, 2181
+ * and 4018 bytes later, with three additions of 16 bytes at a time (the idea of the Chorba CRC algorithm; Russell,
+ * 2024). The working set is a few thousand bytes, which stay in the L1 cache.
  */
-export class FrameFold {
-  readonly #exports: FoldExports;
-  /** The whole memory of the module, and two parts of it. */
+export class BatchCrcChecker {
+  readonly #exports: WasmExports;
+  /** The linear memory of the module. `#frames` and `#remainder` are views of it. */
   readonly #memory: ArrayBuffer;
   readonly #frames: Uint8Array;
   readonly #remainder: Uint8Array;
-  /** The `crc32` of a valid remainder: that of the same number of zeros. */
-  readonly #divided: number;
+  /** The `crc32` of an all-zero remainder, which is what a valid batch leaves. */
+  readonly #zeroRemainderCrc: number;
 
-  private constructor(exports: FoldExports) {
+  private constructor(exports: WasmExports) {
     this.#exports = exports;
     this.#memory = exports.memory.buffer;
     this.#frames = new Uint8Array(this.#memory, exports.framesAt.value);
     this.#remainder = new Uint8Array(this.#memory, 0, exports.remainderBytes.value);
-    this.#divided = crc32(new Uint8Array(this.#remainder.length));
+    this.#zeroRemainderCrc = crc32(new Uint8Array(this.#remainder.length));
   }
 
-  /** Undefined if this process or processor cannot run the module. Then each checksum is checked separately. */
-  static make(): FrameFold | undefined {
+  /**
+   * Creates a checker. Returns undefined if this process or CPU cannot run the module; callers then verify each
+   * checksum separately.
+   */
+  static create(): BatchCrcChecker | undefined {
     if (typeof WebAssembly === 'undefined') return undefined;
     try {
       const module = new WebAssembly.Module(Buffer.from(FOLD_MODULE, 'base64'));
-      return new FrameFold(new WebAssembly.Instance(module).exports);
+      return new BatchCrcChecker(new WebAssembly.Instance(module).exports);
     } catch {
-      // The processor has no 128-bit vectors, or there is not enough memory.
+      // The CPU has no 128-bit SIMD, or there is not enough memory.
       return undefined;
     }
   }
 
   /**
-   * A buffer in the memory of the module: bytes that are read into it need not be copied. Only one scan may use it,
-   * until its next read. Undefined if there is not enough room.
+   * Returns a buffer in the module's memory, so that bytes read into it need no copy. Only one scan may use it, and
+   * its content lasts until the next read. Returns undefined if `length` does not fit.
    */
-  room(length: number): Uint8Array | undefined {
-    return length + BEHIND_BYTES <= this.#frames.length ? this.#frames.subarray(0, length) : undefined;
+  getReadBuffer(length: number): Uint8Array | undefined {
+    return length + TRAILING_PADDING_BYTES <= this.#frames.length
+      ? this.#frames.subarray(0, length)
+      : undefined;
   }
 
   /**
-   * Checks consecutive frames, up to the first one out of order; undefined if that is the first. The bytes are
-   * unchanged afterwards.
+   * Checks consecutive frames up to the first one that is out of order. Returns undefined if no frame could be
+   * checked. Leaves the bytes unchanged.
    */
-  check({ bytes, from, previous }: StretchRequest): Stretch | undefined {
-    const length = Math.min(bytes.length - from, this.#frames.length - BEHIND_BYTES);
+  check({ bytes, from, previous }: FrameBatchRequest): FrameBatch | undefined {
+    const length = Math.min(bytes.length - from, this.#frames.length - TRAILING_PADDING_BYTES);
     const until = length - FRAME_HEADER_BYTES + 1;
     if (until <= 0) return undefined;
-    const start = this.#placeOf(bytes, from, length);
+    const start = this.#ensureInMemory(bytes, from, length);
     const { index, term, check } = this.#exports;
     index.value = previous.index;
     term.value = previous.term;
@@ -117,12 +119,12 @@ export class FrameFold {
       end: from + end - start,
       entries: Number(last.index - previous.index),
       last,
-      isGood: crc32(this.#remainder) === this.#divided,
+      isValid: crc32(this.#remainder) === this.#zeroRemainderCrc,
     };
   }
 
-  /** The address of the bytes in the memory of the module. If necessary, they are copied there. */
-  #placeOf(bytes: Uint8Array, from: number, length: number): number {
+  /** Copies the bytes into the module's memory unless they are already there, and returns their address. */
+  #ensureInMemory(bytes: Uint8Array, from: number, length: number): number {
     if (bytes.buffer === this.#memory) return bytes.byteOffset + from;
     this.#frames.set(bytes.subarray(from, from + length));
     return this.#frames.byteOffset;

@@ -6,11 +6,12 @@ import type { Entry } from '../raft/model/entry.ts';
 import { crc32 } from './crc.ts';
 
 /**
- * The frame of a log entry, little-endian, in the format of peterbourgon/raft:
+ * The size of a frame header. A frame is the on-disk record of one log entry, little-endian, in the format of
+ * peterbourgon/raft:
  *
  * | bytes  | field   |                                          |
  * |--------|---------|------------------------------------------|
- * | 0..4   | CRC     | CRC-32 (IEEE) of all that follows        |
+ * | 0..4   | CRC     | CRC-32 (IEEE) of the rest of the frame   |
  * | 4..12  | TERM    | uint64, at least 1                       |
  * | 12..20 | INDEX   | uint64, at least 1                       |
  * | 20..24 | SIZE    | uint32, length of COMMAND                |
@@ -21,20 +22,21 @@ export const FRAME_HEADER_BYTES = 24;
 /** The offsets of the fields in a frame. */
 export const FRAME_FIELDS = { crc: 0, term: 4, index: 12, size: 20, command: 24 } as const;
 
-/** A larger SIZE is damage. */
+/** The largest valid frame. A header that declares more is damaged. */
 export const FRAME_BYTES_MAX: number = FRAME_HEADER_BYTES + FRAME_COMMAND_BYTES_MAX;
 
-/** A header and one byte of command. */
+/** The smallest valid frame: a header and a one-byte command. */
 export const FRAME_BYTES_MIN: number = FRAME_HEADER_BYTES + 1;
 
 const UINT64_MAX = 2n ** 64n - 1n;
 
+/** The index and term of a log entry. */
 export interface Position {
   readonly index: bigint;
   readonly term: bigint;
 }
 
-/** A frame with exact uint64 fields. */
+/** A decoded frame whose term and index keep their full uint64 range. */
 export interface RawFrame {
   /** Bytes from the start of the file. */
   readonly offset: number;
@@ -44,9 +46,9 @@ export interface RawFrame {
 }
 
 export type DecodedFrame =
-  /** A valid frame, and its length with the header. The command is a view of the given bytes. */
+  /** A valid frame and its length including the header. The command is a view of the input. */
   | { readonly type: 'frame'; readonly frame: RawFrame; readonly frameBytes: number }
-  /** The bytes end inside the frame. At least `missingBytes` more are needed. */
+  /** The input ends inside the frame. At least `missingBytes` more are needed. */
   | { readonly type: 'incomplete'; readonly missingBytes: number }
   | { readonly type: 'damaged'; readonly detail: string };
 
@@ -54,12 +56,12 @@ export interface DecodedEntries {
   readonly entries: readonly Entry[];
   /** The total length of the decoded frames. */
   readonly bytes: number;
-  /** Why decoding ended: at the end of the bytes, inside a frame, or at a damaged one. */
+  /** Why decoding stopped: at the end of the input, inside a frame, or at a damaged frame. */
   readonly end: 'complete' | 'incomplete' | 'damaged';
 }
 
-/** The length of an entry's frame, including the header. */
-export function frameBytes(entry: Pick<Entry, 'command'>): number {
+/** Returns the length of an entry's frame, including the header. */
+export function getFrameBytes(entry: Pick<Entry, 'command'>): number {
   return FRAME_HEADER_BYTES + entry.command.length;
 }
 
@@ -69,7 +71,7 @@ export function encodeFrame(entry: Entry): Uint8Array {
 
 export function encodeFrames(entries: readonly Entry[]): Uint8Array {
   let length = 0;
-  for (const entry of entries) length += frameBytes(entry);
+  for (const entry of entries) length += getFrameBytes(entry);
   const bytes = new Uint8Array(length);
   let at = 0;
   for (const entry of entries) {
@@ -77,7 +79,7 @@ export function encodeFrames(entries: readonly Entry[]): Uint8Array {
     assert(Number.isSafeInteger(entry.index) && entry.index >= 1, 'Not the index of an entry:', entry.index);
     setUint64(bytes, at + FRAME_FIELDS.term, entry.term);
     setUint64(bytes, at + FRAME_FIELDS.index, entry.index);
-    at = completeFrame(bytes, at, entry.command);
+    at = finishFrame(bytes, at, entry.command);
   }
   return bytes;
 }
@@ -92,26 +94,26 @@ export function encodeRawFrame(frame: Omit<RawFrame, 'offset'>): Uint8Array {
     frame.index >= 1n && frame.index <= UINT64_MAX,
     `A frame's index is a uint64 of at least 1, not ${frame.index}`,
   );
-  const bytes = new Uint8Array(frameBytes(frame));
+  const bytes = new Uint8Array(getFrameBytes(frame));
   const view = new DataView(bytes.buffer);
   view.setBigUint64(FRAME_FIELDS.term, frame.term, true);
   view.setBigUint64(FRAME_FIELDS.index, frame.index, true);
-  completeFrame(bytes, 0, frame.command);
+  finishFrame(bytes, 0, frame.command);
   return bytes;
 }
 
 /**
- * Decodes the frame at `at`. `offset` is its offset in the file, if that is different. It never throws on damaged
- * bytes, and allocates nothing according to SIZE.
+ * Decodes the frame at `at` in `bytes`. `offset` is the frame's offset in the file, if that differs from `at`. Never
+ * throws on damaged input, and never allocates based on SIZE.
  */
 export function decodeFrame(bytes: Uint8Array, at = 0, offset: number = at): DecodedFrame {
   const checked = checkFrame(bytes, at);
   return typeof checked === 'number'
-    ? { type: 'frame', frame: rawFrameAt(bytes, at, offset), frameBytes: checked }
+    ? { type: 'frame', frame: decodeFrameUnchecked(bytes, at, offset), frameBytes: checked }
     : checked;
 }
 
-/** The length of the frame at `at`, or why it is not valid. */
+/** Validates the frame at `at`. Returns its length, or the reason why it is not valid. */
 function checkFrame(bytes: Uint8Array, at: number): number | Exclude<DecodedFrame, { type: 'frame' }> {
   const available = bytes.length - at;
   if (available < FRAME_HEADER_BYTES)
@@ -130,8 +132,8 @@ function checkFrame(bytes: Uint8Array, at: number): number | Exclude<DecodedFram
   return length;
 }
 
-/** Reads a frame that is known to be valid. The command is a view of `bytes`, not a copy. */
-export function rawFrameAt(bytes: Uint8Array, at: number, offset: number): RawFrame {
+/** Decodes a frame that is known to be valid. The command is a view of `bytes`, not a copy. */
+export function decodeFrameUnchecked(bytes: Uint8Array, at: number, offset: number): RawFrame {
   const view = new DataView(bytes.buffer, bytes.byteOffset + at);
   const start = at + FRAME_FIELDS.command;
   return {
@@ -143,8 +145,8 @@ export function rawFrameAt(bytes: Uint8Array, at: number, offset: number): RawFr
 }
 
 /**
- * Decodes consecutive frames up to the first one that is incomplete or damaged, or has a term or an index above 2^53-1,
- * the limit of a node. It does not check the order of terms and indexes. Commands are views of `bytes`.
+ * Decodes consecutive frames. Stops at the first one that is incomplete or damaged, or whose term or index exceeds a
+ * node's limit of 2^53-1. Does not check the order of terms and indexes. Commands are views of `bytes`.
  */
 export function decodeEntries(bytes: Uint8Array): DecodedEntries {
   const entries: Entry[] = [];
@@ -163,8 +165,11 @@ export function decodeEntries(bytes: Uint8Array): DecodedEntries {
   return { entries, bytes: at, end: 'complete' };
 }
 
-/** Writes the other fields of a frame that has its term and index, and returns the end of the frame. */
-function completeFrame(bytes: Uint8Array, at: number, command: Uint8Array): number {
+/**
+ * Writes SIZE, COMMAND and CRC into a frame whose TERM and INDEX are already set. Returns the end offset of the
+ * frame.
+ */
+function finishFrame(bytes: Uint8Array, at: number, command: Uint8Array): number {
   assert(command.length >= 1, 'An entry has a command of at least one byte');
   assert(command.length <= FRAME_COMMAND_BYTES_MAX, 'The command of a frame is too long:', command.length);
   const end = at + FRAME_HEADER_BYTES + command.length;

@@ -1,10 +1,12 @@
+// Reads frame headers that may be damaged, and judges whether their fields are plausible at their position in the log.
+
 import { FRAME_COMMAND_BYTES_MAX, INDEX_MAX, TERM_JUMP_MAX } from '../lib/limits.ts';
 import { FRAME_FIELDS, FRAME_HEADER_BYTES } from './frame.ts';
-import type { Reading, Window } from './window.ts';
+import type { FileWindow, Reading } from './window.ts';
 
-/** Bytes that should be the header of a frame. */
-export interface Header {
-  /** The number of bytes that the file has. Missing ones are read as zeros. */
+/** The unverified fields of what should be a frame header. */
+export interface RawFrameHeader {
+  /** How many bytes of the header exist in the file. Missing bytes are read as zeros. */
   readonly bytes: number;
   readonly crc: number;
   readonly term: bigint;
@@ -12,19 +14,19 @@ export interface Header {
   readonly size: number;
 }
 
-/** What the previous entries say about the next one. */
-export interface Expectation {
-  /** Undefined if there is no previous entry. */
+/** What the previous entries imply about the next entry. */
+export interface ExpectedEntry {
+  /** The expected index; undefined if there is no previous entry. */
   readonly index: bigint | undefined;
   /** The lowest possible term; 0 if there is no previous entry. */
   readonly termMin: bigint;
 }
 
-const INDEX_MAX_EXACT = BigInt(INDEX_MAX);
+const INDEX_MAX_BIGINT = BigInt(INDEX_MAX);
 const TERM_MAX = BigInt(Number.MAX_SAFE_INTEGER);
-const TERM_JUMP = BigInt(TERM_JUMP_MAX);
+const TERM_JUMP_MAX_BIGINT = BigInt(TERM_JUMP_MAX);
 
-export function* readHeader(window: Window, position: number): Reading<Header> {
+export function* readFrameHeader(window: FileWindow, position: number): Reading<RawFrameHeader> {
   const available = Math.max(0, Math.min(FRAME_HEADER_BYTES, window.fileBytes - position));
   const padded = new Uint8Array(FRAME_HEADER_BYTES);
   if (yield* window.load(position, available)) {
@@ -41,8 +43,8 @@ export function* readHeader(window: Window, position: number): Reading<Header> {
   };
 }
 
-/** How many of TERM, INDEX and SIZE are plausible. If one field is damaged, two are. */
-export function plausibleFields(header: Header, expected: Expectation): number {
+/** Counts how many of TERM, INDEX and SIZE are plausible. A header with one damaged field scores 2. */
+export function countPlausibleFields(header: RawFrameHeader, expected: ExpectedEntry): number {
   return (
     Number(isPlausibleTerm(header.term, expected.termMin)) +
     Number(isPlausibleIndex(header.index, expected.index)) +
@@ -51,23 +53,25 @@ export function plausibleFields(header: Header, expected: Expectation): number {
 }
 
 export function isPlausibleTerm(term: bigint, termMin: bigint): boolean {
-  return term >= 1n && term >= termMin && term <= (termMin === 0n ? TERM_MAX : termMin + TERM_JUMP);
+  return (
+    term >= 1n && term >= termMin && term <= (termMin === 0n ? TERM_MAX : termMin + TERM_JUMP_MAX_BIGINT)
+  );
 }
 
 export function isPlausibleSize(size: number): boolean {
   return size >= 1 && size <= FRAME_COMMAND_BYTES_MAX;
 }
 
-/** Whether the first `bytes` bytes of a header are plausible. The others were never written. */
-export function isPlausiblePrefix(header: Header, bytes: number, expected: Expectation): boolean {
+/** Whether the first `bytes` bytes of a partly written header are plausible. */
+export function isPlausiblePrefix(header: RawFrameHeader, bytes: number, expected: ExpectedEntry): boolean {
   const termBytes = Math.min(8, bytes - FRAME_FIELDS.term);
   const indexBytes = Math.min(8, bytes - FRAME_FIELDS.index);
   if (termBytes === 8 && !isPlausibleTerm(header.term, expected.termMin)) return false;
   if (indexBytes <= 0) return true;
-  if (expected.index === undefined) return header.index <= INDEX_MAX_EXACT;
+  if (expected.index === undefined) return header.index <= INDEX_MAX_BIGINT;
   return BigInt.asUintN(8 * indexBytes, header.index) === BigInt.asUintN(8 * indexBytes, expected.index);
 }
 
 function isPlausibleIndex(index: bigint, expected: bigint | undefined): boolean {
-  return expected === undefined ? index >= 1n && index <= INDEX_MAX_EXACT : index === expected;
+  return expected === undefined ? index >= 1n && index <= INDEX_MAX_BIGINT : index === expected;
 }

@@ -7,10 +7,10 @@ import {
   TERM_ZERO,
   type Term,
 } from '../raft/model/brands.ts';
-import { decodeJsonFile, encodeJsonFile, jsonChecksum } from './json-file.ts';
-import { type Decoded, damaged } from './records.ts';
+import { computeJsonChecksum, decodeJsonFile, encodeJsonFile } from './json-file.ts';
+import { createDamagedResult, type Decoded } from './records.ts';
 
-/** What a node remembers of a peer. */
+/** What a node stores about a peer in its `peers` file, to detect that the peer has lost data. */
 export interface PeerRecord {
   readonly incarnation: string;
   readonly startCount: number;
@@ -19,30 +19,31 @@ export interface PeerRecord {
   readonly commitIndex: LogIndex;
 }
 
-/** The content of the `peers` file: JSON with a checksum. */
+/** Encodes the `peers` file: JSON with a checksum. */
 export function encodePeers(record: ReadonlyMap<NodeId, PeerRecord>): Uint8Array {
   const peers = Object.fromEntries(record);
-  return encodeJsonFile({ peers, checksum: jsonChecksum(peers) });
+  return encodeJsonFile({ peers, checksum: computeJsonChecksum(peers) });
 }
 
 export function decodePeers(bytes: Uint8Array): Decoded<ReadonlyMap<NodeId, PeerRecord>> {
   const decoded = decodeJsonFile(bytes);
   if (decoded.type !== 'value') return decoded;
   const { peers, checksum } = decoded.value;
-  if (!isRecord(peers) || checksum !== jsonChecksum(peers)) return damaged('its checksum does not match');
+  if (!isRecord(peers) || checksum !== computeJsonChecksum(peers))
+    return createDamagedResult('its checksum does not match');
   const known = new Map<NodeId, PeerRecord>();
   for (const [key, peer] of Object.entries(peers)) {
     const id = parseNodeId(key);
     if (id === undefined) continue;
     if (isPeerRecord(peer)) known.set(id, peer);
-    // Format 1 has only the incarnation, which is enough to notice a peer that has lost its data.
+    // Data format 1 stores only the incarnation, which is enough to detect a wiped peer.
     else if (typeof peer === 'string')
       known.set(id, { incarnation: peer, startCount: 0, run: '', term: TERM_ZERO, commitIndex: INDEX_ZERO });
   }
   return { type: 'value', value: known };
 }
 
-/** With a good checksum, one field is enough to tell the format. */
+/** Whether `value` is a record in the current format. The checksum was verified, so testing one field is enough. */
 function isPeerRecord(value: unknown): value is PeerRecord {
   return isRecord(value) && typeof value.startCount === 'number';
 }

@@ -1,12 +1,14 @@
+// Wrappers that change how the read requests of a `Reading` are served.
+
 import type { Reading } from './window.ts';
 
 const CHUNK_BYTES = 256 * 1024;
-const CHUNKS_MAX = 64;
+const CACHED_CHUNKS_MAX = 64;
 
-/** Linux maps files in pieces of this length. */
-const MAPPED_BYTES = 4096;
+/** The page size in which Linux maps files into memory. */
+const MMAP_PAGE_BYTES = 4096;
 
-/** Answers small requests from larger pieces of the file, because each request to a disk takes long. */
+/** Serves small read requests from a cache of larger chunks, because each disk read is slow. */
 export function* readAhead<T>(reading: Reading<T>): Reading<T> {
   const chunks = new Map<number, Uint8Array>();
   let step = reading.next();
@@ -18,24 +20,27 @@ export function* readAhead<T>(reading: Reading<T>): Reading<T> {
       continue;
     }
     const chunk = chunks.get(start) ?? (yield { position: start, length: CHUNK_BYTES });
-    // The one that was used last is kept longest.
+    // Reinsert the chunk, so that the least recently used one is evicted first.
     chunks.delete(start);
     chunks.set(start, chunk);
     const [oldest = 0] = chunks.keys();
-    if (chunks.size > CHUNKS_MAX) chunks.delete(oldest);
+    if (chunks.size > CACHED_CHUNKS_MAX) chunks.delete(oldest);
     step = reading.next(chunk.subarray(position - start, position - start + length));
   }
   return step.value;
 }
 
-/** Answers as if the file was mapped into memory: zeros follow its end, up to the end of the piece. */
-export function* asMapped<T>(reading: Reading<T>): Reading<T> {
+/**
+ * Serves read requests as if the file were memory-mapped: past the end of the file, the rest of the last page reads
+ * as zeros.
+ */
+export function* padLikeMmap<T>(reading: Reading<T>): Reading<T> {
   let step = reading.next();
   while (step.done !== true) {
     const { position, length } = step.value;
     let bytes = yield step.value;
     if (bytes.length > 0 && bytes.length < length) {
-      const mappedEnd = Math.ceil((position + bytes.length) / MAPPED_BYTES) * MAPPED_BYTES;
+      const mappedEnd = Math.ceil((position + bytes.length) / MMAP_PAGE_BYTES) * MMAP_PAGE_BYTES;
       const mapped = new Uint8Array(Math.min(length, mappedEnd - position));
       mapped.set(bytes);
       bytes = mapped;

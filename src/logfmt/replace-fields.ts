@@ -2,30 +2,30 @@ import { concatBytes } from '../lib/bytes.ts';
 import { FieldReader } from './containers/protobuf.ts';
 
 /**
- * A message of Protocol Buffers with other values in some fields of bytes. `replace` returns the same bytes for a field
- * that stays. If nothing changes, or the message is invalid, the result is the message itself.
+ * Returns a copy of a protobuf message with its length-delimited fields passed through `replace`. To keep a field,
+ * `replace` returns its argument. If nothing changes or the message is invalid, the input itself is returned.
  */
-export function replaceFields(
+export function replaceProtoFields(
   message: Uint8Array,
   replace: (field: number, value: Uint8Array) => Uint8Array,
 ): Uint8Array {
   const reader = new FieldReader(message);
   const pieces: Uint8Array[] = [];
   let copiedTo = 0;
-  for (let field = reader.next(); field !== 0; field = reader.next()) {
-    const lengthAt = reader.at;
-    const value = reader.value();
-    if (!(value instanceof Uint8Array) || !reader.isGood) continue;
+  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+    const lengthOffset = reader.offset;
+    const value = reader.readValue();
+    if (!(value instanceof Uint8Array) || !reader.isValid) continue;
     const replaced = replace(field, value);
     if (replaced === value) continue;
-    pieces.push(message.subarray(copiedTo, lengthAt), varint(replaced.length), replaced);
-    copiedTo = reader.at;
+    pieces.push(message.subarray(copiedTo, lengthOffset), encodeVarint(replaced.length), replaced);
+    copiedTo = reader.offset;
   }
-  if (!reader.isGood || pieces.length === 0) return message;
+  if (!reader.isValid || pieces.length === 0) return message;
   return concatBytes([...pieces, message.subarray(copiedTo)]);
 }
 
-function varint(value: number): Uint8Array {
+function encodeVarint(value: number): Uint8Array {
   const bytes: number[] = [];
   let rest = value;
   for (; rest > 127; rest = Math.floor(rest / 128)) bytes.push((rest % 128) + 128);

@@ -1,18 +1,18 @@
 import { FRAME_COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { crc32 } from './crc.ts';
-import type { FrameFold } from './fold.ts';
+import type { BatchCrcChecker } from './fold.ts';
 import { FRAME_FIELDS, FRAME_HEADER_BYTES, type Position } from './frame.ts';
-import type { Window } from './window.ts';
+import type { FileWindow } from './window.ts';
 
-/** Two valid frames that cannot follow each other. */
-export interface Disorder {
+/** Two adjacent valid frames whose indexes or terms are out of order. */
+export interface OrderViolation {
   readonly kind: 'index-gap' | 'index-repeat' | 'term-regression';
   readonly offset: number;
   readonly previous: Position;
   readonly found: Position;
 }
 
-/** See `ScanVisitor.frame`. */
+/** A callback for each valid frame. `ScanVisitor.frame` documents the arguments. */
 export type FrameCallback = (
   offset: number,
   index: number,
@@ -25,25 +25,25 @@ export type FrameCallback = (
 const UINT32_RANGE = 0x1_0000_0000;
 
 /**
- * After a stretch that ends earlier than this, so many bytes are checked frame by frame. Starting a stretch at each of
- * many breaks would cost more than it saves.
+ * The shortest batch that is worth checking at once. After a shorter batch, this many bytes are checked frame by
+ * frame, because starting a new batch at each of many breaks costs more than it saves.
  */
-const STRETCH_BYTES_MIN = 64 * 1024;
+const CRC_BATCH_BYTES_MIN = 64 * 1024;
 
 /**
- * Goes through consecutive valid frames. This is the hot path of a scan, so a uint64 is kept as two uint32 halves, and
- * nothing is allocated per frame.
+ * Walks over consecutive valid frames and checks their order. This is the hot path of a scan, so each uint64 is
+ * stored as two uint32 halves, and nothing is allocated per frame.
  */
-export class FrameRun {
+export class FrameWalker {
   readonly #onFrame: FrameCallback | undefined;
-  readonly #onDisorder: (disorder: Disorder) => void;
-  /** If undefined, each checksum is checked separately. */
-  readonly #fold: FrameFold | undefined;
-  /** Before this offset, frames are checked one by one, because a stretch was damaged or short. */
-  #apartUntil = 0;
+  readonly #onDisorder: (disorder: OrderViolation) => void;
+  /** Verifies many checksums at once. If undefined, each checksum is verified separately. */
+  readonly #batchChecker: BatchCrcChecker | undefined;
+  /** The offset up to which frames are checked one by one, because a batch was damaged or short. */
+  #checkSinglyUntil = 0;
   #entries = 0;
   #first: Position | undefined;
-  /** The previous entry, of the file or given by the caller. */
+  /** The index and term of the previous entry, either read from the file or set by `setExpected`. */
   #indexLow = 0;
   #indexHigh = 0;
   #termLow = 0;
@@ -52,12 +52,12 @@ export class FrameRun {
 
   constructor(
     onFrame: FrameCallback | undefined,
-    onDisorder: (disorder: Disorder) => void,
-    fold?: FrameFold | undefined,
+    onDisorder: (disorder: OrderViolation) => void,
+    batchChecker?: BatchCrcChecker | undefined,
   ) {
     this.#onFrame = onFrame;
     this.#onDisorder = onDisorder;
-    this.#fold = fold;
+    this.#batchChecker = batchChecker;
   }
 
   /** The number of valid frames so far. */
@@ -70,48 +70,48 @@ export class FrameRun {
   }
 
   get last(): Position | undefined {
-    return this.#entries === 0 ? undefined : this.#previous();
+    return this.#entries === 0 ? undefined : this.#getPrevious();
   }
 
   /** The index that should come next, if known. */
   get expectedIndex(): bigint | undefined {
-    return this.#indexKnown ? joined(this.#indexHigh, this.#indexLow) + 1n : undefined;
+    return this.#indexKnown ? joinUint64(this.#indexHigh, this.#indexLow) + 1n : undefined;
   }
 
   /** The lowest term that may come next; 0 if nothing is known. */
   get termMin(): bigint {
-    return joined(this.#termHigh, this.#termLow);
+    return joinUint64(this.#termHigh, this.#termLow);
   }
 
-  /** Sets what should come next, at the start and after damage. */
-  expect(next: { readonly index?: bigint; readonly termMin?: bigint }): void {
+  /** Sets the expected index and minimum term of the next frame. Called at the start of a scan and after damage. */
+  setExpected(next: { readonly index?: bigint; readonly termMin?: bigint }): void {
     if (next.index !== undefined) {
-      this.#indexHigh = highOf(next.index - 1n);
-      this.#indexLow = lowOf(next.index - 1n);
+      this.#indexHigh = getHigh32(next.index - 1n);
+      this.#indexLow = getLow32(next.index - 1n);
       this.#indexKnown = true;
     }
     if (next.termMin !== undefined) {
-      this.#termHigh = highOf(next.termMin);
-      this.#termLow = lowOf(next.termMin);
+      this.#termHigh = getHigh32(next.termMin);
+      this.#termLow = getLow32(next.termMin);
     }
   }
 
-  /** Consumes valid frames in the current chunk, and returns where it stopped. */
-  consume(window: Window, position: number): number {
-    if (this.#fold === undefined) return this.#consumeApart(window, position, window.fileBytes);
+  /** Consumes the valid frames in the current chunk, and returns the file offset at which it stopped. */
+  consume(window: FileWindow, position: number): number {
+    if (this.#batchChecker === undefined) return this.#consumeSingly(window, position, window.fileBytes);
     let at = position;
     while (at < window.fileBytes) {
-      if (at >= this.#apartUntil) at = this.#consumeTogether(this.#fold, window, at);
-      // Check the frame that ended the stretch separately, to find out what is wrong with it.
-      const stopped = this.#consumeApart(window, at, Math.max(this.#apartUntil, at + 1));
+      if (at >= this.#checkSinglyUntil) at = this.#consumeBatches(this.#batchChecker, window, at);
+      // Check the frame that ended the batch on its own, to find out what is wrong with it.
+      const stopped = this.#consumeSingly(window, at, Math.max(this.#checkSinglyUntil, at + 1));
       if (stopped === at) return at;
       at = stopped;
     }
     return at;
   }
 
-  /** Checks frames that begin before `until` one by one, and returns where it stopped. */
-  #consumeApart(window: Window, position: number, until: number): number {
+  /** Checks the frames that start before `until` one by one, and returns the file offset at which it stopped. */
+  #consumeSingly(window: FileWindow, position: number, until: number): number {
     const { bytes, view, base } = window;
     const length = bytes.length;
     let at = position - base;
@@ -125,10 +125,10 @@ export class FrameRun {
       const indexLow = view.getUint32(at + FRAME_FIELDS.index, true);
       const indexHigh = view.getUint32(at + FRAME_FIELDS.index + 4, true);
       if ((termLow | termHigh) === 0 || (indexLow | indexHigh) === 0) break;
-      if (!this.#follows(indexHigh, indexLow, termHigh, termLow)) {
+      if (!this.#isNextInOrder(indexHigh, indexLow, termHigh, termLow)) {
         this.#reportDisorder(base + at, {
-          index: joined(indexHigh, indexLow),
-          term: joined(termHigh, termLow),
+          index: joinUint64(indexHigh, indexLow),
+          term: joinUint64(termHigh, termLow),
         });
       }
       this.#indexLow = indexLow;
@@ -137,7 +137,7 @@ export class FrameRun {
       this.#termHigh = termHigh;
       this.#indexKnown = true;
       this.#entries++;
-      if (this.#entries === 1) this.#first = this.#previous();
+      if (this.#entries === 1) this.#first = this.#getPrevious();
       this.#onFrame?.(
         base + at,
         indexHigh * UINT32_RANGE + indexLow,
@@ -151,40 +151,43 @@ export class FrameRun {
     return base + at;
   }
 
-  /** Checks stretches of frames at once, up to the first one that is damaged or incomplete. */
-  #consumeTogether(fold: FrameFold, window: Window, position: number): number {
+  /** Checks frames in batches until a batch is damaged or short, and returns the file offset at which it stopped. */
+  #consumeBatches(batchChecker: BatchCrcChecker, window: FileWindow, position: number): number {
     const { bytes, base } = window;
     let at = position;
-    // A stretch needs a previous entry.
+    // A batch can only be checked against a previous entry.
     while (this.#entries > 0) {
-      const stretch = fold.check({ bytes, from: at - base, previous: this.#previous() });
-      const end = stretch === undefined ? at : base + stretch.end;
-      const isShort = end - at < STRETCH_BYTES_MIN && base + bytes.length - at > STRETCH_BYTES_MIN;
-      if (isShort) this.#apartUntil = at + STRETCH_BYTES_MIN;
-      if (stretch === undefined) return at;
-      if (!stretch.isGood) {
-        this.#apartUntil = Math.max(this.#apartUntil, end);
+      const batch = batchChecker.check({ bytes, from: at - base, previous: this.#getPrevious() });
+      const end = batch === undefined ? at : base + batch.end;
+      const isShort = end - at < CRC_BATCH_BYTES_MIN && base + bytes.length - at > CRC_BATCH_BYTES_MIN;
+      if (isShort) this.#checkSinglyUntil = at + CRC_BATCH_BYTES_MIN;
+      if (batch === undefined) return at;
+      if (!batch.isValid) {
+        this.#checkSinglyUntil = Math.max(this.#checkSinglyUntil, end);
         return at;
       }
-      if (this.#onFrame !== undefined) tellFrames(window, at, end, this.#onFrame);
-      this.expect({ index: stretch.last.index + 1n, termMin: stretch.last.term });
-      this.#entries += stretch.entries;
+      if (this.#onFrame !== undefined) visitFrames(window, at, end, this.#onFrame);
+      this.setExpected({ index: batch.last.index + 1n, termMin: batch.last.term });
+      this.#entries += batch.entries;
       at = end;
       if (isShort) return at;
     }
     return at;
   }
 
-  #follows(indexHigh: number, indexLow: number, termHigh: number, termLow: number): boolean {
+  #isNextInOrder(indexHigh: number, indexLow: number, termHigh: number, termLow: number): boolean {
     if (termHigh < this.#termHigh || (termHigh === this.#termHigh && termLow < this.#termLow)) return false;
     if (!this.#indexKnown) return true;
     if (indexHigh === this.#indexHigh) return indexLow === this.#indexLow + 1;
     return indexHigh === this.#indexHigh + 1 && indexLow === 0 && this.#indexLow === UINT32_RANGE - 1;
   }
 
-  /** A repeated index explains a lower term. After a gap, a lower term is reported too. */
+  /**
+   * Reports why `found` cannot follow the previous entry. A lower term is reported along with a gap, but not with a
+   * repeated index, which already explains it.
+   */
   #reportDisorder(offset: number, found: Position): void {
-    const previous = this.#previous();
+    const previous = this.#getPrevious();
     if (this.#indexKnown && found.index <= previous.index) {
       this.#onDisorder({ kind: 'index-repeat', offset, previous, found });
       return;
@@ -195,13 +198,16 @@ export class FrameRun {
     if (found.term < previous.term) this.#onDisorder({ kind: 'term-regression', offset, previous, found });
   }
 
-  #previous(): Position {
-    return { index: joined(this.#indexHigh, this.#indexLow), term: joined(this.#termHigh, this.#termLow) };
+  #getPrevious(): Position {
+    return {
+      index: joinUint64(this.#indexHigh, this.#indexLow),
+      term: joinUint64(this.#termHigh, this.#termLow),
+    };
   }
 }
 
-/** Calls `onFrame` for each frame between two offsets. All of them are valid. */
-function tellFrames(window: Window, position: number, end: number, onFrame: FrameCallback): void {
+/** Calls `onFrame` for each frame between two file offsets. The frames must be known to be valid. */
+function visitFrames(window: FileWindow, position: number, end: number, onFrame: FrameCallback): void {
   const { bytes, view, base } = window;
   for (let at = position - base; at < end - base; ) {
     const size = view.getUint32(at + FRAME_FIELDS.size, true);
@@ -216,14 +222,14 @@ function tellFrames(window: Window, position: number, end: number, onFrame: Fram
   }
 }
 
-function joined(high: number, low: number): bigint {
+function joinUint64(high: number, low: number): bigint {
   return (BigInt(high) << 32n) | BigInt(low);
 }
 
-function highOf(value: bigint): number {
+function getHigh32(value: bigint): number {
   return Number((value >> 32n) & 0xffff_ffffn);
 }
 
-function lowOf(value: bigint): number {
+function getLow32(value: bigint): number {
   return Number(value & 0xffff_ffffn);
 }

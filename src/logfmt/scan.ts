@@ -1,62 +1,72 @@
 import { BATCH_BYTES_MAX, PROBLEMS_KEPT_MAX, SCAN_CHUNK_BYTES } from '../lib/limits.ts';
-import { classify, describeDisorder, type Evidence, lostMax, type Problem, promisedEnd } from './damage.ts';
-import { findSizeIfFlipped } from './flipped-bit.ts';
-import type { FrameFold } from './fold.ts';
+import {
+  classifyDamage,
+  countEntriesThatFit,
+  type DamageEvidence,
+  describeDisorder,
+  getDeclaredFrameEnd,
+  type Problem,
+} from './damage.ts';
+import { findSizeIfBitFlipped } from './flipped-bit.ts';
+import type { BatchCrcChecker } from './fold.ts';
 import { FRAME_FIELDS, FRAME_HEADER_BYTES, type Position } from './frame.ts';
-import { isPlausibleSize, plausibleFields, readHeader } from './header.ts';
+import { countPlausibleFields, isPlausibleSize, readFrameHeader } from './header.ts';
 import { findDataEnd, findNextFrame, WorkBudget } from './resync.ts';
-import { type Disorder, type FrameCallback, FrameRun } from './run.ts';
-import { holdsLostSector } from './sectors.ts';
-import { type Reading, Window } from './window.ts';
+import { type FrameCallback, FrameWalker, type OrderViolation } from './run.ts';
+import { hasLostSector } from './sectors.ts';
+import { FileWindow, type Reading } from './window.ts';
 
 export interface ScanOptions {
   /** The length of the file in bytes. Bytes that are appended later are ignored. */
   readonly fileBytes: number;
-  /** Torn and zero tails are normal only in the last segment of a log. A single file counts as `last`. */
+  /**
+   * Which segment of the log this file is. Torn and zero tails are normal only in the last one. A single file counts
+   * as `last`.
+   */
   readonly segment: 'last' | 'earlier';
   /** The expected index of the first entry, for example from the name of the segment. */
   readonly firstIndex?: bigint;
   /** The term of the entry before the first one. Terms never decrease. */
   readonly previousTerm?: bigint;
-  /** Start at this offset, which is the end of a valid frame. The default is 0. */
+  /** The offset to start at, which must be the end of a valid frame. Defaults to 0. */
   readonly startOffset?: number;
   /** The maximum length of an unsynced batch. The default is `BATCH_BYTES_MAX`. */
   readonly batchBytesMax?: number;
   /** The usual length of one read. The default is `SCAN_CHUNK_BYTES`. */
   readonly chunkBytes?: number;
   /**
-   * Checks many frames at once, which is several times as fast for short frames. If several frames are damaged
-   * together, it misses one combination in 2^32. A node that starts does not use it.
+   * Verifies many checksums at once, which is several times as fast for short frames. It misses damage to several
+   * frames of one batch with a probability of 2^-32. Node startup does not use it.
    */
-  readonly fold?: FrameFold | undefined;
+  readonly fold?: BatchCrcChecker | undefined;
 }
 
-/** Called during the scan, in the order of offsets. */
+/** Callbacks that the scan invokes in file order. */
 export interface ScanVisitor {
   /**
    * Called for each valid frame with `(offset, index, term, size, bytes, at)`. `index` and `term` are exact up to
-   * 2^53-1; above that, use `rawFrameAt(bytes, at, offset)`. The whole frame is in `bytes` at `at`. The reader may
-   * reuse these bytes, so copy a command to keep it.
+   * 2^53-1; above that, use `decodeFrameUnchecked(bytes, at, offset)`. The complete frame is in `bytes` at `at`. The
+   * reader may reuse these bytes, so copy a command to keep it.
    */
   readonly frame?: FrameCallback;
   /** Called for each problem, including those beyond `PROBLEMS_KEPT_MAX`. */
   readonly problem?: (problem: Problem) => void;
 }
 
-/** What a node has to know to start on a torn tail. */
+/** What a node needs to know to truncate a torn tail at startup. */
 interface TornTail {
-  /** The log is cut at this offset. */
+  /** The offset at which to truncate the log. */
   readonly offset: number;
   /**
-   * The cut contains a frame with one wrong bit, or a complete one with a wrong checksum and no lost sector. Bit rot in
-   * an acknowledged entry looks the same, so the node must vote as if it still had this entry.
+   * Whether the tail contains a frame with one flipped bit, or a complete frame with a wrong checksum and no lost
+   * sector. Bit rot in an acknowledged entry looks the same, so the node must vote as if it still had that entry.
    */
   readonly maybeAcknowledged: boolean;
-  /** The first index that is cut, if known. */
+  /** The first index that truncation removes, if known. */
   readonly firstIndex?: bigint;
-  /** The last index that is cut, if known. */
+  /** The last index that truncation removes, if known. */
   readonly lastIndex?: bigint;
-  /** The number of valid frames after the damage, which are cut too. */
+  /** The number of valid frames after the damage, which truncation also removes. */
   readonly entriesCut: number;
 }
 
@@ -68,33 +78,33 @@ export interface ScanResult {
   /** The first and last valid frame. */
   readonly first: Position | undefined;
   readonly last: Position | undefined;
-  /** The last valid frame before a torn tail; the last of all if there is none. */
+  /** The last valid frame that remains after truncating a torn tail. Equals `last` if there is no torn tail. */
   readonly lastKept: Position | undefined;
-  /** The end of that frame: the log continues here. */
+  /** The end offset of `lastKept`, where the next entry is appended. */
   readonly keptBytes: number;
   /** The first `PROBLEMS_KEPT_MAX` problems, in order. */
   readonly problems: readonly Problem[];
-  /** How many more there were. */
+  /** The number of problems omitted from `problems`. */
   readonly problemsLeftOut: number;
-  /** A node would refuse to start on this file. */
+  /** Whether a node would refuse to start on this file. */
   readonly fatal: boolean;
-  /** A node may cut it only if no problem is fatal. */
+  /** The torn tail, if any. A node may truncate it only if no problem is fatal. */
   readonly tornTail: TornTail | undefined;
 }
 
 /**
  * Scans a log file once and finds all damage and all valid entries. It does no I/O: it yields read requests, and the
- * caller answers with `next(bytes)`.
+ * caller responds with `next(bytes)`.
  *
- * Memory is limited to a chunk and a frame, and time is linear in the length of the file, whatever it contains. It
- * never throws on damaged bytes.
+ * Memory use is limited to a chunk and a frame, and time is linear in the length of the file, whatever it contains.
+ * It never throws on damaged bytes.
  */
 export function scanLog(options: ScanOptions, visitor: ScanVisitor = {}): Reading<ScanResult> {
-  return new Scanner(options, visitor).scan();
+  return new LogScanner(options, visitor).scan();
 }
 
-/** The state at the start of the torn tail. */
-interface Cut {
+/** The state of the scan at the start of the torn tail. */
+interface TruncationPoint {
   readonly offset: number;
   readonly firstIndex: bigint | undefined;
   readonly entriesBefore: number;
@@ -102,28 +112,28 @@ interface Cut {
   maybeAcknowledged: boolean;
 }
 
-class Scanner {
+class LogScanner {
   readonly #options: ScanOptions;
   readonly #visitor: ScanVisitor;
-  readonly #window: Window;
+  readonly #window: FileWindow;
   readonly #budget: WorkBudget;
-  readonly #run: FrameRun;
+  readonly #walker: FrameWalker;
   readonly #problems: Problem[] = [];
   #problemsLeftOut = 0;
   #fatal = false;
   #dataEnd: number | undefined;
-  /** Set at the first torn tail. Everything after it is cut too. */
-  #cut: Cut | undefined;
+  /** Set at the first torn tail. Everything after that point is truncated too. */
+  #truncation: TruncationPoint | undefined;
   #keptBytes: number;
 
   constructor(options: ScanOptions, visitor: ScanVisitor) {
     this.#options = options;
     this.#visitor = visitor;
-    this.#window = new Window(options.fileBytes, options.chunkBytes ?? SCAN_CHUNK_BYTES);
+    this.#window = new FileWindow(options.fileBytes, options.chunkBytes ?? SCAN_CHUNK_BYTES);
     this.#keptBytes = options.startOffset ?? 0;
     this.#budget = new WorkBudget(this.#window);
-    this.#run = new FrameRun(visitor.frame, (disorder) => this.#reportDisorder(disorder), options.fold);
-    this.#run.expect({
+    this.#walker = new FrameWalker(visitor.frame, (disorder) => this.#reportDisorder(disorder), options.fold);
+    this.#walker.setExpected({
       ...(options.firstIndex === undefined ? {} : { index: options.firstIndex }),
       ...(options.previousTerm === undefined ? {} : { termMin: options.previousTerm }),
     });
@@ -132,33 +142,33 @@ class Scanner {
   *scan(): Reading<ScanResult> {
     let position = this.#options.startOffset ?? 0;
     while (position < this.#window.fileBytes) {
-      position = yield* this.#goodFrames(position);
-      if (this.#cut === undefined) this.#keptBytes = position;
+      position = yield* this.#consumeValidFrames(position);
+      if (this.#truncation === undefined) this.#keptBytes = position;
       if (position >= this.#window.fileBytes) break;
       if (this.#dataEnd === undefined) {
-        // A node may be writing here. Find the end of the data first and then look here again: everything before that
-        // end is written by then.
+        // A running node may still be writing this frame. Find the end of the data first, then retry: by then,
+        // everything before that end has been written.
         this.#dataEnd = yield* findDataEnd(this.#window, position);
       } else {
-        position = yield* this.#damagedStretch(position, this.#dataEnd);
+        position = yield* this.#handleDamage(position, this.#dataEnd);
       }
     }
-    return this.#result();
+    return this.#buildResult();
   }
 
-  /** Consumes valid frames, and returns the offset of the first bytes that are not one. */
-  *#goodFrames(start: number): Reading<number> {
+  /** Consumes valid frames, and returns the offset at which they end. */
+  *#consumeValidFrames(start: number): Reading<number> {
     let position = start;
     for (;;) {
       if (!(yield* this.#window.load(position, FRAME_HEADER_BYTES))) return position;
-      position = this.#run.consume(this.#window, position);
+      position = this.#walker.consume(this.#window, position);
       const { base, bytes, view, fileBytes } = this.#window;
       // The chunk ends inside the next header, so load another chunk.
       if (position - base + FRAME_HEADER_BYTES > bytes.length) continue;
       const length = FRAME_HEADER_BYTES + view.getUint32(position - base + FRAME_FIELDS.size, true);
       if (!isPlausibleSize(length - FRAME_HEADER_BYTES) || position + length > fileBytes) return position;
-      if (this.#window.holds(position, length)) {
-        this.#budget.failed(length);
+      if (this.#window.contains(position, length)) {
+        this.#budget.chargeFailedChecksum(length);
         return position;
       }
       if (!(yield* this.#window.load(position, length))) return position;
@@ -166,32 +176,35 @@ class Scanner {
   }
 
   /** Reports the damage at `offset`, and returns the offset of the next valid frame. */
-  *#damagedStretch(offset: number, dataEnd: number): Reading<number> {
+  *#handleDamage(offset: number, dataEnd: number): Reading<number> {
     if (offset >= dataEnd) return this.#reportZeros(offset);
     const evidence = yield* this.#gatherEvidence(offset, dataEnd);
-    const verdict = classify(evidence);
+    const verdict = classifyDamage(evidence);
     const { index } = evidence.expected;
-    const isCut = verdict.kind === 'torn-tail' && this.#options.segment === 'last';
-    if (isCut || this.#cut !== undefined) yield* this.#noteCut(evidence);
-    this.#expectAfter(evidence);
+    const isTruncatable = verdict.kind === 'torn-tail' && this.#options.segment === 'last';
+    if (isTruncatable || this.#truncation !== undefined) yield* this.#recordTruncation(evidence);
+    this.#skipLostIndexes(evidence);
     this.#report({
       kind: verdict.kind,
       offset,
       length: evidence.end - offset,
       ...(index === undefined || verdict.kind === 'garbage-tail' ? {} : { index }),
       detail: verdict.detail,
-      fatal: this.#cut === undefined,
+      fatal: this.#truncation === undefined,
     });
     return evidence.end;
   }
 
-  *#gatherEvidence(offset: number, dataEnd: number): Reading<Evidence> {
-    const header = yield* readHeader(this.#window, offset);
-    const expected = { index: this.#run.expectedIndex, termMin: this.#run.termMin };
-    const trust = this.#run.entries > 0 || (this.#options.startOffset ?? 0) > 0 ? 'log' : 'unknown';
-    // Only the first damage decides what a node cuts, and checking each would make the scan quadratic.
-    const isFirst = this.#cut === undefined && !this.#fatal;
-    const sizeIfFlipped = isFirst ? yield* findSizeIfFlipped(this.#window, offset, header) : undefined;
+  *#gatherEvidence(offset: number, dataEnd: number): Reading<DamageEvidence> {
+    const header = yield* readFrameHeader(this.#window, offset);
+    const expected = { index: this.#walker.expectedIndex, termMin: this.#walker.termMin };
+    const trust = this.#walker.entries > 0 || (this.#options.startOffset ?? 0) > 0 ? 'log' : 'unknown';
+    // Check only the first damage: it alone decides what a node truncates, and checking each would make the scan
+    // quadratic.
+    const isFirstDamage = this.#truncation === undefined && !this.#fatal;
+    const sizeIfFlipped = isFirstDamage
+      ? yield* findSizeIfBitFlipped(this.#window, offset, header)
+      : undefined;
     const start = { offset, header, expected, dataEnd, trust, sizeIfFlipped } as const;
     const next = yield* findNextFrame(this.#window, start, this.#budget);
     const { fileBytes } = this.#window;
@@ -203,39 +216,45 @@ class Scanner {
       fileBytes,
       nextIndex: next?.index,
       segment: this.#options.segment,
-      lostSector: yield* holdsLostSector(this.#window, search, header),
+      lostSector: yield* hasLostSector(this.#window, search, header),
       withinBatch: dataEnd - offset <= (this.#options.batchBytesMax ?? BATCH_BYTES_MAX),
-      gaveUp: next === undefined && this.#budget.isSpent,
+      gaveUp: next === undefined && this.#budget.isExhausted,
     };
   }
 
-  /** If the missing entries fit into the damaged bytes, the jump of the index is not a problem of its own. */
-  #expectAfter(evidence: Evidence): void {
+  /**
+   * Expects the index found after the damage if the missing entries fit into the damaged bytes, so that the jump is
+   * not also reported as a gap.
+   */
+  #skipLostIndexes(evidence: DamageEvidence): void {
     const { nextIndex, expected } = evidence;
     if (nextIndex === undefined) return;
-    if (expected.index === undefined || nextIndex <= expected.index + lostMax(evidence.offset, evidence.end))
-      this.#run.expect({ index: nextIndex });
+    if (
+      expected.index === undefined ||
+      nextIndex <= expected.index + countEntriesThatFit(evidence.offset, evidence.end)
+    )
+      this.#walker.setExpected({ index: nextIndex });
   }
 
-  *#noteCut(evidence: Evidence): Reading<void> {
+  *#recordTruncation(evidence: DamageEvidence): Reading<void> {
     const { offset, header, expected } = evidence;
-    this.#cut ??= {
+    this.#truncation ??= {
       offset,
       firstIndex: expected.index,
-      entriesBefore: this.#run.entries,
-      lastKept: this.#run.last,
-      // Zeros do not prove a torn write here: the command may have had them all along.
+      entriesBefore: this.#walker.entries,
+      lastKept: this.#walker.last,
+      // After a bit flip, zeros do not prove a torn write: they may be part of the command.
       maybeAcknowledged: evidence.sizeIfFlipped !== undefined,
     };
-    const end = promisedEnd(evidence);
+    const end = getDeclaredFrameEnd(evidence);
     const search = {
       from: offset,
       to: end ?? offset,
       before: this.#window.fileBytes,
       dataEnd: evidence.dataEnd,
     };
-    if (end !== undefined && end <= evidence.end && plausibleFields(header, expected) >= 2)
-      this.#cut.maybeAcknowledged ||= !(yield* holdsLostSector(this.#window, search, header));
+    if (end !== undefined && end <= evidence.end && countPlausibleFields(header, expected) >= 2)
+      this.#truncation.maybeAcknowledged ||= !(yield* hasLostSector(this.#window, search, header));
   }
 
   #reportZeros(offset: number): number {
@@ -246,9 +265,9 @@ class Scanner {
     return fileBytes;
   }
 
-  #reportDisorder(disorder: Disorder): void {
+  #reportDisorder(disorder: OrderViolation): void {
     const { kind, offset, found } = disorder;
-    const fatal = this.#cut === undefined;
+    const fatal = this.#truncation === undefined;
     this.#report({ kind, offset, length: 0, index: found.index, detail: describeDisorder(disorder), fatal });
   }
 
@@ -259,27 +278,27 @@ class Scanner {
     this.#visitor.problem?.(problem);
   }
 
-  #result(): ScanResult {
-    const { entries, first, last } = this.#run;
+  #buildResult(): ScanResult {
+    const { entries, first, last } = this.#walker;
     return {
       entries,
       first,
       last,
       bytes: this.#window.fileBytes,
-      lastKept: this.#cut === undefined ? last : this.#cut.lastKept,
+      lastKept: this.#truncation === undefined ? last : this.#truncation.lastKept,
       keptBytes: this.#keptBytes,
       problems: this.#problems,
       problemsLeftOut: this.#problemsLeftOut,
       fatal: this.#fatal,
-      tornTail: this.#tornTail(),
+      tornTail: this.#buildTornTail(),
     };
   }
 
-  #tornTail(): TornTail | undefined {
-    if (this.#cut === undefined) return undefined;
-    const { offset, firstIndex, entriesBefore, maybeAcknowledged } = this.#cut;
-    const entriesCut = this.#run.entries - entriesBefore;
-    const lastIndex = entriesCut > 0 ? this.#run.last?.index : firstIndex;
+  #buildTornTail(): TornTail | undefined {
+    if (this.#truncation === undefined) return undefined;
+    const { offset, firstIndex, entriesBefore, maybeAcknowledged } = this.#truncation;
+    const entriesCut = this.#walker.entries - entriesBefore;
+    const lastIndex = entriesCut > 0 ? this.#walker.last?.index : firstIndex;
     return {
       offset,
       maybeAcknowledged,

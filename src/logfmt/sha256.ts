@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { SCAN_CHUNK_BYTES } from '../lib/limits.ts';
 import type { Reading } from './window.ts';
 
-/** The SHA-256 of the first bytes of a file. */
+/** Computes the SHA-256 of the first `fileBytes` bytes of a file. */
 export function* readSha256(fileBytes: number): Reading<Uint8Array> {
   const hash = createHash('sha256');
   for (let position = 0; position < fileBytes; position += SCAN_CHUNK_BYTES)
@@ -10,16 +10,16 @@ export function* readSha256(fileBytes: number): Reading<Uint8Array> {
   return hash.digest();
 }
 
-/** The SHA-256 of bytes that come in pieces. */
+/** An incremental SHA-256. */
 export class Sha256 {
   readonly #hash = createHash('sha256');
 
-  add(bytes: Uint8Array): void {
+  update(bytes: Uint8Array): void {
     this.#hash.update(bytes);
   }
 
-  /** In hexadecimal digits. Nothing can be added after this. */
-  end(): string {
+  /** Returns the digest in hex. No data can be added afterwards. */
+  finish(): string {
     return this.#hash.digest('hex');
   }
 }

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RaftError } from '../lib/errors.ts';
-import { encodeJsonFile, jsonChecksum } from '../logfmt/json-file.ts';
+import { computeJsonChecksum, encodeJsonFile } from '../logfmt/json-file.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { Disk } from '../raft/storage/disk.ts';
 import { replaceFile } from '../raft/storage/small-file.ts';
@@ -37,7 +37,7 @@ export async function readStartup(directory: string): Promise<Startup | undefine
   if (text === undefined) return undefined;
   try {
     const { checksum, ...startup }: Startup & { readonly checksum?: unknown } = JSON.parse(text);
-    if (checksum === jsonChecksum(startup)) return startup;
+    if (checksum === computeJsonChecksum(startup)) return startup;
   } catch {
     // Reported below.
   }
@@ -48,5 +48,9 @@ export async function readStartup(directory: string): Promise<Startup | undefine
 
 /** Saves how a node was started, for `readStartup`. The caller must hold the lock of the directory. */
 export async function saveStartup(disk: Disk, startup: Startup): Promise<void> {
-  await replaceFile(disk, STARTUP_FILE, encodeJsonFile({ ...startup, checksum: jsonChecksum(startup) }));
+  await replaceFile(
+    disk,
+    STARTUP_FILE,
+    encodeJsonFile({ ...startup, checksum: computeJsonChecksum(startup) }),
+  );
 }

@@ -3,7 +3,7 @@ import { createClient } from '../../src/client/client.ts';
 import { fetchClusterSnapshot } from '../../src/client/fetch-snapshot.ts';
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { RaftError } from '../../src/lib/errors.ts';
-import { readerOf } from '../../src/logfmt/read-stream.ts';
+import { createStreamReader } from '../../src/logfmt/read-stream.ts';
 import { readSnapshot } from '../../src/logfmt/snapshot.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { configurationOf } from '../../src/raft/model/configuration.ts';
@@ -45,7 +45,7 @@ it('a snapshot is found by the address of a node that is cut off', async () => {
   const info = { clusterId: 'cluster-a', index: logIndex(7), term: term(1), timeMs: null, configuration };
   const url = await startCutOffNode({ snapshot: async () => ({ info, state: [encodeUtf8('state')] }) });
 
-  const snapshot = await readSnapshot(readerOf(fetchClusterSnapshot([url], {}, TIMEOUT_MS)));
+  const snapshot = await readSnapshot(createStreamReader(fetchClusterSnapshot([url], {}, TIMEOUT_MS)));
 
   expect(snapshot?.info.index).toBe(7);
 });

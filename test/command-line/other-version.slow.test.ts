@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { encodeJsonFile, jsonChecksum } from '../../src/logfmt/json-file.ts';
+import { computeJsonChecksum, encodeJsonFile } from '../../src/logfmt/json-file.ts';
 import { TestCluster } from './cluster-runner.ts';
 import { raft } from './runner.ts';
 
@@ -13,7 +13,7 @@ it('a node ends with 78 if another version wrote its data, changes nothing, and 
   const file = join(dataDir, 'node.json');
   const { checksum: _, ...identity } = JSON.parse(readFileSync(file, 'utf8'));
   const later = { ...identity, formatVersion: 6 };
-  writeFileSync(file, encodeJsonFile({ ...later, checksum: jsonChecksum(later) }));
+  writeFileSync(file, encodeJsonFile({ ...later, checksum: computeJsonChecksum(later) }));
   const before = contentOf(dataDir);
 
   const { code, stderr } = await raft(['node', 'run', '--data-dir', dataDir]);

@@ -109,6 +109,6 @@ it('a file of 8 GiB or more has its size in front of its header', () => {
   ]);
   const reader = new TarReader();
   // Cut at any place.
-  const pieces = [archive.subarray(0, 700), archive.subarray(700)].flatMap((part) => [...reader.add(part)]);
+  const pieces = [archive.subarray(0, 700), archive.subarray(700)].flatMap((part) => [...reader.feed(part)]);
   expect(pieces.map(({ name, bytes }) => `${name}: ${decodeUtf8(bytes)}`)).toEqual(['state.bin: contents']);
 });

@@ -3,7 +3,7 @@ import { dumpLog } from '../../src/inspect/entry/rows.ts';
 import { Selection, type SelectionRequest, Selector } from '../../src/inspect/entry/selection.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import type { LogItem } from '../../src/inspect/source/log-file.ts';
-import { encodeFrames, rawFrameAt } from '../../src/logfmt/frame.ts';
+import { decodeFrameUnchecked, encodeFrames } from '../../src/logfmt/frame.ts';
 import { fixturePath } from '../logfmt/logs.ts';
 import { entriesOf, NOOP, sessionOf, TIME_MS } from './entries.ts';
 import { collect, segmentName, TempDir } from './temp-dir.ts';
@@ -103,7 +103,10 @@ describe('a selection', () => {
 });
 
 const bytes = encodeFrames(LOG);
-const entry = (index: bigint): LogItem => ({ type: 'entry', frame: { ...rawFrameAt(bytes, 0, 0), index } });
+const entry = (index: bigint): LogItem => ({
+  type: 'entry',
+  frame: { ...decodeFrameUnchecked(bytes, 0, 0), index },
+});
 const problem: LogItem = {
   type: 'problem',
   problem: { kind: 'torn-tail', offset: 0, length: 0, detail: '', fatal: false },

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../../src/lib/limits.ts';
 import { crc32 } from '../../src/logfmt/crc.ts';
-import type { Stretch } from '../../src/logfmt/fold.ts';
+import type { FrameBatch } from '../../src/logfmt/fold.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 import { scaled } from '../support/scale.ts';
@@ -18,7 +18,7 @@ const LOGFMT = fileURLToPath(new URL('../../src/logfmt/', import.meta.url));
 const fold = makeFold();
 
 /** What the fold says of frames that follow `previous`, from the first byte on. */
-function check(bytes: Uint8Array, previous = { index: 0n, term: 1n }): Stretch | undefined {
+function check(bytes: Uint8Array, previous = { index: 0n, term: 1n }): FrameBatch | undefined {
   return fold.check({ bytes, from: 0, previous });
 }
 
@@ -52,7 +52,7 @@ describe('frames that are checked together', () => {
         const frames = encodeFrames(entries);
         const bytes = concatBytes([new Uint8Array(from).fill(7), frames, new Uint8Array(9).fill(8)]);
         const before = bytes.slice();
-        const room = fold.room(bytes.length)?.subarray(0, bytes.length) ?? bytes;
+        const room = fold.getReadBuffer(bytes.length)?.subarray(0, bytes.length) ?? bytes;
         const last = entries.at(-1);
         for (const place of [bytes, room]) {
           place.set(bytes);
@@ -65,7 +65,7 @@ describe('frames that are checked together', () => {
             end: from + frames.length,
             entries: entries.length,
             last: { index: BigInt(last?.index ?? 0), term: BigInt(last?.term ?? 0) },
-            isGood: true,
+            isValid: true,
           });
           expect(Buffer.compare(place, before)).toBe(0);
         }
@@ -81,7 +81,7 @@ describe('frames that are checked together', () => {
           const stretch = check(flipped(frames, bit));
           // A wrong SIZE, INDEX or TERM may end the stretch before it.
           const isBehind = stretch === undefined || stretch.end <= bit >>> 3;
-          expect(isBehind || stretch.isGood === false).toBe(true);
+          expect(isBehind || stretch.isValid === false).toBe(true);
         }),
         { numRuns: scaled(200, 1_000) },
       );
@@ -96,14 +96,14 @@ describe('frames that are checked together', () => {
     for (const distance of distances) {
       for (let first = 24; first + distance + 8 < frames.length; first += 977) {
         if ((first + distance) % 124 < 24 || first % 124 < 24) continue;
-        expect(check(flipped(frames, 8 * first, 8 * (first + distance)))?.isGood).toBe(false);
+        expect(check(flipped(frames, 8 * first, 8 * (first + distance)))?.isValid).toBe(false);
       }
     }
     fc.assert(
       fc.property(fc.nat({ max: 140_000 }), fc.nat({ max: 140_000 }), fc.nat({ max: 7 }), (a, b, bit) => {
         const [first, second] = [inCommand(a), inCommand(b)];
         fc.pre(first !== second);
-        expect(check(flipped(frames, 8 * first + bit, 8 * second + bit))?.isGood).toBe(false);
+        expect(check(flipped(frames, 8 * first + bit, 8 * second + bit))?.isValid).toBe(false);
       }),
       { numRuns: scaled(200, 1_000) },
     );
@@ -116,12 +116,12 @@ describe('frames that are checked together', () => {
     for (const bytes of [1, 15, 16, 17, 4000, 4018, ...folded, 65_536, 200_000, FRAME_COMMAND_BYTES_MAX]) {
       const frames = encodeFrames(plainLog(3, bytes));
       const stretch = check(frames);
-      expect(stretch?.isGood).toBe(true);
+      expect(stretch?.isValid).toBe(true);
       // There is room for two of the longest frames.
       const entries = bytes === FRAME_COMMAND_BYTES_MAX ? 2 : 3;
       expect(stretch?.end).toBe(entries * (bytes + 24));
       for (const bit of [8 * 24, 8 * (bytes + 24) - 1, 8 * (2 * bytes + 48) - 1]) {
-        expect(check(flipped(frames, bit))?.isGood).toBe(false);
+        expect(check(flipped(frames, bit))?.isValid).toBe(false);
       }
     }
   });
@@ -143,7 +143,7 @@ describe('frames that are checked together', () => {
     expect(check(encodeFrames(entries).subarray(0, 400))).toMatchObject({
       entries: 7,
       end: 378,
-      isGood: true,
+      isValid: true,
     });
     expect(check(new Uint8Array(20))).toBeUndefined();
   });
@@ -170,7 +170,7 @@ describe('frames that are checked together', () => {
       command: Uint8Array.of(i + 1),
     }));
     const stretch = check(encodeFrames(entries), { index: 2n ** 32n - 5n, term: 1n });
-    expect(stretch).toMatchObject({ entries: 9, isGood: true, last: { index: 2n ** 32n + 4n } });
+    expect(stretch).toMatchObject({ entries: 9, isValid: true, last: { index: 2n ** 32n + 4n } });
     const highest = encodeFrames(plainLog(2, 10));
     highest.fill(0xff, 12, 20);
     highest.fill(0, 34 + 12, 34 + 20);

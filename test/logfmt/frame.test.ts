@@ -12,7 +12,7 @@ import {
   encodeFrames,
   encodeRawFrame,
   FRAME_HEADER_BYTES,
-  frameBytes,
+  getFrameBytes,
   type RawFrame,
 } from '../../src/logfmt/frame.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
@@ -95,7 +95,7 @@ describe('the frame codec', () => {
     fc.assert(
       fc.property(arbitraryLog(), (entries) => {
         const bytes = encodeFrames(entries);
-        expect(bytes.length).toBe(entries.reduce((sum, entry) => sum + frameBytes(entry), 0));
+        expect(bytes.length).toBe(entries.reduce((sum, entry) => sum + getFrameBytes(entry), 0));
         expect(decodeEntries(bytes)).toEqual({ entries, bytes: bytes.length, end: 'complete' });
       }),
     );

@@ -4,11 +4,11 @@ import fc from 'fast-check';
 import { crc32 } from '../../src/logfmt/crc.ts';
 import type { Problem } from '../../src/logfmt/damage.ts';
 import {
+  decodeFrameUnchecked,
   encodeFrame,
   FRAME_FIELDS,
   FRAME_HEADER_BYTES,
   type RawFrame,
-  rawFrameAt,
 } from '../../src/logfmt/frame.ts';
 import { type ScanOptions, type ScanResult, scanLog } from '../../src/logfmt/scan.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
@@ -69,7 +69,8 @@ export function recordScan(bytes: Uint8Array, options: Partial<ScanOptions> = {}
   const scan = scanLog(
     { segment: 'last', fileBytes: bytes.length, ...options },
     {
-      frame: (offset, _index, _term, _size, chunk, at) => void frames.push(rawFrameAt(chunk, at, offset)),
+      frame: (offset, _index, _term, _size, chunk, at) =>
+        void frames.push(decodeFrameUnchecked(chunk, at, offset)),
       problem: (problem) => void problems.push(problem),
     },
   );

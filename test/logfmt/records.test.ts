@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { crc32 } from '../../src/logfmt/crc.ts';
 import { decodeIdentity, encodeIdentity, type NodeIdentity } from '../../src/logfmt/identity.ts';
-import { encodeJsonFile, jsonChecksum } from '../../src/logfmt/json-file.ts';
+import { computeJsonChecksum, encodeJsonFile } from '../../src/logfmt/json-file.ts';
 import { decodeCommitHint, decodeState, encodeCommitHint, encodeState } from '../../src/logfmt/records.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { scaled } from '../support/scale.ts';
@@ -173,7 +173,7 @@ describe('node.json', () => {
     const { checksum: _, ...content } = JSON.parse(decodeUtf8(encodeIdentity(identity)));
     for (const change of [{ formatVersion: 6 }, { extra: 1 }, { peers: {} }]) {
       const later = { ...content, ...change };
-      const bytes = encodeJsonFile({ ...later, checksum: jsonChecksum(later) });
+      const bytes = encodeJsonFile({ ...later, checksum: computeJsonChecksum(later) });
       expect(decodeIdentity(bytes).type).toBe('unknown');
     }
   });

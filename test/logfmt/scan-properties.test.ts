@@ -10,7 +10,7 @@ import {
   type RawFrame,
 } from '../../src/logfmt/frame.ts';
 import { scanLog } from '../../src/logfmt/scan.ts';
-import { readBytesMax } from '../../src/logfmt/window.ts';
+import { computeReadBytesMax } from '../../src/logfmt/window.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 import type { Entry } from '../../src/raft/model/entry.ts';
 import { scaled } from '../support/scale.ts';
@@ -244,7 +244,7 @@ describe('hostile bytes', () => {
           const bytes = concatBytes(pieces);
           const scan = recordScan(bytes, { chunkBytes, segment });
           expectTiling(scan, bytes);
-          expect(scan.requestBytesMax).toBeLessThanOrEqual(readBytesMax(chunkBytes));
+          expect(scan.requestBytesMax).toBeLessThanOrEqual(computeReadBytesMax(chunkBytes));
           expect(recordScan(bytes, { segment }).result).toEqual(scan.result);
         },
       ),
@@ -264,7 +264,7 @@ describe('hostile bytes', () => {
           view.setBigUint64(12, 1n, true);
           view.setUint32(20, size, true);
           const scan = recordScan(bytes, { chunkBytes, firstIndex });
-          expect(scan.requestBytesMax).toBeLessThanOrEqual(readBytesMax(chunkBytes));
+          expect(scan.requestBytesMax).toBeLessThanOrEqual(computeReadBytesMax(chunkBytes));
           expect(scan.problems.length).toBeGreaterThan(0);
         },
       ),

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { decodeUtf8 } from '../../src/lib/bytes.ts';
-import { encodeJsonFile, jsonChecksum } from '../../src/logfmt/json-file.ts';
+import { computeJsonChecksum, encodeJsonFile } from '../../src/logfmt/json-file.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { openStorage } from '../../src/raft/storage/open-storage.ts';
 import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
@@ -15,7 +15,7 @@ const PEERS = { 2: 'incarnation-2' };
 async function formerFiles(): Promise<ReadonlyMap<string, Uint8Array>> {
   const disk = new FakeDisk({ seed: 1 });
   await withTenEntries(disk.mount());
-  const peers = encodeJsonFile({ peers: PEERS, checksum: jsonChecksum(PEERS) });
+  const peers = encodeJsonFile({ peers: PEERS, checksum: computeJsonChecksum(PEERS) });
   return inFormat1(disk.files()).set('peers', peers);
 }
 

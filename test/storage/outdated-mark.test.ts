@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { encodeOutdated } from '../../src/logfmt/outdated-record.ts';
+import { encodeOutdatedMark } from '../../src/logfmt/outdated-record.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import type { Disk } from '../../src/raft/storage/disk.ts';
 import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
@@ -46,7 +46,7 @@ describe('the mark of an outdated node', () => {
   it('is void in another data directory', async () => {
     const disk = new FakeDisk({ seed: 1 }).mount();
     await withTenEntries(disk);
-    await tamper(disk, 'outdated', 0, encodeOutdated('before-the-rejoin', FINDER));
+    await tamper(disk, 'outdated', 0, encodeOutdatedMark('before-the-rejoin', FINDER));
 
     expect(await readFinder(disk)).toBeUndefined();
   });

@@ -5,7 +5,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { formatZonedTime } from '../../lib/sys/time-text.ts';
-import { readerOf } from '../../logfmt/read-stream.ts';
+import { createStreamReader } from '../../logfmt/read-stream.ts';
 import { readSnapshot } from '../../logfmt/snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { wholeNumber } from '../flags/flags.ts';
@@ -93,5 +93,5 @@ async function requireSnapshot(path: string): Promise<Snapshot> {
 
 async function fromInput(): Promise<Snapshot | undefined> {
   requireRedirected('A snapshot');
-  return await readSnapshot(readerOf(standardInput()));
+  return await readSnapshot(createStreamReader(standardInput()));
 }

@@ -13,7 +13,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { formatBytes } from '../../lib/text/format.ts';
-import { readerOf } from '../../logfmt/read-stream.ts';
+import { createStreamReader } from '../../logfmt/read-stream.ts';
 import { checkSnapshot } from '../../logfmt/snapshot.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 
@@ -69,7 +69,7 @@ writes continue meanwhile. The command checks the file before it reports success
         yield piece;
       }
     })();
-    const info = await checkSnapshot(readerOf(passed));
+    const info = await checkSnapshot(createStreamReader(passed));
     // Closes the connection.
     await passed.return();
     if (info === undefined) throw arrivedDamaged('Do not use what was written. Try again.');

@@ -1,7 +1,7 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { DAMAGES_DESCRIBED_MAX } from '../../lib/limits.ts';
 import { isPreallocated, type Problem, type ProblemKind } from '../../logfmt/damage.ts';
-import { type Position, rawFrameAt } from '../../logfmt/frame.ts';
+import { decodeFrameUnchecked, type Position } from '../../logfmt/frame.ts';
 import { Overwrites } from '../entry/overwrites.ts';
 import type { SegmentFile } from '../source/locate.ts';
 import { Column, numberColumn, partition, Runs } from './columns.ts';
@@ -126,7 +126,10 @@ export class LogIndex {
   /** Takes the arguments of `ScanVisitor.frame`. */
   addEntry(offset: number, index: number, term: number, bytes: Uint8Array, at: number): void {
     const isSafe = index <= Number.MAX_SAFE_INTEGER && term <= Number.MAX_SAFE_INTEGER;
-    this.#add(offset, isSafe ? { index: BigInt(index), term: BigInt(term) } : rawFrameAt(bytes, at, offset));
+    this.#add(
+      offset,
+      isSafe ? { index: BigInt(index), term: BigInt(term) } : decodeFrameUnchecked(bytes, at, offset),
+    );
   }
 
   /** Adds or counts an entry of another system. It can replace earlier ones, even if the selection leaves it out. */

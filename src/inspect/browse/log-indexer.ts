@@ -1,8 +1,8 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
 import { sum } from '../../lib/sum.ts';
-import { FrameFold } from '../../logfmt/fold.ts';
-import { FRAME_HEADER_BYTES, rawFrameAt } from '../../logfmt/frame.ts';
+import { BatchCrcChecker } from '../../logfmt/fold.ts';
+import { decodeFrameUnchecked, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import { type ScanVisitor, scanLog } from '../../logfmt/scan.ts';
 import { type Selection, Selector } from '../entry/selection.ts';
 import { judgedByHint, missingCommitted } from '../source/commit-hint.ts';
@@ -60,7 +60,7 @@ const EMPTY: Checkpoint = { offset: 0, rowCount: 0, passedCount: 0, continuity: 
 export class LogIndexer implements Indexer {
   readonly index = new LogIndex();
   readonly #options: IndexOptions;
-  readonly #fold = FrameFold.make();
+  readonly #fold = BatchCrcChecker.create();
   #location: LogLocation;
   #selector: Selector | undefined;
   /** The position of the current segment in the location. */
@@ -143,7 +143,10 @@ export class LogIndexer implements Indexer {
     return {
       frame: (offset, index, term, size, bytes, at) => {
         if (this.#isOver) return;
-        const verdict = this.#selector?.see({ type: 'entry', frame: rawFrameAt(bytes, at, offset) });
+        const verdict = this.#selector?.see({
+          type: 'entry',
+          frame: decodeFrameUnchecked(bytes, at, offset),
+        });
         this.#isOver = verdict?.isOver === true;
         if (verdict?.isShown !== false) this.index.addEntry(offset, index, term, bytes, at);
         else if (!this.#isOver) this.index.passEntry();

@@ -2,8 +2,8 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { toRaftError } from '../../lib/errors.ts';
 import type { Problem } from '../../logfmt/damage.ts';
-import { FOLD_CHUNK_BYTES, type FrameFold } from '../../logfmt/fold.ts';
-import { rawFrameAt } from '../../logfmt/frame.ts';
+import { BATCH_CRC_CHUNK_BYTES, type BatchCrcChecker } from '../../logfmt/fold.ts';
+import { decodeFrameUnchecked } from '../../logfmt/frame.ts';
 import { type ScanOptions, type ScanResult, scanLog } from '../../logfmt/scan.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { TimeHint } from '../systems/foreign-replay.ts';
@@ -32,7 +32,7 @@ export type FileScanOptions = Omit<ScanOptions, 'fileBytes'>;
 
 export interface ScanHelp {
   /** Two scans must not use it at the same time. */
-  readonly fold?: FrameFold | undefined;
+  readonly fold?: BatchCrcChecker | undefined;
   /** Called after each chunk with the number of bytes read so far. */
   readonly onBytes?: ((doneBytes: number) => void) | undefined;
 }
@@ -71,13 +71,13 @@ export class LogFile {
   /** Scans the whole file for damage, without creating an item for each entry. */
   async scan(options: FileScanOptions, { fold, onBytes }: ScanHelp = {}): Promise<ScanResult> {
     const { bytes: fileBytes } = await this.version();
-    const chunk = fold === undefined ? {} : { chunkBytes: FOLD_CHUNK_BYTES };
+    const chunk = fold === undefined ? {} : { chunkBytes: BATCH_CRC_CHUNK_BYTES };
     const scan = scanLog({ ...options, fileBytes, fold, ...chunk });
     let buffer = EMPTY_BYTES;
     let step = scan.next();
     while (!step.done) {
       const { position, length } = step.value;
-      const room = fold?.room(length);
+      const room = fold?.getReadBuffer(length);
       if (room === undefined && buffer.length < length) buffer = Buffer.allocUnsafe(length);
       step = scan.next(await this.#readInto(room ?? buffer, position, length));
       onBytes?.(position);
@@ -94,7 +94,7 @@ export class LogFile {
       { chunkBytes: ITEM_CHUNK_BYTES, ...options, fileBytes },
       {
         frame: (offset, _index, _term, _size, bytes, at) => {
-          items.push({ type: 'entry', frame: rawFrameAt(bytes, at, offset) });
+          items.push({ type: 'entry', frame: decodeFrameUnchecked(bytes, at, offset) });
         },
         problem: (problem) => {
           items.push({ type: 'problem', problem });

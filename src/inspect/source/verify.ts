@@ -1,5 +1,5 @@
 import type { Problem, ProblemKind } from '../../logfmt/damage.ts';
-import { FrameFold } from '../../logfmt/fold.ts';
+import { BatchCrcChecker } from '../../logfmt/fold.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
 import { judgedByHint, missingCommitted } from './commit-hint.ts';
@@ -64,7 +64,7 @@ export async function* verifyLog(
 ): AsyncGenerator<VerifyReport, void> {
   const writer = options.writer ?? 'none';
   const totalBytes = await logBytes(location);
-  const fold = FrameFold.make();
+  const fold = BatchCrcChecker.create();
   let continuity: Continuity = {};
   let bytesBefore = 0;
   const onBytes = (doneBytes: number) => options.onProgress?.(bytesBefore + doneBytes, totalBytes);

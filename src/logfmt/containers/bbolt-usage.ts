@@ -1,57 +1,60 @@
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { readAhead } from '../read-ahead.ts';
 import type { Reading } from '../window.ts';
-import { bucketIn, readBucket } from './bbolt-buckets.ts';
-import { type Item, readMeta } from './bbolt-pages.ts';
+import { decodeBucketRoot, readBucket } from './bbolt-buckets.ts';
+import { type BoltItem, readBoltMeta } from './bbolt-pages.ts';
 
-/** What the pages of a file are used for, in bytes. */
+/** How the space in a bbolt file is used, in bytes. */
 export interface PageUsage {
   readonly used: number;
   readonly free: number;
-  /** After the last page, for later ones. */
+  /** Preallocated space after the last page. */
   readonly unusedEnd: number;
-  /** No program has written to the file meanwhile, and no page is damaged. */
+  /** False if a page is damaged or the file was written to during the read. */
   readonly isExact: boolean;
 }
 
-/** Reads all items of all buckets. Undefined if both copies of the metadata are damaged. */
-export function* readUsage(
+/**
+ * Measures the page usage of a bbolt file, and passes the items of every bucket to `onItems`. Returns undefined if
+ * both meta pages are damaged.
+ */
+export function* readPageUsage(
   fileBytes: number,
-  take: (bucket: string, items: readonly Item[]) => void,
+  onItems: (bucket: string, items: readonly BoltItem[]) => void,
 ): Reading<PageUsage | undefined> {
-  const meta = yield* readMeta();
+  const meta = yield* readBoltMeta();
   if (meta === undefined) return undefined;
   let used = 2 * meta.pageSize;
   let isExact = true;
-  const buckets: Item[] = [];
-  const visitor = (items: (found: readonly Item[]) => void) => ({
-    items,
-    page: (pageBytes: number) => {
+  const buckets: BoltItem[] = [];
+  const createVisitor = (onItems: (found: readonly BoltItem[]) => void) => ({
+    onItems,
+    onPage: (pageBytes: number) => {
       used += pageBytes;
     },
-    damaged: () => {
+    onDamage: () => {
       isExact = false;
     },
   });
-  const root = visitor((items) => buckets.push(...items.filter(({ isBucket }) => isBucket)));
+  const root = createVisitor((items) => buckets.push(...items.filter(({ isBucket }) => isBucket)));
   yield* readBucket(meta.rootPage, meta, root);
   for (const bucket of buckets) {
     const name = decodeUtf8(bucket.key);
     yield* readAhead(
       readBucket(
-        bucketIn(bucket),
+        decodeBucketRoot(bucket),
         meta,
-        visitor((items) => take(name, items)),
+        createVisitor((items) => onItems(name, items)),
       ),
     );
   }
-  const after = yield* readMeta();
-  const pages = meta.pageCount * meta.pageSize;
+  const metaAfter = yield* readBoltMeta();
+  const allPagesBytes = meta.pageCount * meta.pageSize;
   return {
     used,
-    free: Math.max(0, pages - used),
-    // A backup has its hash there.
-    unusedEnd: fileBytes - pages < meta.pageSize ? 0 : fileBytes - pages,
-    isExact: isExact && after?.transaction === meta.transaction,
+    free: Math.max(0, allPagesBytes - used),
+    // A remainder of less than a page is not unused space: a backup stores its hash there.
+    unusedEnd: fileBytes - allPagesBytes < meta.pageSize ? 0 : fileBytes - allPagesBytes,
+    isExact: isExact && metaAfter?.transaction === meta.transaction,
   };
 }

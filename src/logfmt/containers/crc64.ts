@@ -1,26 +1,29 @@
-/** Tables for the upper and the lower 32 bits, because JavaScript's integers end there. */
-const TABLE_BYTES = 256;
-const high = new Uint32Array(TABLE_BYTES);
-const low = new Uint32Array(TABLE_BYTES);
-for (let byte = 0; byte < TABLE_BYTES; byte++) {
+/**
+ * The number of entries in each lookup table. The table is split into upper and lower halves because JavaScript's
+ * bitwise operators work on 32 bits.
+ */
+const TABLE_SIZE = 256;
+const highTable = new Uint32Array(TABLE_SIZE);
+const lowTable = new Uint32Array(TABLE_SIZE);
+for (let byte = 0; byte < TABLE_SIZE; byte++) {
   let crc = BigInt(byte);
   for (let bit = 0; bit < 8; bit++) crc = crc & 1n ? (crc >> 1n) ^ 0xc96c5795d7870f42n : crc >> 1n;
-  high[byte] = Number(crc >> 32n);
-  low[byte] = Number(crc & 0xffffffffn);
+  highTable[byte] = Number(crc >> 32n);
+  lowTable[byte] = Number(crc & 0xffffffffn);
 }
 
-/** CRC-64 (ECMA-182, as Go's `crc64.ECMA`) of bytes that come in pieces. */
+/** An incremental CRC-64 (ECMA-182, like Go's `crc64.ECMA`). */
 export class Crc64 {
   #high = 0xffffffff;
   #low = 0xffffffff;
 
-  add(bytes: Uint8Array): void {
+  update(bytes: Uint8Array): void {
     let upper = this.#high;
     let lower = this.#low;
     for (let i = 0; i < bytes.length; i++) {
       const at = (lower ^ (bytes[i] ?? 0)) & 0xff;
-      lower = ((lower >>> 8) | (upper << 24)) ^ (low[at] ?? 0);
-      upper = (upper >>> 8) ^ (high[at] ?? 0);
+      lower = ((lower >>> 8) | (upper << 24)) ^ (lowTable[at] ?? 0);
+      upper = (upper >>> 8) ^ (highTable[at] ?? 0);
     }
     this.#high = upper;
     this.#low = lower;

@@ -1,3 +1,6 @@
+// Decodes Protocol Buffers (https://protobuf.dev/programming-guides/encoding/) without a schema. `FieldReader` is a
+// fast cursor over the fields, and `ProtoMessage` gives access by field number.
+
 import { decodeUtf8, EMPTY_BYTES } from '../../lib/bytes.ts';
 
 const WIRE_VARINT = 0;
@@ -6,158 +9,165 @@ const WIRE_BYTES = 2;
 const WIRE_32_BIT = 5;
 
 /**
- * Reads fields of a Protocol Buffers message (https://protobuf.dev/programming-guides/encoding/). It never throws: after
- * invalid bytes, `isGood` is false, and every value is 0 or empty.
+ * Reads the fields of a message one by one. Never throws: after invalid input, `isValid` is false and every value is
+ * 0 or empty.
  */
 export class FieldReader {
   readonly #bytes: Uint8Array;
   readonly #end: number;
-  #at: number;
-  #wire = 0;
-  isGood = true;
-  /** The bytes end within a value. */
-  isCut = false;
+  #offset: number;
+  #wireType = 0;
+  isValid = true;
+  /** Whether the input ended in the middle of a value. */
+  isTruncated = false;
 
-  constructor(bytes: Uint8Array, at = 0, end: number = bytes.length) {
+  constructor(bytes: Uint8Array, offset = 0, end: number = bytes.length) {
     this.#bytes = bytes;
-    this.#at = at;
+    this.#offset = offset;
     this.#end = end;
   }
 
   /** The offset of the next byte. */
-  get at(): number {
-    return this.#at;
+  get offset(): number {
+    return this.#offset;
   }
 
   get isAtEnd(): boolean {
-    return this.#at === this.#end;
+    return this.#offset === this.#end;
   }
 
-  /** The number of the next field; 0 at the end, or if the bytes are invalid. Read or skip its value before the next call. */
-  next(): number {
-    if (!this.isGood || this.#at === this.#end) return 0;
-    const tag = this.#varint();
-    this.#wire = tag & 7;
+  /**
+   * Reads the next tag and returns its field number, or 0 at the end or on invalid input. Read or skip the field's
+   * value before the next call.
+   */
+  readTag(): number {
+    if (!this.isValid || this.#offset === this.#end) return 0;
+    const tag = this.#readVarint();
+    this.#wireType = tag & 7;
     const field = Math.floor(tag / 8);
-    if (field === 0) this.isGood = false;
-    return this.isGood ? field : 0;
+    if (field === 0) this.isValid = false;
+    return this.isValid ? field : 0;
   }
 
   /** Whether the value of the current field is an integer. */
   get isNumber(): boolean {
-    return this.#wire === WIRE_VARINT;
+    return this.#wireType === WIRE_VARINT;
   }
 
-  /** An integer, exact up to 2^53. */
-  number(): number {
-    if (this.#wire !== WIRE_VARINT) this.isGood = false;
-    return this.#varint();
+  /** Reads a varint, which is exact up to 2^53. */
+  readNumber(): number {
+    if (this.#wireType !== WIRE_VARINT) this.isValid = false;
+    return this.#readVarint();
   }
 
-  uint64(): bigint {
-    const start = this.#at;
-    const rounded = this.number();
+  readUint64(): bigint {
+    const start = this.#offset;
+    const rounded = this.readNumber();
     if (rounded <= Number.MAX_SAFE_INTEGER) return BigInt(rounded);
-    // Two halves that are exact take less time than many small steps.
+    // Combining two exact halves is faster than one BigInt operation per byte.
     const middle = start + 5;
     return BigInt.asUintN(
       64,
-      BigInt(this.#septets(middle, this.#at)) * 2n ** 35n + BigInt(this.#septets(start, middle)),
+      BigInt(this.#decodeVarintRange(middle, this.#offset)) * 2n ** 35n +
+        BigInt(this.#decodeVarintRange(start, middle)),
     );
   }
 
-  /** The length of bytes that follow, and may go beyond the end. */
-  length(): number {
-    if (this.#wire !== WIRE_BYTES) this.isGood = false;
-    return this.#varint();
+  /** Reads the length prefix of a length-delimited field. The length may exceed the remaining input. */
+  readLength(): number {
+    if (this.#wireType !== WIRE_BYTES) this.isValid = false;
+    return this.#readVarint();
   }
 
-  /** A view, not a copy. */
-  bytes(): Uint8Array {
-    const start = this.#passBytes();
-    return this.isGood ? this.#bytes.subarray(start, this.#at) : EMPTY_BYTES;
+  /** Reads a length-delimited field. The result is a view, not a copy. */
+  readBytes(): Uint8Array {
+    const start = this.#skipBytes();
+    return this.isValid ? this.#bytes.subarray(start, this.#offset) : EMPTY_BYTES;
   }
 
-  /** A reader of the message that follows: much faster than one of a view. */
-  message(): FieldReader {
-    const start = this.#passBytes();
-    return new FieldReader(this.#bytes, start, this.#at);
+  /** Returns a reader for a nested message. This is much faster than constructing one from `readBytes()`. */
+  readMessage(): FieldReader {
+    const start = this.#skipBytes();
+    return new FieldReader(this.#bytes, start, this.#offset);
   }
 
-  /** Any value; undefined for the kinds of numbers that these logs do not use. */
-  value(): bigint | Uint8Array | undefined {
-    if (this.#wire === WIRE_VARINT) return this.uint64();
-    if (this.#wire === WIRE_BYTES) return this.bytes();
+  /**
+   * Reads a varint or length-delimited value. Skips fixed-width numbers, which the supported logs do not use, and
+   * returns undefined for them.
+   */
+  readValue(): bigint | Uint8Array | undefined {
+    if (this.#wireType === WIRE_VARINT) return this.readUint64();
+    if (this.#wireType === WIRE_BYTES) return this.readBytes();
     this.skip();
     return undefined;
   }
 
   skip(): void {
-    if (this.#wire === WIRE_VARINT) this.#varint();
-    else if (this.#wire === WIRE_BYTES) this.#passBytes();
-    else if (this.#wire === WIRE_64_BIT) this.#at += 8;
-    else if (this.#wire === WIRE_32_BIT) this.#at += 4;
-    else this.isGood = false;
-    if (this.#at > this.#end) this.isGood = false;
+    if (this.#wireType === WIRE_VARINT) this.#readVarint();
+    else if (this.#wireType === WIRE_BYTES) this.#skipBytes();
+    else if (this.#wireType === WIRE_64_BIT) this.#offset += 8;
+    else if (this.#wireType === WIRE_32_BIT) this.#offset += 4;
+    else this.isValid = false;
+    if (this.#offset > this.#end) this.isValid = false;
   }
 
-  /** The lower 7 bits of each byte, the first one last. */
-  #septets(from: number, to: number): number {
+  /** Combines the low 7 bits of each byte in the range, least significant byte first. */
+  #decodeVarintRange(from: number, to: number): number {
     let value = 0;
     for (let at = to - 1; at >= from; at--) value = value * 128 + ((this.#bytes[at] ?? 0) & 127);
     return value;
   }
 
-  /** Goes behind the bytes that follow, and returns where they begin. */
-  #passBytes(): number {
-    const length = this.length();
-    const start = this.#at;
-    if (!this.isGood || length > this.#end - start) {
-      this.isCut ||= this.isGood;
-      this.isGood = false;
+  /** Skips a length-delimited value and returns the offset at which its content starts. */
+  #skipBytes(): number {
+    const length = this.readLength();
+    const start = this.#offset;
+    if (!this.isValid || length > this.#end - start) {
+      this.isTruncated ||= this.isValid;
+      this.isValid = false;
       return start;
     }
-    this.#at = start + length;
+    this.#offset = start + length;
     return start;
   }
 
-  #varint(): number {
+  #readVarint(): number {
     let value = 0;
     let scale = 1;
-    for (let length = 1; length <= 10 && this.#at < this.#end; length++) {
-      const byte = this.#bytes[this.#at] ?? 0;
-      this.#at++;
+    for (let length = 1; length <= 10 && this.#offset < this.#end; length++) {
+      const byte = this.#bytes[this.#offset] ?? 0;
+      this.#offset++;
       value += (byte & 127) * scale;
       if (byte < 128) return value;
       scale *= 128;
     }
-    this.isCut ||= this.isGood && this.#at === this.#end;
-    this.isGood = false;
+    this.isTruncated ||= this.isValid && this.#offset === this.#end;
+    this.isValid = false;
     return 0;
   }
 }
 
-type Value = bigint | Uint8Array;
+type FieldValue = bigint | Uint8Array;
 
-/** A decoded message. Fields that are missing are 0 or empty, as the format demands. */
-export class Message {
-  readonly #fields: ReadonlyMap<number, readonly Value[]>;
+/** A decoded message, accessed by field number. Missing fields read as 0 or empty, as the format specifies. */
+export class ProtoMessage {
+  readonly #fields: ReadonlyMap<number, readonly FieldValue[]>;
 
-  private constructor(fields: ReadonlyMap<number, readonly Value[]>) {
+  private constructor(fields: ReadonlyMap<number, readonly FieldValue[]>) {
     this.#fields = fields;
   }
 
-  /** Undefined if the bytes are not a message. */
-  static decode(bytes: Uint8Array): Message | undefined {
-    const fields = new Map<number, Value[]>();
+  /** Decodes a message, or returns undefined if the bytes are invalid. */
+  static decode(bytes: Uint8Array): ProtoMessage | undefined {
+    const fields = new Map<number, FieldValue[]>();
     const reader = new FieldReader(bytes);
-    for (let field = reader.next(); field !== 0; field = reader.next()) {
+    for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
       const values = fields.get(field) ?? [];
       fields.set(field, values);
-      const value = reader.value();
+      const value = reader.readValue();
       if (value !== undefined) values.push(value);
     }
-    return reader.isGood ? new Message(fields) : undefined;
+    return reader.isValid ? new ProtoMessage(fields) : undefined;
   }
 
   get fieldNumbers(): readonly number[] {
@@ -168,41 +178,41 @@ export class Message {
     return this.#fields.has(field);
   }
 
-  /** All values of a field: numbers, and bytes that can be a text or a message. */
-  values(field: number): readonly Value[] {
+  /** Returns all values of a field: integers, or bytes that may hold a string or a nested message. */
+  getValues(field: number): readonly FieldValue[] {
     return this.#fields.get(field) ?? [];
   }
 
-  uint64(field: number): bigint {
+  getUint64(field: number): bigint {
     const value = this.#fields.get(field)?.at(-1);
     return typeof value === 'bigint' ? value : 0n;
   }
 
-  bytes(field: number): Uint8Array {
+  getBytes(field: number): Uint8Array {
     const value = this.#fields.get(field)?.at(-1);
     return value instanceof Uint8Array ? value : EMPTY_BYTES;
   }
 
-  /** Invalid UTF-8 becomes U+FFFD. */
-  text(field: number): string {
-    return decodeUtf8(this.bytes(field));
+  /** Returns a string field. Invalid UTF-8 becomes U+FFFD. */
+  getString(field: number): string {
+    return decodeUtf8(this.getBytes(field));
   }
 
-  /** Undefined if the field is missing or not a message. */
-  message(field: number): Message | undefined {
-    return this.has(field) ? Message.decode(this.bytes(field)) : undefined;
+  /** Returns a nested message, or undefined if the field is missing or cannot be decoded. */
+  getMessage(field: number): ProtoMessage | undefined {
+    return this.has(field) ? ProtoMessage.decode(this.getBytes(field)) : undefined;
   }
 
-  /** Those that are not messages are left out. */
-  messages(field: number): readonly Message[] {
-    return this.#all(field).flatMap((bytes) => Message.decode(bytes) ?? []);
+  /** Returns a repeated message field, without the values that cannot be decoded. */
+  getMessages(field: number): readonly ProtoMessage[] {
+    return this.#getRepeatedBytes(field).flatMap((bytes) => ProtoMessage.decode(bytes) ?? []);
   }
 
-  texts(field: number): readonly string[] {
-    return this.#all(field).map(decodeUtf8);
+  getStrings(field: number): readonly string[] {
+    return this.#getRepeatedBytes(field).map(decodeUtf8);
   }
 
-  #all(field: number): readonly Uint8Array[] {
+  #getRepeatedBytes(field: number): readonly Uint8Array[] {
     return (this.#fields.get(field) ?? []).filter((value) => value instanceof Uint8Array);
   }
 }

@@ -1,68 +1,71 @@
 import { concatBytes, decodeUtf8, EMPTY_BYTES } from '../../lib/bytes.ts';
 
-/** A tar archive consists of blocks: a header for each file, then its contents, filled up with zeros. */
+/** The tar block size. Each file has a header block, followed by its content padded with zeros to a full block. */
 const BLOCK_BYTES = 512;
 
-/** Where a header has the name, the size in octal digits, the type, and what shows that it is one. */
-const NAME = [0, 100] as const;
-const SIZE = [124, 136] as const;
-const TYPE_AT = 156;
-const MAGIC = [257, 262] as const;
+/** The positions of the header fields: file name, size (in octal digits), type flag and magic string. */
+const NAME_RANGE = [0, 100] as const;
+const SIZE_RANGE = [124, 136] as const;
+const TYPE_OFFSET = 156;
+const MAGIC_RANGE = [257, 262] as const;
 
-/** A file of its own with properties of the next one. Files of 8 GiB and more have their size there. */
-const PROPERTIES = 'x';
+/**
+ * The type of a PAX extended header, which holds attributes of the next file. Files of 8 GiB or more store their size
+ * there.
+ */
+const PAX_HEADER_TYPE = 'x';
 
-/** Some bytes of a file in an archive. */
-export interface TarPiece {
+/** A chunk of the content of one file in an archive. */
+export interface TarChunk {
   readonly name: string;
   readonly bytes: Uint8Array;
 }
 
-/** Reads a tar archive that comes in pieces. */
+/** A streaming parser for tar archives. */
 export class TarReader {
-  /** What was read cannot be from a tar archive. */
+  /** Whether the input turned out not to be a valid tar archive. */
   isDamaged = false;
-  /** Blocks of zeros. Two are the end; some programs add more. */
+  /** The number of all-zero blocks seen. Two mark the end of an archive, and some programs write more. */
   emptyBlocks = 0;
   #header: Uint8Array = EMPTY_BYTES;
   #name = '';
   #type = '';
   #bytesLeft = 0;
   #bytesToSkip = 0;
-  #properties = '';
+  #paxRecords = '';
 
-  *add(chunk: Uint8Array): Generator<TarPiece, void> {
+  *feed(chunk: Uint8Array): Generator<TarChunk, void> {
     for (let rest = chunk; rest.length > 0 && !this.isDamaged; ) {
       const wanted = this.#bytesLeft || this.#bytesToSkip || BLOCK_BYTES - this.#header.length;
       const bytes = rest.subarray(0, wanted);
       rest = rest.subarray(wanted);
       if (this.#bytesLeft > 0) {
         this.#bytesLeft -= bytes.length;
-        if (this.#type === PROPERTIES) this.#properties += decodeUtf8(bytes);
+        if (this.#type === PAX_HEADER_TYPE) this.#paxRecords += decodeUtf8(bytes);
         else yield { name: this.#name, bytes };
       } else if (this.#bytesToSkip > 0) {
         this.#bytesToSkip -= bytes.length;
       } else {
         this.#header = concatBytes([this.#header, bytes]);
-        if (this.#header.length === BLOCK_BYTES) this.#begin(this.#header);
+        if (this.#header.length === BLOCK_BYTES) this.#parseHeader(this.#header);
       }
     }
   }
 
-  #begin(header: Uint8Array): void {
+  #parseHeader(header: Uint8Array): void {
     this.#header = EMPTY_BYTES;
     if (header.every((byte) => byte === 0)) {
       this.emptyBlocks++;
       return;
     }
-    const text = ([from, to]: readonly [number, number]) =>
+    const readField = ([from, to]: readonly [number, number]) =>
       decodeUtf8(header.subarray(from, to)).split('\0')[0];
-    const size = /(?:^|\n)\d+ size=(\d+)\n/.exec(this.#properties)?.[1];
-    this.#name = text(NAME) ?? '';
-    this.#type = String.fromCharCode(header[TYPE_AT] ?? 0);
-    this.#properties = '';
-    this.#bytesLeft = size === undefined ? Number.parseInt(text(SIZE) ?? '', 8) : Number(size);
-    this.isDamaged = text(MAGIC) !== 'ustar' || !(this.#bytesLeft >= 0);
+    const size = /(?:^|\n)\d+ size=(\d+)\n/.exec(this.#paxRecords)?.[1];
+    this.#name = readField(NAME_RANGE) ?? '';
+    this.#type = String.fromCharCode(header[TYPE_OFFSET] ?? 0);
+    this.#paxRecords = '';
+    this.#bytesLeft = size === undefined ? Number.parseInt(readField(SIZE_RANGE) ?? '', 8) : Number(size);
+    this.isDamaged = readField(MAGIC_RANGE) !== 'ustar' || !(this.#bytesLeft >= 0);
     this.#bytesToSkip = (BLOCK_BYTES - (this.#bytesLeft % BLOCK_BYTES)) % BLOCK_BYTES;
   }
 }

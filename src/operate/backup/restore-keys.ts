@@ -4,7 +4,7 @@ import { otherMachine } from '../../client/kv-answer.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/counted.ts';
-import { readerOf } from '../../logfmt/read-stream.ts';
+import { createStreamReader } from '../../logfmt/read-stream.ts';
 import { readSnapshot } from '../../logfmt/snapshot.ts';
 import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../raft/kv/kv-snapshot.ts';
 import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
@@ -35,7 +35,7 @@ export interface KeyComparison {
 /** The state of a cluster at one index. A list of keys would not do: a transaction can commit between two of its pages. */
 export async function fetchLiveState(found: FoundCluster, timeoutMs: number): Promise<Snapshot> {
   const chunks = fetchClusterSnapshot(found.servers, found, timeoutMs);
-  const snapshot = await readSnapshot(readerOf(chunks)).finally(() => chunks.return());
+  const snapshot = await readSnapshot(createStreamReader(chunks)).finally(() => chunks.return());
   if (snapshot !== undefined) return snapshot;
   throw new RaftError('unreachable', 'The state of the cluster arrived damaged. Nothing was changed.', {
     suggestions: ['Try again.'],

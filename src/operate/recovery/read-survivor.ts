@@ -9,7 +9,7 @@ import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { createOtherVersionError } from '../../lib/other-version.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { decodeIdentity, type NodeIdentity } from '../../logfmt/identity.ts';
-import { decodeOutdatedBy } from '../../logfmt/outdated-record.ts';
+import { findOutdatedReporter } from '../../logfmt/outdated-record.ts';
 import { decodePeers, type PeerRecord } from '../../logfmt/peers-record.ts';
 import { type Decoded, decodeState, type StateRecord } from '../../logfmt/records.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
@@ -99,7 +99,7 @@ async function readPeers(
 ): Promise<Pick<Survivor, 'peers' | 'isMarkedOutdated'>> {
   const peers = (await valueIn(join(directory, 'peers'), decodePeers)) ?? new Map<NodeId, PeerRecord>();
   const mark = await readBytes(join(directory, 'outdated'), 0, SMALL_BODY_BYTES_MAX);
-  const by = decodeOutdatedBy(identity, mark.length === 0 ? undefined : mark, peers.get(identity.id));
+  const by = findOutdatedReporter(identity, mark.length === 0 ? undefined : mark, peers.get(identity.id));
   return { peers, isMarkedOutdated: by !== undefined };
 }
 

@@ -1,6 +1,6 @@
 import { requirePresent } from '../../lib/assert.ts';
-import { frameBytes } from '../../logfmt/frame.ts';
-import { framesOf } from '../../logfmt/frame-cache.ts';
+import { getFrameBytes } from '../../logfmt/frame.ts';
+import { encodeFramesCached } from '../../logfmt/frame-cache.ts';
 import type { LogIndex } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 import type { Disk, DiskFile } from './disk.ts';
@@ -54,7 +54,7 @@ export class OpenSegment {
     let bytes = 0;
     let position = start;
     for (let entry = entries[position]; entry !== undefined; entry = entries[++position]) {
-      bytes += frameBytes(entry);
+      bytes += getFrameBytes(entry);
       const isFirst = position === start;
       if (bytes > room && !(isFirst && this.segment.endBytes === 0)) break;
       if (bytes > bytesMax && !isFirst) break;
@@ -64,10 +64,10 @@ export class OpenSegment {
 
   /** Appends entries durably, with one write and one sync. The same write preallocates more space if needed. */
   async append(entries: readonly Entry[]): Promise<void> {
-    const bytes = this.#padded(framesOf(entries));
+    const bytes = this.#padded(encodeFramesCached(entries));
     await this.#file.pwriteDurably(this.segment.endBytes, bytes);
     this.#fileBytes = Math.max(this.#fileBytes, this.segment.endBytes + bytes.length);
-    for (const entry of entries) this.segment.append(frameBytes(entry));
+    for (const entry of entries) this.segment.append(getFrameBytes(entry));
   }
 
   /**

@@ -1,5 +1,5 @@
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import { decodeOutdatedBy, encodeOutdated } from '../../logfmt/outdated-record.ts';
+import { encodeOutdatedMark, findOutdatedReporter } from '../../logfmt/outdated-record.ts';
 import { INDEX_ZERO, type NodeId, TERM_ZERO } from '../model/brands.ts';
 import type { PeerMemory, Self } from '../ports.ts';
 import type { Disk } from './disk.ts';
@@ -23,7 +23,7 @@ export class OutdatedMark {
 
   async read(): Promise<NodeId | undefined> {
     const file = await readSmallFile(this.#disk, OUTDATED_FILE, SMALL_BODY_BYTES_MAX);
-    return decodeOutdatedBy(this.#self, file, this.#peerMemory.recall(this.#self.id));
+    return findOutdatedReporter(this.#self, file, this.#peerMemory.recall(this.#self.id));
   }
 
   async save(by: NodeId): Promise<void> {
@@ -32,6 +32,6 @@ export class OutdatedMark {
     const ownRecord = { incarnation, startCount: 0, run: '', term: TERM_ZERO, commitIndex: INDEX_ZERO };
     this.#peerMemory.remember(id, ownRecord);
     this.#peerMemory.save();
-    await replaceFile(this.#disk, OUTDATED_FILE, encodeOutdated(incarnation, by));
+    await replaceFile(this.#disk, OUTDATED_FILE, encodeOutdatedMark(incarnation, by));
   }
 }

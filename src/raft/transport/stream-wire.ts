@@ -8,7 +8,7 @@ import {
 } from '../../lib/limits.ts';
 import { transferTimeoutMs } from '../../lib/transfer-time.ts';
 import { decodeEntries } from '../../logfmt/frame.ts';
-import { framesOf, keepFrames } from '../../logfmt/frame-cache.ts';
+import { cacheFrames, encodeFramesCached } from '../../logfmt/frame-cache.ts';
 import type { Request, Response } from '../core/messages.ts';
 import type { NodeId } from '../model/brands.ts';
 import type { PeerAddress } from '../model/configuration.ts';
@@ -300,7 +300,7 @@ function frame(kind: Kind, id: number, text = EMPTY_BYTES, data = EMPTY_BYTES): 
 function requestFrame(id: number, message: Request): StreamFrame {
   switch (message.type) {
     case 'appendEntries':
-      return frame(message.type, id, encodeAppendNumbers(message), framesOf(message.entries));
+      return frame(message.type, id, encodeAppendNumbers(message), encodeFramesCached(message.entries));
     case 'installSnapshot':
       return frame(message.type, id, encodeRequest({ ...message, data: EMPTY_BYTES }), message.data);
     default:
@@ -329,7 +329,7 @@ function requestIn(
     case 'appendEntries': {
       const { entries, end } = decodeEntries(data);
       if (end !== 'complete') return undefined;
-      keepFrames(entries, data);
+      cacheFrames(entries, data);
       return decodeAppendNumbers(text, sender, entries);
     }
     default:

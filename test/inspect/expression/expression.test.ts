@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { EntryValues, WHERE_SUBJECT } from '../../../src/inspect/entry/expression/entry-values.ts';
 import { Expression } from '../../../src/inspect/entry/expression/expression.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
-import { encodeFrames, rawFrameAt } from '../../../src/logfmt/frame.ts';
+import { decodeFrameUnchecked, encodeFrames } from '../../../src/logfmt/frame.ts';
 import { scaled } from '../../support/scale.ts';
 import { entriesOf } from '../entries.ts';
 
 const compile = (text: string) => Expression.compile<EntryValues>(text, WHERE_SUBJECT);
-const frame = rawFrameAt(encodeFrames(entriesOf([[3, 'put greeting hello']], 7)), 0, 0);
+const frame = decodeFrameUnchecked(encodeFrames(entriesOf([[3, 'put greeting hello']], 7)), 0, 0);
 
 /** Whether a condition holds for one entry: `put greeting hello`, index 7, term 3. */
 async function holds(text: string): Promise<boolean> {

@@ -5,9 +5,9 @@ import { ETCD_SNAPSHOT_BYTES_MAX, SCAN_CHUNK_BYTES } from '../../../lib/limits.t
 import { pluralize } from '../../../lib/text/counted.ts';
 import { quoteShellArg } from '../../../lib/text/shell-word.ts';
 import { readBuckets } from '../../../logfmt/containers/bbolt-buckets.ts';
-import { BOLT_HEAD_BYTES, isBolt } from '../../../logfmt/containers/bbolt-pages.ts';
+import { BOLT_HEAD_BYTES, isBoltFile } from '../../../logfmt/containers/bbolt-pages.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
-import { Window } from '../../../logfmt/window.ts';
+import { FileWindow } from '../../../logfmt/window.ts';
 import type { KeyState } from '../../replay/key-state.ts';
 import { FOREIGN_FORMATS, STATE_FORMATS } from '../../systems/formats.ts';
 import type { StateFormat } from '../../systems/log-format.ts';
@@ -35,7 +35,7 @@ export async function checkStateFile(
 ): Promise<CheckedState | undefined> {
   const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
   if (isGzip(head)) return await checkBackup(path, quotedPath, onProgress);
-  if (!isBolt(head)) return (await checkSnapshot(path)) ?? (await checkEmpty(path, head));
+  if (!isBoltFile(head)) return (await checkSnapshot(path)) ?? (await checkEmpty(path, head));
   const names = await bucketsIn(path);
   const format = STATE_FORMATS.find(({ isState }) => isState(names));
   if (format === undefined && !names.includes(LOG_BUCKET) && basename(path) !== LOG_FILE) {
@@ -69,7 +69,7 @@ async function bucketsIn(path: string): Promise<readonly string[]> {
 /** How to read a file that is the database of another system, or a backup of it. Undefined for other files. */
 export async function stateFormatOf(path: string): Promise<StateFormat | undefined> {
   const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
-  const names = isBolt(head) ? await bucketsIn(path) : [];
+  const names = isBoltFile(head) ? await bucketsIn(path) : [];
   return STATE_FORMATS.find(({ isState }) => isState(names));
 }
 
@@ -96,7 +96,7 @@ async function checkEmpty(path: string, head: Uint8Array): Promise<CheckedState 
   if (LOG_NAME.test(basename(path)) || head.some((byte) => byte !== 0)) return undefined;
   const found = await stat(path).catch(() => undefined);
   if (found?.isFile() !== true) return undefined;
-  const dataEnd = await readFile(path, (bytes) => findDataEnd(new Window(bytes, SCAN_CHUNK_BYTES), 0));
+  const dataEnd = await readFile(path, (bytes) => findDataEnd(new FileWindow(bytes, SCAN_CHUNK_BYTES), 0));
   if (dataEnd !== 0) return undefined;
   const problems = [found.size === 0 ? 'it is empty' : `it has only zeros, ${pluralize(found.size, 'byte')}`];
   const advice = ['If it is a backup, use another one.'];

@@ -16,15 +16,15 @@ export function decodeEntry(
   let term = 0n;
   let index = 0n;
   let command = EMPTY_BYTES;
-  for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === 1) type = reader.number();
-    else if (field === 2) term = reader.uint64();
-    else if (field === 3) index = reader.uint64();
-    else if (field === 4) command = reader.bytes();
+  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+    if (field === 1) type = reader.readNumber();
+    else if (field === 2) term = reader.readUint64();
+    else if (field === 3) index = reader.readUint64();
+    else if (field === 4) command = reader.readBytes();
     else reader.skip();
   }
   const isEmpty = command.length === 0;
-  if (!reader.isGood || index === 0n || term === 0n || type > 2 || (isEmpty && type === ENTRY_CONF_CHANGE))
+  if (!reader.isValid || index === 0n || term === 0n || type > 2 || (isEmpty && type === ENTRY_CONF_CHANGE))
     return undefined;
   const foreign = new ForeignPart(() => payloadOf(type, command), bytes, { crc });
   return { offset, index, term, command, foreign };

@@ -1,6 +1,6 @@
 import { getUint32 } from '../../../lib/bytes.ts';
 import { crc32c } from '../../../logfmt/containers/crc32c.ts';
-import type { Reading, Window } from '../../../logfmt/window.ts';
+import type { FileWindow, Reading } from '../../../logfmt/window.ts';
 import { RECORD_HEAD_BYTES, type RecordHead, recordHeadAt } from './record.ts';
 
 const SECTOR_BYTES = 512;
@@ -16,7 +16,7 @@ export interface FoundRecord {
 }
 
 /** The whole record at an offset. It may have a wrong checksum. */
-export function* recordAt(window: Window, offset: number): Reading<FoundRecord | undefined> {
+export function* recordAt(window: FileWindow, offset: number): Reading<FoundRecord | undefined> {
   yield* window.load(offset, Math.min(RECORD_HEAD_BYTES, window.fileBytes - offset));
   const head = recordHeadAt(window.bytes, offset - window.base);
   return head?.isSound === true && (yield* window.load(offset, head.bytes))
@@ -25,11 +25,11 @@ export function* recordAt(window: Window, offset: number): Reading<FoundRecord |
 }
 
 /** As `recordAt`, if the window has the record. Nearly always it does, and a generator takes longer than all the rest. */
-export function heldRecord(window: Window, offset: number): FoundRecord | undefined {
-  if (!window.holds(offset, RECORD_HEAD_BYTES) && !window.holds(offset, window.fileBytes - offset))
+export function heldRecord(window: FileWindow, offset: number): FoundRecord | undefined {
+  if (!window.contains(offset, RECORD_HEAD_BYTES) && !window.contains(offset, window.fileBytes - offset))
     return undefined;
   const head = recordHeadAt(window.bytes, offset - window.base);
-  if (head?.isSound !== true || !window.holds(offset, head.bytes)) return undefined;
+  if (head?.isSound !== true || !window.contains(offset, head.bytes)) return undefined;
   const start = offset - window.base + head.dataAt;
   return { offset, head, data: window.bytes.subarray(start, start + head.dataBytes) };
 }
@@ -46,7 +46,7 @@ export interface Search {
  * the damaged record, or the record after it continues it.
  */
 export function* findNextRecord(
-  window: Window,
+  window: FileWindow,
   { from, dataEnd, continuations }: Search,
   budget: { bytesLeft: number },
 ): Reading<{ readonly offset: number; readonly before: number | undefined } | undefined> {
@@ -74,7 +74,7 @@ export function* findNextRecord(
  * Whether the last write of a file did not finish, as etcd decides it (isTornEntry): the record goes beyond the end of
  * the file, or one of its sectors is still zero.
  */
-export function* looksUnfinished(window: Window, offset: number): Reading<boolean> {
+export function* looksUnfinished(window: FileWindow, offset: number): Reading<boolean> {
   if (!(yield* window.load(offset, LENGTH_BYTES))) return true;
   const at = offset - window.base;
   // Without the highest byte, which is PADDING.
@@ -91,7 +91,7 @@ export function* looksUnfinished(window: Window, offset: number): Reading<boolea
   return false;
 }
 
-function* isZero(window: Window, from: number, to: number): Reading<boolean> {
+function* isZero(window: FileWindow, from: number, to: number): Reading<boolean> {
   if (!(yield* window.load(from, to - from))) return false;
   return window.bytes.subarray(from - window.base, to - window.base).every((byte) => byte === 0);
 }

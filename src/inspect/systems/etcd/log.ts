@@ -4,7 +4,7 @@ import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 import type { Problem } from '../../../logfmt/damage.ts';
 import type { Position } from '../../../logfmt/frame.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
-import { type Reading, Window } from '../../../logfmt/window.ts';
+import { FileWindow, type Reading } from '../../../logfmt/window.ts';
 import type { ForeignFact, ForeignFile, ForeignReader, ForeignVisitor } from '../log-format.ts';
 import { decodeEntry } from './entry.ts';
 import {
@@ -94,7 +94,7 @@ export class WalReader implements ForeignReader {
   }
 
   *#readRecords(file: ForeignFile, startOffset: number): Reading<void> {
-    let window = new Window(file.fileBytes, SCAN_CHUNK_BYTES);
+    let window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
     // Limits the work for files that were made to look like many long records.
     const budget = { bytesLeft: 16 * file.fileBytes + 64 * SCAN_CHUNK_BYTES };
     let dataEnd = 0;
@@ -114,10 +114,10 @@ export class WalReader implements ForeignReader {
       }
       const next = yield* findNextRecord(window, this.#afterDamage(record, { offset, dataEnd }), budget);
       // etcd may have been writing this record when it was read. If others follow it, it is complete by now.
-      const now = yield* recordAt(new Window(file.fileBytes, RECORD_HEAD_BYTES), offset);
+      const now = yield* recordAt(new FileWindow(file.fileBytes, RECORD_HEAD_BYTES), offset);
       const wasWrong = record === undefined || !this.#isNext(record);
       if (wasWrong && now !== undefined && this.#isNext(now)) {
-        window = new Window(file.fileBytes, SCAN_CHUNK_BYTES);
+        window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
         continue;
       }
       const isUnfinished = file.isLast && (yield* looksUnfinished(window, offset));
@@ -257,10 +257,10 @@ interface Damage {
 function numbersIn(type: RecordType, data: Uint8Array): readonly bigint[] {
   const values: bigint[] = [];
   const reader = new FieldReader(data);
-  for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (reader.isNumber) values.push(reader.uint64());
+  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+    if (reader.isNumber) values.push(reader.readUint64());
     else if (type === 'snapshot') reader.skip();
     else return [];
   }
-  return reader.isGood ? values : [];
+  return reader.isValid ? values : [];
 }

@@ -41,16 +41,16 @@ export function recordHeadAt(bytes: Uint8Array, at: number): RecordHead | undefi
   // Nearly every offset without a record ends here.
   if (bytes[at + HEADER_BYTES] !== 0x08 || bytes[at + HEADER_BYTES + 2] !== 0x10) return undefined;
   const reader = new FieldReader(bytes, at + HEADER_BYTES, Math.min(bytes.length, at + RECORD_HEAD_BYTES));
-  reader.next();
-  const type = TYPES[reader.number() - 1];
-  reader.next();
-  const crc = reader.number();
+  reader.readTag();
+  const type = TYPES[reader.readNumber() - 1];
+  reader.readTag();
+  const crc = reader.readNumber();
   const hasData = type !== 'crc';
-  const dataBytes = hasData && reader.next() === 3 ? reader.length() : 0;
+  const dataBytes = hasData && reader.readTag() === 3 ? reader.readLength() : 0;
   const isInvalid =
-    type === undefined || !reader.isGood || crc > 0xffff_ffff || (dataBytes === 0) === hasData;
+    type === undefined || !reader.isValid || crc > 0xffff_ffff || (dataBytes === 0) === hasData;
   if (isInvalid || dataBytes > DATA_BYTES_MAX) return undefined;
-  const dataAt = reader.at - at;
+  const dataAt = reader.offset - at;
   const length = dataAt + dataBytes - HEADER_BYTES;
   const padding = (8 - (length % 8)) % 8;
   const isSound =

@@ -77,21 +77,21 @@ export function decodeRequest(bytes: Uint8Array): RaftRequest | undefined {
   const reader = new FieldReader(bytes);
   let header = NO_HEADER;
   let operation: RaftRequest['operation'] | undefined;
-  for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === HEADER_FIELD) header = headerIn(reader.bytes());
+  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+    if (field === HEADER_FIELD) header = headerIn(reader.readBytes());
     // A change of members has other fields (raftpb.ConfChange).
     else if (reader.isNumber && field !== 1) return undefined;
     // The ID in old releases, and a request of version 2 of the API.
     else if (field <= 2) reader.skip();
-    else operation = operationIn(field, reader.bytes());
+    else operation = operationIn(field, reader.readBytes());
   }
-  return reader.isGood && operation !== undefined ? { header, operation } : undefined;
+  return reader.isValid && operation !== undefined ? { header, operation } : undefined;
 }
 
 /** The ID in a change of members, or in a request of version 2 of the API: with that, a member tells its name when it starts. */
 export function otherId(bytes: Uint8Array): bigint {
   const reader = new FieldReader(bytes);
-  return reader.next() === 1 && reader.isNumber ? reader.uint64() : 0n;
+  return reader.readTag() === 1 && reader.isNumber ? reader.readUint64() : 0n;
 }
 
 function operationIn(field: number, data: Uint8Array): Operation | OtherRequest | undefined {
@@ -112,10 +112,10 @@ function operationIn(field: number, data: Uint8Array): Operation | OtherRequest 
 function headerIn(bytes: Uint8Array): RequestHeader {
   const reader = new FieldReader(bytes);
   let [id, user, authRevision] = [0n, '', 0];
-  for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === 1) id = reader.uint64();
-    else if (field === 2) user = Buffer.from(reader.bytes()).toString();
-    else if (field === 3) authRevision = reader.number();
+  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+    if (field === 1) id = reader.readUint64();
+    else if (field === 2) user = Buffer.from(reader.readBytes()).toString();
+    else if (field === 3) authRevision = reader.readNumber();
     else reader.skip();
   }
   return { id, user, authRevision };
@@ -125,13 +125,13 @@ function putIn(bytes: Uint8Array): Put {
   const reader = new FieldReader(bytes);
   let [key, value, lease] = [NO_KEY, EMPTY_BYTES, 0n];
   let [readsPrevious, keepsValue, keepsLease] = [false, false, false];
-  for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === 1) key = binaryKey(reader.bytes());
-    else if (field === 2) value = reader.bytes();
-    else if (field === 3) lease = reader.uint64();
-    else if (field === 4) readsPrevious = reader.number() !== 0;
-    else if (field === 5) keepsValue = reader.number() !== 0;
-    else if (field === 6) keepsLease = reader.number() !== 0;
+  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+    if (field === 1) key = binaryKey(reader.readBytes());
+    else if (field === 2) value = reader.readBytes();
+    else if (field === 3) lease = reader.readUint64();
+    else if (field === 4) readsPrevious = reader.readNumber() !== 0;
+    else if (field === 5) keepsValue = reader.readNumber() !== 0;
+    else if (field === 6) keepsLease = reader.readNumber() !== 0;
     else reader.skip();
   }
   return { type: 'put', key, value, lease, readsPrevious, keepsValue, keepsLease };
@@ -140,10 +140,10 @@ function putIn(bytes: Uint8Array): Put {
 function deleteIn(bytes: Uint8Array): DeleteRange {
   const reader = new FieldReader(bytes);
   let [key, end, readsPrevious] = [NO_KEY, NO_KEY, false];
-  for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === 1) key = binaryKey(reader.bytes());
-    else if (field === 2) end = binaryKey(reader.bytes());
-    else if (field === 3) readsPrevious = reader.number() !== 0;
+  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+    if (field === 1) key = binaryKey(reader.readBytes());
+    else if (field === 2) end = binaryKey(reader.readBytes());
+    else if (field === 3) readsPrevious = reader.readNumber() !== 0;
     else reader.skip();
   }
   return { type: 'delete', key, end, readsPrevious };
@@ -152,10 +152,10 @@ function deleteIn(bytes: Uint8Array): DeleteRange {
 function rangeIn(bytes: Uint8Array): Range {
   const reader = new FieldReader(bytes);
   let [key, end, revision] = [NO_KEY, NO_KEY, 0n];
-  for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === 1) key = binaryKey(reader.bytes());
-    else if (field === 2) end = binaryKey(reader.bytes());
-    else if (field === 4) revision = BigInt.asIntN(64, reader.uint64());
+  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+    if (field === 1) key = binaryKey(reader.readBytes());
+    else if (field === 2) end = binaryKey(reader.readBytes());
+    else if (field === 4) revision = BigInt.asIntN(64, reader.readUint64());
     else reader.skip();
   }
   return { type: 'range', key, end, revision };
@@ -166,10 +166,10 @@ function transactionIn(bytes: Uint8Array): Transaction {
   const compare: Compare[] = [];
   const success: Operation[] = [];
   const failure: Operation[] = [];
-  for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === 1) compare.push(compareIn(reader.bytes()));
-    else if (field === 2) success.push(...stepIn(reader.bytes()));
-    else if (field === 3) failure.push(...stepIn(reader.bytes()));
+  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+    if (field === 1) compare.push(compareIn(reader.readBytes()));
+    else if (field === 2) success.push(...stepIn(reader.readBytes()));
+    else if (field === 3) failure.push(...stepIn(reader.readBytes()));
     else reader.skip();
   }
   return { type: 'transaction', compare, success, failure };
@@ -178,11 +178,11 @@ function transactionIn(bytes: Uint8Array): Transaction {
 /** etcdserverpb.RequestOp; empty for a step of an unknown kind. */
 function stepIn(bytes: Uint8Array): readonly Operation[] {
   const reader = new FieldReader(bytes);
-  const step = reader.next();
-  if (step === 1) return [rangeIn(reader.bytes())];
-  if (step === 2) return [putIn(reader.bytes())];
-  if (step === 3) return [deleteIn(reader.bytes())];
-  return step === 4 ? [transactionIn(reader.bytes())] : [];
+  const step = reader.readTag();
+  if (step === 1) return [rangeIn(reader.readBytes())];
+  if (step === 2) return [putIn(reader.readBytes())];
+  if (step === 3) return [deleteIn(reader.readBytes())];
+  return step === 4 ? [transactionIn(reader.readBytes())] : [];
 }
 
 const RESULTS = ['=', '>', '<', '!='] as const;
@@ -202,15 +202,15 @@ function compareIn(bytes: Uint8Array): Compare {
   let number = 0n;
   let value: Uint8Array = EMPTY_BYTES;
   let valueField = 0;
-  for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === 1) result = reader.number();
-    else if (field === 2) target = reader.number();
-    else if (field === 3) key = binaryKey(reader.bytes());
-    else if (field === 64) end = binaryKey(reader.bytes());
+  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+    if (field === 1) result = reader.readNumber();
+    else if (field === 2) target = reader.readNumber();
+    else if (field === 3) key = binaryKey(reader.readBytes());
+    else if (field === 64) end = binaryKey(reader.readBytes());
     else {
       valueField = field;
-      if (reader.isNumber) number = BigInt.asIntN(64, reader.uint64());
-      else value = reader.bytes();
+      if (reader.isNumber) number = BigInt.asIntN(64, reader.readUint64());
+      else value = reader.readBytes();
     }
   }
   if (valueField !== VALUE_FIELDS[target]) {

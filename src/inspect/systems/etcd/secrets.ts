@@ -1,5 +1,5 @@
-import { Message } from '../../../logfmt/containers/protobuf.ts';
-import { replaceFields } from '../../../logfmt/replace-fields.ts';
+import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
+import { replaceProtoFields } from '../../../logfmt/replace-fields.ts';
 import { type EntryContent, MASK, maskedEntry } from '../foreign-entry.ts';
 import { kindOf } from './kubernetes/kubernetes.ts';
 import { ENTRY_NORMAL, payloadOf } from './words.ts';
@@ -8,7 +8,7 @@ import { ENTRY_NORMAL, payloadOf } from './words.ts';
 export function withoutSecrets<Entry extends EntryContent>(entry: Entry): Entry {
   // Only requests have secrets.
   if (entry.foreign?.payload.shownKind !== 'command') return entry;
-  const data = replaceFields(entry.command, maskRequest);
+  const data = replaceProtoFields(entry.command, maskRequest);
   return maskedEntry(entry, data, () => payloadOf(ENTRY_NORMAL, data));
 }
 
@@ -18,15 +18,15 @@ function maskRequest(field: number, request: Uint8Array): Uint8Array {
     case 4:
       return maskValue(request, { key: 1, value: 2 });
     case 6:
-      return replaceFields(request, maskTransaction);
+      return replaceProtoFields(request, maskTransaction);
     // A login: name = 1, password = 2, token = 3.
     case 1012:
     // A changed password: name = 1, password = 2, its hash = 3.
     case 1103:
-      return replaceFields(request, (part, value) => (part === 1 ? value : MASK));
+      return replaceProtoFields(request, (part, value) => (part === 1 ? value : MASK));
     // A new user: name = 1, password = 2, options = 3, the hash of the password = 4.
     case 1100:
-      return replaceFields(request, (part, value) => (part === 2 || part === 4 ? MASK : value));
+      return replaceProtoFields(request, (part, value) => (part === 2 || part === 4 ? MASK : value));
     default:
       return request;
   }
@@ -36,9 +36,9 @@ function maskRequest(field: number, request: Uint8Array): Uint8Array {
 function maskTransaction(field: number, step: Uint8Array): Uint8Array {
   if (field === 1) return maskValue(step, { key: 3, value: 7 });
   // etcdserverpb.RequestOp: put = 2, transaction = 4.
-  return replaceFields(step, (operation, request) => {
+  return replaceProtoFields(step, (operation, request) => {
     if (operation === 2) return maskValue(request, { key: 1, value: 2 });
-    return operation === 4 ? replaceFields(request, maskTransaction) : request;
+    return operation === 4 ? replaceProtoFields(request, maskTransaction) : request;
   });
 }
 
@@ -46,8 +46,8 @@ function maskValue(
   request: Uint8Array,
   fields: { readonly key: number; readonly value: number },
 ): Uint8Array {
-  const key = Message.decode(request)?.text(fields.key) ?? '';
-  return replaceFields(request, (field, value) =>
+  const key = ProtoMessage.decode(request)?.getString(fields.key) ?? '';
+  return replaceProtoFields(request, (field, value) =>
     field === fields.value && isSecret(key, value) ? MASK : value,
   );
 }

@@ -1,6 +1,6 @@
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { crc32c } from '../../../logfmt/containers/crc32c.ts';
-import { Message } from '../../../logfmt/containers/protobuf.ts';
+import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ForeignMember } from '../foreign-entry.ts';
 import { memberIn } from './words.ts';
 
@@ -10,7 +10,7 @@ import { memberIn } from './words.ts';
  */
 export function membersInSnapshot(bytes: Uint8Array): readonly ForeignMember[] {
   // snappb.Snapshot: data = 2; raftpb.Snapshot: data = 1.
-  const json = Message.decode(bytes)?.message(2)?.text(1);
+  const json = ProtoMessage.decode(bytes)?.getMessage(2)?.getString(1);
   try {
     const store: { readonly Root?: Node } = JSON.parse(json ?? '{}');
     const members = store.Root?.Children?.['0']?.Children?.members?.Children ?? {};
@@ -26,12 +26,12 @@ export function membersInSnapshot(bytes: Uint8Array): readonly ForeignMember[] {
 
 /** The entry whose state a snapshot has; undefined if etcd does not accept the file. */
 export function snapshotIn(bytes: Uint8Array): { readonly index: number; readonly term: number } | undefined {
-  const file = Message.decode(bytes);
-  const data = file?.bytes(2) ?? EMPTY_BYTES;
-  if (data.length === 0 || Number(file?.uint64(1)) !== crc32c(data)) return undefined;
-  const metadata = Message.decode(data)?.message(2);
+  const file = ProtoMessage.decode(bytes);
+  const data = file?.getBytes(2) ?? EMPTY_BYTES;
+  if (data.length === 0 || Number(file?.getUint64(1)) !== crc32c(data)) return undefined;
+  const metadata = ProtoMessage.decode(data)?.getMessage(2);
   if (metadata === undefined) return undefined;
-  return { index: Number(metadata.uint64(2)), term: Number(metadata.uint64(3)) };
+  return { index: Number(metadata.getUint64(2)), term: Number(metadata.getUint64(3)) };
 }
 
 /** A node of the tree of version 2 of the API. */

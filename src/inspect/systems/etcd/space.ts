@@ -1,5 +1,5 @@
-import type { Item } from '../../../logfmt/containers/bbolt-pages.ts';
-import { readUsage } from '../../../logfmt/containers/bbolt-usage.ts';
+import type { BoltItem } from '../../../logfmt/containers/bbolt-pages.ts';
+import { readPageUsage } from '../../../logfmt/containers/bbolt-usage.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import type { StateSpace } from '../log-format.ts';
@@ -9,7 +9,7 @@ import { type BinaryKey, binaryKey } from './request.ts';
 /** What takes the space in the database of a member, or in a backup. */
 export function* readSpace(fileBytes: number): Reading<StateSpace | undefined> {
   const records = new Records();
-  const usage = yield* readUsage(fileBytes, (bucket, items) => {
+  const usage = yield* readPageUsage(fileBytes, (bucket, items) => {
     if (bucket === 'key') for (const item of items) records.take(item);
   });
   if (usage === undefined) return undefined;
@@ -34,10 +34,10 @@ class Records {
   revision = 0;
   readonly #current = new Map<BinaryKey, number>();
 
-  take({ key: revision, value }: Item): void {
+  take({ key: revision, value }: BoltItem): void {
     const record = new FieldReader(value);
-    if (record.next() !== 1) return;
-    const key = binaryKey(record.bytes());
+    if (record.readTag() !== 1) return;
+    const key = binaryKey(record.readBytes());
     const bytes = revision.length + value.length;
     this.revision = uint64Of(revision);
     const before = this.#current.get(key) ?? 0;

@@ -1,9 +1,9 @@
 import { areBytesEqual, EMPTY_BYTES, getUint32 } from '../../../lib/bytes.ts';
 import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import { crc32c } from '../../../logfmt/containers/crc32c.ts';
-import { FieldReader, Message } from '../../../logfmt/containers/protobuf.ts';
+import { FieldReader, ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
-import { type Reading, Window } from '../../../logfmt/window.ts';
+import { FileWindow, type Reading } from '../../../logfmt/window.ts';
 import type { ForeignFile } from '../log-format.ts';
 import { looksUnfinished } from './find-record.ts';
 import { ENTRY_CONF_CHANGE, REMOVE_MEMBER } from './words.ts';
@@ -62,7 +62,7 @@ export class StartReader {
 
   /** The files must come in order. */
   *read({ name, fileBytes, isLast }: ForeignFile): Reading<void> {
-    const window = new Window(fileBytes, SCAN_CHUNK_BYTES);
+    const window = new FileWindow(fileBytes, SCAN_CHUNK_BYTES);
     let offset = 0;
     while (this.stop === undefined) {
       const record = yield* this.#decode(window, offset, isLast);
@@ -76,7 +76,7 @@ export class StartReader {
   }
 
   /** The next record, `end`, or the error of etcd's decoder. After `unexpected EOF` in the last file, etcd repairs it. */
-  *#decode(window: Window, offset: number, isLast: boolean): Reading<StartRecord | string> {
+  *#decode(window: FileWindow, offset: number, isLast: boolean): Reading<StartRecord | string> {
     if (offset === window.fileBytes) return 'end';
     if (!(yield* window.load(offset, LENGTH_BYTES))) return 'unexpected EOF';
     const low = getUint32(window.bytes, offset - window.base);
@@ -91,16 +91,16 @@ export class StartReader {
     let type = 0;
     let crc = 0;
     let data = EMPTY_BYTES;
-    for (let field = reader.next(); field !== 0; field = reader.next()) {
-      if (field === 1) type = reader.number();
-      else if (field === 2) crc = reader.number();
-      else if (field === 3) data = reader.bytes();
+    for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+      if (field === 1) type = reader.readNumber();
+      else if (field === 2) crc = reader.readNumber();
+      else if (field === 3) data = reader.readBytes();
       else reader.skip();
     }
-    const isGood = reader.isGood && (type === CRC || crc32c(data, this.#crc) === crc);
+    const isGood = reader.isValid && (type === CRC || crc32c(data, this.#crc) === crc);
     if (isGood) return { type, crc, data, end };
-    if (reader.isCut || (isLast && (yield* looksUnfinished(window, offset)))) return 'unexpected EOF';
-    return reader.isGood ? 'walpb: crc mismatch' : 'proto: cannot parse';
+    if (reader.isTruncated || (isLast && (yield* looksUnfinished(window, offset)))) return 'unexpected EOF';
+    return reader.isValid ? 'walpb: crc mismatch' : 'proto: cannot parse';
   }
 
   /** The error with which etcd refuses a record whose checksum is right. */
@@ -109,11 +109,11 @@ export class StartReader {
     this.#crc = crc;
     if (type === CRC) return undefined;
     if (type === ENTRY) return this.#takeEntry(data, file);
-    const message = Message.decode(data);
+    const message = ProtoMessage.decode(data);
     if (message === undefined) return 'proto: cannot parse';
-    if (type === STATE) this.commit = Number(message.uint64(3));
+    if (type === STATE) this.commit = Number(message.getUint64(3));
     else if (type === SNAPSHOT)
-      this.snapshots.push({ index: Number(message.uint64(1)), term: Number(message.uint64(2)) });
+      this.snapshots.push({ index: Number(message.getUint64(1)), term: Number(message.getUint64(2)) });
     else if (type !== METADATA) return `unexpected block type ${type}`;
     else if (this.#metadata.length > 0 && !areBytesEqual(this.#metadata, data))
       return 'wal: conflicting metadata found';
@@ -126,13 +126,13 @@ export class StartReader {
     let type = 0;
     let index = 0;
     let content = EMPTY_BYTES;
-    for (let field = reader.next(); field !== 0; field = reader.next()) {
-      if (field === 1) type = reader.number();
-      else if (field === 3) index = reader.number();
-      else if (field === 4) content = reader.bytes();
+    for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+      if (field === 1) type = reader.readNumber();
+      else if (field === 3) index = reader.readNumber();
+      else if (field === 4) content = reader.readBytes();
       else reader.skip();
     }
-    if (!reader.isGood) return 'proto: cannot parse';
+    if (!reader.isValid) return 'proto: cannot parse';
     const run = this.runs.at(-1);
     if (run?.file === file && run.last + 1 === index) run.last = index;
     else this.runs.push({ file, first: index, last: index });
@@ -142,9 +142,9 @@ export class StartReader {
   }
 
   #removesThis(content: Uint8Array): boolean {
-    const change = Message.decode(content);
-    const member = Message.decode(this.#metadata)?.uint64(1);
-    return change?.uint64(2) === REMOVE_MEMBER && change.uint64(3) === member;
+    const change = ProtoMessage.decode(content);
+    const member = ProtoMessage.decode(this.#metadata)?.getUint64(1);
+    return change?.getUint64(2) === REMOVE_MEMBER && change.getUint64(3) === member;
   }
 }
 

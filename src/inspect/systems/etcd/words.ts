@@ -1,7 +1,7 @@
 import { areBytesEqual, compareBytes, decodeUtf8, encodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { pluralize } from '../../../lib/text/counted.ts';
 import { quoteValue } from '../../../lib/text/quoted-value.ts';
-import { Message } from '../../../logfmt/containers/protobuf.ts';
+import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ForeignMember, ForeignPayload, KeyChange } from '../foreign-entry.ts';
 import { kubernetesText, kubernetesWords } from './kubernetes/kubernetes.ts';
 
@@ -24,11 +24,13 @@ interface Operation {
 /** Interprets the data of an entry. Never fails: what is not understood has the kind `unknown`. */
 export function payloadOf(type: number, data: Uint8Array): ForeignPayload {
   if (type === ENTRY_NORMAL && data.length === 0) return payload('noop', { words: () => '' });
-  const message = Message.decode(data);
+  const message = ProtoMessage.decode(data);
   if (message !== undefined && type === ENTRY_CONF_CHANGE)
     return payload('configuration', memberChange(message));
   if (message !== undefined && type === ENTRY_CONF_CHANGE_V2) {
-    const changes = message.messages(2).map((change) => changeWords(change.uint64(1), change.uint64(2)));
+    const changes = message
+      .getMessages(2)
+      .map((change) => changeWords(change.getUint64(1), change.getUint64(2)));
     return payload('configuration', {
       words: () => (changes.length === 0 ? 'leave the joint configuration' : changes.join(', ')),
     });
@@ -60,13 +62,13 @@ export function memberId(id: bigint): string {
 }
 
 /** raftpb.ConfChange. Its context describes the member in JSON. */
-function memberChange(change: Message): Operation {
-  const id = memberId(change.uint64(3));
-  const removed = change.uint64(2) === REMOVE_MEMBER ? { isRemoved: true as const } : {};
-  const member: ForeignMember = { id, ...memberIn(change.text(4)), ...removed };
+function memberChange(change: ProtoMessage): Operation {
+  const id = memberId(change.getUint64(3));
+  const removed = change.getUint64(2) === REMOVE_MEMBER ? { isRemoved: true as const } : {};
+  const member: ForeignMember = { id, ...memberIn(change.getString(4)), ...removed };
   const name = member.name === undefined ? '' : ` (${member.name})`;
   const place = member.peerUrls === undefined ? '' : ` at ${member.peerUrls.join(', ')}`;
-  return { words: () => `${changeWords(change.uint64(2), change.uint64(3))}${name}${place}`, member };
+  return { words: () => `${changeWords(change.getUint64(2), change.getUint64(3))}${name}${place}`, member };
 }
 
 function changeWords(type: bigint, id: bigint): string {
@@ -96,69 +98,71 @@ const MEMBER_PATH = /^\/0\/members\/([0-9a-f]+)\/(?:raftA|a)ttributes$/;
  * A request of version 2 of the API (etcdserverpb.Request), which etcd 3.4 still uses for its own records: method = 2,
  * path = 3, value = 4.
  */
-function oldRequest(request: Message): Operation {
-  const path = request.text(3);
-  const value = request.text(4);
+function oldRequest(request: ProtoMessage): Operation {
+  const path = request.getString(3);
+  const value = request.getString(4);
   const id = MEMBER_PATH.exec(path)?.[1];
   if (id !== undefined && value !== '')
     return { words: () => `describe member ${id}: ${value}`, member: { id, ...memberIn(value) } };
-  return { words: () => `${request.text(2)} ${path}${value === '' ? '' : ` = ${value}`}` };
+  return { words: () => `${request.getString(2)} ${path}${value === '' ? '' : ` = ${value}`}` };
 }
 
 /** The requests that change no key (etcdserverpb.InternalRaftRequest), by their field. */
-const OTHERS: Readonly<Record<number, (request: Message) => string>> = {
+const OTHERS: Readonly<Record<number, (request: ProtoMessage) => string>> = {
   3: (range) => readWords(range),
-  7: (compaction) => `compact through revision ${compaction.uint64(1)}`,
-  8: (lease) => `grant lease ${memberId(lease.uint64(2))} for ${lease.uint64(1)} s`,
-  9: (lease) => `revoke lease ${memberId(lease.uint64(1))}`,
+  7: (compaction) => `compact through revision ${compaction.getUint64(1)}`,
+  8: (lease) => `grant lease ${memberId(lease.getUint64(2))} for ${lease.getUint64(1)} s`,
+  9: (lease) => `revoke lease ${memberId(lease.getUint64(1))}`,
   10: alarmWords,
-  11: (request) => `renew ${pluralize(request.messages(1).length, 'lease')}`,
+  11: (request) => `renew ${pluralize(request.getMessages(1).length, 'lease')}`,
   1000: () => 'enable authentication',
   1011: () => 'disable authentication',
-  1012: (login) => `log in user ${quoted(login.text(1))}`,
+  1012: (login) => `log in user ${quoted(login.getString(1))}`,
   1013: () => 'show the status of authentication',
   // Never their passwords.
-  1100: (user) => `add user ${quoted(user.text(1))}`,
-  1101: (user) => `delete user ${quoted(user.text(1))}`,
-  1102: (user) => `show user ${quoted(user.text(1))}`,
-  1103: (user) => `change the password of user ${quoted(user.text(1))}`,
-  1104: (grant) => `grant role ${quoted(grant.text(2))} to user ${quoted(grant.text(1))}`,
-  1105: (revoke) => `revoke role ${quoted(revoke.text(2))} from user ${quoted(revoke.text(1))}`,
+  1100: (user) => `add user ${quoted(user.getString(1))}`,
+  1101: (user) => `delete user ${quoted(user.getString(1))}`,
+  1102: (user) => `show user ${quoted(user.getString(1))}`,
+  1103: (user) => `change the password of user ${quoted(user.getString(1))}`,
+  1104: (grant) => `grant role ${quoted(grant.getString(2))} to user ${quoted(grant.getString(1))}`,
+  1105: (revoke) => `revoke role ${quoted(revoke.getString(2))} from user ${quoted(revoke.getString(1))}`,
   1106: () => 'list users',
   1107: () => 'list roles',
-  1200: (role) => `add role ${quoted(role.text(1))}`,
-  1201: (role) => `delete role ${quoted(role.text(1))}`,
-  1202: (role) => `show role ${quoted(role.text(1))}`,
+  1200: (role) => `add role ${quoted(role.getString(1))}`,
+  1201: (role) => `delete role ${quoted(role.getString(1))}`,
+  1202: (role) => `show role ${quoted(role.getString(1))}`,
   1203: (grant) =>
-    `grant a permission on ${quoted(grant.message(2)?.text(2) ?? '')} to role ${quoted(grant.text(1))}`,
-  1204: (revoke) => `revoke a permission on ${quoted(revoke.text(2))} from role ${quoted(revoke.text(1))}`,
-  1300: (version) => `set the version of the cluster to ${version.text(1)}`,
+    `grant a permission on ${quoted(grant.getMessage(2)?.getString(2) ?? '')} to role ${quoted(grant.getString(1))}`,
+  1204: (revoke) =>
+    `revoke a permission on ${quoted(revoke.getString(2))} from role ${quoted(revoke.getString(1))}`,
+  1300: (version) => `set the version of the cluster to ${version.getString(1)}`,
   1301: (member) =>
-    `set the attributes of member ${memberId(member.uint64(1))}: ${quoted(member.message(2)?.text(1) ?? '')}`,
+    `set the attributes of member ${memberId(member.getUint64(1))}: ${quoted(member.getMessage(2)?.getString(1) ?? '')}`,
   1302: (downgrade) =>
-    downgrade.uint64(1) === 1n ? `begin the downgrade to ${downgrade.text(2)}` : 'end the downgrade',
+    downgrade.getUint64(1) === 1n ? `begin the downgrade to ${downgrade.getString(2)}` : 'end the downgrade',
 };
 
-function requestIn(message: Message): Operation | undefined {
-  if (/^[A-Z]+$/.test(message.text(2)) && message.text(3).startsWith('/')) return oldRequest(message);
-  const put = message.message(4);
+function requestIn(message: ProtoMessage): Operation | undefined {
+  if (/^[A-Z]+$/.test(message.getString(2)) && message.getString(3).startsWith('/'))
+    return oldRequest(message);
+  const put = message.getMessage(4);
   if (put !== undefined) return putIn(put);
-  const remove = message.message(5);
+  const remove = message.getMessage(5);
   if (remove !== undefined) return deleteIn(remove);
-  const txn = message.message(6);
+  const txn = message.getMessage(6);
   if (txn !== undefined) return transactionIn(txn);
   for (const field of message.fieldNumbers) {
     const words = OTHERS[field];
-    const request = message.message(field);
+    const request = message.getMessage(field);
     if (words !== undefined && request !== undefined) return { words: () => words(request) };
   }
   return undefined;
 }
 
-function putIn(put: Message): Operation {
-  const key = put.text(1);
-  const value = put.bytes(2);
-  const lease = put.uint64(3) === 0n ? '' : ` with lease ${memberId(put.uint64(3))}`;
+function putIn(put: ProtoMessage): Operation {
+  const key = put.getString(1);
+  const value = put.getBytes(2);
+  const lease = put.getUint64(3) === 0n ? '' : ` with lease ${memberId(put.getUint64(3))}`;
   return {
     words: () => `put ${quoted(key)} = ${valueWords(value)}${lease}`,
     changes: [
@@ -189,14 +193,14 @@ function groupPart(key: string): Pick<KeyChange, 'group'> {
   return group === undefined ? {} : { group };
 }
 
-function deleteIn(remove: Message): Operation {
-  const key = remove.text(1);
-  const end = remove.bytes(2);
+function deleteIn(remove: ProtoMessage): Operation {
+  const key = remove.getString(1);
+  const end = remove.getBytes(2);
   const isRange = end.length > 0;
   const isOpen = end.length === 1 && end[0] === 0;
   const covers = (other: string) => {
     const bytes = encodeUtf8(other);
-    return compareBytes(bytes, remove.bytes(1)) >= 0 && (isOpen || compareBytes(bytes, end) < 0);
+    return compareBytes(bytes, remove.getBytes(1)) >= 0 && (isOpen || compareBytes(bytes, end) < 0);
   };
   return {
     words: () => `delete ${keysWords(remove)}`,
@@ -208,14 +212,14 @@ function deleteIn(remove: Message): Operation {
   };
 }
 
-function readWords(range: Message): string {
+function readWords(range: ProtoMessage): string {
   return `get ${keysWords(range)}`;
 }
 
 /** A single key, or a range: from the key to before the end. */
-function keysWords(range: Message): string {
-  const key = range.bytes(1);
-  const end = range.bytes(2);
+function keysWords(range: ProtoMessage): string {
+  const key = range.getBytes(1);
+  const end = range.getBytes(2);
   const first = quoted(decodeUtf8(key));
   if (end.length === 0) return first;
   if (end.length === 1 && end[0] === 0) return `all keys from ${first} on`;
@@ -229,13 +233,13 @@ function keysWords(range: Message): string {
 }
 
 /** etcdserverpb.TxnRequest: compare = 1, success = 2, failure = 3. What it does comes first, then the conditions. */
-function transactionIn(txn: Message): Operation {
-  const success = txn.messages(2).map(stepIn);
-  const failure = txn.messages(3).map(stepIn);
+function transactionIn(txn: ProtoMessage): Operation {
+  const success = txn.getMessages(2).map(stepIn);
+  const failure = txn.getMessages(3).map(stepIn);
   const words = () => {
     const [only, ...others] = success.flatMap(({ changes = [] }) => changes);
     const conditions = txn
-      .messages(1)
+      .getMessages(1)
       .map((compare) => conditionWords(compare, others.length === 0 ? only?.key : undefined));
     const when = conditions.length === 0 ? '' : `, if ${conditions.join(' and ')}`;
     // Most clients only read the key again.
@@ -252,11 +256,11 @@ function stepWords(steps: readonly Operation[]): string {
 }
 
 /** etcdserverpb.RequestOp. */
-function stepIn(step: Message): Operation {
-  const range = step.message(1);
-  const put = step.message(2);
-  const remove = step.message(3);
-  const txn = step.message(4);
+function stepIn(step: ProtoMessage): Operation {
+  const range = step.getMessage(1);
+  const put = step.getMessage(2);
+  const remove = step.getMessage(3);
+  const txn = step.getMessage(4);
   if (range !== undefined) return { words: () => readWords(range) };
   if (put !== undefined) return putIn(put);
   if (remove !== undefined) return deleteIn(remove);
@@ -264,13 +268,13 @@ function stepIn(step: Message): Operation {
 }
 
 /** etcdserverpb.Compare: result = 1, target = 2, key = 3, then a value for each target. `only` is the only key that changes. */
-function conditionWords(compare: Message, only: string | undefined): string {
-  const result = ['=', '>', '<', '!='][Number(compare.uint64(1))] ?? '?';
-  const target = Number(compare.uint64(2));
-  const key = compare.text(3);
+function conditionWords(compare: ProtoMessage, only: string | undefined): string {
+  const result = ['=', '>', '<', '!='][Number(compare.getUint64(1))] ?? '?';
+  const target = Number(compare.getUint64(2));
+  const key = compare.getString(3);
   const what = ['version', 'create revision', 'revision', 'value', 'lease'][target] ?? 'something';
   const value =
-    target === 3 ? valueWords(compare.bytes(7)) : String(compare.uint64([4, 5, 6, 7, 8][target] ?? 0));
+    target === 3 ? valueWords(compare.getBytes(7)) : String(compare.getUint64([4, 5, 6, 7, 8][target] ?? 0));
   const whose = key === only ? 'its' : 'the';
   // A key that does not exist has the revision 0.
   if (result === '=' && value === '0' && target <= 2)
@@ -278,10 +282,10 @@ function conditionWords(compare: Message, only: string | undefined): string {
   return `${whose} ${what}${key === only ? '' : ` of ${quoted(key)}`} ${result} ${value}`;
 }
 
-function alarmWords(alarm: Message): string {
-  const action = ['show', 'raise', 'clear'][Number(alarm.uint64(1))] ?? 'change';
-  const what = ['every', 'the NOSPACE', 'the CORRUPT'][Number(alarm.uint64(3))] ?? 'an';
-  return `${action} ${what} alarm of member ${memberId(alarm.uint64(2))}`;
+function alarmWords(alarm: ProtoMessage): string {
+  const action = ['show', 'raise', 'clear'][Number(alarm.getUint64(1))] ?? 'change';
+  const what = ['every', 'the NOSPACE', 'the CORRUPT'][Number(alarm.getUint64(3))] ?? 'an';
+  return `${action} ${what} alarm of member ${memberId(alarm.getUint64(2))}`;
 }
 
 function quoted(text: string): string {

@@ -16,9 +16,9 @@ const LEASE = encodeUtf8('Lease');
 export function writerOf(value: Uint8Array): string | undefined {
   if (!startsWith(value, MAGIC)) return value[0] === CURLY ? writerInJson(value) : undefined;
   const unknown = new FieldReader(value, MAGIC.length);
-  if (unknown.next() !== 1) return undefined;
-  const type = unknown.message();
-  return unknown.next() === 2 ? writerIn(unknown.message(), type) : undefined;
+  if (unknown.readTag() !== 1) return undefined;
+  const type = unknown.readMessage();
+  return unknown.readTag() === 2 ? writerIn(unknown.readMessage(), type) : undefined;
 }
 
 /** In the text of an object: other fields with a name and a time can be between these two. */
@@ -39,16 +39,16 @@ function writerInJson(value: Uint8Array): string | undefined {
 
 /** The metadata = 1 come first. In a Lease, the specification = 2 follows, which begins with the holder = 1. */
 function writerIn(object: FieldReader, type: FieldReader): string | undefined {
-  if (object.next() !== 1) return undefined;
-  const metadata = object.message();
+  if (object.readTag() !== 1) return undefined;
+  const metadata = object.readMessage();
   let manager: Uint8Array | undefined;
   let lastTime = -1;
   // meta/v1.ObjectMeta: namespace = 3, managedFields = 17.
-  for (let field = metadata.next(); field !== 0; field = metadata.next()) {
+  for (let field = metadata.readTag(); field !== 0; field = metadata.readTag()) {
     if (field === 3) {
-      if (areBytesEqual(metadata.bytes(), NODE_LEASES) && isLease(type)) return holderIn(object);
+      if (areBytesEqual(metadata.readBytes(), NODE_LEASES) && isLease(type)) return holderIn(object);
     } else if (field === 17) {
-      const write = writeIn(metadata.message());
+      const write = writeIn(metadata.readMessage());
       if (write.time < lastTime) continue;
       lastTime = write.time;
       manager = write.manager;
@@ -59,17 +59,17 @@ function writerIn(object: FieldReader, type: FieldReader): string | undefined {
 
 /** runtime.TypeMeta: apiVersion = 1, kind = 2. */
 function isLease(type: FieldReader): boolean {
-  for (let field = type.next(); field !== 0; field = type.next()) {
-    if (field === 2) return areBytesEqual(type.bytes(), LEASE);
+  for (let field = type.readTag(); field !== 0; field = type.readTag()) {
+    if (field === 2) return areBytesEqual(type.readBytes(), LEASE);
     type.skip();
   }
   return false;
 }
 
 function holderIn(lease: FieldReader): string | undefined {
-  if (lease.next() !== 2) return undefined;
-  const specification = lease.message();
-  return specification.next() === 1 ? shortText(specification.bytes()) : undefined;
+  if (lease.readTag() !== 2) return undefined;
+  const specification = lease.readMessage();
+  return specification.readTag() === 1 ? shortText(specification.readBytes()) : undefined;
 }
 
 /** Undefined if it is empty. */
@@ -81,11 +81,11 @@ function shortText(bytes: Uint8Array): string | undefined {
 function writeIn(entry: FieldReader): { readonly manager: Uint8Array | undefined; readonly time: number } {
   let manager: Uint8Array | undefined;
   let time = 0;
-  for (let field = entry.next(); field !== 0; field = entry.next()) {
-    if (field === 1) manager = entry.bytes();
+  for (let field = entry.readTag(); field !== 0; field = entry.readTag()) {
+    if (field === 1) manager = entry.readBytes();
     else if (field === 4) {
-      const seconds = entry.message();
-      if (seconds.next() === 1) time = seconds.number();
+      const seconds = entry.readMessage();
+      if (seconds.readTag() === 1) time = seconds.readNumber();
     } else entry.skip();
   }
   return { manager, time };

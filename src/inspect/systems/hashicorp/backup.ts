@@ -38,9 +38,9 @@ export class BackupCheck {
   }
 
   add(chunk: Uint8Array): void {
-    for (const { name, bytes } of this.#archive.add(chunk)) {
+    for (const { name, bytes } of this.#archive.feed(chunk)) {
       const { sum, start } = this.#files.get(name) ?? { sum: new Sha256(), start: EMPTY_BYTES };
-      sum.add(bytes);
+      sum.update(bytes);
       if (name === STATE) this.#onState(bytes);
       const more = bytes.subarray(0, KEPT_BYTES_MAX - start.length);
       this.#files.set(name, { sum, start: more.length === 0 ? start : concatBytes([start, more]) });
@@ -82,7 +82,7 @@ export class BackupCheck {
     return [DESCRIPTION, STATE, SUMS].flatMap((name) => {
       const file = this.#files.get(name);
       if (file === undefined) return `it has no ${name}`;
-      return name === SUMS || file.sum.end() === sums.get(name)
+      return name === SUMS || file.sum.finish() === sums.get(name)
         ? []
         : `the checksum of ${name} does not match`;
     });

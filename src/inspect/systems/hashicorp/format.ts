@@ -1,5 +1,5 @@
-import { isBolt } from '../../../logfmt/containers/bbolt-pages.ts';
-import { msgpackBytes } from '../../../logfmt/containers/msgpack.ts';
+import { isBoltFile } from '../../../logfmt/containers/bbolt-pages.ts';
+import { measureMsgpack } from '../../../logfmt/containers/msgpack.ts';
 import type { ForeignFormat } from '../log-format.ts';
 import { continuation } from './continuation.ts';
 import { BoltReader, logIn } from './log.ts';
@@ -21,16 +21,16 @@ export const RAFT_BOLTDB: ForeignFormat = {
   hasPrograms: true,
   places: ['.', 'raft.db', 'raft/raft.db', 'server/raft/raft.db'],
   file: 'raft.db',
-  isStart: isBolt,
+  isStart: isBoltFile,
   isAppendOnly: false,
   namesCluster: false,
   hasOwnFirstConfiguration: true,
   reader: (visitor) => new BoltReader(visitor),
-  recordBytes: msgpackBytes,
+  recordBytes: measureMsgpack,
   entryAt: (bytes, offset, earlier = []) => {
     const parts = new Parts();
     const read = (record: Uint8Array) => {
-      const recordBytes = msgpackBytes(record);
+      const recordBytes = measureMsgpack(record);
       const log = logIn(record.subarray(0, recordBytes));
       return log && parts.entry(log, { offset, recordBytes });
     };

@@ -1,13 +1,13 @@
 import { compareBytes, decodeUtf8, EMPTY_BYTES } from '../../../lib/bytes.ts';
-import { type BucketRoot, bucketIn } from '../../../logfmt/containers/bbolt-buckets.ts';
+import { type BucketRoot, decodeBucketRoot } from '../../../logfmt/containers/bbolt-buckets.ts';
 import {
-  type Item,
-  type Meta,
-  type Page,
-  readMeta,
-  readPage,
+  type BoltItem,
+  type BoltMeta,
+  type BoltPage,
+  readBoltMeta,
+  readBoltPage,
 } from '../../../logfmt/containers/bbolt-pages.ts';
-import { decodeMsgpack, isFields } from '../../../logfmt/containers/msgpack.ts';
+import { decodeMsgpack, isMsgpackMap } from '../../../logfmt/containers/msgpack.ts';
 import type { Position } from '../../../logfmt/frame.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import type { ForeignFact, ForeignFile, ForeignReader, ForeignVisitor } from '../log-format.ts';
@@ -23,11 +23,11 @@ const DEPTH_MAX = 32;
 
 /** What a walk through the pages is for. */
 interface Walk {
-  readonly meta: Meta;
+  readonly meta: BoltMeta;
   /** Smaller keys are skipped. */
   readonly from: Uint8Array;
   /** Handles the items of a leaf. False if they are no longer those of this transaction. */
-  readonly leaf: (items: readonly Item[]) => Reading<boolean> | boolean;
+  readonly leaf: (items: readonly BoltItem[]) => Reading<boolean> | boolean;
 }
 
 /**
@@ -59,9 +59,9 @@ export class BoltReader implements ForeignReader {
 
   *read({ fileBytes }: ForeignFile): Reading<void> {
     this.#fileBytes = fileBytes;
-    let meta: Meta | undefined;
+    let meta: BoltMeta | undefined;
     for (let races = 0; races < RACES_MAX; races++) {
-      meta = yield* readMeta();
+      meta = yield* readBoltMeta();
       const before = this.#last;
       if (meta !== undefined && (yield* this.#readBuckets(meta))) return yield* this.#checkMeta();
       if (this.#last !== before) races = 0;
@@ -80,23 +80,23 @@ export class BoltReader implements ForeignReader {
   }
 
   *#checkMeta(): Reading<void> {
-    if ((yield* readMeta())?.isLast !== false) return;
+    if ((yield* readBoltMeta())?.areBothCopiesIntact !== false) return;
     const detail = 'one of the two copies of the metadata is damaged, so the last entries may be missing';
     this.#visitor.problem({ kind: 'damaged-page', offset: 0, length: 0, detail, fatal: false });
   }
 
   /** False if the transaction is over. */
-  *#readBuckets(meta: Meta): Reading<boolean> {
+  *#readBuckets(meta: BoltMeta): Reading<boolean> {
     // Long pages are read twice: first to learn how long they are.
     this.#bytesLeft = 2 * this.#fileBytes + meta.pageSize;
-    const buckets: Item[] = [];
+    const buckets: BoltItem[] = [];
     const from = new Uint8Array(0);
-    const collect = (into: Item[]) => (items: readonly Item[]) => {
+    const collect = (into: BoltItem[]) => (items: readonly BoltItem[]) => {
       into.push(...items);
       return true;
     };
     if (!(yield* this.#visit(meta.rootPage, { meta, from, leaf: collect(buckets) }))) return false;
-    const conf: Item[] = [];
+    const conf: BoltItem[] = [];
     const confBucket = rootOf(buckets, 'conf');
     if (confBucket !== undefined && !(yield* this.#visit(confBucket, { meta, from, leaf: collect(conf) })))
       return false;
@@ -137,8 +137,8 @@ export class BoltReader implements ForeignReader {
     }
   }
 
-  *#page(number: number, meta: Meta, depth: number): Reading<Page> {
-    const reading = readPage(number, meta);
+  *#page(number: number, meta: BoltMeta, depth: number): Reading<BoltPage> {
+    const reading = readBoltPage(number, meta);
     let step = reading.next();
     while (step.done !== true) {
       this.#bytesLeft -= step.value.length;
@@ -148,20 +148,20 @@ export class BoltReader implements ForeignReader {
     return step.value;
   }
 
-  *#takeEntries(items: readonly Item[], meta: Meta): Reading<boolean> {
-    for (const { key, value, valueAt } of items) {
+  *#takeEntries(items: readonly BoltItem[], meta: BoltMeta): Reading<boolean> {
+    for (const { key, value, valueOffset } of items) {
       const index = uint64Of(key);
       const entry = logIn(value);
       const { index: lastIndex = 0n, term: lastTerm } = this.#last ?? {};
       if (index === lastIndex && entry?.term === lastTerm) continue;
       const isNext = entry?.index === index && index === lastIndex + 1n;
       if (!isNext && !(yield* isCurrent(meta))) return false;
-      const place = { offset: valueAt, length: 0, fatal: false };
+      const place = { offset: valueOffset, length: 0, fatal: false };
       if (entry === undefined || entry.index !== index) {
         const detail = `entry ${index ?? ''} cannot be decoded`;
         this.#visitor.problem({
           kind: 'damaged-page',
-          offset: valueAt,
+          offset: valueOffset,
           length: value.length,
           detail,
           fatal: true,
@@ -178,12 +178,12 @@ export class BoltReader implements ForeignReader {
       }
       this.#last = entry;
       this.#mayLackEntries = false;
-      this.#visitor.entry(this.#entries.take(entry, { offset: valueAt, recordBytes: value.length }));
+      this.#visitor.entry(this.#entries.take(entry, { offset: valueOffset, recordBytes: value.length }));
     }
     return true;
   }
 
-  #reportPage(page: number, { pageSize }: Meta): void {
+  #reportPage(page: number, { pageSize }: BoltMeta): void {
     if (this.#reportedPages.has(page)) return;
     this.#reportedPages.add(page);
     const offset = Math.min(page * pageSize, this.#fileBytes);
@@ -195,19 +195,19 @@ export class BoltReader implements ForeignReader {
 }
 
 /** Whether no later transaction has ended. */
-function* isCurrent({ transaction }: Meta): Reading<boolean> {
-  return (yield* readMeta())?.transaction === transaction;
+function* isCurrent({ transaction }: BoltMeta): Reading<boolean> {
+  return (yield* readBoltMeta())?.transaction === transaction;
 }
 
-function rootOf(buckets: readonly Item[], name: string): BucketRoot | undefined {
+function rootOf(buckets: readonly BoltItem[], name: string): BucketRoot | undefined {
   const bucket = buckets.find(({ key, isBucket }) => isBucket && decodeUtf8(key) === name);
-  return bucket && bucketIn(bucket);
+  return bucket && decodeBucketRoot(bucket);
 }
 
 /** The entry in a value of the bucket `logs`. */
 export function logIn(bytes: Uint8Array): RaftLog | undefined {
   const fields = decodeMsgpack(bytes);
-  if (!isFields(fields)) return undefined;
+  if (!isMsgpackMap(fields)) return undefined;
   const index = uint64In(fields.get('Index'));
   const term = uint64In(fields.get('Term'));
   const type = fields.get('Type');

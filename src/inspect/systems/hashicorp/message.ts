@@ -1,9 +1,14 @@
-import { decodeMsgpack, isFields, msgpackBytes, type Value } from '../../../logfmt/containers/msgpack.ts';
+import {
+  decodeMsgpack,
+  isMsgpackMap,
+  type MsgpackValue,
+  measureMsgpack,
+} from '../../../logfmt/containers/msgpack.ts';
 
 /** A command as Consul and Nomad write it: a byte for its type, then its fields in MessagePack. */
 export interface Message {
   readonly type: number;
-  readonly fields: Value;
+  readonly fields: MsgpackValue;
 }
 
 /** The highest bit of the type allows older versions to ignore the message. */
@@ -13,8 +18,8 @@ const TYPE_BITS = 0x7f;
 export function messageIn(data: Uint8Array): Message | undefined {
   const body = bodyOf(data);
   const fields = decodeMsgpack(body);
-  const isMessage = isFields(fields) || Array.isArray(fields) || fields === null;
-  if (!isMessage || msgpackBytes(body) !== body.length) return undefined;
+  const isMessage = isMsgpackMap(fields) || Array.isArray(fields) || fields === null;
+  if (!isMessage || measureMsgpack(body) !== body.length) return undefined;
   return { type: messageType(data), fields };
 }
 
@@ -26,7 +31,7 @@ export function messageType(data: Uint8Array): number {
 function bodyOf(data: Uint8Array): Uint8Array {
   const body = data.subarray(1);
   const inner = decodeMsgpack(body);
-  if (!(inner instanceof Uint8Array) || msgpackBytes(body) !== body.length) return body;
-  const rest = inner.subarray(msgpackBytes(inner));
-  return rest.length > 0 && msgpackBytes(rest) === rest.length ? rest : body;
+  if (!(inner instanceof Uint8Array) || measureMsgpack(body) !== body.length) return body;
+  const rest = inner.subarray(measureMsgpack(inner));
+  return rest.length > 0 && measureMsgpack(rest) === rest.length ? rest : body;
 }

@@ -1,5 +1,5 @@
 import { concatBytes } from '../../../lib/bytes.ts';
-import { Message } from '../../../logfmt/containers/protobuf.ts';
+import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ForeignPayload, LogEntry } from '../foreign-entry.ts';
 import { ForeignPart } from '../foreign-entry.ts';
 import type { RaftLog } from './raft-log.ts';
@@ -64,9 +64,13 @@ export class Parts {
 }
 
 function partIn({ extensions }: RaftLog): Part | undefined {
-  const info = extensions.length === 0 ? undefined : Message.decode(extensions);
+  const info = extensions.length === 0 ? undefined : ProtoMessage.decode(extensions);
   if (info === undefined || info.fieldNumbers.some((field) => field > 4)) return undefined;
-  const part = { command: info.uint64(1), number: Number(info.uint64(2)), count: Number(info.uint64(3)) };
+  const part = {
+    command: info.getUint64(1),
+    number: Number(info.getUint64(2)),
+    count: Number(info.getUint64(3)),
+  };
   return part.number < part.count ? part : undefined;
 }
 

@@ -1,6 +1,11 @@
 import { concatBytes, EMPTY_BYTES } from '../../../lib/bytes.ts';
-import { firstMsgpack, isFields, msgpackBytes, type Value } from '../../../logfmt/containers/msgpack.ts';
-import { Message } from '../../../logfmt/containers/protobuf.ts';
+import {
+  decodeMsgpackPrefix,
+  isMsgpackMap,
+  type MsgpackValue,
+  measureMsgpack,
+} from '../../../logfmt/containers/msgpack.ts';
+import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ForeignReplay, ReplayStart } from '../foreign-replay.ts';
 import { ConsulReplay } from './consul/replay.ts';
 import { messageType } from './message.ts';
@@ -61,22 +66,23 @@ export class SavedRows {
       this.#row = (rest) => this.#vaultRow(rest);
       return this.#row(bytes);
     }
-    const header = firstMsgpack(bytes);
-    if (header === undefined) return msgpackBytes(bytes);
+    const header = decodeMsgpackPrefix(bytes);
+    if (header === undefined) return measureMsgpack(bytes);
     this.#row = (rest) => this.#typedRow(rest);
     // That of Nomad is empty.
-    if (isFields(header.value) && header.value.has('LastIndex')) this.#consul = new ConsulReplay(this.#start);
+    if (isMsgpackMap(header.value) && header.value.has('LastIndex'))
+      this.#consul = new ConsulReplay(this.#start);
     return { length: header.length, take: () => {} };
   }
 
   #typedRow(bytes: Uint8Array): Row {
     const body = bytes.subarray(1);
-    const found = firstMsgpack(body);
-    if (found === undefined) return 1 + msgpackBytes(body);
+    const found = decodeMsgpackPrefix(body);
+    if (found === undefined) return 1 + measureMsgpack(body);
     return { length: 1 + found.length, take: () => this.#take(messageType(bytes), found.value) };
   }
 
-  #take(type: number, fields: Value): void {
+  #take(type: number, fields: MsgpackValue): void {
     if (this.#consul !== undefined) return this.#consul.restore({ type, fields });
     const variable = variableIn(fields);
     if (variable !== undefined) this.#keys.restore(variable.key, variable.bytes, variable.index);
@@ -88,8 +94,8 @@ export class SavedRows {
     const rowBytes = bytes.subarray(0, lengthBytes).reduceRight((sum, byte) => sum * 128 + (byte & 127), 0);
     const length = lengthBytes + rowBytes;
     if (length > bytes.length) return length;
-    const entry = Message.decode(bytes.subarray(lengthBytes, length));
-    const take = () => entry && this.#keys.restore(entry.text(1), entry.bytes(2), 0n);
+    const entry = ProtoMessage.decode(bytes.subarray(lengthBytes, length));
+    const take = () => entry && this.#keys.restore(entry.getString(1), entry.getBytes(2), 0n);
     return entry === undefined ? 0 : { length, take };
   }
 }

@@ -1,5 +1,10 @@
 import { concatBytes, decodeUtf8 } from '../../../lib/bytes.ts';
-import { decodeMsgpack, isFields, msgpackBytes, type Value } from '../../../logfmt/containers/msgpack.ts';
+import {
+  decodeMsgpack,
+  isMsgpackMap,
+  type MsgpackValue,
+  measureMsgpack,
+} from '../../../logfmt/containers/msgpack.ts';
 import { type EntryContent, MASK, maskedEntry } from '../foreign-entry.ts';
 import { isProtobufCommand } from './consul/words.ts';
 import { isSecretValue } from './secret-values.ts';
@@ -30,17 +35,17 @@ export function withoutSecrets<Entry extends EntryContent>(entry: Entry): Entry 
 function maskMessage(data: Uint8Array): Uint8Array {
   const body = data.subarray(1);
   const fields = decodeMsgpack(body);
-  if (fields === undefined || msgpackBytes(body) !== body.length) return data;
+  if (fields === undefined || measureMsgpack(body) !== body.length) return data;
   // Consul's configuration entries are in a value of bytes, after their kind.
   const isInner = fields instanceof Uint8Array;
-  const inner = isInner ? fields.subarray(msgpackBytes(fields)) : body;
+  const inner = isInner ? fields.subarray(measureMsgpack(fields)) : body;
   const masked = maskFields(inner, isInner ? decodeMsgpack(inner) : fields);
   if (masked === inner) return data;
-  const kind = isInner ? fields.subarray(0, msgpackBytes(fields)) : undefined;
+  const kind = isInner ? fields.subarray(0, measureMsgpack(fields)) : undefined;
   return concatBytes([data.subarray(0, 1), kind === undefined ? masked : raw(concatBytes([kind, masked]))]);
 }
 
-function maskFields(bytes: Uint8Array, fields: Value | undefined): Uint8Array {
+function maskFields(bytes: Uint8Array, fields: MsgpackValue | undefined): Uint8Array {
   const pieces: Uint8Array[] = [];
   let copiedTo = 0;
   for (const secret of fields === undefined ? [] : secretsIn(fields)) {
@@ -52,10 +57,10 @@ function maskFields(bytes: Uint8Array, fields: Value | undefined): Uint8Array {
 }
 
 /** The secret values in a message, in its order. They are views of it. */
-function secretsIn(value: Value, path = '', name = ''): readonly Uint8Array[] {
+function secretsIn(value: MsgpackValue, path = '', name = ''): readonly Uint8Array[] {
   if (value instanceof Uint8Array)
     return isSecretValue(value, path, name) || hasSecretsInside(value, path) ? [value] : [];
-  if (isFields(value)) {
+  if (isMsgpackMap(value)) {
     const key = value.get('Key');
     return [...value].flatMap(([field, each]) =>
       // A value of the key-value store is called by its key.
@@ -72,7 +77,7 @@ function secretsIn(value: Value, path = '', name = ''): readonly Uint8Array[] {
 /** Some of Consul's configuration entries are fields in MessagePack inside a value. */
 function hasSecretsInside(value: Uint8Array, path: string): boolean {
   const fields = decodeMsgpack(value);
-  return isFields(fields) && msgpackBytes(value) === value.length && secretsIn(fields, path).length > 0;
+  return isMsgpackMap(fields) && measureMsgpack(value) === value.length && secretsIn(fields, path).length > 0;
 }
 
 /** The length of the type and the length in front of a text, which has several forms. */

@@ -110,7 +110,7 @@ function* readSum(): Reading<Pick<Description, 'bytes' | 'crc'>> {
   let bytes = 0;
   for (;;) {
     const piece = yield { position: bytes, length: SCAN_CHUNK_BYTES };
-    sum.add(piece);
+    sum.update(piece);
     bytes += piece.length;
     if (piece.length < SCAN_CHUNK_BYTES) break;
   }

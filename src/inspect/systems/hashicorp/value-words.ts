@@ -1,7 +1,7 @@
 import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { pluralize } from '../../../lib/text/counted.ts';
 import { quoteValue } from '../../../lib/text/quoted-value.ts';
-import { isFields, type Value } from '../../../logfmt/containers/msgpack.ts';
+import { isMsgpackMap, type MsgpackValue } from '../../../logfmt/containers/msgpack.ts';
 import type { ForeignPayload, KeyChange } from '../foreign-entry.ts';
 
 /** A command in words, the keys that it changes, and for whom. */
@@ -17,7 +17,7 @@ export type Program = 'Consul' | 'Nomad' | 'Vault';
 export function messageCommand(
   program: Program,
   name: string,
-  { fields, changes }: { readonly fields: Value; readonly changes: readonly KeyChange[] },
+  { fields, changes }: { readonly fields: MsgpackValue; readonly changes: readonly KeyChange[] },
 ): Command {
   const words = changes.length === 0 ? wordsOf(fields) : changes.map(changeWords).join('; ');
   return { program, words: `${name}: ${words}`, changes };
@@ -27,21 +27,21 @@ function changeWords({ op, key, value }: KeyChange): string {
   return `${op} ${quoted(key)}${value === '' ? '' : ` = ${quoteValue(value)}`}`;
 }
 
-export function wordsOf(value: Value | undefined): string {
+export function wordsOf(value: MsgpackValue | undefined): string {
   if (value === undefined || value === null) return '';
   return value instanceof Uint8Array ? decodeUtf8(value) : JSON.stringify(plain(value));
 }
 
 /** A value as JSON can have it. */
-function plain(value: Value): unknown {
+function plain(value: MsgpackValue): unknown {
   if (value instanceof Uint8Array) return tryDecodeUtf8(value) ?? bytesWords(value);
-  if (isFields(value)) return Object.fromEntries([...value].map(([name, each]) => [name, plain(each)]));
+  if (isMsgpackMap(value)) return Object.fromEntries([...value].map(([name, each]) => [name, plain(each)]));
   if (typeof value === 'bigint') return String(value);
   return Array.isArray(value) ? value.map(plain) : value;
 }
 
 /** Part of a change whose value is binary. */
-export function binaryValue(value: Value | undefined): { readonly bytes?: Uint8Array } {
+export function binaryValue(value: MsgpackValue | undefined): { readonly bytes?: Uint8Array } {
   return value instanceof Uint8Array && tryDecodeUtf8(value) === undefined ? { bytes: value } : {};
 }
 

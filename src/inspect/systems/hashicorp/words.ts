@@ -1,5 +1,5 @@
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
-import { decodeMsgpack, type Fields, isFields } from '../../../logfmt/containers/msgpack.ts';
+import { decodeMsgpack, isMsgpackMap, type MsgpackMap } from '../../../logfmt/containers/msgpack.ts';
 import type { ForeignPayload } from '../foreign-entry.ts';
 import { consulCommand } from './consul/words.ts';
 import { nomadCommand } from './nomad/words.ts';
@@ -53,9 +53,9 @@ function configurationWords(data: Uint8Array): string {
 /** The servers in the data of a configuration; undefined if they are in an older form. */
 export function serversIn(data: Uint8Array): readonly Server[] | undefined {
   const configuration = decodeMsgpack(data);
-  const servers = isFields(configuration) ? configuration.get('Servers') : undefined;
+  const servers = isMsgpackMap(configuration) ? configuration.get('Servers') : undefined;
   if (!Array.isArray(servers)) return undefined;
-  return servers.filter(isFields).map((server: Fields) => ({
+  return servers.filter(isMsgpackMap).map((server: MsgpackMap) => ({
     id: wordsOf(server.get('ID')),
     address: wordsOf(server.get('Address')),
     role: ['voter', 'learner', 'staging'][Number(server.get('Suffrage') ?? 0)] ?? 'server',

@@ -1,6 +1,6 @@
 import { tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { pluralize } from '../../../../lib/text/counted.ts';
-import { Message } from '../../../../logfmt/containers/protobuf.ts';
+import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 
 /**
  * The fields of the common types by their numbers in k8s.io/api (generated.proto): `number:name`, and `(Type)` for a message.
@@ -117,7 +117,7 @@ function fieldsOf(type: string): ReadonlyMap<number, Field> {
 }
 
 /** The values in an object by their paths, such as `spec.containers.web.image`. */
-export function fieldTree(kind: string, object: Message): ReadonlyMap<string, string> {
+export function fieldTree(kind: string, object: ProtoMessage): ReadonlyMap<string, string> {
   const leaves = new Map<string, string>();
   addMessage(leaves, object, { type: kind in TYPES ? kind : 'Object', path: '', depth: 0 });
   return leaves;
@@ -129,12 +129,16 @@ interface Place {
   readonly depth: number;
 }
 
-function addMessage(leaves: Map<string, string>, message: Message, { type = '', path, depth }: Place): void {
+function addMessage(
+  leaves: Map<string, string>,
+  message: ProtoMessage,
+  { type = '', path, depth }: Place,
+): void {
   const fields = fieldsOf(type);
   for (const number of message.fieldNumbers) {
     const { name, mark, type: inner } = fields.get(number) ?? { name: String(number) };
     if (name === '-') continue;
-    const values = message.values(number);
+    const values = message.getValues(number);
     const names = mark === '*' || values.length > 1 ? elementNames(values) : undefined;
     values.forEach((value, i) => {
       const place = {
@@ -153,7 +157,7 @@ function addMessage(leaves: Map<string, string>, message: Message, { type = '', 
 /** Lists are sorted by what their elements are called, so that a new one does not change the paths of others. */
 function elementNames(values: readonly (bigint | Uint8Array)[]): readonly string[] {
   const names = values.map((value) =>
-    typeof value === 'bigint' ? '' : (Message.decode(value)?.text(1) ?? ''),
+    typeof value === 'bigint' ? '' : (ProtoMessage.decode(value)?.getString(1) ?? ''),
   );
   const areNames = names.every((name) => /^[\w./:-]+$/.test(name)) && new Set(names).size === names.length;
   return areNames ? names : names.map((_, i) => String(i));
@@ -161,15 +165,15 @@ function elementNames(values: readonly (bigint | Uint8Array)[]): readonly string
 
 function addBytes(leaves: Map<string, string>, bytes: Uint8Array, { type, path, depth }: Place): void {
   if (bytes.length === 0) return;
-  const message = depth < DEPTH_MAX ? Message.decode(bytes) : undefined;
+  const message = depth < DEPTH_MAX ? ProtoMessage.decode(bytes) : undefined;
   const text = printable(bytes);
   if (type === 'Time') {
     const time = timeIn(message);
     if (time !== undefined) leaves.set(path, new Date(time).toISOString());
   } else if (type === 'Map' || type === 'Quantities') {
-    const value = type === 'Map' ? message?.bytes(2) : message?.message(2)?.bytes(1);
+    const value = type === 'Map' ? message?.getBytes(2) : message?.getMessage(2)?.getBytes(1);
     leaves.set(
-      `${path}.${message?.text(1) ?? ''}`,
+      `${path}.${message?.getString(1) ?? ''}`,
       printable(value ?? bytes) ?? pluralize(bytes.length, 'byte'),
     );
   } else if (message !== undefined && (type !== undefined || text === undefined || text.startsWith('\n')))
@@ -184,11 +188,11 @@ function printable(bytes: Uint8Array): string | undefined {
 }
 
 /** meta/v1.Time in milliseconds: seconds = 1, nanoseconds = 2. */
-export function timeIn(time: Message | undefined): number | undefined {
-  const seconds = Number(time?.uint64(1) ?? 0n);
+export function timeIn(time: ProtoMessage | undefined): number | undefined {
+  const seconds = Number(time?.getUint64(1) ?? 0n);
   // Later ones are no times.
   if (time === undefined || seconds === 0 || seconds > SECONDS_MAX) return undefined;
-  return seconds * 1000 + Math.floor(Number(time.uint64(2)) / 1_000_000);
+  return seconds * 1000 + Math.floor(Number(time.getUint64(2)) / 1_000_000);
 }
 
 /** The end of the year 9999. */

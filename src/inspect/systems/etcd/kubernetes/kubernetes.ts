@@ -1,5 +1,5 @@
 import { decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
-import { FieldReader, Message } from '../../../../logfmt/containers/protobuf.ts';
+import { FieldReader, ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { fieldTree, timeIn } from './kubernetes-tree.ts';
 
 /** Before an object in Protocol Buffers (runtime.Unknown: the type = 1, the object = 2). Custom resources are JSON. */
@@ -84,25 +84,26 @@ export function writeTime(value: Uint8Array): number | undefined {
   if (!startsWith(value, MAGIC)) return undefined;
   // The type comes first. Most values are of other kinds, so no more of them is decoded.
   const unknown = new FieldReader(value, MAGIC.length);
-  const type = unknown.next() === 1 ? unknown.message() : undefined;
-  while (type !== undefined && type.next() === 1) type.skip();
-  const timeOf = OWN_TIMES[type === undefined ? '' : decodeUtf8(type.bytes())];
-  const object = timeOf && Message.decode(value.subarray(MAGIC.length))?.message(2);
+  const type = unknown.readTag() === 1 ? unknown.readMessage() : undefined;
+  while (type !== undefined && type.readTag() === 1) type.skip();
+  const timeOf = OWN_TIMES[type === undefined ? '' : decodeUtf8(type.readBytes())];
+  const object = timeOf && ProtoMessage.decode(value.subarray(MAGIC.length))?.getMessage(2);
   return object && timeOf(object);
 }
 
 /** The kind of an object; undefined if the value is none. */
 export function kindOf(value: Uint8Array): string | undefined {
-  if (startsWith(value, MAGIC)) return Message.decode(value.subarray(MAGIC.length))?.message(1)?.text(2);
+  if (startsWith(value, MAGIC))
+    return ProtoMessage.decode(value.subarray(MAGIC.length))?.getMessage(1)?.getString(2);
   return value[0] === CURLY ? jsonIn(value)?.kind : undefined;
 }
 
 const CURLY = 0x7b;
 
 function inProtobuf(bytes: Uint8Array): KubernetesObject | undefined {
-  const unknown = Message.decode(bytes);
-  const kind = unknown?.message(1)?.text(2);
-  const object = unknown?.message(2);
+  const unknown = ProtoMessage.decode(bytes);
+  const kind = unknown?.getMessage(1)?.getString(2);
+  const object = unknown?.getMessage(2);
   if (kind === undefined || object === undefined) return undefined;
   return describe(kind, FIELDS[kind]?.(object) ?? {}, () => fieldTree(kind, object));
 }
@@ -163,42 +164,43 @@ function describe(
 }
 
 /** Each node renews its Lease every 10 s. */
-const OWN_TIMES: Readonly<Record<string, (object: Message) => number | undefined>> = {
-  Lease: (lease) => timeIn(lease.message(2)?.message(4)),
-  Event: (event) => timeIn(event.message(7)),
+const OWN_TIMES: Readonly<Record<string, (object: ProtoMessage) => number | undefined>> = {
+  Lease: (lease) => timeIn(lease.getMessage(2)?.getMessage(4)),
+  Event: (event) => timeIn(event.getMessage(7)),
 };
 
-type FieldsOf = (object: Message) => Readonly<Record<string, string | undefined>>;
+type FieldsOf = (object: ProtoMessage) => Readonly<Record<string, string | undefined>>;
 
 const workload: FieldsOf = (object) => {
-  const spec = object.message(2);
+  const spec = object.getMessage(2);
   return {
-    image: imagesIn(spec?.message(3)?.message(2)),
-    replicas: spec?.has(1) ? String(spec.uint64(1)) : '',
+    image: imagesIn(spec?.getMessage(3)?.getMessage(2)),
+    replicas: spec?.has(1) ? String(spec.getUint64(1)) : '',
   };
 };
 
 /** The common kinds, by the numbers of their fields in k8s.io/api (generated.proto). */
 const FIELDS: Readonly<Record<string, FieldsOf>> = {
   Pod: (pod) => ({
-    image: imagesIn(pod.message(2)),
-    node: pod.message(2)?.text(10),
-    phase: pod.message(3)?.text(1),
+    image: imagesIn(pod.getMessage(2)),
+    node: pod.getMessage(2)?.getString(10),
+    phase: pod.getMessage(3)?.getString(1),
   }),
   Deployment: workload,
   ReplicaSet: workload,
   StatefulSet: workload,
-  ConfigMap: (map) => Object.fromEntries(map.messages(2).map((item) => [item.text(1), item.text(2)])),
+  ConfigMap: (map) =>
+    Object.fromEntries(map.getMessages(2).map((item) => [item.getString(1), item.getString(2)])),
   Event: (event) => ({
-    object: `${event.message(2)?.text(1) ?? ''} ${event.message(2)?.text(3) ?? ''}`,
-    reason: event.text(3),
-    message: event.text(4),
-    count: String(event.uint64(8)),
+    object: `${event.getMessage(2)?.getString(1) ?? ''} ${event.getMessage(2)?.getString(3) ?? ''}`,
+    reason: event.getString(3),
+    message: event.getString(4),
+    count: String(event.getUint64(8)),
   }),
-  Lease: (lease) => ({ holder: lease.message(2)?.text(1) }),
+  Lease: (lease) => ({ holder: lease.getMessage(2)?.getString(1) }),
 };
 
 /** core/v1.PodSpec: containers = 2, each with its image = 2. */
-function imagesIn(podSpec: Message | undefined): string {
-  return (podSpec?.messages(2) ?? []).map((container) => container.text(2)).join(' ');
+function imagesIn(podSpec: ProtoMessage | undefined): string {
+  return (podSpec?.getMessages(2) ?? []).map((container) => container.getString(2)).join(' ');
 }

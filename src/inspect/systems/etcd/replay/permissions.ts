@@ -1,4 +1,4 @@
-import { Message } from '../../../../logfmt/containers/protobuf.ts';
+import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import {
   type BinaryKey,
   binaryKey,
@@ -41,7 +41,7 @@ export class Permissions {
 
   /** Applies a request that changes users or roles (its field in InternalRaftRequest). */
   change(field: number, data: Uint8Array, header: RequestHeader): void {
-    const request = Message.decode(data);
+    const request = ProtoMessage.decode(data);
     if (request === undefined || !this.#isAdministrator(header)) return;
     if (field === 1000) this.#isEnabled = this.#users.get(ROOT)?.has(ROOT) === true;
     else if (this.#apply(field, request)) this.#revision++;
@@ -55,14 +55,14 @@ export class Permissions {
 
   /** Takes an authpb.User. */
   restoreUser(value: Uint8Array): void {
-    const user = Message.decode(value);
-    if (user !== undefined) this.#users.set(user.text(1), new Set(user.texts(3)));
+    const user = ProtoMessage.decode(value);
+    if (user !== undefined) this.#users.set(user.getString(1), new Set(user.getStrings(3)));
   }
 
   /** Takes an authpb.Role. */
   restoreRole(value: Uint8Array): void {
-    const role = Message.decode(value);
-    if (role !== undefined) this.#roles.set(role.text(1), role.messages(2).map(permissionIn));
+    const role = ProtoMessage.decode(value);
+    if (role !== undefined) this.#roles.set(role.getString(1), role.getMessages(2).map(permissionIn));
   }
 
   /** Why an operation is refused, as a clause; undefined if it is permitted. */
@@ -95,9 +95,9 @@ export class Permissions {
   }
 
   /** Whether it changed something. */
-  #apply(field: number, request: Message): boolean {
-    const name = request.text(1);
-    const role = request.text(2);
+  #apply(field: number, request: ProtoMessage): boolean {
+    const name = request.getString(1);
+    const role = request.getString(2);
     const roles = this.#users.get(name);
     const permissions = this.#roles.get(name);
     // Otherwise, nobody could administer the cluster any more.
@@ -135,7 +135,7 @@ export class Permissions {
           this.#users.set(user, new Set([...all].filter((each) => each !== name)));
         return this.#roles.delete(name);
       case 1203: {
-        const granted = request.message(2);
+        const granted = request.getMessage(2);
         if (permissions === undefined || granted === undefined) return false;
         const permission = permissionIn(granted);
         const { key, end } = permission;
@@ -150,7 +150,7 @@ export class Permissions {
         return true;
       }
       case 1204: {
-        const revoked = { key: binaryKey(request.bytes(2)), end: binaryKey(request.bytes(3)) };
+        const revoked = { key: binaryKey(request.getBytes(2)), end: binaryKey(request.getBytes(3)) };
         const rest = permissions?.filter(isOther(revoked)) ?? [];
         if (permissions === undefined || rest.length === permissions.length) return false;
         this.#roles.set(name, rest);
@@ -163,9 +163,9 @@ export class Permissions {
 }
 
 /** authpb.Permission. */
-function permissionIn(message: Message): Permission {
-  const access = ACCESS[Number(message.uint64(1))] ?? [];
-  return { key: binaryKey(message.bytes(2)), end: binaryKey(message.bytes(3)), access };
+function permissionIn(message: ProtoMessage): Permission {
+  const access = ACCESS[Number(message.getUint64(1))] ?? [];
+  return { key: binaryKey(message.getBytes(2)), end: binaryKey(message.getBytes(3)), access };
 }
 
 function isOther({ key, end }: KeyRange): (permission: Permission) => boolean {

@@ -1,4 +1,4 @@
-import { Message } from '../../../../logfmt/containers/protobuf.ts';
+import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import type {
   BinaryKey,
   Operation,
@@ -167,14 +167,15 @@ export class EtcdReplay {
   }
 
   #applyOther({ field, data }: OtherRequest, header: RequestHeader): Applied {
-    const request = Message.decode(data);
+    const request = ProtoMessage.decode(data);
     if (request === undefined) return NOTHING;
-    if (field === 7) this.keys.compact(Number(BigInt.asIntN(64, request.uint64(1))));
+    if (field === 7) this.keys.compact(Number(BigInt.asIntN(64, request.getUint64(1))));
     else if (field === 8) {
       if (this.#hasAlarm(NO_SPACE)) return refused('no space (NOSPACE alarm)');
-      if (BigInt.asIntN(64, request.uint64(1)) <= LEASE_SECONDS_MAX) this.keys.grantLease(request.uint64(2));
-    } else if (field === 9) return this.#endLease(request.uint64(1), header);
-    else if (field === 10) this.setAlarm(request.uint64(1), request.uint64(2), request.uint64(3));
+      if (BigInt.asIntN(64, request.getUint64(1)) <= LEASE_SECONDS_MAX)
+        this.keys.grantLease(request.getUint64(2));
+    } else if (field === 9) return this.#endLease(request.getUint64(1), header);
+    else if (field === 10) this.setAlarm(request.getUint64(1), request.getUint64(2), request.getUint64(3));
     else this.#permissions?.change(field, data, header);
     return NOTHING;
   }

@@ -1,4 +1,4 @@
-import type { Item } from '../../../../logfmt/containers/bbolt-pages.ts';
+import type { BoltItem } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
 
 /** Two numbers of 8 bytes with an underscore between: the revision, and the place among its changes. */
@@ -23,7 +23,7 @@ export class Revisions {
   }
 
   /** Undefined if all is well. */
-  take({ key, value, isBucket }: Item): string | undefined {
+  take({ key, value, isBucket }: BoltItem): string | undefined {
     if (isBucket || key.length < REVISION_BYTES || key[8] !== UNDERSCORE)
       return 'has a key that is no revision';
     const revision = uint64Of(key);
@@ -48,13 +48,13 @@ export function isTombstone(key: Uint8Array): boolean {
 function versionIn(value: Uint8Array): number | undefined {
   const reader = new FieldReader(value);
   let version = 0;
-  for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === 4) version = reader.number();
-    else if (field === 1 || field === 5) reader.bytes();
-    else if (field === 2 || field === 3 || field === 6) reader.number();
+  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+    if (field === 4) version = reader.readNumber();
+    else if (field === 1 || field === 5) reader.readBytes();
+    else if (field === 2 || field === 3 || field === 6) reader.readNumber();
     else reader.skip();
   }
-  return reader.isGood ? version : undefined;
+  return reader.isValid ? version : undefined;
 }
 
 /** The number at the start of some bytes, as etcd's database has them: with the highest byte first. 0 if there is none. */

@@ -1,7 +1,7 @@
 import { decodeUtf8 } from '../../../../lib/bytes.ts';
 import { readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
-import { type Item, readMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
-import { FieldReader, Message } from '../../../../logfmt/containers/protobuf.ts';
+import { type BoltItem, readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
+import { FieldReader, ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { readAhead } from '../../../../logfmt/read-ahead.ts';
 import type { Reading } from '../../../../logfmt/window.ts';
 import type { SavedReplay } from '../../foreign-replay.ts';
@@ -21,9 +21,9 @@ const RACES_MAX = 5;
  */
 export function* readKeys(isWanted: (key: string) => boolean): Reading<SavedReplay | undefined> {
   for (let races = 0; races <= RACES_MAX; races++) {
-    const before = yield* readMeta();
+    const before = yield* readBoltMeta();
     const saved = yield* readAhead(readOnce((key) => isWanted(decodeUtf8(Buffer.from(key, 'latin1')))));
-    const after = yield* readMeta();
+    const after = yield* readBoltMeta();
     if (before?.transaction === after?.transaction) return saved;
   }
   return undefined;
@@ -40,15 +40,15 @@ function* readOnce(isWanted: (key: BinaryKey) => boolean): Reading<SavedReplay |
   const permissions = new Permissions();
   const replay = new EtcdReplay({ keys, permissions });
   const meta = new Map<string, number>();
-  const take: Readonly<Record<string, (item: Item) => void>> = {
+  const take: Readonly<Record<string, (item: BoltItem) => void>> = {
     meta: ({ key, value }) => meta.set(decodeUtf8(key), uint64Of(value)),
     auth: ({ key, value }) => permissions.restoreSetting(decodeUtf8(key), value),
     authUsers: ({ value }) => permissions.restoreUser(value),
     authRoles: ({ value }) => permissions.restoreRole(value),
     // Its key is the whole record (etcdserverpb.AlarmMember).
     alarm: ({ key }) => {
-      const alarm = Message.decode(key);
-      if (alarm !== undefined) replay.setAlarm(RAISE, alarm.uint64(1), alarm.uint64(2));
+      const alarm = ProtoMessage.decode(key);
+      if (alarm !== undefined) replay.setAlarm(RAISE, alarm.getUint64(1), alarm.getUint64(2));
     },
     lease: ({ key }) => keys.grantLease(leaseIn(key)),
     key: ({ key, value }) => {
@@ -61,10 +61,10 @@ function* readOnce(isWanted: (key: BinaryKey) => boolean): Reading<SavedReplay |
   // The leases come first, so that each key finds its own.
   for (const name of Object.keys(take)) {
     const root = found.buckets.get(name);
-    const items = (all: readonly Item[]) => {
+    const items = (all: readonly BoltItem[]) => {
       for (const item of all) take[name]?.(item);
     };
-    if (root !== undefined) yield* readBucket(root, found.meta, { items, damaged });
+    if (root !== undefined) yield* readBucket(root, found.meta, { onItems, onDamage });
   }
   if (isDamaged) return undefined;
   const compacted = Math.max(meta.get('finishedCompactRev') ?? 0, meta.get('scheduledCompactRev') ?? 0);
@@ -86,13 +86,13 @@ function leaseIn(key: Uint8Array): bigint {
 function recordIn(bytes: Uint8Array): readonly [BinaryKey, StoredKey] {
   const reader = new FieldReader(bytes);
   let [key, createRevision, modRevision, version, value, lease] = [NO_KEY, 0, 0, 0, bytes.subarray(0, 0), 0n];
-  for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === 1) key = binaryKey(reader.bytes());
-    else if (field === 2) createRevision = reader.number();
-    else if (field === 3) modRevision = reader.number();
-    else if (field === 4) version = reader.number();
-    else if (field === 5) value = reader.bytes();
-    else if (field === 6) lease = reader.uint64();
+  for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
+    if (field === 1) key = binaryKey(reader.readBytes());
+    else if (field === 2) createRevision = reader.readNumber();
+    else if (field === 3) modRevision = reader.readNumber();
+    else if (field === 4) version = reader.readNumber();
+    else if (field === 5) value = reader.readBytes();
+    else if (field === 6) lease = reader.readUint64();
     else reader.skip();
   }
   return [key, { value, createRevision, modRevision, version, lease }];

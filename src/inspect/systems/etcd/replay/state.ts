@@ -1,8 +1,8 @@
 import { areBytesEqual, decodeUtf8 } from '../../../../lib/bytes.ts';
 import { type BucketRoot, readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
-import { type Item, type Meta, readMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
-import { Message } from '../../../../logfmt/containers/protobuf.ts';
-import { asMapped, readAhead } from '../../../../logfmt/read-ahead.ts';
+import { type BoltItem, type BoltMeta, readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
+import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
+import { padLikeMmap, readAhead } from '../../../../logfmt/read-ahead.ts';
 import { readSha256 } from '../../../../logfmt/sha256.ts';
 import type { Reading } from '../../../../logfmt/window.ts';
 import type { ForeignMember } from '../../foreign-entry.ts';
@@ -36,7 +36,7 @@ export interface EtcdState extends StateReport {
 
 /** What a walk through all pages finds. */
 interface Contents {
-  readonly meta: Meta | undefined;
+  readonly meta: BoltMeta | undefined;
   readonly problems: readonly string[];
   readonly revisions: Revisions;
   readonly consistentIndex: number;
@@ -47,10 +47,10 @@ interface Contents {
 export function* readState(fileBytes: number): Reading<EtcdState> {
   const isBackup = fileBytes % SECTOR_BYTES === SHA256_BYTES;
   const databaseBytes = fileBytes - (isBackup ? SHA256_BYTES : 0);
-  let contents = yield* readAhead(asMapped(readContents()));
+  let contents = yield* readAhead(padLikeMmap(readContents()));
   let isBusy = yield* isDisturbed(contents);
   for (let races = 0; isBusy && races < RACES_MAX && fileBytes <= READ_AGAIN_BYTES_MAX; races++) {
-    contents = yield* readAhead(asMapped(readContents()));
+    contents = yield* readAhead(padLikeMmap(readContents()));
     isBusy = yield* isDisturbed(contents);
   }
   const { meta, revisions, consistentIndex, members } = contents;
@@ -96,16 +96,16 @@ function* readContents(): Reading<Contents> {
   };
   const found = yield* readBuckets(damaged);
   const seen = new Set<number>();
-  function* readAll(name: string, take: (item: Item) => string | undefined): Reading<void> {
+  function* readAll(name: string, take: (item: BoltItem) => string | undefined): Reading<void> {
     const root: BucketRoot | undefined = found?.buckets.get(name);
     if (found === undefined || root === undefined) return;
-    const items = (all: readonly Item[]) => {
+    const items = (all: readonly BoltItem[]) => {
       for (const item of all) {
         const problem = take(item);
         if (problem !== undefined) problems.push(problem);
       }
     };
-    yield* readBucket(root, found.meta, { items, damaged }, seen);
+    yield* readBucket(root, found.meta, { onItems, onDamage }, seen);
   }
   if (found === undefined) problems.push('both copies of its metadata are damaged: "invalid database"');
   const values = new Map<string, Uint8Array>();
@@ -115,7 +115,7 @@ function* readContents(): Reading<Contents> {
     yield* readAll(name, ({ key, value }) => {
       if (name === 'meta') values.set(decodeUtf8(key), value);
       if (name === 'members') members.push({ id: decodeUtf8(key), ...memberIn(decodeUtf8(value)) });
-      const isGood = !MESSAGES.has(name) || Message.decode(value) !== undefined;
+      const isGood = !MESSAGES.has(name) || ProtoMessage.decode(value) !== undefined;
       return isGood ? undefined : `a value in the bucket ${name} cannot be decoded`;
     });
   }
@@ -130,7 +130,7 @@ function* readContents(): Reading<Contents> {
 
 /** etcd writes to pages that it needs no longer, so they can be those of another transaction by now. */
 function* isDisturbed({ meta }: Contents): Reading<boolean> {
-  return (yield* readMeta())?.transaction !== meta?.transaction;
+  return (yield* readBoltMeta())?.transaction !== meta?.transaction;
 }
 
 function* isHashRight(databaseBytes: number): Reading<boolean> {

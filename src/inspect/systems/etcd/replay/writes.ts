@@ -53,23 +53,23 @@ class WriteRequest {
   constructor(bytes: Uint8Array) {
     const request = new FieldReader(bytes);
     let hasOperation = false;
-    for (let field = request.next(); field !== 0; field = request.next()) {
+    for (let field = request.readTag(); field !== 0; field = request.readTag()) {
       const kind = field - 2;
-      if (field === HEADER_FIELD) this.#readHeader(request.message());
+      if (field === HEADER_FIELD) this.#readHeader(request.readMessage());
       else if (!request.isNumber && kind >= PUT && kind <= TRANSACTION) {
         hasOperation = true;
-        this.#take(kind, request.message());
+        this.#take(kind, request.readMessage());
       } else if (field === 1) request.skip();
       // Another request, a change of members, or a request of version 2 of the API.
       else break;
     }
-    this.isKnown = hasOperation && request.isGood && request.isAtEnd;
+    this.isKnown = hasOperation && request.isValid && request.isAtEnd;
   }
 
   #readHeader(header: FieldReader): void {
-    for (let field = header.next(); field !== 0; field = header.next()) {
-      if (field === 1) this.id = header.uint64();
-      else if (field === 2) this.user = decodeUtf8(header.bytes());
+    for (let field = header.readTag(); field !== 0; field = header.readTag()) {
+      if (field === 1) this.id = header.readUint64();
+      else if (field === 2) this.user = decodeUtf8(header.readBytes());
       else header.skip();
     }
   }
@@ -78,12 +78,12 @@ class WriteRequest {
     if (kind === PUT) this.#takePut(operation);
     if (kind === DELETE) this.#takeDelete(operation);
     if (kind !== TRANSACTION) return;
-    for (let field = operation.next(); field !== 0; field = operation.next()) {
+    for (let field = operation.readTag(); field !== 0; field = operation.readTag()) {
       // compare = 1, success = 2, failure = 3.
       if (field === 1) operation.skip();
       else {
-        const step = operation.message();
-        this.#take(step.next(), step.message());
+        const step = operation.readMessage();
+        this.#take(step.readTag(), step.readMessage());
       }
     }
   }
@@ -92,11 +92,11 @@ class WriteRequest {
     let key = '';
     let value: Uint8Array | undefined;
     let keepsValue = false;
-    for (let field = put.next(); field !== 0; field = put.next()) {
+    for (let field = put.readTag(); field !== 0; field = put.readTag()) {
       if (field === 1) key = keyIn(put);
-      else if (field === 2) value = put.bytes();
+      else if (field === 2) value = put.readBytes();
       // The value stays as it was, and only the lease changes.
-      else if (field === 5) keepsValue = put.number() !== 0;
+      else if (field === 5) keepsValue = put.readNumber() !== 0;
       else put.skip();
     }
     this.firstValue ??= value;
@@ -107,7 +107,7 @@ class WriteRequest {
   #takeDelete(range: FieldReader): void {
     let key = '';
     let isRange = false;
-    for (let field = range.next(); field !== 0; field = range.next()) {
+    for (let field = range.readTag(); field !== 0; field = range.readTag()) {
       if (field === 1) key = keyIn(range);
       else {
         if (field === 2) isRange = true;
@@ -119,6 +119,6 @@ class WriteRequest {
 }
 
 function keyIn(reader: FieldReader): string {
-  const bytes = reader.bytes();
+  const bytes = reader.readBytes();
   return tryDecodeUtf8(bytes) ?? decodeUtf8(bytes);
 }

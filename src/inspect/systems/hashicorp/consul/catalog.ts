@@ -1,4 +1,4 @@
-import { type Fields, isFields } from '../../../../logfmt/containers/msgpack.ts';
+import { isMsgpackMap, type MsgpackMap } from '../../../../logfmt/containers/msgpack.ts';
 import { wordsOf } from '../value-words.ts';
 import { listIn, partIn, textIn } from './fields.ts';
 import type { Behavior } from './key-values.ts';
@@ -53,10 +53,10 @@ export class Catalog {
   }
 
   /** A node, with a service or checks if the request has any. */
-  register(request: Fields): string | undefined {
+  register(request: MsgpackMap): string | undefined {
     const name = textIn(request, 'Node');
     const service = partIn(request, 'Service');
-    const checks = [request.get('Check'), ...listIn(request, 'Checks')].filter(isFields);
+    const checks = [request.get('Check'), ...listIn(request, 'Checks')].filter(isMsgpackMap);
     const failure = this.setNode(name, textIn(request, 'ID'));
     if (failure !== undefined) return failure;
     if (service !== undefined) this.setService(name, textIn(service, 'ID'));
@@ -79,7 +79,7 @@ export class Catalog {
     this.#services.set(keyOf(node, id), {});
   }
 
-  setCheck(check: Fields): string | undefined {
+  setCheck(check: MsgpackMap): string | undefined {
     const node = textIn(check, 'Node');
     const id = textIn(check, 'CheckID');
     const service = textIn(check, 'ServiceID');
@@ -92,7 +92,7 @@ export class Catalog {
     return undefined;
   }
 
-  deregister(request: Fields): void {
+  deregister(request: MsgpackMap): void {
     const node = textIn(request, 'Node');
     const service = textIn(request, 'ServiceID');
     const check = textIn(request, 'CheckID');
@@ -127,7 +127,7 @@ export class Catalog {
     this.#checks.set(keyOf(node, id), null);
   }
 
-  createSession(request: Fields): string | undefined {
+  createSession(request: MsgpackMap): string | undefined {
     const session = sessionIn(request);
     if (this.#nodes.get(keyOf(session.node)) === null) return 'its node was not registered';
     const checks = session.checks.map((id) => this.#checks.get(keyOf(session.node, id)));
@@ -138,7 +138,7 @@ export class Catalog {
   }
 
   /** Puts a session as it was saved. */
-  restoreSession(saved: Fields): void {
+  restoreSession(saved: MsgpackMap): void {
     this.#sessions.set(textIn(saved, 'ID'), sessionIn(saved));
   }
 
@@ -168,7 +168,7 @@ function keyOf(...names: readonly string[]): string {
   return names.join('/').toLowerCase();
 }
 
-function sessionIn(fields: Fields): Session {
+function sessionIn(fields: MsgpackMap): Session {
   const checks = [
     ...listIn(fields, 'Checks'),
     ...listIn(fields, 'NodeChecks'),
@@ -177,7 +177,7 @@ function sessionIn(fields: Fields): Session {
   return {
     name: textIn(fields, 'Name'),
     node: textIn(fields, 'Node'),
-    checks: checks.map((check) => (isFields(check) ? textIn(check, 'ID') : wordsOf(check)).toLowerCase()),
+    checks: checks.map((check) => (isMsgpackMap(check) ? textIn(check, 'ID') : wordsOf(check)).toLowerCase()),
     behavior: textIn(fields, 'Behavior') === 'delete' ? 'delete' : 'release',
   };
 }

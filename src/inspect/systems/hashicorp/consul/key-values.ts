@@ -1,5 +1,5 @@
 import { areBytesEqual, EMPTY_BYTES } from '../../../../lib/bytes.ts';
-import type { Fields } from '../../../../logfmt/containers/msgpack.ts';
+import type { MsgpackMap } from '../../../../logfmt/containers/msgpack.ts';
 import { keptValue } from '../../kept-value.ts';
 import { indexIn, textIn } from './fields.ts';
 import { type Found, type Journal, Table } from './tables.ts';
@@ -92,7 +92,7 @@ export class KeyValues {
   }
 
   /** Puts a key as it was saved. */
-  restore(entry: Fields): void {
+  restore(entry: MsgpackMap): void {
     this.#store(textIn(entry, 'Key'), {
       ...this.#asked(entry),
       session: textIn(entry, 'Session'),
@@ -104,7 +104,7 @@ export class KeyValues {
    * Carries out an operation on a key. `hasSession` is undefined if it is not known whether its session exists. Returns why it
    * failed.
    */
-  apply(op: string, entry: Fields, { index, hasSession, isKnown }: Request): string | undefined {
+  apply(op: string, entry: MsgpackMap, { index, hasSession, isKnown }: Request): string | undefined {
     const key = textIn(entry, 'Key');
     const session = textIn(entry, 'Session');
     const expected = indexIn(entry, 'ModifyIndex');
@@ -176,7 +176,7 @@ export class KeyValues {
     }
   }
 
-  #asked(entry: Fields) {
+  #asked(entry: MsgpackMap) {
     const value = entry.get('Value');
     return {
       value: keptValue(

@@ -1,4 +1,4 @@
-import { type Fields, isFields } from '../../../../logfmt/containers/msgpack.ts';
+import { isMsgpackMap, type MsgpackMap } from '../../../../logfmt/containers/msgpack.ts';
 import type { ForeignChange, ForeignEffect, ForeignItem, ReplayStart } from '../../foreign-replay.ts';
 import type { Message } from '../message.ts';
 import { isSecretValue } from '../secret-values.ts';
@@ -44,20 +44,20 @@ export class ConsulReplay {
   apply({ type, fields }: Message, index: bigint): ForeignEffect {
     this.#index = index;
     this.#isConditional = false;
-    const failure = isFields(fields) ? this.#request(type, fields) : undefined;
+    const failure = isMsgpackMap(fields) ? this.#request(type, fields) : undefined;
     // What failed is undone as a whole.
     if (failure !== undefined) this.#journal.rollBack();
     const events = failure === undefined ? this.#keys.takeEvents() : this.#keys.dropEvents();
     this.#journal.commit();
     if (failure !== undefined) return { changes: [], refusal: failure };
     if (events.length > 0) return { changes: events.map((event) => this.#change(event)) };
-    const refusal = type === KV && isFields(fields) ? IDLE[textIn(fields, 'Op')] : undefined;
+    const refusal = type === KV && isMsgpackMap(fields) ? IDLE[textIn(fields, 'Op')] : undefined;
     return { changes: [], ...(refusal === undefined ? {} : { refusal }) };
   }
 
   /** Takes a row of a snapshot. */
   restore({ type, fields }: Message): void {
-    if (!isFields(fields)) return;
+    if (!isMsgpackMap(fields)) return;
     if (type === REGISTER) this.#catalog.register(fields);
     if (type === KV) this.#keys.restore(fields);
     if (type === SESSION) this.#catalog.restoreSession(fields);
@@ -79,7 +79,7 @@ export class ConsulReplay {
       };
   }
 
-  #request(type: number, fields: Fields): string | undefined {
+  #request(type: number, fields: MsgpackMap): string | undefined {
     if (type === REGISTER) return this.#catalog.register(fields);
     if (type === DEREGISTER) this.#catalog.deregister(fields);
     if (type === KV) return this.#operate(textIn(fields, 'Op'), fields);
@@ -87,7 +87,7 @@ export class ConsulReplay {
     return type === TRANSACTION ? this.#transaction(fields) : undefined;
   }
 
-  #operate(op: string, request: Fields): string | undefined {
+  #operate(op: string, request: MsgpackMap): string | undefined {
     const entry = partIn(request, 'DirEnt');
     if (entry === undefined) return undefined;
     const session = this.#catalog.session(textIn(entry, 'Session'));
@@ -96,7 +96,7 @@ export class ConsulReplay {
     return this.#keys.apply(op, entry, { index: this.#index, hasSession, isKnown });
   }
 
-  #session(request: Fields): string | undefined {
+  #session(request: MsgpackMap): string | undefined {
     const session = partIn(request, 'Session');
     if (session === undefined) return undefined;
     if (textIn(request, 'Op') === 'create') return this.#catalog.createSession(session);
@@ -104,8 +104,8 @@ export class ConsulReplay {
     return undefined;
   }
 
-  #transaction(request: Fields): string | undefined {
-    const steps = listIn(request, 'Ops').filter(isFields);
+  #transaction(request: MsgpackMap): string | undefined {
+    const steps = listIn(request, 'Ops').filter(isMsgpackMap);
     for (const step of steps) {
       const kind = [...step.keys()].find((name) => partIn(step, name) !== undefined) ?? '';
       const part = partIn(step, kind);
@@ -118,7 +118,7 @@ export class ConsulReplay {
     return undefined;
   }
 
-  #step(kind: string, part: Fields): string | undefined {
+  #step(kind: string, part: MsgpackMap): string | undefined {
     const verb = textIn(part, 'Verb');
     if (kind === 'KV') return this.#operate(verb, part);
     this.#isConditional ||= verb.endsWith('cas') || verb === 'get';

@@ -1,5 +1,5 @@
-import { type Fields, isFields, type Value } from '../../../../logfmt/containers/msgpack.ts';
-import { Message as Protobuf } from '../../../../logfmt/containers/protobuf.ts';
+import { isMsgpackMap, type MsgpackMap, type MsgpackValue } from '../../../../logfmt/containers/msgpack.ts';
+import { ProtoMessage as Protobuf } from '../../../../logfmt/containers/protobuf.ts';
 import type { KeyChange } from '../../foreign-entry.ts';
 import { type Message, messageIn, messageType } from '../message.ts';
 import { binaryValue, bytesWords, type Command, messageCommand, wordsOf } from '../value-words.ts';
@@ -53,7 +53,7 @@ export function consulRequest(data: Uint8Array): Message | undefined {
   const message = messageIn(data);
   if (message === undefined || !isOfConsul(message.fields)) return undefined;
   // Those of Nomad can have a datacenter, too.
-  return isFields(message.fields) && message.fields.has('Region') ? undefined : message;
+  return isMsgpackMap(message.fields) && message.fields.has('Region') ? undefined : message;
 }
 
 /** Whether a command of Consul is in Protocol Buffers, whose fields are not decoded here. */
@@ -63,34 +63,36 @@ export function isProtobufCommand(data: Uint8Array): boolean {
   return messageIn(data) === undefined && Protobuf.decode(data.subarray(1)) !== undefined;
 }
 
-function isOfConsul(fields: Value): boolean {
-  if (isFields(fields)) return FIELDS.some((name) => fields.has(name));
+function isOfConsul(fields: MsgpackValue): boolean {
+  if (isMsgpackMap(fields)) return FIELDS.some((name) => fields.has(name));
   // A list of coordinates.
   return (
-    Array.isArray(fields) && fields.length > 0 && fields.every((item) => isFields(item) && item.has('Coord'))
+    Array.isArray(fields) &&
+    fields.length > 0 &&
+    fields.every((item) => isMsgpackMap(item) && item.has('Coord'))
   );
 }
 
 /** The node that registers something or has a session. Its agent is the client. */
-function nodeIn(fields: Value): string | undefined {
-  if (!isFields(fields)) return undefined;
+function nodeIn(fields: MsgpackValue): string | undefined {
+  if (!isMsgpackMap(fields)) return undefined;
   const session = fields.get('Session');
-  return wordsOf((isFields(session) ? session : fields).get('Node')) || undefined;
+  return wordsOf((isMsgpackMap(session) ? session : fields).get('Node')) || undefined;
 }
 
 /** Steps of a transaction that change nothing. */
 const READS = /^(?:get|check)/;
 
 /** Of the key-value store: one change, or those of a transaction. */
-function changesIn(fields: Value): readonly KeyChange[] {
-  if (!isFields(fields)) return [];
+function changesIn(fields: MsgpackValue): readonly KeyChange[] {
+  if (!isMsgpackMap(fields)) return [];
   const operations = fields.get('Ops');
   const steps = Array.isArray(operations) ? operations : [fields];
-  return steps.filter(isFields).flatMap((step: Fields): readonly KeyChange[] => {
+  return steps.filter(isMsgpackMap).flatMap((step: MsgpackMap): readonly KeyChange[] => {
     const inner = step.get('KV');
-    const holder = isFields(inner) ? inner : step;
+    const holder = isMsgpackMap(inner) ? inner : step;
     const item = holder.get('DirEnt');
-    if (!isFields(item)) return [];
+    if (!isMsgpackMap(item)) return [];
     const op = wordsOf(holder.get('Op') ?? holder.get('Verb') ?? null);
     const key = wordsOf(item.get('Key'));
     const covers = (other: string) => other.startsWith(key);

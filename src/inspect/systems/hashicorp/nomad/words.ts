@@ -1,5 +1,5 @@
 import { EMPTY_BYTES } from '../../../../lib/bytes.ts';
-import { type Fields, isFields, type Value } from '../../../../logfmt/containers/msgpack.ts';
+import { isMsgpackMap, type MsgpackMap, type MsgpackValue } from '../../../../logfmt/containers/msgpack.ts';
 import type { KeyChange } from '../../foreign-entry.ts';
 import { messageIn } from '../message.ts';
 import { type Command, messageCommand, wordsOf } from '../value-words.ts';
@@ -8,7 +8,8 @@ import { type Command, messageCommand, wordsOf } from '../value-words.ts';
 export function nomadCommand(data: Uint8Array): Command | undefined {
   const message = messageIn(data);
   // Some messages have a datacenter too, as those of Consul.
-  if (message === undefined || !isFields(message.fields) || !message.fields.has('Region')) return undefined;
+  if (message === undefined || !isMsgpackMap(message.fields) || !message.fields.has('Region'))
+    return undefined;
   const { type, fields } = message;
   return messageCommand('Nomad', MESSAGES[type] || `message ${type}`, { fields, changes: changesIn(fields) });
 }
@@ -16,7 +17,7 @@ export function nomadCommand(data: Uint8Array): Command | undefined {
 /** They take place only if nobody has changed the variable since ModifyIndex. */
 const CONDITIONAL: ReadonlySet<string> = new Set(['cas', 'delete-cas']);
 
-function changesIn(fields: Fields): readonly KeyChange[] {
+function changesIn(fields: MsgpackMap): readonly KeyChange[] {
   const variable = variableIn(fields.get('Var'));
   if (variable === undefined) return [];
   const { key, bytes, index } = variable;
@@ -26,9 +27,9 @@ function changesIn(fields: Fields): readonly KeyChange[] {
 
 /** A variable in a request or a snapshot. Its value is encrypted. */
 export function variableIn(
-  fields: Value | undefined,
+  fields: MsgpackValue | undefined,
 ): { readonly key: string; readonly bytes: Uint8Array; readonly index: bigint } | undefined {
-  if (!isFields(fields) || !fields.has('Path') || !fields.has('KeyID')) return undefined;
+  if (!isMsgpackMap(fields) || !fields.has('Path') || !fields.has('KeyID')) return undefined;
   const [data, index] = [fields.get('Data'), fields.get('ModifyIndex')];
   return {
     key: wordsOf(fields.get('Path')),

@@ -1,8 +1,8 @@
 import { decodeUtf8, EMPTY_BYTES } from '../../../../lib/bytes.ts';
 import { quoteShellArg } from '../../../../lib/text/shell-word.ts';
 import { readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
-import { type Item, readMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
-import { Message } from '../../../../logfmt/containers/protobuf.ts';
+import { type BoltItem, readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
+import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { readAhead } from '../../../../logfmt/read-ahead.ts';
 import type { Reading } from '../../../../logfmt/window.ts';
 import type { SavedReplay } from '../../foreign-replay.ts';
@@ -102,7 +102,7 @@ export function* readVaultKeys(isWanted: (key: string) => boolean): Reading<Save
   for (let races = 0; races <= RACES_MAX; races++) {
     const replay = new KeyReplay({ isWhole: true, isWanted });
     const state = yield* readAhead(readOnce(({ key, value }) => replay.restore(decodeUtf8(key), value, 0n)));
-    const isBusy = (yield* readMeta())?.transaction !== state.transaction;
+    const isBusy = (yield* readBoltMeta())?.transaction !== state.transaction;
     if (!isBusy) return state.ok ? { replay, index: state.index, term: state.term } : undefined;
   }
   return undefined;
@@ -111,7 +111,7 @@ export function* readVaultKeys(isWanted: (key: string) => boolean): Reading<Save
 function* readState(): Reading<VaultState> {
   for (let races = 0; ; races++) {
     const state = yield* readOnce();
-    const isBusy = !state.ok && (yield* readMeta())?.transaction !== state.transaction;
+    const isBusy = !state.ok && (yield* readBoltMeta())?.transaction !== state.transaction;
     if (!isBusy) return state;
     // Vault writes to pages that it needs no longer, so they may look damaged.
     if (races === RACES_MAX) return { ...state, ok: true, problems: [] };
@@ -119,7 +119,7 @@ function* readState(): Reading<VaultState> {
 }
 
 function* readOnce(
-  onItem?: (item: Item) => void,
+  onItem?: (item: BoltItem) => void,
 ): Reading<VaultState & { readonly transaction: number | undefined }> {
   const problems: string[] = [];
   const damaged = (page: number) => {
@@ -131,20 +131,20 @@ function* readOnce(
   let keys = 0;
   for (const name of BUCKETS) {
     const root = found?.buckets.get(name);
-    const items = (all: readonly Item[]) => {
+    const items = (all: readonly BoltItem[]) => {
       if (name === 'data') {
         keys += all.length;
         for (const item of onItem === undefined ? [] : all) onItem?.(item);
       } else for (const { key, value } of all) config.set(decodeUtf8(key), value);
     };
-    if (found !== undefined && root !== undefined) yield* readBucket(root, found.meta, { items, damaged });
+    if (found !== undefined && root !== undefined) yield* readBucket(root, found.meta, { onItems, onDamage });
   }
   // IndexValue: term = 1, index = 2.
-  const latest = Message.decode(config.get('latest_indexes') ?? EMPTY_BYTES);
-  const [term, index] = [latest?.uint64(1) ?? 0n, latest?.uint64(2) ?? 0n];
+  const latest = ProtoMessage.decode(config.get('latest_indexes') ?? EMPTY_BYTES);
+  const [term, index] = [latest?.getUint64(1) ?? 0n, latest?.getUint64(2) ?? 0n];
   // ConfigurationValue: servers = 2, each with id = 2 and address = 3.
-  const servers = (Message.decode(config.get('latest_config') ?? EMPTY_BYTES)?.messages(2) ?? []).map(
-    (server) => ({ id: server.text(2), address: server.text(3) }),
+  const servers = (ProtoMessage.decode(config.get('latest_config') ?? EMPTY_BYTES)?.getMessages(2) ?? []).map(
+    (server) => ({ id: server.getString(2), address: server.getString(3) }),
   );
   return {
     ok: problems.length === 0,

@@ -1,4 +1,4 @@
-import { Message } from '../../../../logfmt/containers/protobuf.ts';
+import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import type { KeyChange } from '../../foreign-entry.ts';
 import { type Command, quoted, textWords } from '../value-words.ts';
 
@@ -18,11 +18,11 @@ const MOUNT = /^(?:logical|auth)\/[^/]+\//;
 export function vaultCommand(data: Uint8Array): Command | undefined {
   if (data.length === 1 && data[0] === CHECKPOINT)
     return { program: 'Vault', words: 'checkpoint to verify the log', changes: [] };
-  const operations = (Message.decode(data)?.messages(1) ?? []).map((operation) => ({
-    type: Number(operation.uint64(1)),
-    key: operation.text(3),
-    value: operation.bytes(4),
-    text: operation.text(4),
+  const operations = (ProtoMessage.decode(data)?.getMessages(1) ?? []).map((operation) => ({
+    type: Number(operation.getUint64(1)),
+    key: operation.getString(3),
+    value: operation.getBytes(4),
+    text: operation.getString(4),
   }));
   const isOfVault = ({ type, key }: { readonly type: number; readonly key: string }) =>
     key === '' ? type in OTHERS : (type in CHANGES || type in OTHERS) && /^[\x20-\x7e]+$/.test(key);

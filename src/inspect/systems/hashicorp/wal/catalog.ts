@@ -1,6 +1,6 @@
 import { decodeUtf8, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
-import { type Item, readMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
+import { type BoltItem, readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import type { Reading } from '../../../../logfmt/window.ts';
 import type { ServerFiles } from '../../log-format.ts';
 import { segmentName } from './names.ts';
@@ -38,13 +38,13 @@ export function* readCatalog(): Reading<Catalog | undefined> {
     const found = yield* readBuckets(damaged);
     if (found === undefined) return undefined;
     const { buckets, meta } = found;
-    const items: Item[] = [];
-    const visitor = { items: (more: readonly Item[]) => items.push(...more), damaged };
+    const items: BoltItem[] = [];
+    const visitor = { onItems: (more: readonly BoltItem[]) => items.push(...more), damaged };
     for (const name of ['stable', 'wal-meta']) {
       const root = buckets.get(name);
       if (root !== undefined) yield* readBucket(root, meta, visitor);
     }
-    if ((yield* readMeta())?.transaction !== meta.transaction) continue;
+    if ((yield* readBoltMeta())?.transaction !== meta.transaction) continue;
     const values = new Map(items.map(({ key, value }) => [decodeUtf8(key), value]));
     const segments = segmentsIn(values.get('m'));
     return isDamaged || !buckets.has('wal-meta') || segments === undefined

@@ -1,6 +1,6 @@
 import { getUint32, startsWith } from '../../../../lib/bytes.ts';
 import { crc32c } from '../../../../logfmt/containers/crc32c.ts';
-import type { Reading, Window } from '../../../../logfmt/window.ts';
+import type { FileWindow, Reading } from '../../../../logfmt/window.ts';
 
 /**
  * A segment of raft-wal (https://github.com/hashicorp/raft-wal), little-endian: a header with a magic number (uint64), the
@@ -42,7 +42,7 @@ export interface Batch {
 
 /** The batch at an offset; undefined if its frames do not lead to a commit. Counts what it reads in `budget`. */
 export function* batchAt(
-  window: Window,
+  window: FileWindow,
   start: number,
   budget: { bytesLeft: number },
 ): Reading<Batch | undefined> {

@@ -2,7 +2,7 @@ import { SCAN_CHUNK_BYTES } from '../../../../lib/limits.ts';
 import type { Problem } from '../../../../logfmt/damage.ts';
 import type { Position } from '../../../../logfmt/frame.ts';
 import { findDataEnd } from '../../../../logfmt/resync.ts';
-import { type Reading, Window } from '../../../../logfmt/window.ts';
+import { FileWindow, type Reading } from '../../../../logfmt/window.ts';
 import type {
   ForeignFact,
   ForeignFile,
@@ -58,7 +58,7 @@ export class WalReader implements ForeignReader {
       return;
     if (this.#resumeAt.name === file.name) this.#progress = this.#resumeAt.progress;
     else this.#resumeAt = { name: file.name, offset: 0, progress: this.#progress };
-    let window = new Window(file.fileBytes, SCAN_CHUNK_BYTES);
+    let window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
     // Limits the work for files that were made to look like many long batches.
     const budget = { bytesLeft: 16 * file.fileBytes + 64 * SCAN_CHUNK_BYTES };
     // Searched once: a busy program would always have written more, and the rest of the file is long.
@@ -79,7 +79,7 @@ export class WalReader implements ForeignReader {
       }
       const next = yield* findNextBatch(window, { from: batch?.end ?? offset + ALIGNMENT, dataEnd, budget });
       // Its program may have been writing this batch when it was read. If another follows, it is complete by now.
-      window = new Window(file.fileBytes, SCAN_CHUNK_BYTES);
+      window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
       if (next !== undefined && (yield* batchAt(window, offset, budget))?.isIntact === true) continue;
       this.#reportDamage(file, { offset, end: next ?? window.fileBytes, isTail: next === undefined });
       if (next === undefined) return;
@@ -136,7 +136,7 @@ interface Search {
 }
 
 /** Where the next intact batch begins. Its checksum does not match from any other place. */
-function* findNextBatch(window: Window, { from, dataEnd, budget }: Search): Reading<number | undefined> {
+function* findNextBatch(window: FileWindow, { from, dataEnd, budget }: Search): Reading<number | undefined> {
   for (let offset = from; offset < dataEnd && budget.bytesLeft > 0; offset += ALIGNMENT) {
     budget.bytesLeft -= ALIGNMENT;
     const batch = yield* batchAt(window, offset, budget);
