@@ -15,7 +15,7 @@ import { openPool } from '../net/http/open-pool.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { LogIndex, NodeId } from '../raft/model/brands.ts';
-import type { Forward } from '../raft/ports.ts';
+import type { Forwarder } from '../raft/ports.ts';
 import type {
   ClientCommand,
   CommandResult,
@@ -59,7 +59,7 @@ interface ForwardRequest {
 type Answered = Extract<ExchangeResult, { readonly type: 'answered' }>;
 
 /** Forwards requests to the leader over HTTP. A header marks them, so that they are forwarded only once. */
-export class HttpForward implements Forward {
+export class HttpForward implements Forwarder {
   readonly #options: HttpForwardOptions;
   readonly #pools = new Map<string, Pool>();
 

@@ -1,7 +1,7 @@
 import { RaftError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { type LogIndex, parseNodeId } from '../raft/model/brands.ts';
-import { systemProcesses } from '../raft/processes.ts';
+import { createSystemProcessTable } from '../raft/processes.ts';
 import type { Server } from '../raft/server.ts';
 import type { StateMachine } from '../raft/state-machine.ts';
 import { acquireLock } from '../raft/storage/lock.ts';
@@ -54,7 +54,7 @@ export function createServer(options: CreateServerOptions): Server {
     timing: options.timing ?? DEFAULT_TIMING,
     openStore: async (members) => {
       const disk = await createDisk(directory);
-      const lock = await acquireLock(directory, systemProcesses(), { id });
+      const lock = await acquireLock(directory, createSystemProcessTable(), { id });
       try {
         const nodeData = {
           disk,

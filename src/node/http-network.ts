@@ -15,7 +15,7 @@ import type { Credentials } from '../net/tls/credentials.ts';
 import { systemClock } from '../raft/clock.ts';
 import { type NodeId, parseNodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
-import type { Connection, IdentifiedNode, Network, NetworkNode, Self } from '../raft/ports.ts';
+import type { Connection, IdentifiedNode, LocalIdentity, Network, NetworkNode } from '../raft/ports.ts';
 import type { Server } from '../raft/server.ts';
 import type { FaultyLinks } from '../raft/transport/faulty-links.ts';
 import { refuseFirstRelease } from '../raft/transport/first-release.ts';
@@ -174,7 +174,7 @@ export class HttpNetwork implements Network {
     return isCut ? undefined : (url ?? undefined);
   }
 
-  #userRoutes(self: Self) {
+  #userRoutes(self: LocalIdentity) {
     const { machine, version, tls } = this.#options;
     const { clusterId, incarnation } = self;
     return userRoutes({

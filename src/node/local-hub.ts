@@ -4,7 +4,7 @@ import { RaftError } from '../lib/errors.ts';
 import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';
 import { systemClock } from '../raft/clock.ts';
 import type { NodeId } from '../raft/model/brands.ts';
-import type { Forward, IdentifiedNode } from '../raft/ports.ts';
+import type { Forwarder, IdentifiedNode } from '../raft/ports.ts';
 import type { Server } from '../raft/server.ts';
 import { LocalNetwork } from '../raft/transport/local-wire.ts';
 import { PeerTransport } from '../raft/transport/peer-transport.ts';
@@ -52,7 +52,7 @@ export class LocalHub {
     });
   }
 
-  #forward(): Forward {
+  #forward(): Forwarder {
     return {
       commands: async (leader, commands, signal) => {
         const { command, place, caller } = requirePresent(commands[0], 'first command');

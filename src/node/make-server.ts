@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { getHeapStatistics } from 'node:v8';
 import { computeStateLimit } from '../lib/state-limit.ts';
 import { systemClock } from '../raft/clock.ts';
-import { processUsage } from '../raft/processes.ts';
+import { readProcessUsage } from '../raft/processes.ts';
 import type { ServerOptions } from '../raft/runtime/server-options.ts';
 import { Server } from '../raft/server.ts';
 
@@ -16,7 +16,7 @@ export function makeServer(options: Omit<ServerOptions, 'clock' | 'usage' | 'see
     stateBytesMax,
     ...options,
     clock: systemClock,
-    usage: processUsage,
+    usage: readProcessUsage,
     seed: randomInt(SEEDS),
   });
 }

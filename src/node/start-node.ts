@@ -7,7 +7,7 @@ import { createMachine } from '../raft/create-machine.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { OpenedStore } from '../raft/ports.ts';
-import { systemProcesses } from '../raft/processes.ts';
+import { createSystemProcessTable } from '../raft/processes.ts';
 import type { Server } from '../raft/server.ts';
 import type { Disk } from '../raft/storage/disk.ts';
 import { acquireLock, type HeldLock } from '../raft/storage/lock.ts';
@@ -63,7 +63,7 @@ export interface RunningNode {
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const { id, dataDir } = options;
   const disk = await createDisk(dataDir);
-  const lock = await acquireLock(dataDir, systemProcesses(), { id });
+  const lock = await acquireLock(dataDir, createSystemProcessTable(), { id });
   try {
     return await startLocked(options, disk, lock);
   } catch (error) {

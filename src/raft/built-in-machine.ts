@@ -20,20 +20,26 @@ import type { ServiceStats } from './stats.ts';
 /** The key of the method that creates a `MachineService`. A symbol, because a user's machine may have its own `attach`. */
 export const ATTACH = Symbol('attach');
 
-/** A machine of this package, whose commands can change from one release to the next. */
+/**
+ * A state machine that ships with this package. Its commands can change between releases, so it is aware of the
+ * cluster's feature level.
+ */
 export interface BuiltInMachine extends StateMachine {
   /**
-   * Applies a command by the rules of a level (see `LEVEL_MAX`): -1 in data of the first release. The rules for a level never
-   * change. `timeMs` is the time in its entry.
+   * Applies a command by the rules of a feature level (see `LEVEL_MAX`), which is -1 for data format 1. The rules of
+   * a level never change. `timeMs` is the timestamp of the command's entry.
    */
   apply(index: LogIndex, command: Uint8Array, level?: number, timeMs?: number): Uint8Array;
   /**
-   * Called before a command enters the log. Returns the command that was meant, as another program may write it. Throws a
-   * `RaftError` (`bad-request`) if `apply` would misread it: how that reads stored commands cannot change. `isLine`: it was a
-   * line of a text, and a CR at its end belongs to the line break.
+   * Normalizes a command before it enters the log, since other programs may write it in a different form. Throws a
+   * `RaftError` (`bad-request`) if `apply` would misread it, because the way `apply` parses stored commands cannot
+   * change. If `isLine` is true, the command was a line of text, and a trailing CR belongs to the line break.
    */
   correctCommand?(command: Uint8Array, isLine: boolean): Uint8Array;
-  /** The level that a command needs; 0 by default. Until the cluster has it, the command is refused with `unsupported`. */
+  /**
+   * Returns the feature level that a command needs; 0 by default. Until the cluster has that level, the command is
+   * rejected with `unsupported`.
+   */
   neededLevel?(command: Uint8Array): number;
   /**
    * Creates the machine's service. A server calls it once, after it has restored the machine and before it applies an entry.

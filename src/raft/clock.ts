@@ -1,6 +1,6 @@
 import type { Clock } from './ports.ts';
 
-/** The real clock. It is monotonic, so changes of the wall clock do not affect timers. */
+/** The real clock. Its timers are monotonic, so changes of the wall clock do not affect them. */
 export const systemClock: Clock = {
   nowMs: () => performance.now(),
   wallMs: () => Date.now(),

@@ -3,10 +3,10 @@ import type { BuiltInMachine } from './built-in-machine.ts';
 import { KvMachine } from './kv/kv.ts';
 import { EchoMachine } from './machine/machines.ts';
 
-/** The built-in machines, by the names that `--machine` accepts. The first is the default. */
+/** The built-in state machines, by the names that `--machine` accepts. The first is the default. */
 export const MACHINE_NAMES = ['kv', 'echo'] as const;
 
-/** Creates a machine in its initial state. Throws a `RaftError` (`usage`) for an unknown name. */
+/** Creates a built-in state machine in its initial state. Throws a `RaftError` (`usage`) for an unknown name. */
 export function createMachine(name: string): BuiltInMachine {
   switch (name) {
     case 'kv':

@@ -1,3 +1,6 @@
+// The interfaces through which a Raft server reaches the outside: storage, network, clock and processes. Production
+// code and the simulator each implement them.
+
 import type { RaftError } from '../lib/errors.ts';
 import type { LoggedConfiguration } from './core/configuration.ts';
 import type { HardState, Persist } from './core/effects.ts';
@@ -19,51 +22,60 @@ import type { LinkStats } from './stats.ts';
 
 /** The durable log and hard state of one node. */
 export interface LogStore {
-  /**
-   * Makes a batch durable, in the order of its fields. Wait for each call before the next one. A rejection is final:
-   * the node stops.
-   */
+  /** Writes a batch durably, in the order of its fields. Calls must not overlap. A failure is final: the node stops. */
   persist(batch: Omit<Persist, 'sequence'>): Promise<void>;
   /**
-   * Reads entries from `from` on: at least one, up to `bytesMax` of commands or `entriesMax`. Only persisted entries
-   * can be read.
+   * Reads persisted entries, starting at `from`. Stops at `bytesMax` bytes of commands or at `entriesMax` entries,
+   * but returns a first entry of any size.
    */
   read(from: LogIndex, bytesMax: number, entriesMax: number): Promise<readonly Entry[]>;
   /**
-   * Saves how far the log is known to be committed. The hint may be lost, but is never too high. After a rejection the
-   * store remains usable, and the next call tries again.
+   * Saves the commit hint: an index up to which the log is known to be committed. The hint may be lost, but is never
+   * too high. After a failure the store remains usable, and the next call tries again.
    */
   saveCommitHint(index: LogIndex): Promise<void>;
-  /** Writes what is there already, to see whether the disk takes writes. Missing in stores for earlier releases. */
+  /**
+   * Rewrites existing data unchanged, to test whether the disk accepts writes. Stores written for earlier releases
+   * lack this method.
+   */
   writeAgain?(): Promise<void>;
-  /** Whether the files of the log are where the next start looks for them. Missing in stores for earlier releases. */
+  /**
+   * Whether the log files are still at the paths where the next start will look for them. Stores written for earlier
+   * releases lack this method.
+   */
   isFindable?(): Promise<boolean>;
-  /** The index of the first entry, or of the next one if the log is empty. Earlier ones are in a snapshot. */
+  /**
+   * Returns the index of the first entry, or of the next entry if the log is empty. Earlier entries are in a
+   * snapshot.
+   */
   firstIndex(): LogIndex;
-  /** The size of the log, without preallocated space. */
+  /** Returns the size of the log, without preallocated space. */
   logBytes(): number;
   /** Closes the files and trims preallocated space. */
   close(): Promise<void>;
 }
 
-/** Where a node keeps snapshots: its own, and the one that a leader sends. */
+/** Stores a node's snapshots, both those that it takes and those that it receives from a leader. */
 export interface SnapshotStore {
-  /** Makes a snapshot durable, and checks it. The caller saves one at a time. */
+  /** Writes a snapshot durably and verifies it. Calls must not overlap. */
   save(info: SnapshotInfo, chunks: Iterable<Uint8Array>, options: SaveOptions): Promise<SavedSnapshot>;
-  /** The newest snapshot that is intact. */
+  /** Loads the newest intact snapshot, if there is one. */
   newest(): Promise<Snapshot | undefined>;
-  /** Rereads the newest snapshot, with pauses. Deletes it and returns false if it is damaged. */
+  /** Rereads the newest snapshot, calling `pause` between reads. If it is damaged, deletes it and returns false. */
   scrub(pause: () => Promise<void>): Promise<boolean>;
-  /** Reads part of the file of a snapshot. Fewer than `length` bytes at its end; none if there is no such snapshot. */
+  /**
+   * Reads a chunk of a snapshot file. Returns fewer than `length` bytes at the end of the file, and no bytes if the
+   * snapshot does not exist.
+   */
   read(index: LogIndex, offset: number, length: number): Promise<Uint8Array>;
-  /** Writes part of the file of a leader's snapshot. */
+  /** Writes a chunk of a snapshot file that the leader is sending. */
   receive(index: LogIndex, offset: number, data: Uint8Array): Promise<void>;
-  /** Makes a leader's snapshot durable when all of it has arrived. Undefined if it is damaged; it is then deleted. */
+  /** Makes a fully received snapshot durable. If it is damaged, deletes it and returns undefined. */
   received(index: LogIndex): Promise<SnapshotInfo | undefined>;
 }
 
 export interface SaveOptions {
-  /** How many snapshots remain, with this one. Called before older ones are deleted. */
+  /** Returns how many snapshots to retain, including the new one. Called before older snapshots are deleted. */
   kept(): number;
   /** Called between two writes, to leave time for other work. */
   readonly pause?: () => Promise<void>;
@@ -72,159 +84,195 @@ export interface SaveOptions {
 export interface SavedSnapshot {
   /** Size of the file. */
   readonly bytes: number;
-  /** The index of the oldest snapshot that was kept; 0 if there are fewer than wanted. The log after it must stay. */
+  /**
+   * The index of the oldest retained snapshot; 0 if there are fewer snapshots than requested. The log after this
+   * index must be retained.
+   */
   readonly coveredThrough: LogIndex;
 }
 
 /** The durable state that a node finds when it starts. */
-export interface Recovered {
+export interface RecoveredState {
   readonly hardState: HardState;
   readonly lastIndex: LogIndex;
-  /** In log order. The first one begins with the last index before the log if its term is known, else with the log. */
+  /**
+   * The ranges of entries with the same term, in log order. The first run starts at the index just before the log if
+   * that entry's term is known, otherwise at the log's first entry.
+   */
   readonly termRuns: readonly TermRun[];
   /** The configurations in the newest snapshot and in the log, in log order. */
   readonly configurations: readonly LoggedConfiguration[];
-  /** Entries up to this index are known to be committed. At most `lastIndex`; 0 if not known. */
+  /** Entries up to this index are known to be committed. At most `lastIndex`; 0 if unknown. */
   readonly commitHint: LogIndex;
-  /** The newest snapshot, if there is one. The log may begin after it or before. */
+  /** The newest snapshot, if there is one. The log may overlap it. */
   readonly snapshot: Snapshot | undefined;
-  /** How often a node has started with this data, including this time. Durable before the node sends anything. */
+  /** The number of starts with this data directory, including this one. Durable before the node sends anything. */
   readonly startCount: number;
-  /** Messages about repairs, such as a torn tail that was cut and where its bytes are kept. */
+  /**
+   * Messages about repairs during the start, such as a truncated torn tail and the file in which its bytes were
+   * saved.
+   */
   readonly warnings: readonly string[];
 }
 
-/** What a node remembers about a peer, to notice if the peer returns with lost or older data. */
-export type Remembered = Pick<Hello, 'incarnation' | 'startCount' | 'run' | 'term' | 'commitIndex'>;
+/** What a node stores about a peer, to detect that the peer has restarted with lost or older data. */
+export type RememberedPeer = Pick<Hello, 'incarnation' | 'startCount' | 'run' | 'term' | 'commitIndex'>;
 
-/** What a node remembers about its peers. It survives restarts. */
+/** A node's records about its peers. They survive restarts. */
 export interface PeerMemory {
-  recall(peer: NodeId): Remembered | undefined;
-  remember(peer: NodeId, remembered: Remembered): void;
+  recall(peer: NodeId): RememberedPeer | undefined;
+  remember(peer: NodeId, remembered: RememberedPeer): void;
   /** Writes changes to disk. */
   save(): void;
-  /** Keeps these peers, and the most recent others: a removed node that is restored from a copy believes that it is a member. */
+  /**
+   * Drops all records except those of `peers` and the most recent other ones. Former members matter because a removed
+   * node that is restored from a copy still acts as a member.
+   */
   retain(peers: ReadonlySet<NodeId>): void;
 }
 
 /** A node's storage, ready for use. */
 export interface OpenedStore {
   readonly store: LogStore;
-  readonly recovered: Recovered;
-  readonly self: Self;
+  readonly recovered: RecoveredState;
+  readonly self: LocalIdentity;
   readonly peerMemory: PeerMemory;
   readonly snapshots: SnapshotStore;
-  /** The free space of its disk, in bytes. */
+  /** Measures the free space on the data directory's disk. */
   freeBytes(): Promise<number>;
   /** The initial members, as stored in the data directory; empty if the node joins an existing cluster. */
   readonly members: readonly PeerAddress[];
-  /** Resolves if another process may have taken the data directory. The node must then stop at once. */
+  /**
+   * Resolves if another process may have taken over the lock on the data directory. The node must then stop
+   * immediately.
+   */
   readonly lost?: Promise<RaftError> | undefined;
 }
 
 /** A node's identity, from its data directory. */
-export interface Self {
+export interface LocalIdentity {
   readonly id: NodeId;
-  /** The same on all nodes of a cluster. Messages of other clusters are refused. */
+  /** Identical on all nodes of a cluster. Messages from other clusters are rejected. */
   readonly clusterId: string;
-  /** Random, created with the data directory. A node that returns without its data has a different one. */
+  /**
+   * A random id, created with the data directory. A node that restarts without its data has a different incarnation.
+   */
   readonly incarnation: string;
 }
 
-/** The node at an address. */
-export interface IdentifiedNode extends Self {
-  /** See `Hello`. */
+/** The identity that a node reports when its address is probed. */
+export interface IdentifiedNode extends LocalIdentity {
+  /** The highest feature level that the node supports: see `Hello.levelMax`. */
   readonly levelMax?: number;
 }
 
-/** A node's identity and progress, which nodes exchange with every message. */
-export interface Hello extends Self {
+/** The handshake header that a node sends with every message: its identity and progress. */
+export interface Hello extends LocalIdentity {
   /** The version of the data format. */
   readonly format: number;
   /** The name of the built-in state machine; null for a custom one. */
   readonly machine: string | null;
   readonly startCount: number;
-  /** Random for each start. It distinguishes two processes that run on copies of the same data. */
+  /** A random id of this process start. It distinguishes two processes that run on copies of the same data. */
   readonly run: string;
-  /** Base URL where the sender can be asked for its identity; null for a node in this process. */
+  /** The base URL at which the sender's identity can be queried; null for an in-process node. */
   readonly url: string | null;
   readonly term: Term;
-  /** Includes entries that the node knows it has lost: it votes as if it had them. */
+  /** The last log index. Includes entries that the node knows it has lost, because it votes as if it had them. */
   readonly lastIndex: LogIndex;
   readonly commitIndex: LogIndex;
-  /** The last ones, in the order of the log. */
+  /** The sender's most recent state hashes, in log order. */
   readonly stateHashes: readonly StateHash[];
-  /** The highest level that the program knows (see `LEVEL_MAX`). A program of d840308 does not name it, and knows 0. */
+  /**
+   * The highest feature level that the sender supports (see `LEVEL_MAX`). Version 0.1.0 omits it and supports level
+   * 0.
+   */
   readonly levelMax?: number;
   /** The display name of the node. */
   readonly name?: string;
-  /** Whether the operator has said that the node is now at `url`, and not at its address in the configuration. */
+  /** Whether the operator has declared that the node has moved from its configured address to `url`. */
   readonly hasMoved?: boolean;
-  /** The index of the node's latest configuration that has its incarnation. Initial members have none. */
+  /** The index of the node's latest configuration that lists its incarnation. Undefined for initial members. */
   readonly memberAt?: LogIndex | undefined;
-  /** Whether the node still waits for a majority to find its data complete. */
+  /** Whether the node is still waiting for a majority to confirm that it has lost no data. */
   readonly isUnproven?: boolean | undefined;
-  /** Whether a peer has found that the node has lost data. Then no peer counts its acknowledgements. */
+  /** Whether a peer has found that the node has lost data. If so, no peer counts its acknowledgements. */
   readonly isOutdated?: boolean | undefined;
-  /** What the process found on its disk. `term` and `lastIndex` soon hide a loss, because the node follows its peers. */
+  /**
+   * The term and last index that the process found on disk at its start. The current values soon hide a data loss,
+   * because the node catches up with its peers.
+   */
   readonly atStart?: Pick<Hello, 'term' | 'lastIndex'>;
-  /** Only for a node that is unproven or has lost data. It may not know the sender, and so not ask. */
+  /**
+   * The sender's verdict on the receiver's data. Sent only to a receiver that is unproven or has lost data: that node
+   * may not know the sender, and so may never query it.
+   */
   readonly comparison?: Comparison;
-  /** Only for nodes of another cluster. */
-  readonly group?: Group;
+  /** A summary of the sender's cluster. Sent only to nodes of another cluster. */
+  readonly group?: ClusterDescription;
 }
 
-/** What a node finds of the data of another process, and the voters of its own configuration. */
+/**
+ * A node's verdict on whether a peer process (`run`) has lost data, and the voters in the judging node's
+ * configuration.
+ */
 export interface Comparison {
   readonly run: string;
   readonly finding: Finding;
   readonly voters: VoterGroups;
-  /** The commit index of the sender when it made the finding. 0.2.0 does not send it. */
+  /** The sender's commit index at the time of the finding. Version 0.2.0 omits it. */
   readonly asOf?: LogIndex;
 }
 
-/** What a node reports about its data. */
+/** The fields of `Hello` that describe the state of a node's data. */
 export type NodeProgress = Pick<
   Hello,
   'term' | 'lastIndex' | 'commitIndex' | 'stateHashes' | 'memberAt' | 'isUnproven' | 'isOutdated'
 >;
 
-/** What a node reports about its cluster to a node of another one. */
-export interface Group {
-  /** In the form of `--peers`; empty if there are too many. */
+/** A summary of a node's cluster, sent to a node of another cluster. */
+export interface ClusterDescription {
+  /** The members in the format of `--peers`; empty if there are too many. */
   readonly members: string;
-  /** How many of them work together, as far as the node knows. */
+  /** The number of members that work together, as far as the node knows. */
   readonly size: number;
 }
 
-/** A hash of the machine's state after the entry at an index. */
+/** A hash of the state machine's state after the entry at `index`. */
 export type StateHash = readonly [index: LogIndex, hash: number];
 
 /** The members that a node exchanges messages with. */
 export interface KnownMembers {
   /** The members of the current configuration. */
   readonly inForce: readonly Member[];
-  /** The current members, and those that the current or last change removes, which still have to learn of it. */
+  /**
+   * The current members, plus those removed by the current or last change, which still have to learn of their
+   * removal.
+   */
   readonly all: readonly Member[];
 }
 
-/** Connects a node to its peers. It is opened when the node's identity is known. */
+/** Connects a node to its peers. It is opened once the node's identity is known. */
 export interface Network {
   open(node: NetworkNode): Promise<Connection>;
   /** Closes all connections. May be called before `open`. */
   close(): Promise<void>;
 }
 
+/** The view of the local node that a `Network` needs. */
 export interface NetworkNode {
-  readonly self: Self;
+  readonly self: LocalIdentity;
   readonly name: string;
-  /** The highest level that this program knows. */
+  /** The highest feature level that this version supports. */
   readonly levelMax: number;
-  /** The level of the cluster. A program that does not know it takes no part. */
+  /** Returns the cluster's feature level. A node that does not support that level cannot take part. */
   level(): number;
   readonly startCount: number;
   readonly members: KnownMembers;
-  /** Whether these nodes are a majority of the voters; in a joint configuration, one of each. */
+  /**
+   * Whether the nodes selected by `includes` are a majority of the voters. A joint configuration needs a majority of
+   * both groups.
+   */
   isQuorum(includes: (id: NodeId) => boolean): boolean;
   voters(): VoterGroups;
   readonly memory: PeerMemory;
@@ -234,15 +282,15 @@ export interface NetworkNode {
 /** An open network. It carries messages to peers and client requests to the leader. */
 export interface Connection {
   readonly transport: Transport;
-  readonly forward: Forward;
+  readonly forward: Forwarder;
   /** Connects to new members and disconnects from removed ones. */
   setMembers(members: KnownMembers): void;
   /**
-   * Asks the node at an address for its identity, and for the highest level that its program knows. Errors: `unreachable`;
+   * Queries the node at an address for its identity and its highest supported feature level. Errors: `unreachable`;
    * `configuration` if it is not a Raft node; `unsupported` if it does not report its cluster.
    */
   identify(address: PeerAddress): Promise<IdentifiedNode>;
-  /** Asks another member how long it has been running, in milliseconds. Undefined if it does not answer. */
+  /** Queries another member for its uptime, in milliseconds. Returns undefined if it does not respond. */
   askUptime?(id: NodeId): Promise<number | undefined>;
 }
 
@@ -250,40 +298,46 @@ export interface Connection {
 export interface Transport {
   start(handlers: TransportHandlers): void;
   send(to: NodeId, envelope: Envelope<Request>): void;
-  /** Which members this node reaches. Undefined if the transport does not know. */
+  /** Reports which members this node can reach. Absent if the transport does not track that. */
   links?(): readonly LinkStats[];
-  /** The finding of a node that is not a member, but expects another data directory of this one. */
+  /**
+   * Looks up whether a non-member has reported that it knows this node with a different data directory. Returns the
+   * basis of that finding, or undefined.
+   */
   findDispute?(node: Pick<Member, 'id' | 'incarnation'>): FindingBasis | undefined;
-  /** Resolves when no message is in progress. */
+  /** Stops the transport. Resolves when no message is in flight. */
   stop(): Promise<void>;
 }
 
 /** Callbacks for what a transport receives. */
 export interface TransportHandlers {
   /**
-   * A request from a peer. Call `reply` at most once. `isReachable` is true if this node can also connect to the peer.
+   * Handles a request from a peer. Call `reply` at most once. `isReachable` is true if this node can also connect to
+   * the peer.
    */
   request(from: NodeId, message: Request, reply: (response: Response) => void, isReachable: boolean): void;
-  /** The response to the request that this node sent as `requestId`. */
+  /** Handles the response to the request that this node sent as `requestId`. */
   response(from: NodeId, requestId: number, response: Response): void;
-  /** A request was not delivered, or got no valid response in time. This is a hint to send it again soon. */
+  /** Reports that a request was not delivered, or got no valid response in time. This is a hint to resend it soon. */
   lost(to: NodeId, requestId: number): void;
-  /** A member has introduced itself, as it does with each message. */
+  /** Handles the `Hello` that a member sends with each message. */
   progressed(hello: Hello): void;
-  /** A peer compared this node's data with what it remembers. */
+  /** Handles a peer's verdict on this node's data, which the peer has compared with its stored record of this node. */
   compared(peer: NodeId, finding: Finding, basis?: FindingBasis): void;
   /**
-   * The server at a peer's address does not belong to this cluster (`foreign`; `outnumbered` if this node is the one to stop
-   * if it is new), or another process uses this node's id (`twin`). `reason` is a clause without a full stop.
+   * Reports an identity conflict. `reason` is a clause without a full stop. `kind` is one of:
+   * - `foreign`: the server at the peer's address belongs to another cluster.
+   * - `outnumbered`: like `foreign`, but this node is the one that must stop, if it is new.
+   * - `twin`: another process uses this node's id.
    */
   mismatch(peer: NodeId, reason: string, kind: 'foreign' | 'outnumbered' | 'twin'): void;
 }
 
 /** Forwards client requests to the leader. Errors are `RaftError`s. */
-export interface Forward {
+export interface Forwarder {
   /**
-   * Applies commands in their order: at least the first, but not always all. Rejects if the first fails. Those of a session
-   * have successive places.
+   * Applies commands in order: at least the first, but not always all. Rejects if the first fails. Commands of a
+   * session have consecutive sequence numbers.
    */
   commands(leader: NodeId, commands: readonly ClientCommand[], signal: AbortSignal): Promise<SeriesResult>;
   query(leader: NodeId, query: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
@@ -299,9 +353,9 @@ export interface Forward {
 
 /** A monotonic clock with timers. */
 export interface Clock {
-  /** Milliseconds since an arbitrary point in the past, with fractions. */
+  /** Returns the milliseconds since an arbitrary point in the past, with fractions. */
   nowMs(): number;
-  /** Whole milliseconds since 1970, for people only: it may go back. */
+  /** Returns the Unix time in integer milliseconds. For display only: it can jump backward. */
   wallMs(): number;
   /** Calls `callback` after at least `delayMs`. The returned function cancels it. */
   after(delayMs: number, callback: () => void): () => void;
@@ -314,13 +368,13 @@ export interface ProcessIdentity {
   readonly pid: number;
   /** The start time of the process, in the system's own format. */
   readonly startTime: string;
-  /** Differs for each boot of the machine. */
+  /** Differs for each boot of the host. */
   readonly bootId: string;
 }
 
-/** The processes of this machine. */
+/** Looks up the processes of this host. */
 export interface ProcessTable {
   self(): ProcessIdentity;
-  /** The process with this pid; undefined if there is none. */
+  /** Returns the process with this pid, or undefined if there is none. */
   find(pid: number): ProcessIdentity | undefined;
 }

@@ -9,56 +9,64 @@ const PS_TIMEOUT_MS = 5_000;
 /** The position of the start time, field 22 of `/proc/<pid>/stat`, counted from the first field after the name. */
 const START_TIME_FIELD_AFTER_NAME = 19;
 
-/** Looks up processes in `/proc` on Linux, and with `ps` elsewhere. A bare root directory has neither. */
-export function systemProcesses(): ProcessTable {
-  const bootId = readText('/proc/sys/kernel/random/boot_id');
-  if (bootId !== undefined) return procProcesses(bootId.trim());
-  const table = psProcesses();
-  return table.find(process.pid) === undefined ? signalledProcesses() : table;
+/**
+ * Returns the best process table for this host: `/proc` on Linux, `ps` elsewhere, and signal 0 if neither is
+ * available, as in an empty chroot.
+ */
+export function createSystemProcessTable(): ProcessTable {
+  const bootId = tryReadText('/proc/sys/kernel/random/boot_id');
+  if (bootId !== undefined) return createProcfsProcessTable(bootId.trim());
+  const table = createPsProcessTable();
+  return table.find(process.pid) === undefined ? createSignalProcessTable() : table;
 }
 
-export function processUsage(): ProcessUsage {
+export function readProcessUsage(): ProcessUsage {
   const { user, system } = process.cpuUsage();
-  return { cpuMs: (user + system) / 1_000, memoryBytes: residentBytes() };
+  return { cpuMs: (user + system) / 1_000, memoryBytes: readResidentBytes() };
 }
 
-function residentBytes(): number {
+function readResidentBytes(): number {
   try {
     return process.memoryUsage.rss();
   } catch {
-    // Without /proc, only the most that was used so far is known.
+    // Without /proc, only the peak usage is available.
     return process.resourceUsage().maxRSS * 1_024;
   }
 }
 
-/** Start times are in clock ticks since boot, as the kernel reports them. */
-function procProcesses(bootId: string): ProcessTable {
+/**
+ * Creates a process table that reads `/proc`. Start times are in clock ticks since boot, as the kernel reports them.
+ */
+function createProcfsProcessTable(bootId: string): ProcessTable {
   const find = (pid: number): ProcessIdentity | undefined => {
-    const stat = readText(`/proc/${pid}/stat`);
+    const stat = tryReadText(`/proc/${pid}/stat`);
     if (stat === undefined) return undefined;
     // The name may contain spaces and parentheses, so the fields are counted from the last parenthesis.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     const state = fields[0];
     const startTime = fields[START_TIME_FIELD_AFTER_NAME];
-    return startTime === undefined || isGone(state) ? undefined : { pid, startTime, bootId };
+    return startTime === undefined || hasExited(state) ? undefined : { pid, startTime, bootId };
   };
-  return { self: () => selfIn(find), find };
+  return { self: () => findOwnProcess(find), find };
 }
 
-/** Start times are text, with a resolution of one second. */
-export function psProcesses(): ProcessTable {
-  const bootId = run('sysctl', ['-n', 'kern.boottime']) ?? 'unknown';
+/** Creates a process table that runs `ps`. Start times are text, with a resolution of one second. */
+export function createPsProcessTable(): ProcessTable {
+  const bootId = tryRunCommand('sysctl', ['-n', 'kern.boottime']) ?? 'unknown';
   const find = (pid: number): ProcessIdentity | undefined => {
-    const line = run('ps', ['-o', 'stat=,lstart=', '-p', String(pid)]);
+    const line = tryRunCommand('ps', ['-o', 'stat=,lstart=', '-p', String(pid)]);
     const match = /^(\S+)\s+(.+)$/.exec(line ?? '');
     const startTime = match?.[2];
-    return startTime === undefined || isGone(match?.[1]) ? undefined : { pid, startTime, bootId };
+    return startTime === undefined || hasExited(match?.[1]) ? undefined : { pid, startTime, bootId };
   };
-  return { self: () => selfIn(find), find };
+  return { self: () => findOwnProcess(find), find };
 }
 
-/** Knows only whether a process exists, so a pid that was used again counts as the same process. */
-export function signalledProcesses(): ProcessTable {
+/**
+ * Creates a process table that probes with signal 0. It only detects that a pid exists, so a reused pid counts as the
+ * same process.
+ */
+export function createSignalProcessTable(): ProcessTable {
   const find = (pid: number): ProcessIdentity | undefined => {
     try {
       process.kill(pid, 0);
@@ -67,19 +75,22 @@ export function signalledProcesses(): ProcessTable {
     }
     return { pid, startTime: 'unknown', bootId: 'unknown' };
   };
-  return { self: () => selfIn(find), find };
+  return { self: () => findOwnProcess(find), find };
 }
 
-/** A zombie counts as ended: it has no open files or ports. */
-function isGone(state: string | undefined): boolean {
+/**
+ * Whether a process state code means that the process has exited. That includes zombies, which have no open files or
+ * ports.
+ */
+function hasExited(state: string | undefined): boolean {
   return state === undefined || state.startsWith('Z') || state.startsWith('X');
 }
 
-function selfIn(find: (pid: number) => ProcessIdentity | undefined): ProcessIdentity {
+function findOwnProcess(find: (pid: number) => ProcessIdentity | undefined): ProcessIdentity {
   return find(process.pid) ?? { pid: process.pid, startTime: 'unknown', bootId: 'unknown' };
 }
 
-function readText(path: string): string | undefined {
+function tryReadText(path: string): string | undefined {
   try {
     return readFileSync(path, 'utf8');
   } catch {
@@ -88,13 +99,13 @@ function readText(path: string): string | undefined {
   }
 }
 
-function run(command: string, parameters: readonly string[]): string | undefined {
+function tryRunCommand(command: string, parameters: readonly string[]): string | undefined {
   try {
     const text = execFileSync(command, parameters, {
       encoding: 'utf8',
       timeout: PS_TIMEOUT_MS,
       stdio: ['ignore', 'pipe', 'ignore'],
-      // The start time must read the same whatever the caller's locale and time zone.
+      // The format of the start time must not depend on the caller's locale and time zone.
       env: { ...process.env, LC_ALL: 'C', TZ: 'UTC' },
     });
     return text.trim() || undefined;

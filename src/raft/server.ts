@@ -40,12 +40,20 @@ import type { ChangeSelector } from './state-machine.ts';
 import type { ServiceStats } from './stats.ts';
 
 /**
- * A Raft server: it runs the core with its storage, state machine and network. Create it, set the initial members with
- * `setConfiguration`, `connect` it to a network, then `start` it.
+ * A Raft server: runs the consensus core with its storage, state machine and network. Create it, set the initial
+ * members with `setConfiguration`, `connect` it to a network, then `start` it.
+ *
+ * @example
+ * ```ts
+ * const server = createServer({ id: '1', dataDir: './data', apply: (index, command) => command });
+ * const url = await httpTransport(server, { port: 7701 });
+ * server.setConfiguration([await httpPeer(url)]);
+ * await server.start();
+ * ```
  */
 export class Server implements RaftService {
   readonly id: NodeId;
-  /** Resolves when the server has stopped: with null after `stop`, or with the reason if it stopped by itself. */
+  /** Resolves when the server has stopped: with null after `stop`, or with the reason if it stopped on its own. */
   readonly stopped: Promise<RaftError | null>;
   readonly #options: ServerOptions;
   readonly #recorder: Recorder;
@@ -55,7 +63,7 @@ export class Server implements RaftService {
   #hasStarted = false;
   #starting: Promise<void> | undefined;
   #stopping: Promise<void> | undefined;
-  #stopInOrder: Promise<void> | undefined;
+  #gracefulStop: Promise<void> | undefined;
   #resolveStopped: (reason: RaftError | null) => void = () => {};
 
   constructor(options: ServerOptions) {
@@ -89,8 +97,8 @@ export class Server implements RaftService {
   }
 
   /**
-   * Opens the storage and joins the cluster's work. After an error nothing is left running. Errors: `damaged`,
-   * `configuration`, `disk-failed`, `address-in-use`, `usage`.
+   * Opens the storage and starts taking part in the cluster. After an error, nothing is left running. Errors:
+   * `damaged`, `configuration`, `disk-failed`, `address-in-use`, `usage`.
    */
   async start(): Promise<void> {
     const network = this.#network;
@@ -103,7 +111,7 @@ export class Server implements RaftService {
       throw new RaftError('already-running', 'The server was already started. It can be started only once.');
     this.#hasStarted = true;
     try {
-      this.#starting = this.#open(network);
+      this.#starting = this.#openStoreAndRun(network);
       await this.#starting;
     } catch (error) {
       await network.close();
@@ -113,15 +121,15 @@ export class Server implements RaftService {
   }
 
   /**
-   * Stops cleanly and rejects the requests that still wait. A leader transfers leadership first, so that the cluster
-   * does not have to wait for an election timeout. May be called more than once.
+   * Stops cleanly and rejects the waiting requests. A leader transfers leadership first, so that the cluster does not
+   * have to wait for an election timeout. May be called more than once.
    */
   stop(): Promise<void> {
-    this.#stopInOrder ??= this.#handOver().then(() => this.#end(null));
-    return this.#stopInOrder;
+    this.#gracefulStop ??= this.#tryTransferLeadership().then(() => this.#shutDownOnce(null));
+    return this.#gracefulStop;
   }
 
-  async #handOver(): Promise<void> {
+  async #tryTransferLeadership(): Promise<void> {
     try {
       await this.#running?.requests.handOver();
     } catch (error) {
@@ -131,7 +139,7 @@ export class Server implements RaftService {
   }
 
   command(command: Uint8Array, options: CommandOptions = {}): Promise<CommandResult> {
-    // Not async, to save memory for each command: see `Requests.command`.
+    // Not async, to save memory for each command: see `ClientRequests.submitCommand`.
     try {
       return this.#requireRunning().requests.command(command, options);
     } catch (error) {
@@ -189,17 +197,17 @@ export class Server implements RaftService {
     return this.#requireRunning().watches.open(selector, options);
   }
 
-  /** True from the end of `start` until the server stops. */
+  /** Whether `start` has completed and the server has not stopped since. */
   get isRunning(): boolean {
     return this.#running !== undefined;
   }
 
-  /** The current term; 0 while the server is not running. */
+  /** Returns the current term; 0 while the server is not running. */
   currentTerm(): Term {
     return this.#running?.core.currentTerm ?? TERM_ZERO;
   }
 
-  /** The last entry of the log; zeros while the server is not running. */
+  /** Returns the term and index of the last log entry; zeros while the server is not running. */
   lastLogPosition(): { readonly term: Term; readonly index: LogIndex } {
     const log = this.#running?.core.log;
     return { term: log === undefined ? TERM_ZERO : lastTerm(log), index: log?.lastIndex ?? INDEX_ZERO };
@@ -213,12 +221,12 @@ export class Server implements RaftService {
     return this.#requireRunning().stats();
   }
 
-  /** Makes sure that `stats` knows whether the disk takes writes. It takes a second at most. */
+  /** Tests an idle disk, so that `stats` can report whether it accepts writes. Takes about a second at most. */
   checkDisk(): Promise<void> {
     return this.#requireRunning().checkDisk();
   }
 
-  async #open(network: Network): Promise<void> {
+  async #openStoreAndRun(network: Network): Promise<void> {
     const opened = await this.#options.openStore(this.#members);
     try {
       await this.#run(opened, network);
@@ -260,13 +268,13 @@ export class Server implements RaftService {
       opened,
       connection,
       stateHashes,
-      ended: (reason) => void this.#end(reason),
+      ended: (reason) => void this.#shutDownOnce(reason),
     });
     this.#running.start();
-    void opened.lost?.then((reason) => this.#end(reason));
+    void opened.lost?.then((reason) => this.#shutDownOnce(reason));
   }
 
-  #end(reason: RaftError | null): Promise<void> {
+  #shutDownOnce(reason: RaftError | null): Promise<void> {
     this.#stopping ??= this.#shutDown(reason);
     return this.#stopping;
   }

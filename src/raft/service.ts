@@ -1,3 +1,5 @@
+// The interface that a running node offers to clients (`RaftService`), with its request and result types.
+
 import type { LeaderHint, RaftError } from '../lib/errors.ts';
 import type { Role } from './core/effects.ts';
 import type { LogIndex, NodeId, Term } from './model/brands.ts';
@@ -11,35 +13,39 @@ import type { ServiceStats } from './stats.ts';
 /** How fresh the result of a query must be. */
 export type Consistency =
   /**
-   * Reflects every command acknowledged before the query. The leader confirms with a majority that it still leads (§8).
+   * Reflects every command acknowledged before the query. The leader confirms with a majority that it is still the
+   * leader (§8).
    */
   | 'linearizable'
   /** Reflects what this node has applied, which may be out of date. */
   | 'stale';
 
 export interface RequestOptions {
-  /** Stops waiting. A command that was appended may still be committed. */
+  /** Cancels the wait for the result. A command that was already appended may still be committed. */
   readonly signal?: AbortSignal;
-  /** In milliseconds; the default is `REQUEST_TIMEOUT_MS`. */
+  /** How long to wait for the result. Default: `REQUEST_TIMEOUT_MS`. */
   readonly timeoutMs?: number;
   /**
-   * The request was already forwarded once. It is not forwarded again: if this node is not the leader, it fails with
-   * `no-leader`.
+   * Whether another node has already forwarded the request. If so, it is not forwarded again, and fails with
+   * `no-leader` unless this node is the leader.
    */
   readonly forwarded?: boolean;
-  /** The name of the client, for the log entries of its commands. */
+  /** The client's name, which is recorded in the log entries of its commands. */
   readonly caller?: string | undefined;
-  /** The client does not have the role admin, so it cannot make, renew or end a reservation: `not-permitted`. */
+  /**
+   * Whether the client lacks the admin role. If so, creating, renewing or releasing a stop reservation fails with
+   * `not-permitted`.
+   */
   readonly lacksAdmin?: boolean;
 }
 
 export interface CommandOptions extends RequestOptions {
-  /** The command's place in its client's session. Commands with the same place are applied only once. */
+  /** The command's position in its client's session. Commands with the same position are applied only once. */
   readonly place?: SessionPlace | undefined;
 }
 
 export interface QueryOptions extends RequestOptions {
-  /** The client may only read, so it cannot renew a lease. */
+  /** Whether the client has read-only access, and so cannot renew a lease. */
   readonly isReadOnly?: boolean;
 }
 
@@ -47,29 +53,33 @@ export interface QueryOptions extends RequestOptions {
 export interface RaftService {
   readonly id: NodeId;
   /**
-   * Replicates a command, applies it and returns the machine's response. Errors if the command was definitely not
-   * applied: `no-leader`, `too-large`, `too-many`, `bad-request` (an empty command). If it may have been applied:
-   * `outcome-unknown`, with a `machine-error` as its cause if the machine failed at the command. In a session also
-   * `unsupported`, if sessions cannot be used yet, and `session-expired`: this attempt was not applied, but an earlier one
-   * may have been.
+   * Replicates a command, applies it and returns the state machine's response.
+   *
+   * Errors:
+   * - Definitely not applied: `no-leader`, `too-large`, `too-many`, `bad-request` (an empty command).
+   * - Possibly applied: `outcome-unknown`. Its cause is a `machine-error` if the state machine failed at this
+   *   command.
+   * - In a session: `unsupported` if sessions cannot be used yet, and `session-expired` (this attempt was not
+   *   applied, but an earlier one may have been).
    */
   command(command: Uint8Array, options?: CommandOptions): Promise<CommandResult>;
   /**
-   * Applies commands in their order, and yields the machine's response to each. They are replicated together, so this is
-   * much faster than one call of `command` for each. It throws at the first command that fails, with the errors of
-   * `command`. Those after it were not applied, unless the error is `outcome-unknown`.
+   * Applies commands in order, and yields the state machine's response to each. They are replicated together, which
+   * is much faster than calling `command` for each. Throws at the first command that fails, with the errors of
+   * `command`. Later commands were not applied, unless the error is `outcome-unknown`.
    */
   commands(commands: readonly ClientCommand[], options?: RequestOptions): AsyncIterable<CommandResult>;
-  /** Queries the machine without writing to the log. */
+  /** Queries the state machine without writing to the log. */
   query(query: Uint8Array, consistency: Consistency, options?: QueryOptions): Promise<Uint8Array>;
   /**
-   * An index that covers every command acknowledged before the call (dissertation 6.4). A node that has applied it can
-   * serve a linearizable read. Errors: `no-leader`, `unreachable`.
+   * Returns an index that covers every command acknowledged before the call (dissertation 6.4). A node that has
+   * applied this index can serve a linearizable read. Errors: `no-leader`, `unreachable`.
    */
   readIndex(options?: RequestOptions): Promise<LogIndex>;
   /**
-   * The state of the machine, with every command acknowledged before the call. Any node can serve it, and commands
-   * continue meanwhile. Errors: `unsupported` if the machine has no snapshots, `no-leader`, `unreachable`.
+   * Returns a snapshot of the state that includes every command acknowledged before the call. Any node can serve it,
+   * and commands continue meanwhile. Errors: `unsupported` if the state machine has no snapshots, `no-leader`,
+   * `unreachable`.
    */
   snapshot(options?: RequestOptions): Promise<StateSnapshot>;
   /**
@@ -78,70 +88,80 @@ export interface RaftService {
    */
   ready(options?: RequestOptions): Promise<void>;
   /**
-   * Watches the machine's changes: each is delivered once, in log order. Any node can serve a watch; it waits until it
-   * has applied the entry at `from`. Errors: `unsupported` if the machine does not support watches, `compacted` if the
-   * history no longer reaches back to `from`, `too-many`, and `not-leader` or `no-leader` if `from` is omitted and this
-   * node is not the leader.
+   * Watches the state machine's changes. Each is delivered once, in log order. Any node can serve a watch; it waits
+   * until it has applied the entry at `from`. Errors: `unsupported` if the state machine does not support watches,
+   * `compacted` if the history no longer reaches back to `from`, `too-many`, and `not-leader` or `no-leader` if
+   * `from` is omitted and this node is not the leader.
    */
   watch(selector: ChangeSelector, options?: OpenWatchOptions): Promise<Watch>;
   /**
-   * Changes the members of the cluster in one step (§6). With `isDryRun`, nothing is changed, and it throws the error
-   * with which the change would be refused. The configuration is unchanged after these errors: `usage`, `no-leader`,
-   * `too-many` (another change is in progress), `answered-no` (the configuration is not the expected one),
-   * `quorum-at-risk`, `unreachable` (a new node does not respond or does not catch up), `configuration` (a new node
-   * belongs to another cluster or is not a Raft node), `unsupported`. After `outcome-unknown`, the leader changed
-   * during the change, which may still complete.
+   * Changes the members of the cluster in one step (§6). With `isDryRun`, it changes nothing, but throws if the
+   * change would be rejected.
+   *
+   * The configuration is unchanged after these errors: `usage`, `no-leader`, `change-in-progress`, `answered-no` (the
+   * configuration is not the expected one), `quorum-at-risk`, `unreachable` (a new node does not respond or does not
+   * catch up), `configuration` (a new node belongs to another cluster or is not a Raft node), `unsupported`. After
+   * `outcome-unknown`, the leader changed during the change, which may still complete.
    */
   changeConfiguration(request: MembershipRequest, options?: RequestOptions): Promise<MembershipResult>;
   /**
-   * Transfers leadership to `target`, or to the most up-to-date voter if it is null (dissertation 3.10). Errors:
-   * `no-leader`, `usage` (`target` is not a voter), `unreachable` (it did not take over, and the leader stays).
+   * Transfers leadership to `target`, or to the most up-to-date voter if `target` is null (dissertation 3.10).
+   * Errors: `no-leader`, `usage` (`target` is not a voter), `unreachable` (the target did not take over, and the
+   * leader is unchanged).
    */
   transferLeadership(target: NodeId | null, options?: RequestOptions): Promise<TransferResult>;
   /**
-   * Raises the level of the cluster as far as the program of the leader knows. Older programs cannot take part any more.
-   * Errors: `not-leader`, `unsupported` if a member does not run or has an older program; `outcome-unknown`.
+   * Raises the cluster's feature level to the highest that the leader's version supports. Older versions can no
+   * longer take part afterward. Errors: `not-leader`; `unsupported` if a member is not running or runs an older
+   * version; `outcome-unknown`.
    */
   finishUpgrade(options?: RequestOptions): Promise<UpgradeResult>;
-  /** Committed entries from this node's log. It needs no leader. Errors: `compacted`. */
+  /** Reads a page of committed entries from this node's log. Needs no leader. Errors: `compacted`. */
   readLog(from: LogIndex): Promise<LogPage>;
   /**
-   * Reserves the stop of a node, if the other voters that are up, complete and not reserved are a quorum. It lasts until the
-   * node has started again and caught up, or its time is over. Errors: `not-leader`, `usage`, and those of a command.
+   * Reserves the right to stop a node, if the other voters that are up, caught up and not reserved form a quorum. The
+   * reservation lasts until the node has restarted and caught up, or until its TTL expires. Errors: `not-leader`,
+   * `usage`, and those of a command.
    */
   reserveStop(request: ReservationRequest, options?: RequestOptions): Promise<ReservationResult>;
   status(): ServiceStatus;
-  /** Measurements and recent events of this node. */
+  /** Returns the statistics and recent events of this node. */
   stats(): ServiceStats;
 }
 
 export interface LogPage {
-  /** About `LOG_PAGE_BYTES_MAX` at most. */
+  /** Committed entries, with up to about `LOG_PAGE_BYTES_MAX` bytes of commands. */
   readonly entries: readonly Entry[];
-  /** As the node has last heard it from the leader; null if it knows none. */
+  /** The commit index as last reported by the leader; null if the node knows no leader. */
   readonly commitIndex: LogIndex | null;
-  /** The hash of the state after the last of these entries, if that is the present state. */
+  /** The hash of the state after the last of `entries`; undefined unless that is the current state. */
   readonly stateHash: number | undefined;
 }
 
 export interface ReservationRequest {
   readonly id: NodeId;
   readonly ttlMs: number;
-  /** Who asks. A request that is repeated with the same name gets the same reservation. */
+  /** The name of the requester. A repeated request with the same name gets the same reservation. */
   readonly owner: string;
-  /** Also if the node is already reserved. It then stays reserved until both reservations have ended. */
+  /**
+   * Whether to grant the request even if the node is already reserved. The node then stays reserved until both
+   * reservations are released.
+   */
   readonly isShared?: boolean;
 }
 
 export interface ReservationResult {
-  /** The entry of the reservation; null if it is refused. */
+  /** The log index of the reservation; null if it was rejected. */
   readonly index: number | null;
-  /** Why it is refused: the ids of the nodes that are reserved, and of the voters that are silent or lack entries. */
+  /**
+   * The reasons for a rejection: `reserved` lists the nodes that are already reserved, and `unready` the voters that
+   * are unresponsive or behind.
+   */
   readonly reserved: readonly string[];
   readonly unready: readonly string[];
 }
 
-/** The level of the cluster after an upgrade: see `LEVEL_MAX`. */
+/** The cluster's feature level after an upgrade: see `LEVEL_MAX`. */
 export interface UpgradeResult {
   readonly level: number;
   /** Whether the cluster had a lower level before. */
@@ -155,10 +175,10 @@ export interface CommandResult {
   readonly response: Uint8Array;
 }
 
-/** A client's command, and its place in the client's session if it has one. */
+/** A client's command, and its position in the client's session if it has one. */
 export interface ClientCommand {
   readonly command: Uint8Array;
-  /** The name of the client, for the log entry. */
+  /** The client's name, which is recorded in the log entry. */
   readonly caller?: string | undefined;
   readonly place: SessionPlace | undefined;
 }
@@ -173,11 +193,11 @@ export interface SeriesResult {
 export interface MembershipRequest {
   readonly voters: readonly PeerAddress[];
   readonly learners: readonly PeerAddress[];
-  /** The change is refused unless the current configuration has this index. Null accepts any. */
+  /** The change is rejected unless the current configuration has this index. Null accepts any index. */
   readonly expectIndex: LogIndex | null;
-  /** Make the change even if the leader does not hear from a majority of the new voters. */
+  /** Whether to make the change even if the leader has not heard from a majority of the new voters. */
   readonly isForced: boolean;
-  /** Only check whether the change would be accepted. */
+  /** Whether to only check that the change would be accepted. */
   readonly isDryRun?: boolean;
 }
 
@@ -192,7 +212,7 @@ export interface TransferResult {
 
 export interface StateSnapshot {
   readonly info: SnapshotInfo;
-  /** The state with its sessions, in chunks that later commands do not change. */
+  /** The serialized state, including client sessions. Later commands do not modify the chunks. */
   readonly state: Iterable<Uint8Array>;
 }
 
@@ -203,31 +223,33 @@ export interface OpenWatchOptions extends RequestOptions {
    */
   readonly from?: LogIndex;
   /**
-   * The reader knows that several changes can have the same index. Otherwise the watch fails with `unsupported` at the first
-   * entry that changes two of its keys: a reader that continues after the index of the first one would miss the second.
+   * Whether the reader can handle several changes with the same index. If not, the watch fails with `unsupported` at
+   * the first entry that changes two watched keys: a reader that resumes after the index of the first change would
+   * miss the second.
    */
   readonly together?: boolean;
 }
 
-/** An open watch. It counts towards the node's limit until it is closed. */
+/** An open watch. It counts toward the node's limit until it is closed. */
 export interface Watch {
   /**
-   * The changes since the last call. The first call returns at once; later ones wait for a change, or for
-   * `WATCH_HEARTBEAT_MS`. Undefined after `close`. Wait for each call before the next one. Errors: `compacted` if the
-   * reader is so slow that the history no longer has the next change, `stopping`.
+   * Returns the changes since the last call, or undefined after `close`. The first call returns immediately; later
+   * calls wait for a change, or for `WATCH_HEARTBEAT_MS`. Calls must not overlap. Errors: `compacted` if the reader
+   * is so slow that the history no longer contains the next change, `stopping`.
    */
   next(): Promise<WatchNews | undefined>;
   close(): void;
 }
 
+/** One update of a watch. An update without changes is a heartbeat. */
 export interface WatchNews {
   readonly changes: readonly Change[];
   /**
-   * All changes up to and including this index have been delivered. To continue on another node, start at the next
+   * All changes up to and including this index have been delivered. To resume on another node, start at the next
    * index.
    */
   readonly index: LogIndex;
-  /** Undefined if the node knows no leader. What it has applied may then be out of date. */
+  /** The leader; undefined if the node knows none, in which case its state may be out of date. */
   readonly leader: LeaderHint | undefined;
 }
 
@@ -242,15 +264,18 @@ export interface ServiceStatus {
   readonly lastIndex: LogIndex;
   readonly commitIndex: LogIndex;
   readonly lastApplied: LogIndex;
-  /** `lastApplied`, with which clients of the first release (f11d6a8) open a session. To them, it is opaque. */
+  /** Equal to `lastApplied`. Clients of the first release (f11d6a8) use it as an opaque value to open a session. */
   readonly logTimeMs?: LogIndex;
-  /** The other nodes have seen votes or entries that this node no longer has. It does not vote, and must rejoin. */
+  /**
+   * Whether other nodes have seen votes or entries that this node no longer has. An outdated node does not vote, and
+   * must rejoin.
+   */
   readonly isOutdated: boolean;
-  /** The node that has seen them, if that is known. It need not be a member. */
+  /** The node that detected the data loss, if known. It need not be a member. */
   readonly outdatedBy?: NodeId;
-  /** The level of the cluster, as far as this node has applied the log: see `LEVEL_MAX`. */
+  /** The cluster's feature level, as far as this node has applied the log: see `LEVEL_MAX`. */
   readonly level?: number;
-  /** The highest level that the program of this node knows. */
+  /** The highest feature level that this node's version supports. */
   readonly levelMax?: number;
   readonly members: readonly ServiceMember[];
   readonly configuration: ServiceConfiguration;
@@ -258,7 +283,7 @@ export interface ServiceStatus {
 
 /** The configuration that a node uses (§6), and the progress of a change. */
 export interface ServiceConfiguration {
-  /** The index of its log entry; 0 for the initial configuration. */
+  /** The index of the configuration's log entry; 0 for the initial configuration. */
   readonly index: LogIndex;
   readonly phase: ConfigurationPhase;
   /** The nodes that the phase waits for. Known only on the leader. */
@@ -266,11 +291,11 @@ export interface ServiceConfiguration {
 }
 
 export type ConfigurationPhase =
-  /** It is committed, and no change is in progress. */
+  /** The configuration is committed, and no change is in progress. */
   | 'stable'
   /** A change of learners or addresses is not committed yet. */
   | 'adjusting'
-  /** New voters are learners for now, and receive the log. Known only on the leader. */
+  /** The new voters are still learners, and are receiving the log. Known only on the leader. */
   | 'catching-up'
   /** C_old,new: decisions need a majority of both the old and the new voters. */
   | 'joint'
@@ -281,13 +306,13 @@ export interface ServiceMember {
   readonly id: NodeId;
   readonly url: string | null;
   readonly part: MemberPart;
-  /** Whether the leader heard from it within the last election timeout. Null on other nodes. */
+  /** Whether the leader heard from the member within the last election timeout. Null on nodes other than the leader. */
   readonly isHeard: boolean | null;
-  /** Null on nodes other than the leader. */
+  /** The highest index known to be replicated on the member. Null on nodes other than the leader. */
   readonly matchIndex: LogIndex | null;
-  /** Identifies its data directory. Null if this node has never been in contact with it. */
+  /** The random id of the member's data directory. Null if this node has never been in contact with the member. */
   readonly incarnation: string | null;
-  /** Always the same. Programs of the first release (f11d6a8) read this and `mayBeOriginal`. */
+  /** A constant, like `mayBeOriginal`. Both exist because the first release (f11d6a8) reads them. */
   readonly dialect?: 'extended';
   readonly mayBeOriginal?: false;
 }

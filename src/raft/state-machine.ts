@@ -11,25 +11,25 @@ export interface StateMachine {
    * stops the node, and stops it again after each restart, because the command is committed.
    */
   apply(index: LogIndex, command: Uint8Array): Uint8Array;
-  /** Answers a query without changing state. Throws a `RaftError` (`machine-error`) if the query is invalid. */
+  /** Runs a query without changing the state. Throws a `RaftError` (`machine-error`) if the query is invalid. */
   query(query: Uint8Array): Uint8Array;
   /**
-   * An estimate of the memory for the state, in bytes. With it, the leader refuses commands for a state that is too
-   * large, if they can make it larger.
+   * The estimated memory usage of the state. If it exceeds the limit, the leader rejects commands that can grow the
+   * state.
    */
   readonly stateBytes?: number;
-  /** Whether a command can make the state larger. A cluster that is short of memory or disk accepts only others. */
+  /** Whether a command can grow the state. A cluster that is low on memory or disk space rejects such commands. */
   canGrow?(command: Uint8Array): boolean;
   /**
-   * Serializes the whole state, as a whole or in chunks of any size. Commands that are applied after this returns do
-   * not change the chunks. A machine without `snapshot` and `restore` applies its whole log at each start.
+   * Serializes the entire state, as one buffer or in chunks of any size. Commands applied after this returns must not
+   * modify the chunks. A state machine without `snapshot` and `restore` replays its entire log at each start.
    */
   snapshot?(): Uint8Array | Iterable<Uint8Array>;
   /** Replaces the state with one from `snapshot`, which was taken after the entry at `index`. */
   restore?(snapshot: Uint8Array, index: LogIndex): void;
   /**
-   * A hash of the whole state, below 2^32. The nodes compare theirs after every 1,024 entries, and report a difference.
-   * Default: a hash of the snapshot, if that is smaller than 1 MiB.
+   * Returns a hash of the entire state, below 2^32. Nodes compare their hashes after every 1,024 entries, and report
+   * a difference. Default: a hash of the snapshot, if that is smaller than 1 MiB.
    */
   hash?(): number;
 }
@@ -47,13 +47,13 @@ export type ChangeSelector =
 export interface ChangePage {
   /** In log order. The changes of one command have the same index, and are on the same page. */
   readonly changes: readonly Change[];
-  /** Where to continue reading; undefined if this is the last page. */
+  /** The index at which to continue reading; undefined if this is the last page. */
   readonly next: LogIndex | undefined;
 }
 
 /**
- * Recent changes of a machine, for watches. The history is not part of the replicated state: it is not in snapshots, no
- * response depends on it, and each node may keep a different amount.
+ * The recent changes of a state machine, for watches. The history is not part of the replicated state: it is not in
+ * snapshots, no response depends on it, and each node may retain a different amount.
  */
 export interface ChangeHistory {
   /** The history is complete from this index on. */

@@ -1,4 +1,4 @@
-/** Times in milliseconds. */
+/** The election and heartbeat timing of a server, in milliseconds. */
 export interface Timing {
   /** Election timeouts are chosen at random from this range (§5.2). */
   readonly electionTimeoutMsMin: number;

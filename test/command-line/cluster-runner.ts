@@ -6,7 +6,7 @@ import { requirePresent } from '../../src/lib/assert.ts';
 import { readCluster } from '../../src/operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../src/operate/local/cluster-format.ts';
 import { findProcess, type NodeProcess } from '../../src/operate/local/node-process.ts';
-import { systemProcesses } from '../../src/raft/processes.ts';
+import { createSystemProcessTable } from '../../src/raft/processes.ts';
 import { type Ended, patient, type RunningCommand, raft, startRaft, temporaryDirectory } from './runner.ts';
 
 const POLL_MS = 20;
@@ -154,7 +154,7 @@ export async function eventually(what: string, condition: () => Promise<boolean>
 
 /** Whether no process has any of these pids. */
 export function areGone(pids: readonly number[]): boolean {
-  const processes = systemProcesses();
+  const processes = createSystemProcessTable();
   return pids.every((pid) => processes.find(pid) === undefined);
 }
 

@@ -8,7 +8,7 @@ import { EchoMachine } from '../../src/raft/machine/machines.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { logIndex, type NodeId, nodeId, term } from '../../src/raft/model/brands.ts';
 import type { SessionPlace } from '../../src/raft/model/session-command.ts';
-import type { Forward } from '../../src/raft/ports.ts';
+import type { Forwarder } from '../../src/raft/ports.ts';
 import { Applier, emptyPosition } from '../../src/raft/runtime/applier.ts';
 import { CoreDriver } from '../../src/raft/runtime/core-driver.ts';
 import { PendingRequests } from '../../src/raft/runtime/pending-requests.ts';
@@ -44,7 +44,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
   };
   const asked: LeaderAnswer[] = [];
   const leaders: NodeId[] = [];
-  const commands: Forward['commands'] = async (leader, _, signal) => {
+  const commands: Forwarder['commands'] = async (leader, _, signal) => {
     leaders.push(leader);
     const answer = answers[Math.min(asked.length, answers.length - 1)] ?? 'done';
     asked.push(answer);

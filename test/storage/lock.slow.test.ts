@@ -22,14 +22,18 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import { requirePresent } from '../../src/lib/assert.ts';
 import { LOCK_TRUST_MS } from '../../src/lib/limits.ts';
 import type { ProcessIdentity, ProcessTable } from '../../src/raft/ports.ts';
-import { psProcesses, signalledProcesses, systemProcesses } from '../../src/raft/processes.ts';
+import {
+  createPsProcessTable,
+  createSignalProcessTable,
+  createSystemProcessTable,
+} from '../../src/raft/processes.ts';
 import { acquireLock, type HeldLock, readLiveLock, readLock } from '../../src/raft/storage/lock.ts';
 import { type DirectoryInode, hasHeartbeat } from '../../src/raft/storage/lock-holder.ts';
 import { eventually } from '../support/eventually.ts';
 
 const TOKEN = '0123456789abcdef';
 
-const processes = systemProcesses();
+const processes = createSystemProcessTable();
 /** What a process sees in another pid namespace of this machine. */
 const otherContainer: ProcessTable = { self: () => processes.self(), find: () => undefined };
 const children: ChildProcess[] = [];
@@ -352,7 +356,7 @@ describe('a lock', () => {
 
 describe.each([
   { name: 'the processes of this system', table: processes },
-  { name: 'the processes that ps shows', table: psProcesses() },
+  { name: 'the processes that ps shows', table: createPsProcessTable() },
 ])('$name', ({ table }) => {
   it('has this process, the same each time', () => {
     expect(table.self().pid).toBe(process.pid);
@@ -387,7 +391,7 @@ describe.each([
 });
 
 it('finds a process by a signal where nothing lists them', async () => {
-  const table = signalledProcesses();
+  const table = createSignalProcessTable();
   expect(table.find(process.pid)).toEqual(table.self());
   const child = await startNode();
   const pid = requirePresent(child.pid, 'pid');

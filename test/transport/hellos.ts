@@ -1,6 +1,6 @@
 import { IDENTITY_FORMAT_VERSION } from '../../src/logfmt/identity.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
-import type { Hello, PeerMemory, Remembered } from '../../src/raft/ports.ts';
+import type { Hello, PeerMemory, RememberedPeer } from '../../src/raft/ports.ts';
 
 /** The hello of a node, in the first run of its first data directory. */
 export function helloOf(id: string, change: Partial<Hello> = {}): Hello {
@@ -23,7 +23,7 @@ export function helloOf(id: string, change: Partial<Hello> = {}): Hello {
 
 /** What a node remembers of its peers for as long as a test lasts. */
 export function memoryOf(...known: readonly Hello[]): PeerMemory {
-  const peers = new Map<string, Remembered>(known.map((hello) => [hello.id, hello]));
+  const peers = new Map<string, RememberedPeer>(known.map((hello) => [hello.id, hello]));
   return {
     recall: (peer) => peers.get(peer),
     remember: (peer, remembered) => void peers.set(peer, remembered),

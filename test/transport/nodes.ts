@@ -3,7 +3,7 @@ import { HttpServer } from '../../src/net/http/http-server.ts';
 import { userRoutes } from '../../src/node/routes/routes.ts';
 import type { Request, Response } from '../../src/raft/core/messages.ts';
 import { INDEX_ZERO, nodeId, TERM_ZERO } from '../../src/raft/model/brands.ts';
-import type { Self } from '../../src/raft/ports.ts';
+import type { LocalIdentity } from '../../src/raft/ports.ts';
 import type { RaftService, ServiceStatus } from '../../src/raft/service.ts';
 import { peerRoutes, type Receive } from '../../src/raft/transport/http-wire.ts';
 import { socketStream } from '../../src/raft/transport/socket-stream.ts';
@@ -11,13 +11,17 @@ import { serveStream } from '../../src/raft/transport/stream-wire.ts';
 import type { Reply } from '../../src/raft/transport/wire.ts';
 import { helloOf } from './hellos.ts';
 
-export function identity(id: string, clusterId = 'cluster-a', incarnation = `incarnation-${id}`): Self {
+export function identity(
+  id: string,
+  clusterId = 'cluster-a',
+  incarnation = `incarnation-${id}`,
+): LocalIdentity {
   return { id: nodeId(id), clusterId, incarnation };
 }
 
 /** A node of which everything is real but what is behind its routes. */
 export interface TestNode {
-  readonly identity: Self;
+  readonly identity: LocalIdentity;
   readonly url: string;
   readonly port: number;
   /** The requests of peers that it was sent. */
@@ -26,7 +30,7 @@ export interface TestNode {
 }
 
 export interface TestNodeOptions {
-  readonly identity: Self;
+  readonly identity: LocalIdentity;
   readonly port?: number;
   /** The answer to a request; none where that is undefined. */
   answer?(message: Request): Response | undefined;

@@ -103,12 +103,12 @@ async function writerOf(location: LogLocation, note: (text: string) => void): Pr
   const dataDir = dataDirectoryOf(location) ?? dirname(resolve(location.segments[0].path));
   // Most logs have no lock, so the code that reads locks is only loaded if there is one.
   if (isAbsent(join(dataDir, LOCK_FILE))) return 'none';
-  const [{ systemProcesses }, { readLiveLock }] = await Promise.all([
+  const [{ createSystemProcessTable }, { readLiveLock }] = await Promise.all([
     import('../../raft/processes.ts'),
     import('../../raft/storage/lock.ts'),
   ]);
   try {
-    const holder = await readLiveLock(dataDir, systemProcesses());
+    const holder = await readLiveLock(dataDir, createSystemProcessTable());
     return holder === undefined ? 'none' : 'running';
   } catch (error) {
     note(`Cannot tell whether a node is writing to ${location.path}. ${toRaftError(error).message}`);

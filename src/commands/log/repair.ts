@@ -23,7 +23,7 @@ import { logProgress, type OnProgress } from '../../inspect/source/progress.ts';
 import { verifyLog } from '../../inspect/source/verify.ts';
 import { getExitCode, RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
-import { systemProcesses } from '../../raft/processes.ts';
+import { createSystemProcessTable } from '../../raft/processes.ts';
 import { acquireLock } from '../../raft/storage/lock.ts';
 
 export class LogRepair extends BaseCommand {
@@ -83,7 +83,9 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
     this.continueWithoutOutput();
     const directory = dataDirectoryOf(location);
     const lock =
-      directory === undefined ? undefined : await acquireLock(directory, systemProcesses(), { id: 'repair' });
+      directory === undefined
+        ? undefined
+        : await acquireLock(directory, createSystemProcessTable(), { id: 'repair' });
     try {
       // Plan under the lock, because the log may have changed before.
       const plan = await planFor(location, other);

@@ -22,7 +22,7 @@ import { certificateOf, isSecure } from '../../operate/local/cluster-tls.ts';
 import { startMember } from '../../operate/local/join-node.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
-import { systemProcesses } from '../../raft/processes.ts';
+import { createSystemProcessTable } from '../../raft/processes.ts';
 import { readLiveLock } from '../../raft/storage/lock.ts';
 import { NodeRun } from './run.ts';
 
@@ -99,7 +99,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     const certificate = await credentialsIn(startup.tls?.files);
     const credentials = flags.tls === undefined ? certificate : await credentialsIn(flags.tls);
     const { servers } = peers.length > 0 ? { servers: peers } : await othersOf(dataDir, flags);
-    const running = await readLiveLock(dataDir, systemProcesses());
+    const running = await readLiveLock(dataDir, createSystemProcessTable());
     if (running !== undefined) {
       throw new RaftError(
         'already-running',

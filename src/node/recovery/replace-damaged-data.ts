@@ -5,7 +5,7 @@ import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import type { NodeIdentity } from '../../logfmt/identity.ts';
 import { Credentials } from '../../net/tls/credentials.ts';
-import { systemProcesses } from '../../raft/processes.ts';
+import { createSystemProcessTable } from '../../raft/processes.ts';
 import { LOG_DIRECTORY, NODE_FILE, STATE_FILE } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import { NodeDisk } from '../../raft/storage/node-disk.ts';
@@ -33,7 +33,7 @@ export async function replaceDamagedData(
   const { dataDir, id } = options;
   // An empty directory may be a disk that is not mounted, so leave it to the operator.
   if (await isBlank(dataDir)) throw damage;
-  const lock = await acquireLock(dataDir, systemProcesses(), { id, waits: WAITS });
+  const lock = await acquireLock(dataDir, createSystemProcessTable(), { id, waits: WAITS });
   try {
     return await rejoin(options, damage, signal, lock);
   } finally {

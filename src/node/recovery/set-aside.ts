@@ -1,7 +1,7 @@
 import { readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { makeDirectory } from '../../lib/sys/owner.ts';
-import { systemProcesses } from '../../raft/processes.ts';
+import { createSystemProcessTable } from '../../raft/processes.ts';
 import { LOCK_FILE, LOG_DIRECTORY, NODE_FILE } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import { createDisk } from '../data-directory.ts';
@@ -26,7 +26,7 @@ export async function setDataAside(
   { startup, beforeMoving, lock: held }: SetAsideOptions = {},
 ): Promise<string> {
   const disk = await createDisk(directory);
-  const lock = held ?? (await acquireLock(directory, systemProcesses(), { id }));
+  const lock = held ?? (await acquireLock(directory, createSystemProcessTable(), { id }));
   try {
     if (startup !== undefined) await saveStartup(disk, startup);
     await beforeMoving?.();

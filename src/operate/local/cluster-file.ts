@@ -8,7 +8,7 @@ import { findNode } from '../../lib/find-node.ts';
 import { describeSystemError, getSystemErrorCode, isPermissionError } from '../../lib/fs-errors.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
 import { writeFileAtomic } from '../../lib/sys/whole-file.ts';
-import { systemProcesses } from '../../raft/processes.ts';
+import { createSystemProcessTable } from '../../raft/processes.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import { type Cluster, type ClusterNode, decodeCluster, encodeCluster, pathsOf } from './cluster-format.ts';
 import { withCredentials } from './cluster-tls.ts';
@@ -132,7 +132,7 @@ async function lockForEdit(dir: string): Promise<HeldLock> {
   const deadlineMs = performance.now() + EDIT_WAIT_MS;
   for (;;) {
     try {
-      return await acquireLock(dir, systemProcesses(), { id: CLUSTER_FILE });
+      return await acquireLock(dir, createSystemProcessTable(), { id: CLUSTER_FILE });
     } catch (error) {
       const isBusy = error instanceof RaftError && error.code === 'already-running';
       if (!isBusy || performance.now() > deadlineMs) throw error;

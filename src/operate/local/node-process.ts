@@ -5,7 +5,7 @@ import { askIdentity } from '../../client/node-identity.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import type { ProcessIdentity } from '../../raft/ports.ts';
-import { systemProcesses } from '../../raft/processes.ts';
+import { createSystemProcessTable } from '../../raft/processes.ts';
 import { type LockDetails, readLock } from '../../raft/storage/lock.ts';
 import { isRunning } from '../../raft/storage/lock-holder.ts';
 import type { ClusterNode } from './cluster-format.ts';
@@ -33,7 +33,7 @@ export type NodeProcess =
 export type NodeState = NodeProcess['state'];
 
 function machineProcesses(): ProcessSource {
-  const processes = systemProcesses();
+  const processes = createSystemProcessTable();
   return { readLock, find: (pid) => processes.find(pid) };
 }
 

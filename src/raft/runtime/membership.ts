@@ -4,7 +4,7 @@ import { throwIfWildcardUrl } from '../../lib/peer-url.ts';
 import { isReplaced } from '../core/abstention.ts';
 import type { CoreState } from '../core/state.ts';
 import { type Member, membersOf, type PeerAddress } from '../model/configuration.ts';
-import type { Connection, PeerMemory, Self } from '../ports.ts';
+import type { Connection, LocalIdentity, PeerMemory } from '../ports.ts';
 import type { MembershipRequest } from '../service.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 
@@ -41,7 +41,7 @@ export async function identifyMembers(
   context: {
     readonly core: CoreState;
     readonly connection: Connection;
-    readonly self: Self;
+    readonly self: LocalIdentity;
     readonly peerMemory: PeerMemory;
     readonly clusterLevel: Pick<ClusterLevel, 'current'>;
   },
@@ -98,7 +98,7 @@ function tooOld({ id, url }: PeerAddress): RaftError {
  */
 export function knownIncarnation(
   { id, incarnation }: Member,
-  { self, peerMemory }: { readonly self: Self; readonly peerMemory: PeerMemory },
+  { self, peerMemory }: { readonly self: LocalIdentity; readonly peerMemory: PeerMemory },
 ): string | null {
   if (id === self.id) return self.incarnation;
   return incarnation ?? peerMemory.recall(id)?.incarnation ?? null;
@@ -108,7 +108,12 @@ export function knownIncarnation(
  * Checks that the node at an address has the expected id, belongs to this cluster and still has its data. Throws a
  * `RaftError` (`configuration`). `known` is the expected incarnation, or null if it is not known.
  */
-function checkIdentity(wanted: PeerAddress, found: Self, own: Self, known: string | null): void {
+function checkIdentity(
+  wanted: PeerAddress,
+  found: LocalIdentity,
+  own: LocalIdentity,
+  known: string | null,
+): void {
   const where = wanted.url ?? 'in this process';
   if (found.id !== wanted.id) {
     throw new RaftError('configuration', `The node at ${where} is ${found.id}, not ${wanted.id}.`, {

@@ -10,7 +10,7 @@ import type { CoreState } from '../core/state.ts';
 import type { SessionMachine } from '../machine/sessions.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../model/brands.ts';
 import { encodePayload } from '../model/entry.ts';
-import type { Clock, Connection, PeerMemory, Self } from '../ports.ts';
+import type { Clock, Connection, LocalIdentity, PeerMemory } from '../ports.ts';
 import type {
   ClientCommand,
   CommandOptions,
@@ -38,7 +38,7 @@ export interface ServingParts {
   readonly driver: CoreDriver;
   readonly applier: Applier;
   readonly connection: Connection;
-  readonly self: Self;
+  readonly self: LocalIdentity;
   readonly peerMemory: PeerMemory;
   readonly machine: SessionMachine;
   readonly pending: PendingRequests;

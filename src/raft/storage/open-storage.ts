@@ -4,7 +4,7 @@ import type { NodeIdentity } from '../../logfmt/identity.ts';
 import { logIndex } from '../model/brands.ts';
 import { LEVEL_MAX } from '../model/level.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
-import type { OpenedStore, Recovered } from '../ports.ts';
+import type { OpenedStore, RecoveredState } from '../ports.ts';
 import { CommitHint } from './commit-hint.ts';
 import type { Disk } from './disk.ts';
 import { DurableStore } from './durable-store.ts';
@@ -74,7 +74,7 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
   if (outdatedBy !== undefined) await outdatedMark.save(outdatedBy);
   const state = { ...found.state, ...(outdatedBy === undefined ? {} : { outdatedBy }) };
   const { startCount, ...hardState } = state;
-  const recovered: Recovered = {
+  const recovered: RecoveredState = {
     hardState,
     startCount,
     lastIndex: log.lastIndex,

@@ -1,7 +1,7 @@
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { encodeOutdatedMark, findOutdatedReporter } from '../../logfmt/outdated-record.ts';
 import { INDEX_ZERO, type NodeId, TERM_ZERO } from '../model/brands.ts';
-import type { PeerMemory, Self } from '../ports.ts';
+import type { LocalIdentity, PeerMemory } from '../ports.ts';
 import type { Disk } from './disk.ts';
 import { OUTDATED_FILE } from './layout.ts';
 import { readSmallFile, replaceFile } from './small-file.ts';
@@ -12,10 +12,10 @@ import { readSmallFile, replaceFile } from './small-file.ts';
  */
 export class OutdatedMark {
   readonly #disk: Disk;
-  readonly #self: Self;
+  readonly #self: LocalIdentity;
   readonly #peerMemory: PeerMemory;
 
-  constructor(disk: Disk, self: Self, peerMemory: PeerMemory) {
+  constructor(disk: Disk, self: LocalIdentity, peerMemory: PeerMemory) {
     this.#disk = disk;
     this.#self = self;
     this.#peerMemory = peerMemory;

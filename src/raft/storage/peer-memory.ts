@@ -2,7 +2,7 @@ import { toRaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { decodePeers, encodePeers } from '../../logfmt/peers-record.ts';
 import type { NodeId } from '../model/brands.ts';
-import type { PeerMemory, Remembered } from '../ports.ts';
+import type { PeerMemory, RememberedPeer } from '../ports.ts';
 import type { Disk } from './disk.ts';
 import { PEERS_FILE } from './layout.ts';
 import { readSmallFile, replaceFile } from './small-file.ts';
@@ -16,14 +16,14 @@ const FORMER_MEMBERS_MAX = 32;
  */
 export class DiskPeerMemory implements PeerMemory {
   readonly #disk: Disk;
-  readonly #known: Map<NodeId, Remembered>;
+  readonly #known: Map<NodeId, RememberedPeer>;
   #saving: Promise<void> | undefined;
   #isChanged = false;
   #isClosed = false;
   /** A message about a problem with the file. */
   warning: string | undefined;
 
-  private constructor(disk: Disk, known: ReadonlyMap<NodeId, Remembered>) {
+  private constructor(disk: Disk, known: ReadonlyMap<NodeId, RememberedPeer>) {
     this.#disk = disk;
     this.#known = new Map(known);
   }
@@ -37,11 +37,11 @@ export class DiskPeerMemory implements PeerMemory {
     return memory;
   }
 
-  recall(peer: NodeId): Remembered | undefined {
+  recall(peer: NodeId): RememberedPeer | undefined {
     return this.#known.get(peer);
   }
 
-  remember(peer: NodeId, { incarnation, startCount, run, term, commitIndex }: Remembered): void {
+  remember(peer: NodeId, { incarnation, startCount, run, term, commitIndex }: RememberedPeer): void {
     const known = this.#known.get(peer);
     const isKnown = known?.run === run && known.term === term && known.commitIndex === commitIndex;
     if (isKnown || (known === undefined && this.#known.size >= MEMBERS_MAX + FORMER_MEMBERS_MAX)) return;

@@ -1,5 +1,5 @@
 import type { Member } from '../model/configuration.ts';
-import type { Hello, Remembered } from '../ports.ts';
+import type { Hello, RememberedPeer } from '../ports.ts';
 
 /** Whether a node accepts messages from another one. */
 export type Admission =
@@ -28,7 +28,7 @@ export interface View {
   readonly level: number;
   /** The other node's entry in the current configuration. */
   readonly member: Member | undefined;
-  readonly remembered: Remembered | undefined;
+  readonly remembered: RememberedPeer | undefined;
   /**
    * Which process of the other node responded at its address. Undefined if none did: the address may be cut off from
    * this node, while the sender runs with a copy of the data.
@@ -102,7 +102,7 @@ export function hasRejoined(hello: Hello, view: Pick<View, 'own' | 'member' | 'r
 }
 
 /** Whether a process was started with data that lacks something the node had before. */
-function isOlder(hello: Hello, remembered: Remembered): boolean {
+function isOlder(hello: Hello, remembered: RememberedPeer): boolean {
   const { term, lastIndex } = hello.atStart ?? hello;
   return (
     hello.startCount <= remembered.startCount || term < remembered.term || lastIndex < remembered.commitIndex

@@ -2,7 +2,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { HEADERS } from '../../net/http/paths.ts';
 import { buildErrorResponse, type RouteRequest, type RouteResponse } from '../../net/http/route.ts';
 import { type NodeId, parseNodeId } from '../model/brands.ts';
-import type { Self } from '../ports.ts';
+import type { LocalIdentity } from '../ports.ts';
 
 /** Refuses a request from a node of the first release; undefined if it is from another one. */
 export type RefuseFirstRelease = (request: RouteRequest) => RouteResponse | undefined;
@@ -12,7 +12,7 @@ export type RefuseFirstRelease = (request: RouteRequest) => RouteResponse | unde
  * gets a sentence for the operator. They log the error that they get, if it names this node in the same way.
  */
 export function refuseFirstRelease(
-  { id, clusterId, incarnation }: Self,
+  { id, clusterId, incarnation }: LocalIdentity,
   urlOf: (member: NodeId) => string | null | undefined,
   warn: (sentence: string) => void,
 ): RefuseFirstRelease {

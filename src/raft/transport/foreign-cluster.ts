@@ -1,6 +1,6 @@
 import { compareNodeIds, type NodeId } from '../model/brands.ts';
 import type { Member } from '../model/configuration.ts';
-import type { Group } from '../ports.ts';
+import type { ClusterDescription } from '../ports.ts';
 import { MEMBERS_TEXT_LENGTH_MAX } from './hello-header.ts';
 
 /** What the functions below need to know about another member. */
@@ -13,7 +13,7 @@ interface Peer {
 type Peers = ReadonlyMap<NodeId, Peer>;
 
 /** What this node reports about its cluster to a node of another one. */
-export function groupOf(own: Member | undefined, peers: Peers): Group {
+export function groupOf(own: Member | undefined, peers: Peers): ClusterDescription {
   const others = [...peers.values()];
   const members = [...(own === undefined ? [] : [own]), ...others.map(({ member }) => member)]
     .sort((a, b) => compareNodeIds(a.id, b.id))
@@ -40,7 +40,11 @@ export function isOutnumbered(
 }
 
 /** How the members of two groups differ, as a clause; undefined if they do not. It is not known which of them is right. */
-export function differenceOf(own: Group, id: NodeId, other: Group): string | undefined {
+export function differenceOf(
+  own: ClusterDescription,
+  id: NodeId,
+  other: ClusterDescription,
+): string | undefined {
   if (own.members === '' || other.members === '') return undefined;
   const [here, there] = [own.members.split(','), other.members.split(',')];
   const onlyHere = here.filter((member) => !there.includes(member));

@@ -8,7 +8,7 @@ import { SessionMachine } from '../../raft/machine/sessions.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
-import type { Clock, OpenedStore, Self } from '../../raft/ports.ts';
+import type { Clock, LocalIdentity, OpenedStore } from '../../raft/ports.ts';
 import { Server } from '../../raft/server.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
 import { openStorage } from '../../raft/storage/open-storage.ts';
@@ -391,6 +391,6 @@ function changedFile(
   );
 }
 
-function selfOf(node: SimNode, clusterId: string): Self {
+function selfOf(node: SimNode, clusterId: string): LocalIdentity {
   return { id: node.id, clusterId, incarnation: nameIncarnation(node) };
 }

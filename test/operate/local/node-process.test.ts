@@ -16,10 +16,10 @@ import {
   waitForState,
 } from '../../../src/operate/local/node-process.ts';
 import { stopNodes } from '../../../src/operate/local/stop-nodes.ts';
-import { systemProcesses } from '../../../src/raft/processes.ts';
+import { createSystemProcessTable } from '../../../src/raft/processes.ts';
 import { readLock } from '../../../src/raft/storage/lock.ts';
 
-const processes = systemProcesses();
+const processes = createSystemProcessTable();
 const source: ProcessSource = { readLock, find: (pid) => processes.find(pid) };
 
 let directory: string;

@@ -8,7 +8,7 @@ import { isHeard } from '../../core/peers.ts';
 import { applicableIndex, type CoreState } from '../../core/state.ts';
 import { type LogIndex, logIndex, type NodeId } from '../../model/brands.ts';
 import { type Configuration, type Member, membersOf } from '../../model/configuration.ts';
-import type { KnownMembers, NodeProgress, PeerMemory, Self } from '../../ports.ts';
+import type { KnownMembers, LocalIdentity, NodeProgress, PeerMemory } from '../../ports.ts';
 import type {
   ConfigurationPhase,
   MemberPart,
@@ -27,7 +27,7 @@ export const OUTDATED =
 export function describeServer(server: {
   readonly name: string;
   readonly core: CoreState;
-  readonly self: Self;
+  readonly self: LocalIdentity;
   readonly peerMemory: PeerMemory;
   readonly applier: Pick<Applier, 'lastApplied' | 'level'>;
 }): ServiceStatus {

@@ -11,7 +11,7 @@ import {
 } from '../../../net/http/route.ts';
 import { userRoutes } from '../../../node/routes/routes.ts';
 import type { NodeId } from '../../../raft/model/brands.ts';
-import type { Clock, Forward } from '../../../raft/ports.ts';
+import type { Clock, Forwarder } from '../../../raft/ports.ts';
 import type { Server } from '../../../raft/server.ts';
 import type { SendPacket } from '../world/streams.ts';
 
@@ -30,7 +30,7 @@ const NEVER = new AbortController().signal;
 const routesOf = new WeakMap<Server, readonly AnyRoute[]>();
 
 /** The production code that forwards requests, and the routes that take them. Only the bytes of HTTP are left out. */
-export function simulatedForward(parts: ForwardParts): Forward {
+export function simulatedForward(parts: ForwardParts): Forwarder {
   return new HttpForward({
     ...parts,
     credentials: undefined,
