@@ -2,7 +2,7 @@ import { assert } from '../lib/assert.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { createSafeLogger } from '../lib/logger.ts';
 import { isQuorum } from './core/configuration.ts';
-import { lastTerm } from './core/log.ts';
+import { getLastTerm } from './core/log.ts';
 import { SessionMachine } from './machine/sessions.ts';
 import { INDEX_ZERO, type LogIndex, type NodeId, TERM_ZERO, type Term } from './model/brands.ts';
 import { type PeerAddress, voterGroupsOf } from './model/configuration.ts';
@@ -210,7 +210,7 @@ export class Server implements RaftService {
   /** Returns the term and index of the last log entry; zeros while the server is not running. */
   lastLogPosition(): { readonly term: Term; readonly index: LogIndex } {
     const log = this.#running?.core.log;
-    return { term: log === undefined ? TERM_ZERO : lastTerm(log), index: log?.lastIndex ?? INDEX_ZERO };
+    return { term: log === undefined ? TERM_ZERO : getLastTerm(log), index: log?.lastIndex ?? INDEX_ZERO };
   }
 
   status(): ServiceStatus {

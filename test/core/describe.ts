@@ -1,5 +1,5 @@
 import { decodeUtf8, startsWith } from '../../src/lib/bytes.ts';
-import { isConfigurationCommitted, latestConfiguration } from '../../src/raft/core/configuration-log.ts';
+import { getLatestConfiguration, isConfigurationCommitted } from '../../src/raft/core/configuration-log.ts';
 import type { ChangeRefusal, CoreEvent, Effects, Outcome, Persist } from '../../src/raft/core/effects.ts';
 import type { Message } from '../../src/raft/core/messages.ts';
 import type { CoreState } from '../../src/raft/core/state.ts';
@@ -98,7 +98,7 @@ export function describePeers(core: CoreState): string[] {
 
 /** The configuration in force and whether it is committed. */
 export function describeMembers(core: CoreState): string {
-  const { index, configuration } = latestConfiguration(core);
+  const { index, configuration } = getLatestConfiguration(core);
   const state = isConfigurationCommitted(core) ? 'committed' : 'not committed';
   return `${core.options.id} goes by configuration ${index}, ${state}: ${describeConfiguration(configuration)}`;
 }

@@ -7,7 +7,7 @@ import type {
   Outgoing,
   Persist,
 } from '../../src/raft/core/effects.ts';
-import { termAt } from '../../src/raft/core/log.ts';
+import { getTermAt } from '../../src/raft/core/log.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../../src/raft/model/brands.ts';
 import type { Configuration } from '../../src/raft/model/configuration.ts';
 import { configurationIn, type Entry } from '../../src/raft/model/entry.ts';
@@ -197,7 +197,7 @@ export class Invariants implements SandboxObserver {
       check(entry.index === witness.log.length + 1, `${node.id} appends ${entry.index} with a gap`);
       const isOwn = !this.#entries.has(`${entry.index}/${entry.term}`);
       const { core } = node;
-      const termOfCommit = termAt(core.log, core.commitIndex) ?? core.currentTerm;
+      const termOfCommit = getTermAt(core.log, core.commitIndex) ?? core.currentTerm;
       if (isOwn)
         checkSuccession(node, expectedConfiguration(witness.log, witness.initial), entry, termOfCommit);
       this.#checkLogMatching(node, entry, witness.log.at(-1));
@@ -261,10 +261,10 @@ export class Invariants implements SandboxObserver {
     check(commitIndex >= witness.commitIndex, `The commit index of ${node.id} goes back`);
     check(log.lastIndex === witness.log.length, `The log of ${node.id} is not what it persisted`);
     check(
-      termAt(log, log.lastIndex) === (witness.log.at(-1)?.term ?? 0),
+      getTermAt(log, log.lastIndex) === (witness.log.at(-1)?.term ?? 0),
       `The last term of ${node.id} is not what it persisted`,
     );
-    const countsOwnTerm = termAt(log, commitIndex) === currentTerm;
+    const countsOwnTerm = getTermAt(log, commitIndex) === currentTerm;
     const leaderCommits = node.core.role === 'leader' && commitIndex > witness.commitIndex;
     check(!leaderCommits || countsOwnTerm, `${node.id} commits ${commitIndex} of an older term by counting`);
     for (let index = witness.commitIndex + 1; index <= commitIndex; index++) {

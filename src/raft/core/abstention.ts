@@ -1,14 +1,18 @@
+// Keeps a node that may have lost data from voting. Raft assumes that votes and acknowledged entries survive, which
+// is false after a disk is replaced or an old copy is restored. So peers compare a starting node's data with what
+// they remember of it, and the node abstains until a majority has confirmed ("proven") that nothing is missing.
+
 import { INDEX_ZERO, type LogIndex, type NodeId } from '../model/brands.ts';
 import { hasMajorities } from '../model/configuration.ts';
-import { contains, isQuorum } from './configuration.ts';
+import { containsId, isQuorum } from './configuration.ts';
 import type { Draft } from './draft.ts';
 import type { Input } from './inputs.ts';
 import { becomeFollower } from './roles.ts';
-import { type CoreState, hasIncarnation, isMember } from './state.ts';
+import { type CoreState, hasOwnIncarnation, isMember } from './state.ts';
 
 /**
- * Handles a peer's comparison of this node's data with what it remembers. A node votes only after a majority has found its
- * data complete, and one peer that finds a loss forbids it until the node rejoins (docs/decisions/0017-lost-data.md).
+ * Handles a peer's verdict on this node's data. The node votes only after a majority has found its data complete. If
+ * a single peer detects a loss, the node does not vote until it rejoins (docs/decisions/0017-lost-data.md).
  */
 export function receiveComparison(
   draft: Draft,
@@ -19,9 +23,9 @@ export function receiveComparison(
     state.provenBy?.set(by, voters ?? state.provenBy.get(by));
     return;
   }
-  // A node that waits to be added on its first start cannot be an older copy of anything.
-  const canBeCopy = !state.isFirstStart || isMember(state, state.configuration);
-  if (state.outdatedBy !== undefined || !(finding === 'outdated' ? canBeCopy : isReplaced(state, asOf)))
+  // A node that is on its first start and waits to be added cannot be running on an old copy of its data.
+  const canBeOldCopy = !state.isFirstStart || isMember(state, state.configuration);
+  if (state.outdatedBy !== undefined || !(finding === 'outdated' ? canBeOldCopy : isReplaced(state, asOf)))
     return;
   state.outdatedBy = by;
   draft.hardStateChanged = true;
@@ -30,28 +34,35 @@ export function receiveComparison(
 }
 
 /**
- * Whether a peer that expects another data directory under this id is right. It is not if it has missed the change that added
- * this one, or if this one was never a member. `asOf` is the peer's commit index.
+ * Whether this node has replaced the member with its id, given that a peer expects another data directory under that
+ * id. False if the peer has only missed the change that added this directory, or if this node was never a member.
+ * `asOf` is the peer's commit index.
  */
 export function isReplaced(state: CoreState, asOf: LogIndex = INDEX_ZERO): boolean {
-  const memberAt = findMemberAt(state);
-  return memberAt === undefined
-    ? contains(state.options.configuration.voters, state.options.id)
-    : asOf >= memberAt;
+  const membershipIndex = findMembershipIndex(state);
+  return membershipIndex === undefined
+    ? containsId(state.options.configuration.voters, state.options.id)
+    : asOf >= membershipIndex;
 }
 
-/** The index of the latest configuration that names this data directory. An initial member has none. */
-export function findMemberAt(state: CoreState): LogIndex | undefined {
-  return state.configurations.findLast(({ configuration }) => hasIncarnation(state, configuration))?.index;
+/**
+ * Returns the index of the latest configuration that lists this node's incarnation. Undefined if none does, as for an
+ * initial member.
+ */
+export function findMembershipIndex(state: CoreState): LogIndex | undefined {
+  return state.configurations.findLast(({ configuration }) => hasOwnIncarnation(state, configuration))?.index;
 }
 
-/** Whether the node must not vote for a candidate, or for itself, because it may have lost anything. */
+/**
+ * Whether this node must withhold its vote from `candidate`, which may be the node itself, because it may have lost
+ * data.
+ */
 export function mustAbstain(state: CoreState, candidate: NodeId): boolean {
   return state.outdatedBy !== undefined || !(isProven(state) || isProvenFor(state, candidate));
 }
 
-/** Whether the node has all entries that it has acknowledged. Otherwise it must not lead. */
-export function isComplete(state: CoreState): boolean {
+/** Whether this node is known to have every entry that it has acknowledged. Otherwise it must not lead. */
+export function hasCompleteData(state: CoreState): boolean {
   return state.abstainThrough === 0 && !mustAbstain(state, state.options.id);
 }
 
@@ -61,11 +72,11 @@ export function isProven({ provenBy, configuration, options }: CoreState): boole
 }
 
 /**
- * Whether a majority of a candidate's voters has found this node's data complete. If this node has missed a change of
- * members, most of those that it knows may be gone.
+ * Whether a majority of the voters in the candidate's configuration has found this node's data complete. If this node
+ * has missed a membership change, most of the members that it knows may be gone.
  */
 function isProvenFor({ provenBy, options, log }: CoreState, candidate: NodeId): boolean {
-  // It may have a new disk, and members that have joined since may never have seen the lost data.
+  // An empty log may mean a new disk, and members that joined later may never have seen the lost data.
   if (log.lastIndex === 0) return false;
   const voters = provenBy?.get(candidate);
   return (

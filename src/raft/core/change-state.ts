@@ -8,30 +8,34 @@ import type { ChangeRefusal } from './effects.ts';
  */
 export interface MembershipChange {
   readonly changeId: number;
-  /** C_new. */
+  /** The requested configuration, C_new. */
   readonly target: Configuration;
   /** The configuration before the change, which is restored if the change fails. */
   readonly before: Configuration;
   readonly isForced: boolean;
+  /** The ids of nodes that hold a stop reservation. They do not count towards the majority of C_new. */
   readonly reserved: readonly string[];
-  /** The progress of each new voter; empty until they are learners. */
+  /** The catch-up progress of each new voter. Empty until the new voters have been added as learners. */
   readonly catchUps: Map<NodeId, CatchUp>;
-  /** Set if the change has failed. The learners that were added for it are then removed again. */
+  /** Why the change failed; null if it has not. After a failure, the learners that it added are removed again. */
   refusal: ChangeRefusal | null;
 }
 
 /**
- * The progress of a new voter. It receives the log in rounds: a round ends when it has everything that the log
- * contained at the start of the round (dissertation 4.2.1).
+ * The catch-up progress of a new voter. It receives the log in rounds: a round ends when the learner has every entry
+ * that the leader had at the start of the round (dissertation 4.2.1).
  */
 export interface CatchUp {
   round: number;
   roundBeganMs: number;
   /** The round ends when the learner has the entries up to this index. */
   throughIndex: LogIndex;
-  /** When matchIndex last increased. Once it is done: when it was last in contact. */
+  /** When `matchIndex` last increased or, once the learner has caught up, when it was last in contact. */
   progressMs: number;
   matchIndex: LogIndex;
-  /** It stays so while it waits for other new voters: under load, their rounds may never end together. */
+  /**
+   * Whether the learner has caught up. Stays true while it waits for other new voters: under load, their rounds may
+   * never end at the same time.
+   */
   isDone: boolean;
 }

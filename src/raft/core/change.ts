@@ -1,40 +1,43 @@
+// Membership changes by joint consensus (§6). The leader adds new voters as learners, waits until they have caught
+// up, commits C_old,new, and then commits C_new.
+
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { type Configuration, configurationOf, type Member, quorumSize } from '../model/configuration.ts';
 import { encodePayload } from '../model/entry.ts';
-import { followCatchUp, hasStalled } from './catch-up.ts';
+import { hasStalled, trackCatchUps } from './catch-up.ts';
 import type { MembershipChange } from './change-state.ts';
-import { areSameIds, areSameMembers, contains, voterIds } from './configuration.ts';
-import { isConfigurationCommitted, latestConfiguration } from './configuration-log.ts';
+import { areSameIds, areSameMembers, containsId, getVoterIds } from './configuration.ts';
+import { getLatestConfiguration, isConfigurationCommitted } from './configuration-log.ts';
 import { appendEntries, type Draft } from './draft.ts';
 import type { ChangeRefusal } from './effects.ts';
 import type { ChangeRequest } from './inputs.ts';
-import { alignPeers, isHeard } from './peers.ts';
+import { hasRecentContact, reconcilePeers } from './peers.ts';
 import { replicateToAll } from './replication.ts';
 import { becomeFollower } from './roles.ts';
 import { type CoreState, hasCommittedInTerm, isVotingMember } from './state.ts';
-import { handOver } from './transfer.ts';
+import { handOverLeadership } from './transfer.ts';
 
-/** Handles a request to change the members. Only one change runs at a time; `advanceChange` takes its steps. */
+/** Handles a request for a membership change. Only one change runs at a time; `advanceChange` performs its steps. */
 export function receiveChange(draft: Draft, request: ChangeRequest): void {
   const { state } = draft;
-  const refusal = refusalOf(state, request);
+  const refusal = findChangeRefusal(state, request);
   if (refusal !== null) {
     draft.outcomes.push({ type: 'changeRejected', changeId: request.changeId, ...refusal });
     return;
   }
-  state.change = newChange(state, request);
+  state.change = createChange(state, request);
   advanceChange(draft);
 }
 
 /** Returns why a change would be refused now, or null if it would start. Does not change the state. */
 export function previewChange(state: CoreState, request: ChangeRequest): ChangeRefusal | null {
-  const refusal = refusalOf(state, request);
+  const refusal = findChangeRefusal(state, request);
   if (refusal !== null) return refusal;
-  const step = nextStep(state, newChange(state, request));
+  const step = planNextStep(state, createChange(state, request));
   return step.type === 'fail' ? step.refusal : null;
 }
 
-function newChange(state: CoreState, request: ChangeRequest): MembershipChange {
+function createChange(state: CoreState, request: ChangeRequest): MembershipChange {
   const { changeId, isForced, reserved = [] } = request;
   return {
     changeId,
@@ -47,31 +50,34 @@ function newChange(state: CoreState, request: ChangeRequest): MembershipChange {
   };
 }
 
-function refusalOf(state: CoreState, request: ChangeRequest): ChangeRefusal | null {
-  const { index, configuration } = latestConfiguration(state);
+function findChangeRefusal(state: CoreState, request: ChangeRequest): ChangeRefusal | null {
+  const { index, configuration } = getLatestConfiguration(state);
   if (state.role !== 'leader') return { reason: 'not-leader' };
   const isExpected = request.expectIndex === null || request.expectIndex === index;
-  if (!isExpected || replacesVoter(configuration, request)) return { reason: 'expectation-failed', index };
-  const isUnderWay =
+  if (!isExpected || wouldReplaceVoter(configuration, request))
+    return { reason: 'expectation-failed', index };
+  const isInProgress =
     state.change !== null || configuration.oldVoters !== null || !isConfigurationCommitted(state);
-  // An elected learner only clears up an interrupted change, and would abandon this one.
-  return isUnderWay || !isVotingMember(state) ? { reason: 'change-in-progress' } : null;
+  // A learner that was elected leader only cleans up an interrupted change and then steps down, which would abandon a
+  // new one.
+  return isInProgress || !isVotingMember(state) ? { reason: 'change-in-progress' } : null;
 }
 
 /**
  * Whether the request keeps a voter's id but changes its incarnation. One id would then stand for two nodes, whose
- * votes and acknowledgements could not be told apart, so the voter must be removed first. Such a request is based on an
- * older configuration in which the node was not a voter.
+ * votes and acknowledgements could not be told apart, so the voter must be removed first. Such a request is based on
+ * an older configuration in which the node was not a voter.
  */
-function replacesVoter({ voters }: Configuration, wanted: ChangeRequest): boolean {
-  return [...wanted.voters, ...wanted.learners].some(({ id, incarnation }) =>
+function wouldReplaceVoter({ voters }: Configuration, request: ChangeRequest): boolean {
+  return [...request.voters, ...request.learners].some(({ id, incarnation }) =>
     voters.some((voter) => voter.id === id && voter.incarnation !== incarnation),
   );
 }
 
 /**
- * Takes the next step of a change if it is possible now. Called after a commit, a response or a timeout. A new leader
- * completes the joint configuration of an earlier leader, even if it did not receive the request.
+ * Performs the next step of a membership change, if it is possible now. Called after a commit, a response or a
+ * timeout. A new leader completes an earlier leader's joint configuration, even though it did not receive the
+ * request.
  */
 export function advanceChange(draft: Draft): void {
   const { state } = draft;
@@ -83,24 +89,25 @@ export function advanceChange(draft: Draft): void {
     return;
   }
   if (state.change !== null) advanceOwnChange(draft, state.change);
-  if (state.role === 'leader' && !isVotingMember(state)) stepAside(draft);
+  if (state.role === 'leader' && !isVotingMember(state)) stepDownAsNonVoter(draft);
 }
 
+/** Advances the change that was requested from this leader, or rolls it back if it has failed. */
 function advanceOwnChange(draft: Draft, change: MembershipChange): void {
   const { configuration } = draft.state;
   const { target, before, refusal } = change;
   if (refusal !== null) {
-    if (isSame(configuration, before)) refuse(draft, change, refusal);
+    if (isSameConfiguration(configuration, before)) rejectChange(draft, change, refusal);
     else appendConfiguration(draft, before);
     return;
   }
-  if (isSame(configuration, target)) {
+  if (isSameConfiguration(configuration, target)) {
     draft.state.change = null;
-    const { index } = latestConfiguration(draft.state);
+    const { index } = getLatestConfiguration(draft.state);
     draft.outcomes.push({ type: 'changed', changeId: change.changeId, index });
     return;
   }
-  const next = nextStep(draft.state, change);
+  const next = planNextStep(draft.state, change);
   switch (next.type) {
     case 'append':
       appendConfiguration(draft, next.configuration);
@@ -118,20 +125,20 @@ type ChangeStep =
   | { readonly type: 'wait' }
   | { readonly type: 'fail'; readonly refusal: ChangeRefusal };
 
-function nextStep(state: CoreState, change: MembershipChange): ChangeStep {
+function planNextStep(state: CoreState, change: MembershipChange): ChangeStep {
   const { configuration } = state;
   const { target } = change;
   // The voters stay the same, so any two majorities overlap and a single entry is enough.
   if (areSameIds(configuration.voters, target.voters)) return { type: 'append', configuration: target };
-  const newcomers = target.voters.filter(({ id }) => !contains(configuration.voters, id));
-  // New voters are excused here: they are checked after they have caught up.
-  const risk = checkQuorum(state, change, newcomers);
+  const newVoters = target.voters.filter(({ id }) => !containsId(configuration.voters, id));
+  // Assume for now that the new voters are alive: they are checked after they have caught up.
+  const risk = checkQuorum(state, change, newVoters);
   if (risk !== undefined) return risk;
   // A voter with an empty log would delay commits until it has caught up (dissertation 4.2.1).
-  if (!newcomers.every((member) => isLearner(configuration, member))) {
-    return { type: 'append', configuration: withLearners(configuration, newcomers) };
+  if (!newVoters.every((member) => isLearner(configuration, member))) {
+    return { type: 'append', configuration: addLearners(configuration, newVoters) };
   }
-  const progress = followCatchUp(state, change.catchUps, newcomers);
+  const progress = trackCatchUps(state, change.catchUps, newVoters);
   switch (progress.type) {
     case 'under-way':
       return { type: 'wait' };
@@ -140,7 +147,7 @@ function nextStep(state: CoreState, change: MembershipChange): ChangeStep {
     case 'done':
       return (
         checkQuorum(state, change, []) ??
-        checkNewcomers(state, change) ?? {
+        checkNewVoters(state, change) ?? {
           type: 'append',
           configuration: { ...target, oldVoters: configuration.voters },
         }
@@ -148,12 +155,15 @@ function nextStep(state: CoreState, change: MembershipChange): ChangeStep {
   }
 }
 
-/** Delays and then stops the change if a new voter is silent. In an idle cluster, a dead one still has the whole log. */
-function checkNewcomers(state: CoreState, { catchUps, isForced }: MembershipChange): ChangeStep | undefined {
-  const isExcused = (id: NodeId) => isForced && (state.peers.get(id)?.matchIndex ?? 0) >= state.commitIndex;
-  const silent = [...catchUps].filter(([id]) => !isHeard(state, id) && !isExcused(id));
-  if (silent.length === 0) return undefined;
-  const behind = silent.filter(([, catchUp]) => hasStalled(state, catchUp)).map(([id]) => id);
+/**
+ * Delays the change while a new voter is unresponsive, and eventually fails it. Catch-up alone does not detect this:
+ * in an idle cluster, a dead learner still has the complete log.
+ */
+function checkNewVoters(state: CoreState, { catchUps, isForced }: MembershipChange): ChangeStep | undefined {
+  const isExempt = (id: NodeId) => isForced && (state.peers.get(id)?.matchIndex ?? 0) >= state.commitIndex;
+  const unresponsive = [...catchUps].filter(([id]) => !hasRecentContact(state, id) && !isExempt(id));
+  if (unresponsive.length === 0) return undefined;
+  const behind = unresponsive.filter(([, catchUp]) => hasStalled(state, catchUp)).map(([id]) => id);
   return behind.length === 0
     ? { type: 'wait' }
     : { type: 'fail', refusal: { reason: 'catch-up-failed', behind } };
@@ -164,33 +174,35 @@ function isLearner(configuration: Configuration, member: Member): boolean {
   return learner !== undefined && areSameMembers([learner], [member]);
 }
 
-function withLearners(configuration: Configuration, newcomers: readonly Member[]): Configuration {
-  const others = configuration.learners.filter(({ id }) => !contains(newcomers, id));
-  return configurationOf({ voters: configuration.voters, learners: [...others, ...newcomers] });
+function addLearners(configuration: Configuration, newVoters: readonly Member[]): Configuration {
+  const others = configuration.learners.filter(({ id }) => !containsId(newVoters, id));
+  return configurationOf({ voters: configuration.voters, learners: [...others, ...newVoters] });
 }
 
 /**
- * Stops or delays the change if it would leave C_new without a responsive majority. A forced change continues anyway.
+ * Delays or fails the change if it would leave C_new without a responsive majority. A forced change skips this check.
  */
 function checkQuorum(
   state: CoreState,
   change: MembershipChange,
-  excused: readonly Member[],
+  assumedAlive: readonly Member[],
 ): ChangeStep | undefined {
-  const risk = change.isForced ? undefined : quorumRisk(state, change, excused);
+  const risk = change.isForced ? undefined : findQuorumRisk(state, change, assumedAlive);
   if (risk === undefined) return undefined;
   // A new leader may not have heard from all nodes yet.
   return state.nowMs < state.quorumGraceUntilMs ? { type: 'wait' } : { type: 'fail', refusal: risk };
 }
 
-/** Returns the future voters that do not respond or are reserved to stop, if the others are not a majority. */
-function quorumRisk(
+/** Returns a refusal if C_new has no majority without its voters that are unresponsive or hold a stop reservation. */
+function findQuorumRisk(
   state: CoreState,
   change: MembershipChange,
-  excused: readonly Member[],
+  assumedAlive: readonly Member[],
 ): ChangeRefusal | undefined {
   const { voters } = change.target;
-  const silent = voters.map(({ id }) => id).filter((id) => !isHeard(state, id) && !contains(excused, id));
+  const silent = voters
+    .map(({ id }) => id)
+    .filter((id) => !hasRecentContact(state, id) && !containsId(assumedAlive, id));
   const quorum = quorumSize(voters.length);
   if (voters.length - silent.length < quorum) return { reason: 'quorum-at-risk', silent, quorum };
   const reserved = voters
@@ -201,41 +213,42 @@ function quorumRisk(
     : undefined;
 }
 
-function refuse(draft: Draft, { changeId }: MembershipChange, refusal: ChangeRefusal): void {
+function rejectChange(draft: Draft, { changeId }: MembershipChange, refusal: ChangeRefusal): void {
   draft.state.change = null;
   draft.outcomes.push({ type: 'changeRejected', changeId, ...refusal });
 }
 
-/** Appends a configuration. It is used at once, also to decide its own commitment (§6). */
+/** Appends a configuration. It takes effect at once, and so also determines the quorum that commits it (§6). */
 function appendConfiguration(draft: Draft, configuration: Configuration): void {
   const { state } = draft;
   const index: LogIndex = logIndex(state.log.lastIndex + 1);
   const command = encodePayload({ kind: 'configuration', configuration });
   appendEntries(draft, [{ index, term: state.currentTerm, command }]);
-  alignPeers(state, index);
+  reconcilePeers(state, index);
   replicateToAll(draft);
 }
 
 /**
- * A leader that is not in C_new leads until C_new is committed, without counting itself, and then steps down (§6). An elected
- * learner does so after its no-op.
+ * Hands over leadership and steps down. A leader that is not in C_new leads until C_new is committed, without
+ * counting itself (§6). A learner that was elected steps down after its no-op entry is committed.
  */
-function stepAside(draft: Draft): void {
+function stepDownAsNonVoter(draft: Draft): void {
   draft.state.lastLeaderMs = draft.state.nowMs;
-  handOver(draft);
+  handOverLeadership(draft);
   becomeFollower(draft, draft.state.currentTerm, null, 'removed');
 }
 
-function isSame(a: Configuration, b: Configuration): boolean {
+/** Whether two configurations have the same members, and neither is a joint configuration. */
+function isSameConfiguration(a: Configuration, b: Configuration): boolean {
   if (!areSameMembers(a.voters, b.voters) || !areSameMembers(a.learners, b.learners)) return false;
   return a.oldVoters === null && b.oldVoters === null;
 }
 
-/** The voters that the change in progress waits for: those that do not have the latest configuration entry yet. */
-export function blockingVoters(state: CoreState): readonly NodeId[] {
-  const { index, configuration } = latestConfiguration(state);
+/** Lists the voters that the membership change is waiting for: those that lack the latest configuration entry. */
+export function listBlockingVoters(state: CoreState): readonly NodeId[] {
+  const { index, configuration } = getLatestConfiguration(state);
   if (state.role !== 'leader' || isConfigurationCommitted(state)) return [];
-  return [...voterIds(configuration)].filter(
+  return [...getVoterIds(configuration)].filter(
     (id) => id !== state.options.id && (state.peers.get(id)?.matchIndex ?? 0) < index,
   );
 }

@@ -1,3 +1,6 @@
+// Tracks the configuration entries in the log. A configuration takes effect when it is appended, not when it is
+// committed (§6), so a truncation must roll it back.
+
 import type { LogIndex, NodeId } from '../model/brands.ts';
 import { type Member, membersOf } from '../model/configuration.ts';
 import { configurationIn, type Entry } from '../model/entry.ts';
@@ -5,13 +8,13 @@ import type { LoggedConfiguration } from './configuration.ts';
 import type { CoreEvent } from './effects.ts';
 import { type CoreState, isMember } from './state.ts';
 
-/** The current configuration: the latest in the log, committed or not (§6). */
-export function latestConfiguration(state: CoreState): LoggedConfiguration {
+/** Returns the current configuration: the latest in the log, committed or not (§6). */
+export function getLatestConfiguration(state: CoreState): LoggedConfiguration {
   return state.configurations.at(-1) ?? state.configurations[0];
 }
 
-/** Records the configurations among appended entries. Returns whether there was one. */
-export function noteConfigurations(state: CoreState, entries: readonly Entry[]): boolean {
+/** Records the configurations among newly appended entries. Returns whether there were any. */
+export function recordConfigurations(state: CoreState, entries: readonly Entry[]): boolean {
   let isChanged = false;
   for (const { index, command } of entries) {
     const configuration = configurationIn(command);
@@ -19,21 +22,24 @@ export function noteConfigurations(state: CoreState, entries: readonly Entry[]):
     state.configurations.push({ index, configuration });
     isChanged = true;
   }
-  if (isChanged) state.configuration = latestConfiguration(state).configuration;
+  if (isChanged) state.configuration = getLatestConfiguration(state).configuration;
   return isChanged;
 }
 
-/** Returns to the configuration before `index`, after the log was truncated there. Returns whether it changed. */
+/**
+ * Restores the configuration from before `index`, after the log was truncated there. Returns whether the
+ * configuration changed.
+ */
 export function rollBackConfigurations(state: CoreState, index: LogIndex): boolean {
   const count = state.configurations.length;
-  while (state.configurations.length > 1 && latestConfiguration(state).index >= index)
+  while (state.configurations.length > 1 && getLatestConfiguration(state).index >= index)
     state.configurations.pop();
-  state.configuration = latestConfiguration(state).configuration;
+  state.configuration = getLatestConfiguration(state).configuration;
   return state.configurations.length !== count;
 }
 
 /** Drops the configurations before the latest committed one. A truncation can no longer restore them. */
-export function forgetOldConfigurations(state: CoreState): void {
+export function dropOldConfigurations(state: CoreState): void {
   const { configurations, commitIndex } = state;
   const [, ...later] = configurations;
   const committed = later.findLastIndex(({ index }) => index <= commitIndex) + 1;
@@ -42,21 +48,21 @@ export function forgetOldConfigurations(state: CoreState): void {
 
 /** Whether the current configuration is committed. Only then may another one be appended (§6). */
 export function isConfigurationCommitted(state: CoreState): boolean {
-  return latestConfiguration(state).index <= state.commitIndex;
+  return getLatestConfiguration(state).index <= state.commitIndex;
 }
 
-/** The index of the committed configuration that removes this node; null if it was not removed. */
-export function removedAt(state: CoreState): LogIndex | null {
+/** Returns the index of the committed configuration that removes this node; null if it was not removed. */
+export function findOwnRemovalIndex(state: CoreState): LogIndex | null {
   if (!state.hasBeenMember || !isConfigurationCommitted(state) || isMember(state, state.configuration))
     return null;
-  return latestConfiguration(state).index;
+  return getLatestConfiguration(state).index;
 }
 
 /**
- * All members that this node may have to contact. Includes those removed by a change that is not committed, or that was
- * committed last: the change may be rolled back, and removed nodes must be informed.
+ * Lists all members that this node may have to contact. Includes members removed by an uncommitted change, which may
+ * be rolled back, or by the last committed one, because removed nodes must be informed.
  */
-export function knownMembers(state: CoreState): readonly Member[] {
+export function listKnownMembers(state: CoreState): readonly Member[] {
   const members = new Map<NodeId, Member>();
   for (const { configuration } of state.configurations) {
     for (const member of membersOf(configuration)) members.set(member.id, member);
@@ -64,7 +70,7 @@ export function knownMembers(state: CoreState): readonly Member[] {
   return [...members.values()];
 }
 
-/** The event that makes the runtime connect to the current members. */
-export function configurationEvent(state: CoreState): CoreEvent {
-  return { type: 'configuration', ...latestConfiguration(state), members: knownMembers(state) };
+/** Creates the event that makes the runtime connect to the current members. */
+export function createConfigurationEvent(state: CoreState): CoreEvent {
+  return { type: 'configuration', ...getLatestConfiguration(state), members: listKnownMembers(state) };
 }

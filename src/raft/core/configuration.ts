@@ -1,3 +1,5 @@
+// Quorum arithmetic and membership tests for simple and joint configurations (§6).
+
 import type { LogIndex, NodeId } from '../model/brands.ts';
 import { type Configuration, type Member, quorumSize } from '../model/configuration.ts';
 
@@ -8,34 +10,37 @@ export interface LoggedConfiguration {
 }
 
 /**
- * Whether the nodes for which `granted` is true are a quorum: a majority of the voters and, in a joint configuration,
- * also a majority of C_old's voters (§6).
+ * Whether the nodes for which `isCounted` is true are a quorum: a majority of the voters and, in a joint
+ * configuration, also a majority of C_old's voters (§6).
  */
-export function isQuorum({ voters, oldVoters }: Configuration, granted: (id: NodeId) => boolean): boolean {
-  return isMajority(voters, granted) && (oldVoters === null || isMajority(oldVoters, granted));
+export function isQuorum({ voters, oldVoters }: Configuration, isCounted: (id: NodeId) => boolean): boolean {
+  return isMajority(voters, isCounted) && (oldVoters === null || isMajority(oldVoters, isCounted));
 }
 
 /**
- * The highest value that a quorum has reached. For matchIndex, this is the highest index that may be committed (§5.3);
- * for confirmed request ids, it shows up to which request a quorum still followed the leader (dissertation 6.4). 0
- * without voters.
+ * Returns the highest value that a quorum has reached; 0 if there are no voters. For matchIndex, this is the highest
+ * index that may be committed (§5.3). For confirmed request ids, it is the last request at which a quorum still
+ * followed the leader (dissertation 6.4).
  */
-export function quorumValue({ voters, oldVoters }: Configuration, reachedBy: (id: NodeId) => number): number {
-  const reached = majorityValue(voters, reachedBy);
-  return oldVoters === null ? reached : Math.min(reached, majorityValue(oldVoters, reachedBy));
+export function computeQuorumValue(
+  { voters, oldVoters }: Configuration,
+  getValue: (id: NodeId) => number,
+): number {
+  const reached = computeMajorityValue(voters, getValue);
+  return oldVoters === null ? reached : Math.min(reached, computeMajorityValue(oldVoters, getValue));
 }
 
 /** Whether a node is a voter. In a joint configuration, C_old's voters are included. */
 export function isVoter({ voters, oldVoters }: Configuration, id: NodeId): boolean {
-  return contains(voters, id) || (oldVoters !== null && contains(oldVoters, id));
+  return containsId(voters, id) || (oldVoters !== null && containsId(oldVoters, id));
 }
 
-/** The ids of all voters, C_new's first, without duplicates. */
-export function voterIds({ voters, oldVoters }: Configuration): ReadonlySet<NodeId> {
+/** Returns the ids of all voters, C_new's first. */
+export function getVoterIds({ voters, oldVoters }: Configuration): ReadonlySet<NodeId> {
   return new Set([...voters, ...(oldVoters ?? [])].map(({ id }) => id));
 }
 
-export function contains(members: readonly Member[], id: NodeId): boolean {
+export function containsId(members: readonly Member[], id: NodeId): boolean {
   return members.some((member) => member.id === id);
 }
 
@@ -45,20 +50,20 @@ export function areSameMembers(a: readonly Member[], b: readonly Member[]): bool
 }
 
 export function areSameIds(a: readonly Member[], b: readonly Member[]): boolean {
-  return a.length === b.length && a.every(({ id }) => contains(b, id));
+  return a.length === b.length && a.every(({ id }) => containsId(b, id));
 }
 
 function isSameMember(a: Member, b: Member | undefined): boolean {
   return b !== undefined && a.id === b.id && a.url === b.url && a.incarnation === b.incarnation;
 }
 
-function isMajority(voters: readonly Member[], granted: (id: NodeId) => boolean): boolean {
+function isMajority(voters: readonly Member[], isCounted: (id: NodeId) => boolean): boolean {
   let count = 0;
-  for (const { id } of voters) if (granted(id)) count++;
+  for (const { id } of voters) if (isCounted(id)) count++;
   return count >= quorumSize(voters.length);
 }
 
-function majorityValue(voters: readonly Member[], reachedBy: (id: NodeId) => number): number {
-  const values = voters.map(({ id }) => reachedBy(id)).sort((a, b) => b - a);
+function computeMajorityValue(voters: readonly Member[], getValue: (id: NodeId) => number): number {
+  const values = voters.map(({ id }) => getValue(id)).sort((a, b) => b - a);
   return values[quorumSize(voters.length) - 1] ?? 0;
 }

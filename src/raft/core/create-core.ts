@@ -4,14 +4,17 @@ import { INDEX_ZERO, type LogIndex } from '../model/brands.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { LoggedConfiguration } from './configuration.ts';
 import type { HardState } from './effects.ts';
-import { createLog, lastTerm, type TermRun } from './log.ts';
+import { createLog, getLastTerm, type TermRun } from './log.ts';
 import { type CoreOptions, type CoreState, isMember, resetElectionTimer } from './state.ts';
 
 /** The durable state that a core starts from. */
-export interface CoreRestored {
+export interface RestoredCoreState {
   readonly hardState: HardState;
   readonly lastIndex: LogIndex;
-  /** In log order. The first one begins with the last index before the log; 0 with term 0 if the log is complete. */
+  /**
+   * The terms of the log, in order. The first run begins at the last index before the log: index 0 with term 0 if
+   * nothing was compacted.
+   */
   readonly termRuns: readonly TermRun[];
   /** Entries up to this index are known to be committed. */
   readonly commitIndex: LogIndex;
@@ -19,16 +22,16 @@ export interface CoreRestored {
   readonly configurations: readonly LoggedConfiguration[];
   readonly snapshot: SnapshotInfo | null;
   /**
-   * The data may be an old copy. The node neither votes nor campaigns until a majority, including itself, has compared
-   * the data with what it remembers (`compared`). False by default.
+   * Whether the data may be an old copy. If so, the node neither votes nor campaigns until a majority, including
+   * itself, has found the data complete (the `compared` input). False by default.
    */
   readonly isUnproven?: boolean;
-  /** How often the node has started with this data, including this time. 1 by default. */
+  /** How many times the node has started with this data, including this start. 1 by default. */
   readonly startCount?: number;
 }
 
-/** Creates the core of a node that starts: a follower without a leader (§5.2). */
-export function createCore(options: CoreOptions, restored: CoreRestored): CoreState {
+/** Creates the state of a starting node: a follower without a leader (§5.2). */
+export function createCore(options: CoreOptions, restored: RestoredCoreState): CoreState {
   assert(options.electionTimeoutMsMin <= options.electionTimeoutMsMax, 'The election timeout range is empty');
   assert(
     options.heartbeatMs < options.electionTimeoutMsMin,
@@ -38,7 +41,7 @@ export function createCore(options: CoreOptions, restored: CoreRestored): CoreSt
   const prng = createPrng(`${options.id}/${options.seed}`);
   const log = createLog(restored.lastIndex, restored.termRuns);
   assert(
-    restored.hardState.currentTerm >= lastTerm(log),
+    restored.hardState.currentTerm >= getLastTerm(log),
     'The log contains entries of a later term than currentTerm',
   );
   const initial = { index: INDEX_ZERO, configuration: options.configuration };

@@ -1,14 +1,21 @@
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
-import { configurationEvent, noteConfigurations, rollBackConfigurations } from './configuration-log.ts';
+import {
+  createConfigurationEvent,
+  recordConfigurations,
+  rollBackConfigurations,
+} from './configuration-log.ts';
 import type { CoreEvent, Effects, Halt, HardState, Outcome, Outgoing } from './effects.ts';
 import type { LogRead } from './inputs.ts';
-import { append, truncateFrom, windowRange } from './log.ts';
+import { appendToLog, getWindowRange, truncateFrom } from './log.ts';
 import type { Message } from './messages.ts';
-import { applicableIndex, type CoreState, isMember } from './state.ts';
+import { type CoreState, getApplicableIndex, isMember } from './state.ts';
 
-/** The state and the effects collected so far, while a step runs. */
+/**
+ * The working context of one `step`: the core's state and the effects collected so far. `buildEffects` turns it into
+ * `Effects`.
+ */
 export interface Draft {
   readonly state: CoreState;
   readonly sendBeforePersist: Outgoing[];
@@ -41,20 +48,23 @@ export function createDraft(state: CoreState): Draft {
   };
 }
 
-/** Responds to a request when everything that the response promises is durable. */
+/** Queues a response, to be sent once everything that it promises is durable. */
 export function reply(draft: Draft, to: NodeId, requestId: number, message: Message): void {
   draft.sendAfterPersist.push({ to, requestId, message });
 }
 
-/** Appends entries, to be persisted with this step. A configuration among them is used at once (§6). */
+/** Appends entries, to be persisted with this step. A configuration among them takes effect at once (§6). */
 export function appendEntries(draft: Draft, entries: readonly Entry[]): void {
   const { state } = draft;
-  append(state.log, entries);
+  appendToLog(state.log, entries);
   for (const entry of entries) draft.appended.push(entry);
-  if (noteConfigurations(state, entries)) takeConfiguration(draft);
+  if (recordConfigurations(state, entries)) onConfigurationChanged(draft);
 }
 
-/** Removes the entries from `index` on. Pending writes of these entries no longer count when they complete. */
+/**
+ * Removes the entries from `index` on. Pending writes of these entries no longer advance `durableIndex` when they
+ * complete.
+ */
 export function truncateLog(draft: Draft, index: LogIndex): void {
   const { state } = draft;
   truncateFrom(state.log, index);
@@ -62,27 +72,30 @@ export function truncateLog(draft: Draft, index: LogIndex): void {
   const before = logIndex(index - 1);
   if (state.durableIndex > before) state.durableIndex = before;
   for (const pending of state.pendingPersists) if (pending.lastIndex > before) pending.lastIndex = before;
-  if (rollBackConfigurations(state, index)) takeConfiguration(draft);
+  if (rollBackConfigurations(state, index)) onConfigurationChanged(draft);
 }
 
-/** Acts on a new current configuration. */
-export function takeConfiguration(draft: Draft): void {
+/**
+ * Records whether this node is a member of the new current configuration, and reports the configuration to the
+ * runtime.
+ */
+export function onConfigurationChanged(draft: Draft): void {
   const { state } = draft;
   if (isMember(state, state.configuration)) state.hasBeenMember = true;
-  draft.events.push(configurationEvent(state));
+  draft.events.push(createConfigurationEvent(state));
 }
 
-export function nextSequence(state: CoreState): number {
+export function getNextPersistSequence(state: CoreState): number {
   return state.lastSequence + 1;
 }
 
-export function finish(draft: Draft): Effects {
+export function buildEffects(draft: Draft): Effects {
   const { state } = draft;
   return {
     sendBeforePersist: draft.sendBeforePersist,
-    persist: finishPersist(draft),
+    persist: buildPersist(draft),
     sendAfterPersist: draft.sendAfterPersist,
-    committed: finishCommit(state),
+    committed: takeCommitted(state),
     outcomes: draft.outcomes,
     logReads: draft.logReads,
     events: draft.events,
@@ -90,13 +103,13 @@ export function finish(draft: Draft): Effects {
   };
 }
 
-function finishPersist(draft: Draft): Effects['persist'] {
+function buildPersist(draft: Draft): Effects['persist'] {
   const { state, snapshot, truncateFrom, compactThrough } = draft;
   const changesLog = [snapshot, truncateFrom, compactThrough, draft.appended[0]].some(
     (it) => it !== undefined,
   );
   if (!changesLog && !draft.hardStateChanged) return null;
-  state.lastSequence = nextSequence(state);
+  state.lastSequence = getNextPersistSequence(state);
   state.pendingPersists.push({
     sequence: state.lastSequence,
     sinceMs: state.nowMs,
@@ -117,10 +130,11 @@ function copyHardState({ currentTerm, votedFor, abstainThrough, outdatedBy }: Co
   return { currentTerm, votedFor, abstainThrough, ...(outdatedBy === undefined ? {} : { outdatedBy }) };
 }
 
-function finishCommit(state: CoreState): Effects['committed'] {
+/** Returns the committed, durable entries that the runtime has not been given yet, and marks them as reported. */
+function takeCommitted(state: CoreState): Effects['committed'] {
   const from = logIndex(state.reportedCommitIndex + 1);
-  const through = applicableIndex(state);
+  const through = getApplicableIndex(state);
   if (through < from) return null;
   state.reportedCommitIndex = through;
-  return { from, through, entries: windowRange(state.log, from, through) };
+  return { from, through, entries: getWindowRange(state.log, from, through) };
 }

@@ -1,3 +1,5 @@
+// The output of the core: everything that the runtime must do after a step. `Effects` defines the order.
+
 import type { LogIndex, NodeId, Term } from '../model/brands.ts';
 import type { Configuration, Member } from '../model/configuration.ts';
 import type { Entry } from '../model/entry.ts';
@@ -10,31 +12,33 @@ export interface HardState {
   readonly currentTerm: Term;
   readonly votedFor: NodeId | null;
   /**
-   * The node cut entries that it may have acknowledged. Until a leader has replicated the log past this index again, it
-   * does not campaign, and votes as if it still had them. 0 if nothing was cut.
+   * The last index of truncated entries that this node may have acknowledged; 0 if there are none. Until a leader has
+   * replicated the log through this index again, the node does not campaign, and votes as if it still had the
+   * entries.
    */
   readonly abstainThrough: LogIndex;
   /**
-   * The peer that has seen votes or entries that this node no longer has; its own id if the peer is not known. Once set, it
-   * stays: the node never votes again with this data directory.
+   * The peer that has seen votes or entries that this node no longer has; the node's own id if that peer is unknown.
+   * It is never cleared: the node never votes again with this data directory.
    */
   readonly outdatedBy?: NodeId | undefined;
 }
 
+/** A message for the runtime to send. */
 export interface Outgoing {
   readonly to: NodeId;
   readonly requestId: number;
   readonly message: Message;
-  /** How much data of the snapshot the runtime adds to an InstallSnapshot. */
+  /** For InstallSnapshot: the maximum number of snapshot bytes that the runtime attaches. */
   readonly dataBytesMax?: number;
 }
 
-/** What must become durable, in the order of the fields. */
+/** The changes that must become durable, in the order of the fields. */
 export interface Persist {
   /** Increases by one with every persist. The `persisted` input refers to it. */
   readonly sequence: number;
   readonly hardState?: HardState;
-  /** Replace the whole log by this snapshot, which was received from a leader. */
+  /** A snapshot received from a leader, which replaces the entire log. */
   readonly snapshot?: SnapshotInfo;
   /** Remove the entries from this index on before `entries` are appended. */
   readonly truncateFrom?: LogIndex;
@@ -43,7 +47,7 @@ export interface Persist {
   readonly compactThrough?: LogIndex;
 }
 
-/** Why a proposal or read was rejected. In each case it was definitely not done, and will not be. */
+/** Why a proposal or read was rejected. A rejected request has had no effect and never will. */
 export type RejectReason = 'not-leader' | 'overwritten' | 'too-many' | 'disk-full';
 
 /** Why a membership change was rejected. In each case the configuration is unchanged. */
@@ -51,11 +55,11 @@ export type ChangeRefusal =
   | { readonly reason: 'not-leader' | 'change-in-progress' }
   /** The current configuration, at `index`, is not the one that the client expected. */
   | { readonly reason: 'expectation-failed'; readonly index: LogIndex }
-  /** The new voters would have no majority once the nodes in `reserved` stop. */
+  /** The new voters would have no majority once the nodes in `reserved` use their stop reservations. */
   | { readonly reason: 'stop-reserved'; readonly reserved: readonly NodeId[] }
-  /** The new voters would have no majority: the leader does not hear from `silent`. */
+  /** The new voters would have no majority, because the nodes in `silent` do not respond to the leader. */
   | { readonly reason: 'quorum-at-risk'; readonly silent: readonly NodeId[]; readonly quorum: number }
-  /** The new voters in `behind` did not catch up in time, or are silent. */
+  /** The new voters in `behind` did not catch up in time, or stopped responding. */
   | { readonly reason: 'catch-up-failed'; readonly behind: readonly NodeId[] };
 
 /**
@@ -76,7 +80,7 @@ export type Outcome =
   | ({ readonly type: 'changeRejected'; readonly changeId: number } & ChangeRefusal)
   /**
    * This node lost leadership during the change. The next leader completes the change if C_old,new or C_new is in its
-   * log. Otherwise the voters stay as they are, and so do learners that were added for the change.
+   * log. Otherwise the voters are unchanged, and any learners added for the change remain.
    */
   | { readonly type: 'changeUnknown'; readonly changeId: number }
   | { readonly type: 'transferred'; readonly transferId: number; readonly leaderId: NodeId }
@@ -89,7 +93,7 @@ export type Outcome =
   | { readonly type: 'rejected'; readonly proposalId: number; readonly reason: RejectReason }
   /** The command may still be committed: the node lost contact with a majority after it had appended the entry. */
   | { readonly type: 'unknown'; readonly proposalId: number }
-  /** The read may be answered when the machine has applied `readIndex`. */
+  /** The read may be served once the state machine has applied `readIndex`. */
   | { readonly type: 'readReady'; readonly readId: number; readonly readIndex: LogIndex }
   | { readonly type: 'readRejected'; readonly readId: number; readonly reason: RejectReason };
 
@@ -97,7 +101,10 @@ export type Outcome =
 export interface Committed {
   readonly from: LogIndex;
   readonly through: LogIndex;
-  /** Null if the core no longer has all of them in memory. Read them from the log store. */
+  /**
+   * The entries, or null if the core no longer has all of them in memory. The runtime then reads them from the log
+   * store.
+   */
   readonly entries: readonly Entry[] | null;
 }
 
@@ -132,7 +139,7 @@ export interface Halt {
   readonly message: string;
 }
 
-/** An event that the runtime logs. Some also require an action. */
+/** An event that the runtime logs. Some events also require an action. */
 export type CoreEvent =
   | {
       readonly type: 'role';
@@ -143,14 +150,14 @@ export type CoreEvent =
     }
   | { readonly type: 'leader'; readonly leaderId: NodeId; readonly term: Term }
   | { readonly type: 'caughtUp'; readonly index: LogIndex }
-  /** Node `by` has seen votes or entries that this node no longer has. This node does not vote any more. */
+  /** Node `by` has seen votes or entries that this node no longer has. This node no longer votes. */
   | { readonly type: 'outdated'; readonly by: NodeId }
   /** The configuration has changed: the runtime must connect to `members`. */
   | {
       readonly type: 'configuration';
       readonly index: LogIndex;
       readonly configuration: Configuration;
-      /** Includes nodes that the current or last change removes. */
+      /** The members to connect to, including nodes that the current or last change removes. */
       readonly members: readonly Member[];
     }
   /** The committed configuration at `index` excludes this node, which can stop. */

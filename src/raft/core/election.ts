@@ -1,55 +1,63 @@
+// Leader election (§5.2, §5.4.1) with pre-vote (dissertation 9.6). Pre-vote responses also tell a removed node that
+// it is no longer a member.
+
 import { INDEX_ZERO, type LogIndex, type NodeId, type Term, term } from '../model/brands.ts';
 import { membersOf } from '../model/configuration.ts';
-import { isComplete, mustAbstain } from './abstention.ts';
-import { contains, isQuorum, voterIds } from './configuration.ts';
-import { isConfigurationCommitted, latestConfiguration, removedAt } from './configuration-log.ts';
+import { hasCompleteData, mustAbstain } from './abstention.ts';
+import { containsId, getVoterIds, isQuorum } from './configuration.ts';
+import {
+  findOwnRemovalIndex,
+  getLatestConfiguration,
+  isConfigurationCommitted,
+} from './configuration-log.ts';
 import { type Draft, reply } from './draft.ts';
-import { lastTerm } from './log.ts';
+import { getLastTerm } from './log.ts';
 import type { PreVote, PreVoteResponse, RequestVote, RequestVoteResponse, TimeoutNow } from './messages.ts';
-import { isHeard } from './peers.ts';
+import { hasRecentContact } from './peers.ts';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles.ts';
 import {
+  allocateRequestId,
   type Ballot,
   type CoreState,
-  hearsFromLeader,
+  hasRecentLeaderContact,
   isMember,
   isVotingMember,
   mayCampaign,
   resetElectionTimer,
-  takeRequestId,
 } from './state.ts';
 
-/**
- * Handles an election timeout. It starts with a pre-vote, so that a node that cannot win does not disturb the cluster.
- */
+/** Handles an election timeout. Starts with a pre-vote, so that a node that cannot win does not disrupt the cluster. */
 export function campaign(draft: Draft): void {
   const { state } = draft;
-  if (!isComplete(state) || !mayCampaign(state)) {
-    // Keep waiting for a leader. The last one is no longer known to lead.
+  if (!hasCompleteData(state) || !mayCampaign(state)) {
+    // This node cannot campaign, so it keeps waiting. The previous leader has timed out.
     resetElectionTimer(state);
     state.leaderId = null;
-    noticeRemoval(draft);
-    // Ask for votes even though this node cannot be elected: the responses show whether it was removed.
-    if (state.hasBeenMember) askForVotes(draft);
+    checkOwnRemoval(draft);
+    // Request pre-votes even though this node cannot be elected: the responses show whether it was removed.
+    if (state.hasBeenMember) requestVotes(draft);
     return;
   }
   becomePreCandidate(draft);
-  askForVotes(draft);
+  requestVotes(draft);
   countVotes(draft);
 }
 
-/** The node's own log may contain the committed configuration that removes it (§6). */
-function noticeRemoval(draft: Draft): void {
-  const index = removedAt(draft.state);
+/** Reports this node's removal if its own log contains the committed configuration that removes it (§6). */
+function checkOwnRemoval(draft: Draft): void {
+  const index = findOwnRemovalIndex(draft.state);
   if (index !== null) reportRemoval(draft, index);
 }
 
-/** A node accepts that it was removed if it hears from no leader for this many election timeouts afterwards. */
+/**
+ * A node accepts that it was removed once no leader has contacted it for this many election timeouts after the first
+ * report.
+ */
 const REMOVAL_TIMEOUTS = 3;
 
 /**
- * Reports the removal of this node after a delay. The node that sent the information may be behind: if a later
- * configuration added this node again, the leader sends it entries in the meantime.
+ * Emits the `removed` event, but only after a delay. The source of the report may be behind: if a later configuration
+ * added this node again, the leader sends it entries in the meantime.
  */
 function reportRemoval(draft: Draft, index: LogIndex): void {
   const { state } = draft;
@@ -68,16 +76,18 @@ export function receiveRequestVote(
   const { state } = draft;
   // While there is a leader, a newer term alone must not depose it (dissertation 4.2.3), unless the leader requested
   // this election (3.10).
-  const isSettled = !request.isTransfer && (hearsFromLeader(state) || leadsWithQuorum(state));
-  const disturbs = request.term > state.currentTerm && isSettled;
-  if (request.term > state.currentTerm && !disturbs) becomeFollower(draft, request.term, null, 'newer-term');
-  const voteGranted = !disturbs && mayVoteFor(state, request);
+  const hasStableLeader = !request.isTransfer && (hasRecentLeaderContact(state) || isLeaderWithQuorum(state));
+  const isDisruptive = request.term > state.currentTerm && hasStableLeader;
+  if (request.term > state.currentTerm && !isDisruptive)
+    becomeFollower(draft, request.term, null, 'newer-term');
+  const voteGranted = !isDisruptive && mayVoteFor(state, request);
   if (voteGranted) {
     if (state.votedFor === null) {
       state.votedFor = request.candidateId;
       draft.hardStateChanged = true;
     }
-    // Otherwise a late pre-vote response could make this node a candidate against the one that it just voted for.
+    // Leave the pre-vote, or a late response could make this node campaign against the candidate that it just voted
+    // for.
     if (state.role === 'pre-candidate') becomeFollower(draft, state.currentTerm, null, 'voted-for-another');
     // Only a granted vote resets the election timer.
     resetElectionTimer(state);
@@ -86,14 +96,14 @@ export function receiveRequestVote(
 }
 
 /**
- * After this many election timeouts without a leader, any leader is better than none: a candidate that this node cannot
- * connect to, or a learner.
+ * After this many election timeouts without a leader, any leader is better than none: even a candidate that this node
+ * cannot connect to, or a learner.
  */
 const LEADERLESS_TIMEOUTS = 3;
 
 /**
- * Handles PreVote. A response is not a promise and changes no term (dissertation 9.6). Candidates that this node can
- * connect to are preferred: as a leader, an unreachable one could not get requests forwarded from here.
+ * Handles PreVote. A response is not a promise and changes no term (dissertation 9.6). Prefers candidates that this
+ * node can connect to, because it could not forward requests to an unreachable leader.
  */
 export function receivePreVote(
   draft: Draft,
@@ -107,12 +117,12 @@ export function receivePreVote(
     request.nextTerm > state.currentTerm &&
     !mustAbstain(state, request.candidateId) &&
     state.hasBeenMember &&
-    !hearsFromLeader(state) &&
-    !leadsWithQuorum(state) &&
-    (isReachable || isLongLeaderless(state)) &&
+    !hasRecentLeaderContact(state) &&
+    !isLeaderWithQuorum(state) &&
+    (isReachable || isLeaderlessTooLong(state)) &&
     isUpToDate(state, request);
-  state.blocksCandidate ||= blocksCandidate(state, request);
-  const removal = voteGranted ? undefined : removalOf(state, request);
+  state.blocksCandidate ||= isBlockingCandidate(state, request);
+  const removal = voteGranted ? undefined : findCandidateRemovalIndex(state, request);
   reply(draft, from, requestId, {
     type: 'preVoteResponse',
     term: state.currentTerm,
@@ -121,23 +131,26 @@ export function receivePreVote(
   });
 }
 
-/** Whether the election may be stuck on this node, which neither votes for the candidate nor campaigns itself. */
-function blocksCandidate(state: CoreState, request: PreVote): boolean {
+/** Whether this node may be blocking the election: it neither votes for the candidate nor may campaign itself. */
+function isBlockingCandidate(state: CoreState, request: PreVote): boolean {
   return (
-    state.role === 'follower' && !mayCampaign(state) && isLongLeaderless(state) && !isUpToDate(state, request)
+    state.role === 'follower' &&
+    !mayCampaign(state) &&
+    isLeaderlessTooLong(state) &&
+    !isUpToDate(state, request)
   );
 }
 
 /**
- * The index of the committed configuration that excludes the candidate. Only a node in contact with the leader knows
- * that it is the latest.
+ * Returns the index of the committed configuration that excludes the candidate, if any. Only a node in contact with
+ * the leader reports one, because only then is its configuration known to be the latest.
  */
-function removalOf(state: CoreState, request: PreVote): LogIndex | undefined {
-  if (!isConfigurationCommitted(state) || !(hearsFromLeader(state) || leadsWithQuorum(state)))
+function findCandidateRemovalIndex(state: CoreState, request: PreVote): LogIndex | undefined {
+  if (!isConfigurationCommitted(state) || !(hasRecentLeaderContact(state) || isLeaderWithQuorum(state)))
     return undefined;
-  const { index, configuration } = latestConfiguration(state);
+  const { index, configuration } = getLatestConfiguration(state);
   // The initial configuration cannot remove a node, and it is empty on a node that joins later.
-  if (index === INDEX_ZERO || contains(membersOf(configuration), request.candidateId)) return undefined;
+  if (index === INDEX_ZERO || containsId(membersOf(configuration), request.candidateId)) return undefined;
   return index;
 }
 
@@ -171,9 +184,9 @@ export function receiveTimeoutNow(draft: Draft, from: NodeId, requestId: number,
   const isStale = request.term < state.currentTerm || state.role === 'leader';
   if (!isStale) {
     if (request.term > state.currentTerm) becomeFollower(draft, request.term, request.leaderId, 'newer-term');
-    if (isVotingMember(state) && isComplete(state)) {
+    if (isVotingMember(state) && hasCompleteData(state)) {
       becomeCandidate(draft, 'transfer');
-      askForVotes(draft);
+      requestVotes(draft);
       countVotes(draft);
     }
   }
@@ -181,14 +194,15 @@ export function receiveTimeoutNow(draft: Draft, from: NodeId, requestId: number,
 }
 
 /**
- * Handles a report that a committed configuration excludes this node. Reports that are older than its own configuration
- * are ignored.
+ * Handles a report that a committed configuration excludes this node. Ignores reports that are older than this node's
+ * own configuration.
  */
 function receiveRemovalReport(draft: Draft, index: LogIndex): void {
   const { state } = draft;
-  const latest = latestConfiguration(state);
-  const isNews = index > latest.index || (index === latest.index && !isMember(state, latest.configuration));
-  if (state.hasBeenMember && isNews) reportRemoval(draft, index);
+  const latest = getLatestConfiguration(state);
+  const isCurrent =
+    index > latest.index || (index === latest.index && !isMember(state, latest.configuration));
+  if (state.hasBeenMember && isCurrent) reportRemoval(draft, index);
 }
 
 /** Counts the candidate's own vote once it is durable. */
@@ -206,31 +220,34 @@ function countVotes(draft: Draft): void {
   if (ballot === null || !isQuorum(state.configuration, (id) => ballot.granted.has(id))) return;
   if (state.role === 'pre-candidate') {
     becomeCandidate(draft, 'pre-vote-won');
-    askForVotes(draft);
+    requestVotes(draft);
   } else if (isOwnVoteDurable(ballot, state)) {
     becomeLeader(draft);
   }
 }
 
-/** A candidate must not lead before its new term is durable, even if it has a majority of other votes. */
+/**
+ * Whether the candidate's own vote is on disk. It must not lead before its new term is durable, even with a majority
+ * of other votes.
+ */
 function isOwnVoteDurable(ballot: Ballot, state: CoreState): boolean {
   return ballot.granted.has(state.options.id);
 }
 
 /**
- * Sends PreVote or RequestVote to the other voters. RequestVote is sent after the new term and the candidate's own vote
- * are durable. Without a ballot, no response counts as a vote.
+ * Sends PreVote or RequestVote to the other voters. RequestVote is sent after the new term and the candidate's own
+ * vote are durable. If `state.ballot` is null, the responses do not count as votes.
  */
-function askForVotes(draft: Draft): void {
+function requestVotes(draft: Draft): void {
   const { state } = draft;
   const shared = {
     candidateId: state.options.id,
     lastLogIndex: state.log.lastIndex,
-    lastLogTerm: lastTerm(state.log),
+    lastLogTerm: getLastTerm(state.log),
   };
-  for (const to of voterIds(state.configuration)) {
+  for (const to of getVoterIds(state.configuration)) {
     if (to === state.options.id) continue;
-    const requestId = takeRequestId(state);
+    const requestId = allocateRequestId(state);
     state.ballot?.requests.set(requestId, to);
     const message =
       state.role === 'candidate'
@@ -240,7 +257,7 @@ function askForVotes(draft: Draft): void {
             ...shared,
             isTransfer: state.ballot?.isTransfer ?? false,
           } as const)
-        : ({ type: 'preVote', nextTerm: nextTerm(state), ...shared } as const);
+        : ({ type: 'preVote', nextTerm: getNextTerm(state), ...shared } as const);
     draft.sendAfterPersist.push({ to, requestId, message });
   }
 }
@@ -252,33 +269,42 @@ function mayVoteFor(state: CoreState, request: RequestVote): boolean {
   return isUpToDate(state, request);
 }
 
-/** The log with the later last term is more up to date; if the terms are equal, the longer one (§5.4.1). */
+/**
+ * Whether the candidate's log is at least as up to date as this node's: its last term is later, or the terms are
+ * equal and it is at least as long (§5.4.1).
+ */
 function isUpToDate(state: CoreState, request: RequestVote | PreVote): boolean {
-  if (!coversCutEntries(state, request)) return false;
-  const ownTerm = lastTerm(state.log);
+  if (!coversTruncatedEntries(state, request)) return false;
+  const ownTerm = getLastTerm(state.log);
   if (request.lastLogTerm !== ownTerm) return request.lastLogTerm > ownTerm;
   return request.lastLogIndex >= state.log.lastIndex;
 }
 
 /**
- * A node that has cut entries votes as if it still had them, and as if they were of the latest possible term. So it grants no
- * vote that it would have refused with them.
+ * Whether the candidate's log is as up to date as the entries that this node truncated at recovery
+ * (`abstainThrough`). They are assumed to have the latest possible term, so the node grants no vote that it would
+ * have refused with them.
  */
-function coversCutEntries({ abstainThrough, startTerm }: CoreState, request: RequestVote | PreVote): boolean {
+function coversTruncatedEntries(
+  { abstainThrough, startTerm }: CoreState,
+  request: RequestVote | PreVote,
+): boolean {
   if (abstainThrough === 0 || request.lastLogTerm > startTerm) return true;
   return request.lastLogTerm === startTerm && request.lastLogIndex >= abstainThrough;
 }
 
-/** A leader in contact with a quorum counts as having heard from a leader. */
-function leadsWithQuorum(state: CoreState): boolean {
+/** Whether this node is the leader and in contact with a quorum. That counts as having heard from a leader. */
+function isLeaderWithQuorum(state: CoreState): boolean {
   if (state.role !== 'leader') return false;
-  return isQuorum(state.configuration, (id) => isHeard(state, id, state.options.electionTimeoutMsMin));
+  return isQuorum(state.configuration, (id) =>
+    hasRecentContact(state, id, state.options.electionTimeoutMsMin),
+  );
 }
 
-function isLongLeaderless(state: CoreState): boolean {
+function isLeaderlessTooLong(state: CoreState): boolean {
   return state.nowMs - state.lastLeaderMs >= LEADERLESS_TIMEOUTS * state.options.electionTimeoutMsMax;
 }
 
-function nextTerm(state: CoreState): Term {
+function getNextTerm(state: CoreState): Term {
   return term(state.currentTerm + 1);
 }

@@ -1,51 +1,61 @@
+// Flow control for replication: limits the unacknowledged bytes in flight to a peer, based on the measured throughput
+// and round-trip time of its link (docs/decisions/0022-rounds.md).
+
 /**
- * How long data may queue on the way to a peer, in milliseconds. It delays everything that is sent after it: heartbeats,
- * and the entries for other peers.
+ * How long data may queue on the link to a peer. Queued data delays everything that is sent after it: heartbeats, and
+ * the entries for other peers.
  */
-const QUEUE_MS = 25;
+const QUEUE_DELAY_MS = 25;
 
 const LIMIT_BYTES_MIN = 64 * 1024;
 const LIMIT_BYTES_MAX = 4 * 1024 * 1024;
 
-/** A new request has at least this part of the limit. Otherwise requests would become ever smaller. */
-const REQUEST_PART_MIN = 1 / 4;
+/**
+ * A request is sent only if at least this fraction of the limit is free. Otherwise requests would become ever
+ * smaller.
+ */
+const REQUEST_FRACTION_MIN = 1 / 4;
 
-/** The shortest time to calculate with: clocks are not exact. */
-const TOOK_MS_MIN = 0.1;
+/** The shortest interval from which a rate is computed, because clocks are imprecise. */
+const SAMPLE_MS_MIN = 0.1;
 
-/** The network may change, so it is measured again after this time, in milliseconds. */
-const MEASURED_FOR_MS = 10_000;
+/** Network conditions change, so the measurement restarts after this time. */
+const MEASUREMENT_PERIOD_MS = 10_000;
 
 /**
- * How many bytes of entries and snapshots a peer may get before it has acknowledged them: as many as its link carries in the
- * time of the quickest answer, and a little more. The highest rate counts, because a link always limits it, but a disk or a
- * processor only now and then.
+ * The flow control state of one peer. The limit is what the link carries in the fastest round trip plus
+ * `QUEUE_DELAY_MS`. It uses the highest measured rate, because the link always limits the rate, but a disk or CPU
+ * only occasionally.
  */
-export interface Flow {
+export interface FlowControl {
+  /** The maximum number of unacknowledged bytes of entries and snapshots. */
   limitBytes: number;
-  /** What the peer has acknowledged, and when it did so last. */
+  /** The total bytes that the peer has acknowledged. `deliveredMs` is the time of the last acknowledgement. */
   deliveredBytes: number;
   deliveredMs: number;
-  /** When the measurement began. */
+  /** When the current measurement began. */
   sinceMs: number;
   quickestMs: number;
   bytesPerMs: number;
 }
 
-/** A request on its way, as far as the flow needs it. */
-interface Sent {
+/** The fields of an in-flight request that flow control needs. */
+interface SentRequest {
   readonly bytes: number;
   readonly sentAtMs: number;
-  readonly delivered: Delivered;
+  readonly delivered: DeliveryBaseline;
 }
 
-/** What a peer had acknowledged when a request was sent. What was on the way then arrives in the time since `sinceMs`. */
-export interface Delivered {
+/**
+ * The total bytes that a peer had acknowledged when a request was sent. The response yields a rate: the bytes
+ * acknowledged since then, over the time since `sinceMs`.
+ */
+export interface DeliveryBaseline {
   readonly bytes: number;
   readonly sinceMs: number;
 }
 
-export function newFlow(): Flow {
+export function createFlowControl(): FlowControl {
   return {
     limitBytes: LIMIT_BYTES_MIN,
     deliveredBytes: 0,
@@ -56,43 +66,54 @@ export function newFlow(): Flow {
   };
 }
 
-/** How many bytes the next request to a peer may have; 0 if it must wait. */
-export function spareBytes({ limitBytes }: Flow, flights: Iterable<Pick<Sent, 'bytes'>>): number {
+/** Returns the maximum size of the next request to a peer, in bytes; 0 if the request must wait. */
+export function computeSendableBytes(
+  { limitBytes }: FlowControl,
+  flights: Iterable<Pick<SentRequest, 'bytes'>>,
+): number {
   let spare = limitBytes;
   for (const { bytes } of flights) spare -= bytes;
-  return spare < REQUEST_PART_MIN * limitBytes ? 0 : spare;
+  return spare < REQUEST_FRACTION_MIN * limitBytes ? 0 : spare;
 }
 
-export function deliveredNow(flow: Flow, flights: Iterable<Pick<Sent, 'bytes'>>, nowMs: number): Delivered {
-  const isWaiting = [...flights].some(({ bytes }) => bytes > 0);
-  return { bytes: flow.deliveredBytes, sinceMs: isWaiting ? flow.deliveredMs : nowMs };
+export function captureDeliveryBaseline(
+  flow: FlowControl,
+  flights: Iterable<Pick<SentRequest, 'bytes'>>,
+  nowMs: number,
+): DeliveryBaseline {
+  const hasDataInFlight = [...flights].some(({ bytes }) => bytes > 0);
+  return { bytes: flow.deliveredBytes, sinceMs: hasDataInFlight ? flow.deliveredMs : nowMs };
 }
 
 /**
- * Begins a new measurement, after a while or a loss. With little in flight, the next responses show the latency of the
- * network itself.
+ * Restarts the measurement, periodically or after a lost request. The limit drops to its minimum, so the next
+ * responses show the latency of the network without queueing.
  */
-export function measureAgain(flow: Flow, nowMs: number): void {
+export function restartFlowMeasurement(flow: FlowControl, nowMs: number): void {
   const { deliveredBytes, deliveredMs } = flow;
-  Object.assign(flow, newFlow(), { deliveredBytes, deliveredMs, sinceMs: nowMs });
+  Object.assign(flow, createFlowControl(), { deliveredBytes, deliveredMs, sinceMs: nowMs });
 }
 
-/** A peer has answered a request. */
-export function measureFlow(flow: Flow, { bytes, sentAtMs, delivered }: Sent, nowMs: number): void {
-  // Heartbeats do not wait for the disk, so they say nothing about entries.
+/** Updates the measured rate, the round-trip time and the limit after a peer has responded to a request. */
+export function updateFlowControl(
+  flow: FlowControl,
+  { bytes, sentAtMs, delivered }: SentRequest,
+  nowMs: number,
+): void {
+  // Heartbeats do not wait for the disk, so their timing does not apply to entries.
   if (bytes === 0) return;
   flow.deliveredBytes += bytes;
   flow.deliveredMs = nowMs;
-  if (nowMs - flow.sinceMs > MEASURED_FOR_MS) {
-    measureAgain(flow, nowMs);
+  if (nowMs - flow.sinceMs > MEASUREMENT_PERIOD_MS) {
+    restartFlowMeasurement(flow, nowMs);
     return;
   }
   if (sentAtMs < flow.sinceMs) return;
   flow.quickestMs = Math.min(flow.quickestMs, nowMs - sentAtMs);
   const bytesPerMs =
     (flow.deliveredBytes - delivered.bytes) /
-    Math.max(TOOK_MS_MIN, nowMs - Math.min(sentAtMs, delivered.sinceMs));
+    Math.max(SAMPLE_MS_MIN, nowMs - Math.min(sentAtMs, delivered.sinceMs));
   flow.bytesPerMs = Math.max(flow.bytesPerMs, bytesPerMs);
-  const carriedBytes = flow.bytesPerMs * (flow.quickestMs + QUEUE_MS);
-  flow.limitBytes = Math.round(Math.min(LIMIT_BYTES_MAX, Math.max(LIMIT_BYTES_MIN, carriedBytes)));
+  const capacityBytes = flow.bytesPerMs * (flow.quickestMs + QUEUE_DELAY_MS);
+  flow.limitBytes = Math.round(Math.min(LIMIT_BYTES_MAX, Math.max(LIMIT_BYTES_MIN, capacityBytes)));
 }

@@ -1,17 +1,19 @@
+// The follower's side of log replication: handles AppendEntries (§5.3) and InstallSnapshot (§7).
+
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { type Entry, levelIn, unknownKindIn } from '../model/entry.ts';
 import { followCommitIndex } from './commit.ts';
 import { appendEntries, type Draft, reply, truncateLog } from './draft.ts';
 import { containsEntry } from './install-snapshot.ts';
-import { firstIndexOfRunAt, termAt } from './log.ts';
+import { getRunFirstIndex, getTermAt } from './log.ts';
 import type { AppendEntries, AppendEntriesResponse, Conflict, InstallSnapshot } from './messages.ts';
-import { isScarce } from './proposals.ts';
+import { isLowOnSpace } from './proposals.ts';
 import { becomeFollower } from './roles.ts';
 import { type CoreState, resetElectionTimer } from './state.ts';
 
 /**
- * Handles AppendEntries (figure 2). Every request gets a response, which waits until all entries accepted before it are
- * durable: a repeated request must not be acknowledged before its first copy.
+ * Handles AppendEntries (figure 2). Every request gets a response, which waits until all entries accepted before it
+ * are durable: a duplicate request must not be acknowledged before the original.
  */
 export function receiveAppendEntries(
   draft: Draft,
@@ -21,16 +23,16 @@ export function receiveAppendEntries(
 ): void {
   const { state } = draft;
   if (!isWellFormed(request) || !acceptLeader(draft, request)) {
-    reply(draft, from, requestId, refusal(state));
+    reply(draft, from, requestId, createAppendRejection(state));
     return;
   }
   if (request.leaderCommit > state.leaderCommit) state.leaderCommit = request.leaderCommit;
-  reply(draft, from, requestId, takeEntries(draft, request));
+  reply(draft, from, requestId, acceptEntries(draft, request));
 }
 
 /**
- * Handles InstallSnapshot (figure 13). The leader sends parts until this node has what the snapshot contains: from
- * `installSnapshot`, or from log entries that arrived in the meantime.
+ * Handles InstallSnapshot (figure 13). The leader sends chunks until this node has the snapshot's last entry, either
+ * through `installSnapshot` or from log entries that arrived in the meantime.
  */
 export function receiveInstallSnapshot(
   draft: Draft,
@@ -49,7 +51,10 @@ export function receiveInstallSnapshot(
   reply(draft, from, requestId, { type: 'installSnapshotResponse', term, success, receivedBytes });
 }
 
-/** Follows the sender of a request if it is the leader of the current term or a newer one. */
+/**
+ * Follows the sender of a request if it is the leader of the current term or a newer one. Returns false if the
+ * request must be rejected.
+ */
 function acceptLeader(draft: Draft, { term, leaderId }: AppendEntries | InstallSnapshot): boolean {
   const { state } = draft;
   // There cannot be a second leader in one term (§5.2), so such a request is refused.
@@ -64,60 +69,61 @@ function acceptLeader(draft: Draft, { term, leaderId }: AppendEntries | InstallS
   return true;
 }
 
-function takeEntries(draft: Draft, request: AppendEntries): AppendEntriesResponse {
+function acceptEntries(draft: Draft, request: AppendEntries): AppendEntriesResponse {
   const { state } = draft;
   const conflict = findConflict(state, request);
-  if (conflict !== undefined) return refusal(state, conflict);
-  const first = firstNew(state, request.entries);
-  const fresh = request.entries.slice(first);
-  const firstIndex = fresh[0]?.index;
-  // The leader contradicts an entry that is committed here. This would violate Leader Completeness (§5.4.3), so refuse.
-  if (firstIndex !== undefined && firstIndex <= state.commitIndex) return refusal(state);
-  if (!knowsKinds(draft, fresh)) return refusal(state);
+  if (conflict !== undefined) return createAppendRejection(state, conflict);
+  const existingCount = countExistingEntries(state, request.entries);
+  const newEntries = request.entries.slice(existingCount);
+  const firstIndex = newEntries[0]?.index;
+  // The leader contradicts an entry that is committed here. That would violate Leader Completeness (§5.4.3), so
+  // reject the request.
+  if (firstIndex !== undefined && firstIndex <= state.commitIndex) return createAppendRejection(state);
+  if (!checkEntriesSupported(draft, newEntries)) return createAppendRejection(state);
   if (firstIndex !== undefined && firstIndex <= state.log.lastIndex) truncateLog(draft, firstIndex);
-  appendEntries(draft, fresh);
+  appendEntries(draft, newEntries);
   const matchedThrough = logIndex(request.prevLogIndex + request.entries.length);
   followCommitIndex(draft, request.leaderCommit, matchedThrough);
-  endAbstention(draft, matchedThrough);
+  endAbstentionIfCaughtUp(draft, matchedThrough);
   const { currentTerm: term, unapplied, spareBytes } = state;
   return {
     type: 'appendEntriesResponse',
     term,
     success: true,
     ...(unapplied === 0 ? {} : { unapplied }),
-    ...(isScarce(state, spareBytes) ? { spareBytes: reported(spareBytes) } : {}),
+    ...(isLowOnSpace(state, spareBytes) ? { spareBytes: toReportedSpareBytes(spareBytes) } : {}),
   };
 }
 
 /**
- * The log must contain the entry before the new ones (§5.3). If it does not, the result tells the leader where to
- * continue.
+ * Checks that the log contains the entry before the new ones (§5.3). If it does not, returns a hint that tells the
+ * leader where to retry.
  */
 function findConflict(state: CoreState, request: AppendEntries): Conflict | undefined {
-  // A snapshot replaces this entry, so it is committed, and the same on every leader.
+  // The entry is covered by a snapshot, so it is committed and identical on every leader.
   if (request.prevLogIndex < state.log.baseIndex) return undefined;
-  const term = termAt(state.log, request.prevLogIndex);
+  const term = getTermAt(state.log, request.prevLogIndex);
   if (term === request.prevLogTerm) return undefined;
   if (term === undefined) return { index: logIndex(state.log.lastIndex + 1) };
-  return { index: firstIndexOfRunAt(state.log, request.prevLogIndex), term };
+  return { index: getRunFirstIndex(state.log, request.prevLogIndex), term };
 }
 
 /**
- * The number of entries that the log already has. Entries are truncated only on a real conflict, because an older,
- * shorter request may arrive late.
+ * Counts the leading `entries` that the log already has. The log is truncated only on a real conflict, because an
+ * older, shorter request may arrive late.
  */
-function firstNew(state: CoreState, entries: readonly Entry[]): number {
+function countExistingEntries(state: CoreState, entries: readonly Entry[]): number {
   const first = entries.findIndex(
-    ({ index, term }) => index >= state.log.baseIndex && termAt(state.log, index) !== term,
+    ({ index, term }) => index >= state.log.baseIndex && getTermAt(state.log, index) !== term,
   );
   return first === -1 ? entries.length : first;
 }
 
 /**
- * Checks that this version knows the kinds and the level of these entries. If not, the node must stop before it
- * acknowledges them.
+ * Returns whether this version supports the kinds of `entries` and any cluster level that they set. If not, halts the
+ * node, which must not acknowledge them.
  */
-function knowsKinds(draft: Draft, entries: readonly Entry[]): boolean {
+function checkEntriesSupported(draft: Draft, entries: readonly Entry[]): boolean {
   for (const entry of entries) {
     const kindByte = unknownKindIn(entry.command);
     const level = levelIn(entry.command) ?? 0;
@@ -136,7 +142,7 @@ function knowsKinds(draft: Draft, entries: readonly Entry[]): boolean {
   return true;
 }
 
-/** Checks that indexes are consecutive, and that terms neither decrease nor exceed the leader's term. */
+/** Whether the indexes are consecutive, and the terms neither decrease nor exceed the leader's term. */
 function isWellFormed(request: AppendEntries): boolean {
   let index: number = request.prevLogIndex;
   let term: number = request.prevLogTerm;
@@ -150,11 +156,11 @@ function isWellFormed(request: AppendEntries): boolean {
 }
 
 /**
- * Ends the abstention when the log again has all entries that this node may have acknowledged before they were cut.
- * They must already be durable: hard state is written before entries, and after a crash between the two writes the node
- * would vote without the entries. So the abstention ends with the next heartbeat after that write.
+ * Clears `abstainThrough` once the log again has all truncated entries that this node may have acknowledged. They
+ * must already be durable: hard state is written before entries, so after a crash between the two writes the node
+ * would vote without them. The abstention therefore ends with the first heartbeat after they are written.
  */
-function endAbstention(draft: Draft, matchedThrough: LogIndex): void {
+function endAbstentionIfCaughtUp(draft: Draft, matchedThrough: LogIndex): void {
   const { state } = draft;
   const caughtUpThrough = Math.min(matchedThrough, state.durableIndex);
   if (state.abstainThrough === 0 || caughtUpThrough < state.abstainThrough) return;
@@ -163,12 +169,15 @@ function endAbstention(draft: Draft, matchedThrough: LogIndex): void {
   draft.hardStateChanged = true;
 }
 
-function refusal(state: CoreState, conflict?: Conflict): AppendEntriesResponse {
+function createAppendRejection(state: CoreState, conflict?: Conflict): AppendEntriesResponse {
   const refused = { type: 'appendEntriesResponse', term: state.currentTerm, success: false } as const;
   return conflict === undefined ? refused : { ...refused, conflict };
 }
 
-/** 0 if the disk can take nothing more, and at least 1 while it can take what needs little space. */
-function reported(spareBytes: number): number {
+/**
+ * Converts free space to the value sent to the leader: 0 if the disk accepts no more writes, and at least 1 while it
+ * still accepts commands that need little space.
+ */
+function toReportedSpareBytes(spareBytes: number): number {
   return spareBytes === Number.NEGATIVE_INFINITY ? 0 : Math.max(1, Math.floor(spareBytes));
 }

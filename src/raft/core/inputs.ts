@@ -7,10 +7,10 @@ import type { Message } from './messages.ts';
 /** All inputs of the core. It has no access to a clock, the network or a disk. */
 export type Input =
   /**
-   * Time has passed, by a monotonic clock. Process it before other pending inputs. `unapplied` is the number of
-   * committed entries that the machine has not applied; 0 by default. `spareBytes` is the disk space for entries;
-   * infinite by default. `wallMs` is the wall clock for the entries of a new leader, in milliseconds since 1970; 0 by
-   * default.
+   * Time has passed on the monotonic clock. Process a tick before other pending inputs.
+   * - `unapplied`: committed entries that the state machine has not applied; 0 by default.
+   * - `spareBytes`: disk space available for entries; infinite by default.
+   * - `wallMs`: Unix time in milliseconds, for the entries of a new leader; 0 by default.
    */
   | {
       readonly type: 'tick';
@@ -30,7 +30,7 @@ export type Input =
       readonly message: Message;
       readonly isReachable?: boolean;
     }
-  /** Another node compared this node's data with what it remembers. */
+  /** Node `by` has compared this node's data with what it remembers of it: see `receiveComparison`. */
   | ({ readonly type: 'compared'; readonly by: NodeId; readonly finding: Finding } & FindingBasis)
   /** Clients propose commands, which are appended as one batch. */
   | { readonly type: 'propose'; readonly proposals: readonly Proposal[] }
@@ -45,8 +45,8 @@ export type Input =
   /** The last part of a leader's snapshot has arrived, and the snapshot is intact. */
   | { readonly type: 'snapshotReceived'; readonly snapshot: SnapshotInfo }
   /**
-   * This node has saved a snapshot of its machine. The log up to `coveredThrough` is not needed to start again, even if
-   * this snapshot is damaged.
+   * This node has saved a snapshot of its state machine. A restart does not need the log up to `coveredThrough`, even
+   * if this snapshot turns out to be damaged.
    */
   | {
       readonly type: 'snapshotSaved';
@@ -61,14 +61,14 @@ export type Input =
    */
   | { readonly type: 'lost'; readonly to: NodeId; readonly requestId: number };
 
-/** A client's command that is to be appended. */
+/** A client's command to append to the log. */
 export interface Proposal {
   readonly proposalId: number;
   /** The encoded payload of the future entry. */
   readonly command: Uint8Array;
-  /** It may not use the space that is reserved on each disk; false by default. */
+  /** Whether the command needs free disk space, and so must not use the reserve on each disk. False by default. */
   readonly needsSpace?: boolean;
-  /** It is refused if the proposal before it is. */
+  /** Whether to reject this proposal if the previous one in the batch is rejected. */
   readonly isChained?: boolean;
 }
 
@@ -77,11 +77,14 @@ export interface ChangeRequest {
   readonly changeId: number;
   readonly voters: readonly Member[];
   readonly learners: readonly Member[];
-  /** The change is refused unless the current configuration has this index. Null accepts any. */
+  /** The change is rejected unless the current configuration has this index. Null skips the check. */
   readonly expectIndex: LogIndex | null;
-  /** Make the change even if the leader does not hear from a majority of the new voters. */
+  /** Whether to make the change even if the leader does not hear from a majority of the new voters. */
   readonly isForced: boolean;
-  /** Nodes that may stop at any moment. They do not count for the majority of the new voters. */
+  /**
+   * The ids of nodes that hold a stop reservation, and so may stop at any time. They do not count towards the
+   * majority of the new voters.
+   */
   readonly reserved?: readonly string[];
 }
 
@@ -93,13 +96,16 @@ export interface LogRead {
   readonly entriesMax: number;
 }
 
-/** What a node finds of another one's data: all of it, an older copy, or another data directory than it has expected. */
+/**
+ * A peer's verdict on a node's data: nothing is missing (`complete`), it is an older copy (`outdated`), or it is a
+ * different data directory than expected (`replaced`).
+ */
 export type Finding = 'complete' | 'outdated' | 'replaced';
 
-/** What a peer knew of the cluster when it made a finding, as far as it has said so. */
+/** The peer's view of the cluster when it made a `Finding`. A field is undefined if the peer did not send it. */
 export interface FindingBasis {
-  /** The voters in its configuration. */
+  /** The voters in the peer's configuration. */
   readonly voters?: VoterGroups | undefined;
-  /** Its commit index. */
+  /** The peer's commit index. */
   readonly asOf?: LogIndex | undefined;
 }

@@ -1,73 +1,87 @@
+// Log compaction (§7): installs a leader's snapshot, and decides how much of the log can be dropped after a local one.
+
 import { type LogIndex, logIndex, type Term } from '../model/brands.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
-import { type Draft, takeConfiguration, truncateLog } from './draft.ts';
-import { dropThrough, restartAfter, termAt } from './log.ts';
+import { type Draft, onConfigurationChanged, truncateLog } from './draft.ts';
+import { dropThrough, getTermAt, resetLogToSnapshot } from './log.ts';
 import { abandonProposals } from './outcomes.ts';
-import { isHeard } from './peers.ts';
+import { hasRecentContact } from './peers.ts';
 import type { CoreState } from './state.ts';
 
-/** The log after a peer's snapshot is kept for it, unless the peer makes no progress for this long. */
-const STALLED_MS = 60_000;
+/**
+ * The leader retains the entries after the snapshot that a peer is receiving, unless the peer makes no progress for
+ * this long.
+ */
+const SNAPSHOT_STALL_MS = 60_000;
 
-/** Whether the log, or the state that replaces its beginning, contains a committed entry. */
+/** Whether this node already has the committed entry with this index and term, in its log or in a snapshot. */
 export function containsEntry({ log, commitIndex }: CoreState, index: LogIndex, term: Term): boolean {
-  return index <= commitIndex || termAt(log, index) === term;
+  return index <= commitIndex || getTermAt(log, index) === term;
 }
 
 /**
- * Replaces the log by a snapshot from a leader (§7). If the log has the last included entry, it stays, with everything
- * that follows. The machine takes the snapshot's state when this is durable.
+ * Replaces the log with a snapshot from a leader (§7). Does nothing if this node already has the snapshot's last
+ * entry. The state machine loads the snapshot once it is durable.
  */
 export function installSnapshot(draft: Draft, snapshot: SnapshotInfo): void {
   const { state } = draft;
   const { index, term, configuration } = snapshot;
   if (containsEntry(state, index, term)) return;
-  // Pending writes of uncommitted entries no longer count. They need not be cut on disk: the whole log is replaced.
+  // Truncate in memory so that pending writes of uncommitted entries no longer count. The disk needs no truncation,
+  // because the entire log is replaced.
   if (state.log.lastIndex > state.commitIndex) truncateLog(draft, logIndex(state.commitIndex + 1));
   draft.truncateFrom = undefined;
   draft.snapshot = snapshot;
-  restartAfter(state.log, index, term);
+  resetLogToSnapshot(state.log, index, term);
   state.snapshot = snapshot;
   state.commitIndex = index;
   state.configurations.splice(0, state.configurations.length, configuration);
   state.configuration = configuration.configuration;
-  takeConfiguration(draft);
+  onConfigurationChanged(draft);
   abandonProposals(draft);
 }
 
-/** Records a snapshot of this node's own machine, and deletes the log that is no longer needed. */
-export function noteSnapshot(draft: Draft, snapshot: SnapshotInfo, coveredThrough: LogIndex): void {
+/** Records a snapshot of this node's own state machine, and compacts the part of the log that is no longer needed. */
+export function receiveSnapshotSaved(draft: Draft, snapshot: SnapshotInfo, coveredThrough: LogIndex): void {
   const { state } = draft;
-  // Meanwhile, a leader's snapshot may have replaced the log.
+  // A newer snapshot from a leader may have been installed while this one was being saved.
   if (snapshot.index > (state.snapshot?.index ?? 0)) state.snapshot = snapshot;
-  const index = logIndex(Math.min(coveredThrough, neededAfter(state), followedThrough(state)));
+  const index = logIndex(
+    Math.min(coveredThrough, findLowestSnapshotInTransfer(state), findLowestLiveMatchIndex(state)),
+  );
   if (index <= state.log.baseIndex) return;
   dropThrough(state.log, index);
   draft.compactThrough = index;
 }
 
-/** Whether a peer is catching up through a snapshot. A newer one would be of no use then: no log could be deleted. */
+/**
+ * Whether a peer is catching up from a snapshot. Taking a newer snapshot is pointless meanwhile, because the log
+ * cannot be compacted.
+ */
 export function isSendingSnapshot(state: CoreState): boolean {
-  return neededAfter(state) < Number.POSITIVE_INFINITY;
+  return findLowestSnapshotInTransfer(state) < Number.POSITIVE_INFINITY;
 }
 
 /**
- * The lowest index that a live peer has, if all that it lacks is still in memory. It must not need a snapshot because of
- * a few entries.
+ * Returns the lowest matchIndex among live peers whose missing entries are all still in memory; infinite if there are
+ * none. Compaction stops there, so that a peer that is only a few entries behind does not need a snapshot.
  */
-function followedThrough(state: CoreState): number {
+function findLowestLiveMatchIndex(state: CoreState): number {
   let index = Number.POSITIVE_INFINITY;
   for (const [id, { mode, matchIndex }] of state.peers)
-    if (mode === 'replicate' && matchIndex >= state.log.windowFirstIndex && isHeard(state, id))
+    if (mode === 'replicate' && matchIndex >= state.log.windowFirstIndex && hasRecentContact(state, id))
       index = Math.min(index, matchIndex);
   return index;
 }
 
-/** Peers that catch up through a snapshot need the log after this index. */
-function neededAfter({ peers, nowMs }: CoreState): number {
+/**
+ * Returns the lowest index of any snapshot that a peer is catching up from; infinite if there is none. That peer
+ * still needs the entries after it.
+ */
+function findLowestSnapshotInTransfer({ peers, nowMs }: CoreState): number {
   let index = Number.POSITIVE_INFINITY;
   for (const { snapshot } of peers.values())
-    if (snapshot !== null && nowMs - snapshot.progressMs < STALLED_MS)
+    if (snapshot !== null && nowMs - snapshot.progressMs < SNAPSHOT_STALL_MS)
       index = Math.min(index, snapshot.index);
   return index;
 }

@@ -2,7 +2,7 @@ import { assert, requirePresent } from '../../lib/assert.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, TERM_ZERO, type Term } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 
-/** Consecutive entries of one term, from `firstIndex` to the next run. */
+/** Consecutive entries of one term, from `firstIndex` up to the start of the next run. */
 export interface TermRun {
   readonly firstIndex: LogIndex;
   readonly term: Term;
@@ -14,14 +14,14 @@ export interface TermRun {
  */
 export interface CoreLog {
   /**
-   * The log has all entries after this index. Earlier ones were replaced by a snapshot (§7); 0 if there are none. The
-   * term at this index is known, so that logs can be compared there.
+   * The last compacted index (§7); 0 if nothing was compacted. The log has all entries after it. The term at this
+   * index is known, so that logs can be compared there.
    */
   baseIndex: LogIndex;
   lastIndex: LogIndex;
-  /** In log order. The first run begins with `baseIndex`. */
+  /** The terms of all entries, in log order. The first run begins at `baseIndex`. */
   runs: TermRun[];
-  /** The entries from `windowFirstIndex` to `lastIndex`. */
+  /** The entries that are in memory: from `windowFirstIndex` to `lastIndex`. */
   window: Entry[];
   windowFirstIndex: LogIndex;
   /** The approximate memory use of the window. */
@@ -31,11 +31,11 @@ export interface CoreLog {
 /** The approximate memory use of an entry besides its command, which matters for many small entries. */
 const ENTRY_OVERHEAD_BYTES = 128;
 
-function weight(entry: Entry): number {
+function estimateEntryBytes(entry: Entry): number {
   return ENTRY_OVERHEAD_BYTES + entry.command.length;
 }
 
-/** Creates a log that ends at `lastIndex`, with an empty window. The first run begins with the log's `baseIndex`. */
+/** Creates a log that ends at `lastIndex`, with an empty window. The start of the first run becomes `baseIndex`. */
 export function createLog(lastIndex: LogIndex, runs: readonly TermRun[]): CoreLog {
   return {
     baseIndex: runs[0]?.firstIndex ?? INDEX_ZERO,
@@ -47,25 +47,25 @@ export function createLog(lastIndex: LogIndex, runs: readonly TermRun[]): CoreLo
   };
 }
 
-/** The term of the last entry; 0 if the log is empty (figure 2: lastLogTerm). */
-export function lastTerm(log: CoreLog): Term {
+/** Returns the term of the last entry; 0 if the log is empty (figure 2: lastLogTerm). */
+export function getLastTerm(log: CoreLog): Term {
   return log.runs.at(-1)?.term ?? TERM_ZERO;
 }
 
-/** The term of the entry at `index`; 0 for index 0. Undefined after the end, and before `baseIndex`. */
-export function termAt(log: CoreLog, index: LogIndex): Term | undefined {
+/** Returns the term of the entry at `index`; 0 for index 0. Undefined after `lastIndex` or before `baseIndex`. */
+export function getTermAt(log: CoreLog, index: LogIndex): Term | undefined {
   if (index === INDEX_ZERO) return TERM_ZERO;
   if (index > log.lastIndex || index < log.baseIndex) return undefined;
-  return log.runs[runNumberAt(log, index)]?.term;
+  return log.runs[findRunPosition(log, index)]?.term;
 }
 
-/** The first index of the run that contains `index`. */
-export function firstIndexOfRunAt(log: CoreLog, index: LogIndex): LogIndex {
-  return log.runs[runNumberAt(log, index)]?.firstIndex ?? index;
+/** Returns the first index of the term run that contains `index`. */
+export function getRunFirstIndex(log: CoreLog, index: LogIndex): LogIndex {
+  return log.runs[findRunPosition(log, index)]?.firstIndex ?? index;
 }
 
-/** The last index of term `wanted`; undefined if the log has no entry of that term. */
-export function lastIndexOfTerm(log: CoreLog, wanted: Term): LogIndex | undefined {
+/** Returns the last index of term `wanted`; undefined if the log has no entry of that term. */
+export function findLastIndexOfTerm(log: CoreLog, wanted: Term): LogIndex | undefined {
   for (let i = log.runs.length - 1; i >= 0; i--) {
     const run = log.runs[i];
     if (run === undefined || run.term < wanted) return undefined;
@@ -76,7 +76,7 @@ export function lastIndexOfTerm(log: CoreLog, wanted: Term): LogIndex | undefine
   return undefined;
 }
 
-export function append(log: CoreLog, entries: readonly Entry[]): void {
+export function appendToLog(log: CoreLog, entries: readonly Entry[]): void {
   for (const entry of entries) {
     assert(
       entry.index === log.lastIndex + 1,
@@ -85,15 +85,15 @@ export function append(log: CoreLog, entries: readonly Entry[]): void {
       entry.index,
     );
     assert(
-      entry.term >= lastTerm(log),
+      entry.term >= getLastTerm(log),
       'The term of an entry goes back (last term, its term, its index):',
-      lastTerm(log),
+      getLastTerm(log),
       entry.term,
       entry.index,
     );
-    if (entry.term !== lastTerm(log)) log.runs.push({ firstIndex: entry.index, term: entry.term });
+    if (entry.term !== getLastTerm(log)) log.runs.push({ firstIndex: entry.index, term: entry.term });
     log.window.push(entry);
-    log.windowBytes += weight(entry);
+    log.windowBytes += estimateEntryBytes(entry);
     log.lastIndex = entry.index;
   }
 }
@@ -104,23 +104,23 @@ export function truncateFrom(log: CoreLog, index: LogIndex): void {
     `Truncation at ${index} of a log that ends at ${log.lastIndex}`,
   );
   const kept = Math.max(0, index - log.windowFirstIndex);
-  for (const entry of log.window.slice(kept)) log.windowBytes -= weight(entry);
+  for (const entry of log.window.slice(kept)) log.windowBytes -= estimateEntryBytes(entry);
   log.window.length = Math.min(log.window.length, kept);
   if (index < log.windowFirstIndex) log.windowFirstIndex = index;
   while ((log.runs.at(-1)?.firstIndex ?? 0) >= index) log.runs.pop();
   log.lastIndex = logIndex(index - 1);
 }
 
-/** Forgets the entries up to `index`, which a snapshot replaces. */
+/** Drops the entries up to `index`, which a snapshot covers. */
 export function dropThrough(log: CoreLog, index: LogIndex): void {
-  const number = runNumberAt(log, index);
-  const { term } = requirePresent(log.runs[number], 'term run');
-  log.runs.splice(0, number + 1, { firstIndex: index, term });
+  const position = findRunPosition(log, index);
+  const { term } = requirePresent(log.runs[position], 'term run');
+  log.runs.splice(0, position + 1, { firstIndex: index, term });
   log.baseIndex = index;
 }
 
-/** Replaces the whole log by a snapshot that ends with the entry at `index`. */
-export function restartAfter(log: CoreLog, index: LogIndex, term: Term): void {
+/** Replaces the entire log with a snapshot whose last entry has this index and term. */
+export function resetLogToSnapshot(log: CoreLog, index: LogIndex, term: Term): void {
   Object.assign(log, createLog(index, [{ firstIndex: index, term }]));
 }
 
@@ -128,8 +128,11 @@ export function isInWindow(log: CoreLog, index: LogIndex): boolean {
   return index >= log.windowFirstIndex && index <= log.lastIndex;
 }
 
-/** Entries of the window from `from` on: at least one, up to `bytesMax` of commands or `entriesMax`. */
-export function windowSlice(log: CoreLog, from: LogIndex, bytesMax: number, entriesMax: number): Entry[] {
+/**
+ * Returns entries of the window, starting at `from`: at least one, and at most `entriesMax` or `bytesMax` of
+ * commands.
+ */
+export function getWindowBatch(log: CoreLog, from: LogIndex, bytesMax: number, entriesMax: number): Entry[] {
   const slice: Entry[] = [];
   let bytes = 0;
   for (let i = from - log.windowFirstIndex; i < log.window.length && slice.length < entriesMax; i++) {
@@ -141,22 +144,22 @@ export function windowSlice(log: CoreLog, from: LogIndex, bytesMax: number, entr
   return slice;
 }
 
-/** The entries from `from` to `through`, inclusive; null if some are no longer in the window. */
-export function windowRange(log: CoreLog, from: LogIndex, through: LogIndex): readonly Entry[] | null {
+/** Returns the entries from `from` to `through`, inclusive; null if some are no longer in the window. */
+export function getWindowRange(log: CoreLog, from: LogIndex, through: LogIndex): readonly Entry[] | null {
   if (from < log.windowFirstIndex) return null;
   return log.window.slice(from - log.windowFirstIndex, through - log.windowFirstIndex + 1);
 }
 
 /**
- * Drops the oldest durable entries when the window has grown to twice `bytesMax`. They can be read from the log store.
- * The factor of two spreads the cost of moving the rest over many entries.
+ * Drops the oldest durable entries from memory when the window has grown to twice `bytesMax`. They can still be read
+ * from the log store. The factor of two amortizes the cost of moving the remaining entries.
  */
 export function trimWindow(log: CoreLog, bytesMax: number, durableIndex: LogIndex): void {
   if (log.windowBytes <= 2 * bytesMax) return;
   let dropped = 0;
   for (const entry of log.window) {
     if (log.windowBytes <= bytesMax || entry.index > durableIndex) break;
-    log.windowBytes -= weight(entry);
+    log.windowBytes -= estimateEntryBytes(entry);
     dropped++;
   }
   log.window.splice(0, dropped);
@@ -164,10 +167,10 @@ export function trimWindow(log: CoreLog, bytesMax: number, durableIndex: LogInde
 }
 
 /**
- * The position of the run that contains `index`, by binary search. The last run is checked first, as the most frequent
- * case.
+ * Returns the position in `log.runs` of the run that contains `index`, by binary search. Checks the last run first,
+ * as the most frequent case.
  */
-function runNumberAt(log: CoreLog, index: LogIndex): number {
+function findRunPosition(log: CoreLog, index: LogIndex): number {
   let low = 0;
   let high = log.runs.length - 1;
   if ((log.runs[high]?.firstIndex ?? 0) <= index) return high;

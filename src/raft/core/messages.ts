@@ -1,3 +1,5 @@
+// The RPCs between nodes. Field names follow figures 2 and 13 of the paper.
+
 import type { LogIndex, NodeId, Term } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 
@@ -8,7 +10,10 @@ export interface RequestVote {
   readonly candidateId: NodeId;
   readonly lastLogIndex: LogIndex;
   readonly lastLogTerm: Term;
-  /** The leader requested this election (dissertation 3.10), so voters must not refuse because there is a leader. */
+  /**
+   * Whether the leader requested this election (dissertation 3.10). If so, voters grant their vote even though they
+   * hear from a leader.
+   */
   readonly isTransfer: boolean;
 }
 
@@ -33,10 +38,7 @@ export interface PreVoteResponse {
   /** The responder's current term. */
   readonly term: Term;
   readonly voteGranted: boolean;
-  /**
-   * The index of a committed configuration that excludes the sender, which was removed and may not know it. Absent
-   * otherwise.
-   */
+  /** If the candidate was removed, which it may not know: the index of the committed configuration that excludes it. */
   readonly removedAt?: LogIndex;
 }
 
@@ -55,9 +57,9 @@ export interface AppendEntriesResponse {
   readonly type: 'appendEntriesResponse';
   readonly term: Term;
   readonly success: boolean;
-  /** The number of committed entries that the machine has not applied; absent if 0. */
+  /** The number of committed entries that the follower's state machine has not applied; absent if 0. */
   readonly unapplied?: number;
-  /** Disk space that the follower has for entries; absent if it has plenty. */
+  /** The follower's free disk space for entries; absent if it has plenty. */
   readonly spareBytes?: number;
   /**
    * Where the logs diverge, so that the leader can skip a whole term instead of one index at a time (§5.3). Sent only
@@ -66,17 +68,18 @@ export interface AppendEntriesResponse {
   readonly conflict?: Conflict;
 }
 
-/** A follower's hint where to continue after a refusal. */
+/** A follower's hint that tells the leader where to retry after a rejected AppendEntries. */
 export interface Conflict {
-  /** The first index of `term` in the follower's log; without a term, the index after its last entry. */
+  /** The first index of `term` in the follower's log or, if `term` is absent, the index after its last entry. */
   readonly index: LogIndex;
   /** The term of the follower's entry at prevLogIndex; absent if its log is too short. */
   readonly term?: Term;
 }
 
 /**
- * InstallSnapshot (figure 13): part of the leader's snapshot, for a follower that needs entries which the leader's log
- * no longer has. The core only names the part. The runtime adds its `data`, and takes it out again at the receiver.
+ * InstallSnapshot (figure 13): a chunk of the leader's snapshot, for a follower that needs entries that the leader
+ * has compacted. The core only specifies the offset. The sender's runtime fills in `data`, and the receiver's runtime
+ * stores it.
  */
 export interface InstallSnapshot {
   readonly type: 'installSnapshot';
@@ -84,29 +87,32 @@ export interface InstallSnapshot {
   readonly leaderId: NodeId;
   readonly lastIncludedIndex: LogIndex;
   readonly lastIncludedTerm: Term;
-  /** Where `data` begins in the snapshot's file, in bytes. */
+  /** The position of `data` in the snapshot file, in bytes. */
   readonly offset: number;
-  /** Empty at the end of the file. */
+  /** The chunk. It is empty at the end of the file. */
   readonly data: Uint8Array;
 }
 
 export interface InstallSnapshotResponse {
   readonly type: 'installSnapshotResponse';
   readonly term: Term;
-  /** The follower has everything that the snapshot contains. */
+  /** Whether the follower has all entries that the snapshot covers. */
   readonly success: boolean;
-  /** How much of the file has arrived without a gap. The next part begins there. */
+  /** How many bytes of the file have arrived without a gap. The next chunk begins there. */
   readonly receivedBytes: number;
 }
 
-/** TimeoutNow (dissertation 3.10): the receiver, whose log is complete, must start an election at once. */
+/**
+ * TimeoutNow (dissertation 3.10): tells the target of a leadership transfer, whose log is up to date, to start an
+ * election at once.
+ */
 export interface TimeoutNow {
   readonly type: 'timeoutNow';
   readonly term: Term;
   readonly leaderId: NodeId;
 }
 
-/** Only confirms that the request arrived. */
+/** Confirms only that TimeoutNow arrived. */
 export interface TimeoutNowResponse {
   readonly type: 'timeoutNowResponse';
   readonly term: Term;

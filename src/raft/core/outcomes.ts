@@ -1,28 +1,30 @@
+// Settles pending client requests: after a commit, or when this node loses leadership.
+
 import type { LogIndex } from '../model/brands.ts';
 import type { Draft } from './draft.ts';
-import { termAt } from './log.ts';
+import { getTermAt } from './log.ts';
 
 /**
- * Settles the proposals that a commit decides: those up to `through`, and those of earlier terms. Terms never decrease
- * along the log, so after a committed entry no entry of an earlier term can be committed. For the same reason, the
- * undecided proposals are the last ones.
+ * Settles the proposals that a commit decides: those up to `through`, and those of earlier terms. Terms never
+ * decrease along the log, so no entry of an earlier term can be committed after the one at `through`. For the same
+ * reason, the undecided proposals are at the end of the list.
  */
-export function decideProposals(draft: Draft, through: LogIndex): void {
+export function settleProposals(draft: Draft, through: LogIndex): void {
   const { log, proposals } = draft.state;
-  const committedTerm = termAt(log, through) ?? 0;
-  let decided = 0;
+  const committedTerm = getTermAt(log, through) ?? 0;
+  let settledCount = 0;
   for (const { proposalId, index, term, bytes } of proposals) {
     if (index > through && term >= committedTerm) break;
-    decided++;
+    settledCount++;
     draft.state.pendingProposalBytes -= bytes;
-    const isCommitted = index <= through && termAt(log, index) === term;
+    const isCommitted = index <= through && getTermAt(log, index) === term;
     draft.outcomes.push(
       isCommitted
         ? { type: 'committed', proposalId, index, term }
         : { type: 'rejected', proposalId, reason: 'overwritten' },
     );
   }
-  if (decided > 0) proposals.splice(0, decided);
+  if (settledCount > 0) proposals.splice(0, settledCount);
 }
 
 /**
@@ -36,7 +38,7 @@ export function abandonProposals(draft: Draft): void {
   state.pendingProposalBytes = 0;
 }
 
-/** Rejects all reads, because this node no longer leads. Clients can safely repeat them elsewhere. */
+/** Rejects all pending reads, because this node is no longer the leader. Clients can safely retry them elsewhere. */
 export function rejectReads(draft: Draft): void {
   const { state } = draft;
   const readIds = [...(state.readRound?.readIds ?? []), ...state.waitingReads];

@@ -1,12 +1,15 @@
+// The sending half of the leader's log replication (§5.3): AppendEntries, heartbeats and snapshot chunks, with their
+// retries.
+
 import { assert, requirePresent } from '../../lib/assert.ts';
 import { transferTimeoutMs } from '../../lib/transfer-time.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 import type { Draft } from './draft.ts';
-import { deliveredNow, measureAgain, spareBytes } from './flow.ts';
-import { isInWindow, termAt, windowSlice } from './log.ts';
-import { isHeard } from './peers.ts';
-import { type CoreState, type Flight, type PeerProgress, takeRequestId } from './state.ts';
+import { captureDeliveryBaseline, computeSendableBytes, restartFlowMeasurement } from './flow.ts';
+import { getTermAt, getWindowBatch, isInWindow } from './log.ts';
+import { hasRecentContact } from './peers.ts';
+import { allocateRequestId, type CoreState, type InFlightRequest, type PeerProgress } from './state.ts';
 
 /**
  * The maximum number of unanswered heartbeats to a peer, in addition to requests with entries. It keeps them from
@@ -16,7 +19,7 @@ const HEARTBEATS_IN_FLIGHT_MAX = 2;
 
 const NO_DATA = new Uint8Array(0);
 
-/** Sends each peer the entries that it lacks, within the limit of its unanswered requests. */
+/** Sends each peer the entries that it lacks, within its limit of in-flight requests. */
 export function replicateToAll(draft: Draft): void {
   for (const [peer, progress] of draft.state.peers) replicateTo(draft, peer, progress);
 }
@@ -26,7 +29,7 @@ export function replicateTo(draft: Draft, peer: NodeId, progress: PeerProgress):
   const { state } = draft;
   while (progress.nextIndex <= state.log.lastIndex && mayAppend(state, progress)) {
     if (progress.nextIndex <= state.log.baseIndex) {
-      sendSnapshot(draft, peer, progress);
+      sendSnapshotChunk(draft, peer, progress);
       return;
     }
     if (!isInWindow(state.log, progress.nextIndex)) {
@@ -34,30 +37,35 @@ export function replicateTo(draft: Draft, peer: NodeId, progress: PeerProgress):
       return;
     }
     const { appendEntriesMax } = state.options.limits;
-    const bytesMax = requestBytesMax(state, progress);
-    sendAppend(draft, peer, progress, windowSlice(state.log, progress.nextIndex, bytesMax, appendEntriesMax));
+    const bytesMax = computeRequestBytesMax(state, progress);
+    sendNextEntries(
+      draft,
+      peer,
+      progress,
+      getWindowBatch(state.log, progress.nextIndex, bytesMax, appendEntriesMax),
+    );
   }
 }
 
-/** Sends entries from the log store, if the peer still needs them. */
-export function replicateRead(draft: Draft, peer: NodeId, entries: readonly Entry[]): void {
+/** Sends a peer the entries that were read from the log store for it, if it still needs them. */
+export function receiveLogRead(draft: Draft, peer: NodeId, entries: readonly Entry[]): void {
   const progress = draft.state.peers.get(peer);
   if (progress === undefined) return;
   progress.readingSinceMs = null;
   const isNext = entries[0]?.index === progress.nextIndex;
-  if (isNext && mayAppend(draft.state, progress) && isInLog(draft.state, entries)) {
-    sendAppend(draft, peer, progress, entries);
+  if (isNext && mayAppend(draft.state, progress) && areStillInLog(draft.state, entries)) {
+    sendNextEntries(draft, peer, progress, entries);
   }
   replicateTo(draft, peer, progress);
 }
 
 /**
- * Whether these entries are still in the log. They may have been read before a snapshot replaced them, or before this
- * node lost leadership, had its log truncated, and was elected again. Equal index and term mean equal entries (§5.3:
- * Log Matching).
+ * Whether entries from the log store are still in the log. Since the read, a snapshot may have replaced them, or this
+ * node may have lost leadership, had its log truncated, and been elected again. Equal index and term mean equal
+ * entries (§5.3: Log Matching).
  */
-function isInLog({ log }: CoreState, entries: readonly Entry[]): boolean {
-  return entries.every(({ index, term }) => index > log.baseIndex && termAt(log, index) === term);
+function areStillInLog({ log }: CoreState, entries: readonly Entry[]): boolean {
+  return entries.every(({ index, term }) => index > log.baseIndex && getTermAt(log, index) === term);
 }
 
 /**
@@ -77,21 +85,21 @@ export function sendDueHeartbeats(draft: Draft): void {
 }
 
 /** Drops requests that timed out, so that others can be sent. */
-export function expireFlights(draft: Draft): void {
+export function expireInFlightRequests(draft: Draft): void {
   const { state } = draft;
   for (const progress of state.peers.values()) {
     let bytes = 0;
     for (const [requestId, flight] of progress.flights) {
-      // It waits behind those that were sent before.
+      // A request queues behind earlier ones, so its timeout also allows for their bytes.
       bytes += flight.bytes;
       if (state.nowMs - flight.sentAtMs < transferTimeoutMs(state.options.requestTimeoutMs, bytes)) continue;
       progress.flights.delete(requestId);
-      goBackTo(state, progress, flight);
+      rewindProgress(state, progress, flight);
     }
   }
 }
 
-/** Handles a lost request. After a pause of one heartbeat, the leader probes again where the logs match. */
+/** Handles a lost request. After one heartbeat interval, the leader probes again for the point where the logs match. */
 export function receiveLost(draft: Draft, peer: NodeId, requestId: number): void {
   const progress = draft.state.peers.get(peer);
   const flight = progress?.flights.get(requestId);
@@ -100,15 +108,16 @@ export function receiveLost(draft: Draft, peer: NodeId, requestId: number): void
   retryLater(draft.state, progress, flight);
 }
 
-/** Sends the content of a failed request again after a heartbeat interval. At once, it would probably fail again. */
-export function retryLater(state: CoreState, progress: PeerProgress, flight: Flight): void {
-  goBackTo(state, progress, flight);
+/** Schedules a failed request to be resent after a heartbeat interval. An immediate retry would probably fail again. */
+export function retryLater(state: CoreState, progress: PeerProgress, flight: InFlightRequest): void {
+  rewindProgress(state, progress, flight);
   progress.pausedUntilMs = state.nowMs + state.options.heartbeatMs;
 }
 
-function goBackTo(state: CoreState, progress: PeerProgress, flight: Flight): void {
+/** Moves nextIndex back to the first entry of a failed request, and returns the peer to `probe` mode. */
+function rewindProgress(state: CoreState, progress: PeerProgress, flight: InFlightRequest): void {
   if (flight.isHeartbeat) return;
-  measureAgain(progress.flow, state.nowMs);
+  restartFlowMeasurement(progress.flow, state.nowMs);
   progress.mode = 'probe';
   progress.nextIndex = logIndex(
     Math.max(progress.matchIndex + 1, Math.min(progress.nextIndex, flight.prevLogIndex + 1)),
@@ -121,36 +130,36 @@ function sendHeartbeat(draft: Draft, peer: NodeId, progress: PeerProgress): void
   if (state.nowMs < progress.pausedUntilMs) return;
   if (mayAppend(state, progress)) {
     if (progress.nextIndex <= state.log.lastIndex) replicateTo(draft, peer, progress);
-    else sendAppend(draft, peer, progress, []);
+    else sendNextEntries(draft, peer, progress, []);
     return;
   }
-  if (countFlights(progress, 'heartbeat') >= HEARTBEATS_IN_FLIGHT_MAX) return;
+  if (countInFlight(progress, 'heartbeat') >= HEARTBEATS_IN_FLIGHT_MAX) return;
   // matchIndex is a safe prevLogIndex, whatever happens to the entries in flight.
   const prevLogIndex = progress.matchIndex < state.log.baseIndex ? INDEX_ZERO : progress.matchIndex;
   sendAppendEntries(draft, peer, progress, prevLogIndex, [], 'heartbeat');
 }
 
 /**
- * Sends the next part of the newest snapshot (§7). A peer gets all of that one, even if there is a newer one by then:
- * otherwise a slow peer would begin again and again.
+ * Sends the next chunk of a snapshot (§7). A transfer starts with the newest snapshot and keeps to it even if a newer
+ * one is taken: otherwise a slow peer would restart forever.
  */
-function sendSnapshot(draft: Draft, peer: NodeId, progress: PeerProgress): void {
+function sendSnapshotChunk(draft: Draft, peer: NodeId, progress: PeerProgress): void {
   const { state } = draft;
   if (progress.snapshot === null || progress.snapshot.index < state.log.baseIndex) {
     const { index, term } = requirePresent(state.snapshot, 'the snapshot that replaces the log');
-    // The log is not kept for a peer that is down.
-    const progressMs = isHeard(state, peer) ? state.nowMs : Number.NEGATIVE_INFINITY;
+    // Mark the transfer as stalled if the peer is down, so that it does not block compaction.
+    const progressMs = hasRecentContact(state, peer) ? state.nowMs : Number.NEGATIVE_INFINITY;
     progress.snapshot = { index, term, receivedBytes: 0, progressMs };
   }
   const { index, term, receivedBytes } = progress.snapshot;
-  // One part at a time: its answer says which is next.
+  // Send one chunk at a time: each response contains the offset of the next.
   progress.mode = 'probe';
-  const requestId = takeRequestId(state);
-  const dataBytesMax = requestBytesMax(state, progress);
+  const requestId = allocateRequestId(state);
+  const dataBytesMax = computeRequestBytesMax(state, progress);
   progress.flights.set(requestId, {
     prevLogIndex: index,
     bytes: dataBytesMax,
-    delivered: deliveredNow(progress.flow, progress.flights.values(), state.nowMs),
+    delivered: captureDeliveryBaseline(progress.flow, progress.flights.values(), state.nowMs),
     lastIndex: index,
     leaderCommit: index,
     sentAtMs: state.nowMs,
@@ -175,7 +184,12 @@ function sendSnapshot(draft: Draft, peer: NodeId, progress: PeerProgress): void 
 }
 
 /** Sends entries from nextIndex on. In `replicate` mode, nextIndex advances without waiting for the response. */
-function sendAppend(draft: Draft, peer: NodeId, progress: PeerProgress, entries: readonly Entry[]): void {
+function sendNextEntries(
+  draft: Draft,
+  peer: NodeId,
+  progress: PeerProgress,
+  entries: readonly Entry[],
+): void {
   const prevLogIndex = logIndex(progress.nextIndex - 1);
   sendAppendEntries(draft, peer, progress, prevLogIndex, entries, 'append');
   if (progress.mode === 'replicate') progress.nextIndex = logIndex(progress.nextIndex + entries.length);
@@ -190,14 +204,14 @@ function sendAppendEntries(
   purpose: 'append' | 'heartbeat',
 ): void {
   const { state } = draft;
-  const requestId = takeRequestId(state);
+  const requestId = allocateRequestId(state);
   const lastIndex = logIndex(prevLogIndex + entries.length);
   progress.flights.set(requestId, {
     prevLogIndex,
     lastIndex,
     sentAtMs: state.nowMs,
-    bytes: bytesOf(entries),
-    delivered: deliveredNow(progress.flow, progress.flights.values(), state.nowMs),
+    bytes: sumCommandBytes(entries),
+    delivered: captureDeliveryBaseline(progress.flow, progress.flights.values(), state.nowMs),
     isHeartbeat: purpose === 'heartbeat',
     // The follower commits no further than the last entry that it was sent.
     leaderCommit: logIndex(Math.min(state.commitIndex, lastIndex)),
@@ -212,7 +226,7 @@ function sendAppendEntries(
       term: state.currentTerm,
       leaderId: state.options.id,
       prevLogIndex,
-      prevLogTerm: requirePresent(termAt(state.log, prevLogIndex), 'the term at prevLogIndex'),
+      prevLogTerm: requirePresent(getTermAt(state.log, prevLogIndex), 'the term at prevLogIndex'),
       entries,
       leaderCommit: state.commitIndex,
     },
@@ -222,20 +236,20 @@ function sendAppendEntries(
 function mayAppend(state: CoreState, progress: PeerProgress): boolean {
   if (progress.readingSinceMs !== null || state.nowMs < progress.pausedUntilMs) return false;
   const inFlightMax = progress.mode === 'probe' ? 1 : state.options.appendsInFlightMax;
-  return countFlights(progress, 'append') < inFlightMax && requestBytesMax(state, progress) > 0;
+  return countInFlight(progress, 'append') < inFlightMax && computeRequestBytesMax(state, progress) > 0;
 }
 
-function requestBytesMax({ options }: CoreState, { flights, flow }: PeerProgress): number {
-  return Math.min(options.limits.appendBytesMax, spareBytes(flow, flights.values()));
+function computeRequestBytesMax({ options }: CoreState, { flights, flow }: PeerProgress): number {
+  return Math.min(options.limits.appendBytesMax, computeSendableBytes(flow, flights.values()));
 }
 
-function bytesOf(entries: readonly Entry[]): number {
+function sumCommandBytes(entries: readonly Entry[]): number {
   let bytes = 0;
   for (const { command } of entries) bytes += command.length;
   return bytes;
 }
 
-function countFlights(progress: PeerProgress, purpose: 'append' | 'heartbeat'): number {
+function countInFlight(progress: PeerProgress, purpose: 'append' | 'heartbeat'): number {
   let count = 0;
   for (const flight of progress.flights.values())
     if (flight.isHeartbeat === (purpose === 'heartbeat')) count++;
@@ -248,7 +262,7 @@ function requestLogRead(draft: Draft, peer: NodeId, progress: PeerProgress): voi
   draft.logReads.push({
     to: peer,
     from: progress.nextIndex,
-    bytesMax: requestBytesMax(draft.state, progress),
+    bytesMax: computeRequestBytesMax(draft.state, progress),
     entriesMax: appendEntriesMax,
   });
 }

@@ -1,20 +1,22 @@
+// The receiving half of the leader's log replication (§5.3): updates a peer's progress from its responses.
+
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { advanceChange } from './change.ts';
 import { advanceCommitIndex } from './commit.ts';
 import type { Draft } from './draft.ts';
-import { measureFlow } from './flow.ts';
-import { lastIndexOfTerm } from './log.ts';
+import { updateFlowControl } from './flow.ts';
+import { findLastIndexOfTerm } from './log.ts';
 import type { AppendEntriesResponse, Conflict, InstallSnapshotResponse } from './messages.ts';
-import { releaseIfInformed } from './peers.ts';
+import { dropRemovedPeerIfInformed } from './peers.ts';
 import { advanceReads } from './reads.ts';
 import { replicateTo, retryLater } from './replication.ts';
 import { becomeFollower } from './roles.ts';
-import type { CoreState, Flight, PeerProgress } from './state.ts';
+import type { CoreState, InFlightRequest, PeerProgress } from './state.ts';
 import { advanceTransfer } from './transfer.ts';
 
 /**
  * Handles a response to AppendEntries or InstallSnapshot. Responses are matched by request id alone and may arrive in
- * any order. One from an earlier leadership of this node matches no request.
+ * any order. A response from an earlier term in which this node led matches no request.
  */
 export function receiveFollowerResponse(
   draft: Draft,
@@ -32,38 +34,48 @@ export function receiveFollowerResponse(
   if (progress === undefined || flight === undefined || response.term !== state.currentTerm) return;
   progress.flights.delete(requestId);
   progress.contactMs = Math.max(progress.contactMs ?? flight.sentAtMs, flight.sentAtMs);
-  measureFlow(progress.flow, { ...flight, bytes: deliveredBytes(response, progress, flight) }, state.nowMs);
+  updateFlowControl(
+    progress.flow,
+    { ...flight, bytes: countDeliveredBytes(response, progress, flight) },
+    state.nowMs,
+  );
   progress.confirmedRequestId = Math.max(progress.confirmedRequestId, requestId);
   if (response.type === 'appendEntriesResponse') {
     progress.unapplied = response.unapplied ?? 0;
     progress.spareBytes = response.spareBytes ?? Number.POSITIVE_INFINITY;
   }
-  if (response.success) acknowledge(state, progress, flight);
+  if (response.success) handleSuccess(state, progress, flight);
   else if (response.type === 'installSnapshotResponse')
     continueSnapshot(state, progress, response.receivedBytes);
-  else backUp(state, progress, flight, response.conflict);
+  else handleAppendRejection(state, progress, flight, response.conflict);
   advanceCommitIndex(draft);
   advanceChange(draft);
   advanceTransfer(draft);
   // One of these calls may have ended this node's leadership.
   if (state.role !== 'leader') return;
   advanceReads(draft);
-  releaseIfInformed(state, from, progress);
+  dropRemovedPeerIfInformed(state, from, progress);
   if (state.peers.has(from)) replicateTo(draft, from, progress);
 }
 
-/** How much of a request the peer has taken. The last part of a snapshot is shorter than it may be. */
-function deliveredBytes(
+/**
+ * Returns how many bytes of a request the peer has received. The last chunk of a snapshot is shorter than the size
+ * reserved for it.
+ */
+function countDeliveredBytes(
   response: AppendEntriesResponse | InstallSnapshotResponse,
   { snapshot }: PeerProgress,
-  { bytes }: Flight,
+  { bytes }: InFlightRequest,
 ): number {
   if (response.type === 'appendEntriesResponse') return bytes;
   return response.success ? 0 : Math.max(0, response.receivedBytes - (snapshot?.receivedBytes ?? 0));
 }
 
-/** The entries up to `lastIndex` are durable on the peer (§5.3). A late response never moves matchIndex back. */
-function acknowledge(state: CoreState, progress: PeerProgress, flight: Flight): void {
+/**
+ * Records that the entries up to `flight.lastIndex` are durable on the peer (§5.3). A late response never lowers
+ * matchIndex.
+ */
+function handleSuccess(state: CoreState, progress: PeerProgress, flight: InFlightRequest): void {
   if (flight.lastIndex > progress.matchIndex) {
     progress.matchIndex = flight.lastIndex;
     if (progress.snapshot !== null) progress.snapshot.progressMs = state.nowMs;
@@ -71,11 +83,15 @@ function acknowledge(state: CoreState, progress: PeerProgress, flight: Flight): 
   if (flight.leaderCommit > progress.knownCommitIndex) progress.knownCommitIndex = flight.leaderCommit;
   if (progress.nextIndex <= progress.matchIndex) progress.nextIndex = logIndex(progress.matchIndex + 1);
   if (!flight.isHeartbeat) progress.mode = 'replicate';
-  // Until then, the log after the peer's snapshot stays: otherwise it could need one snapshot after the other.
+  // Retain the entries after the peer's snapshot until it has reached the in-memory window. Otherwise it could need
+  // one snapshot after another.
   if (progress.nextIndex >= state.log.windowFirstIndex) progress.snapshot = null;
 }
 
-/** The peer needs the next part of the snapshot. */
+/**
+ * Advances a snapshot transfer to the offset that the peer reports. Pauses for a heartbeat interval if there was no
+ * progress.
+ */
 function continueSnapshot(state: CoreState, progress: PeerProgress, receivedBytes: number): void {
   const { snapshot } = progress;
   if (snapshot === null || receivedBytes === snapshot.receivedBytes) {
@@ -86,41 +102,44 @@ function continueSnapshot(state: CoreState, progress: PeerProgress, receivedByte
   snapshot.progressMs = state.nowMs;
 }
 
-/** The logs do not match at prevLogIndex (§5.3). The follower's hint allows skipping a whole term at a time. */
-function backUp(
+/**
+ * Lowers nextIndex because the logs do not match at prevLogIndex (§5.3). The follower's hint allows skipping an
+ * entire term at a time.
+ */
+function handleAppendRejection(
   state: CoreState,
   progress: PeerProgress,
-  flight: Flight,
+  flight: InFlightRequest,
   conflict: Conflict | undefined,
 ): void {
   if (flight.isPrevAcknowledged) {
     if (conflict === undefined || flight.prevLogIndex === 0) {
-      // The logs match there, so the peer refused for another reason. An immediate retry would be refused again.
+      // The logs match at prevLogIndex, so the rejection has another cause. An immediate retry would be rejected again.
       retryLater(state, progress, flight);
       return;
     }
-    // The peer acknowledged this entry and has lost it since, so determine again what it has.
+    // The peer has lost an entry that it acknowledged, so probe its log from scratch.
     progress.matchIndex = logIndex(0);
   }
-  // The logs are known to match there now, so this refusal is outdated.
+  // A later response has shown that the logs match at prevLogIndex, so this rejection is stale.
   if (flight.prevLogIndex <= progress.matchIndex) return;
-  const next = conflict === undefined ? flight.prevLogIndex : nextIndexAfter(state, conflict);
+  const next = conflict === undefined ? flight.prevLogIndex : computeNextIndexAfterConflict(state, conflict);
   progress.nextIndex = logIndex(Math.max(progress.matchIndex + 1, Math.min(next, flight.prevLogIndex)));
   progress.mode = 'probe';
-  forgetAppends(progress);
+  dropInFlightAppends(progress);
 }
 
 /**
- * Where to try next: after the leader's own entries of the conflicting term, or else where the follower's entries of
- * that term start.
+ * Returns the next index to try: after the leader's own entries of the conflicting term or, if it has none, where the
+ * follower's entries of that term start.
  */
-function nextIndexAfter(state: CoreState, conflict: Conflict): LogIndex {
-  const ownLast = conflict.term === undefined ? undefined : lastIndexOfTerm(state.log, conflict.term);
+function computeNextIndexAfterConflict(state: CoreState, conflict: Conflict): LogIndex {
+  const ownLast = conflict.term === undefined ? undefined : findLastIndexOfTerm(state.log, conflict.term);
   return ownLast === undefined ? conflict.index : logIndex(ownLast + 1);
 }
 
-/** Drops the later requests with entries. They will be refused too, without new information. */
-function forgetAppends(progress: PeerProgress): void {
+/** Drops the other in-flight requests with entries. The peer will reject them too, which adds no information. */
+function dropInFlightAppends(progress: PeerProgress): void {
   for (const [requestId, flight] of progress.flights)
     if (!flight.isHeartbeat) progress.flights.delete(requestId);
 }

@@ -1,13 +1,15 @@
+// The transitions between follower, pre-candidate, candidate and leader (figure 4).
+
 import { logIndex, type NodeId, type Term, term } from '../model/brands.ts';
 import { encodePayload } from '../model/entry.ts';
 import { advanceCommitIndex } from './commit.ts';
-import { appendEntries, type Draft, nextSequence } from './draft.ts';
+import { appendEntries, type Draft, getNextPersistSequence } from './draft.ts';
 import type { Role } from './effects.ts';
 import { abandonChange, abandonProposals, rejectReads } from './outcomes.ts';
 import { resetPeers } from './peers.ts';
 import { replicateToAll } from './replication.ts';
 import { isMember, resetElectionTimer, resetPreVoteTimer } from './state.ts';
-import { abortTransfer, endTransferWith, rejectHeldProposals } from './transfer.ts';
+import { abortTransfer, completeTransfer, rejectHeldProposals } from './transfer.ts';
 
 /** Why a node became a follower. It determines what happens to pending proposals. */
 export type StepDownReason =
@@ -43,7 +45,7 @@ export function becomeFollower(
     state.leaderContactMs = null;
     if (leaderId !== null) draft.events.push({ type: 'leader', leaderId, term: state.currentTerm });
   }
-  if (leaderId !== null) endTransferWith(draft, leaderId);
+  if (leaderId !== null) completeTransfer(draft, leaderId);
   state.ballot = null;
   state.peers.clear();
   if (!wasLeader) return;
@@ -51,10 +53,10 @@ export function becomeFollower(
   rejectReads(draft);
   rejectHeldProposals(draft);
   abandonChange(draft);
-  // Otherwise the proposals stay pending: this node learns their outcome from the new leader. A removed node does not
-  // hear from a leader again.
-  const isOutside = reason === 'removed' && !isMember(state, state.configuration);
-  if (reason === 'quorum-lost' || isOutside) abandonProposals(draft);
+  // After any other step-down, proposals stay pending, because this node learns their outcome from the new leader. A
+  // removed node never hears from a leader again.
+  const isNonMember = reason === 'removed' && !isMember(state, state.configuration);
+  if (reason === 'quorum-lost' || isNonMember) abandonProposals(draft);
 }
 
 /** Starts a pre-vote, which does not change any term (dissertation 9.6). */
@@ -67,8 +69,8 @@ export function becomePreCandidate(draft: Draft): void {
     enterRole(draft, 'pre-candidate', 'it did not hear from a leader for an election timeout');
   }
   resetPreVoteTimer(state);
-  // On a slow network, responses take longer than this node waits before it asks again. So responses to earlier requests
-  // still count for a while.
+  // On a slow network, responses can take longer than the pre-vote retry interval. Keep a recent ballot, so that
+  // responses to earlier requests still count.
   const isRecent =
     state.ballot !== null && state.nowMs - state.ballot.beganMs < state.options.electionTimeoutMsMin;
   if (isRecent) return;
@@ -102,7 +104,7 @@ export function becomeCandidate(draft: Draft, reason: CampaignReason): void {
     requests: new Map(),
     granted: new Set(),
     beganMs: state.nowMs,
-    ownVoteSequence: nextSequence(state),
+    ownVoteSequence: getNextPersistSequence(state),
     isTransfer: reason === 'transfer',
   };
 }

@@ -1,20 +1,22 @@
+// The state of the Raft core, and small queries and timers that work on it.
+
 import { nextInteger, type Prng } from '../../lib/prng.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../model/brands.ts';
 import { type Configuration, type Member, membersOf, type VoterGroups } from '../model/configuration.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { MembershipChange } from './change-state.ts';
-import { contains, type LoggedConfiguration } from './configuration.ts';
+import { containsId, type LoggedConfiguration } from './configuration.ts';
 import type { Role } from './effects.ts';
-import type { Delivered, Flow } from './flow.ts';
+import type { DeliveryBaseline, FlowControl } from './flow.ts';
 import type { Proposal } from './inputs.ts';
 import type { CoreLog } from './log.ts';
 
-/** Times are in milliseconds. */
+/** The fixed settings of a core. Times are in milliseconds. */
 export interface CoreOptions {
   readonly id: NodeId;
   /** Identifies this node's data directory, and so distinguishes it from an earlier node with the same id. */
   readonly incarnation: string;
-  /** The highest level that this program knows: see `LEVEL_MAX`. */
+  /** The highest cluster level that this version supports: see `LEVEL_MAX`. */
   readonly levelMax: number;
   /** The initial configuration; empty if the node joins an existing cluster. */
   readonly configuration: Configuration;
@@ -26,7 +28,7 @@ export interface CoreOptions {
   readonly heartbeatMs: number;
   /** A request without a response is dropped after this time. */
   readonly requestTimeoutMs: number;
-  /** The maximum number of unanswered AppendEntries with entries to one peer. */
+  /** The maximum number of in-flight AppendEntries to one peer, not counting heartbeats. */
   readonly appendsInFlightMax: number;
   /**
    * The id of the first request. It differs for each start of the process, so that responses to earlier requests are
@@ -43,24 +45,27 @@ export interface CoreLimits {
   readonly pendingProposalsMax: number;
   readonly pendingProposalBytesMax: number;
   readonly pendingReadsMax: number;
-  /** A message whose term exceeds currentTerm by more than this is refused, so that no peer can use up the terms. */
+  /**
+   * A message whose term exceeds currentTerm by more than this is rejected, so that no peer can exhaust the range of
+   * terms.
+   */
   readonly termJumpMax: number;
 }
 
-/** An AppendEntries request that waits for its response. */
-export interface Flight {
+/** An AppendEntries or InstallSnapshot request that awaits its response. */
+export interface InFlightRequest {
   readonly prevLogIndex: LogIndex;
   /** The last index that a success acknowledges: prevLogIndex plus the number of entries. */
   readonly lastIndex: LogIndex;
   readonly sentAtMs: number;
   readonly bytes: number;
-  readonly delivered: Delivered;
+  readonly delivered: DeliveryBaseline;
   readonly isHeartbeat: boolean;
   /** The commit index that the follower learns from the request. */
   readonly leaderCommit: LogIndex;
   /**
-   * Whether the peer had acknowledged prevLogIndex before this was sent. If so, a conflict there means that it has lost
-   * entries.
+   * Whether the peer had acknowledged prevLogIndex before this request was sent. If so, a conflict there means that
+   * the peer has lost entries.
    */
   readonly isPrevAcknowledged: boolean;
 }
@@ -73,22 +78,23 @@ export interface PeerProgress {
   /** The peer knows that entries up to this index are committed. */
   knownCommitIndex: LogIndex;
   /**
-   * The number of committed entries that its machine has not applied. As a leader, it could not serve reads before
-   * that.
+   * The number of committed entries that the peer's state machine has not applied. If it became the leader, it would
+   * have to apply them before it could serve reads.
    */
   unapplied: number;
-  /** The space on its disk for entries after `matchIndex`; infinite if it has plenty. */
+  /** The peer's free disk space for entries after `matchIndex`; infinite if it has plenty. */
   spareBytes: number;
   /**
-   * `probe`: it is not known yet where the logs match, so one request at a time finds out. `replicate`: entries are
-   * sent without waiting.
+   * `probe`: the leader sends one request at a time until it finds where the logs match. `replicate`: the leader
+   * pipelines entries without waiting for responses.
    */
   mode: 'probe' | 'replicate';
-  readonly flights: Map<number, Flight>;
-  readonly flow: Flow;
+  /** The in-flight requests, by request id. */
+  readonly flights: Map<number, InFlightRequest>;
+  readonly flow: FlowControl;
   /**
-   * The highest request id that the peer has answered in this term. The peer still followed this leader when it was
-   * sent.
+   * The highest request id that the peer has responded to in this term. The peer still followed this leader when that
+   * request was sent.
    */
   confirmedRequestId: number;
   /** When the latest answered request was sent; null if not known. */
@@ -96,18 +102,18 @@ export interface PeerProgress {
   lastSentMs: number;
   /** Nothing is sent before this time, because the last request was lost. */
   pausedUntilMs: number;
-  /** When entries for the peer were requested from the log store; null once they are there. */
+  /** When the pending read from the log store for this peer was requested; null if there is none. */
   readingSinceMs: number | null;
   /**
-   * The snapshot that the peer gets, because it needs entries that the log no longer has. Null again when the peer has
+   * The snapshot that the peer is receiving because it needs compacted entries. Reset to null when the peer has
    * almost caught up.
    */
   snapshot: SnapshotProgress | null;
-  /** Set if the peer was removed. It is informed, and then no longer contacted. */
-  leaving: Leaving | null;
+  /** Set if the peer was removed. The leader informs it of the removal, and then stops contacting it. */
+  leaving: PeerRemoval | null;
 }
 
-/** How far a peer is with a snapshot. */
+/** The progress of a snapshot transfer to a peer. */
 export interface SnapshotProgress {
   readonly index: LogIndex;
   readonly term: Term;
@@ -116,19 +122,20 @@ export interface SnapshotProgress {
   progressMs: number;
 }
 
-/** The removal of a peer. */
-export interface Leaving {
-  /** The index of the configuration that removes it. */
+/** The removal of a peer that the leader has yet to inform. */
+export interface PeerRemoval {
+  /** The index of the configuration that removes the peer. */
   readonly index: LogIndex;
   readonly sinceMs: number;
 }
 
 /** The votes of one election or pre-vote round. */
 export interface Ballot {
+  /** The voter that each unanswered request went to, by request id. */
   readonly requests: Map<number, NodeId>;
   readonly granted: Set<NodeId>;
   readonly beganMs: number;
-  /** The persist after which the node's own vote counts; null in a pre-vote. */
+  /** The sequence number of the persist that makes the node's own vote durable; null in a pre-vote. */
   readonly ownVoteSequence: number | null;
   /** Whether the leader requested this election. */
   readonly isTransfer: boolean;
@@ -173,7 +180,7 @@ export interface PendingPersist {
   readonly term: Term;
 }
 
-/** The whole protocol state, as plain data that only the core changes. Names follow figure 2 of the paper. */
+/** The entire protocol state, as plain data that only the core changes. Names follow figure 2 of the paper. */
 export interface CoreState {
   readonly options: CoreOptions;
   readonly prng: Prng;
@@ -193,21 +200,27 @@ export interface CoreState {
    * an election, or after a pause of the process.
    */
   removalReportedMs: number | null;
-  /** Whether this learner has refused a candidate with an older log, long after the last leader. A leader ends that. */
+  /**
+   * Whether this learner has rejected a candidate with an older log after a long time without a leader. If so, it may
+   * campaign itself: see `mayCampaign`. Reset once there is a leader.
+   */
   blocksCandidate: boolean;
 
-  // Persistent. Changes are written with the next persist.
+  // Persistent state. Changes are written with the next persist.
   currentTerm: Term;
   votedFor: NodeId | null;
   abstainThrough: LogIndex;
-  /** See `HardState`. */
+  /** The peer that detected a loss of data on this node: see `HardState.outdatedBy`. */
   outdatedBy: NodeId | undefined;
   readonly log: CoreLog;
 
-  /** The term with which this node started. Entries that it has cut are of no later one. */
+  /**
+   * The term in which this process started: an upper bound for the terms of the entries truncated at recovery
+   * (`abstainThrough`).
+   */
   readonly startTerm: Term;
 
-  // Durability.
+  // The progress of writes to disk.
   lastSequence: number;
   readonly pendingPersists: PendingPersist[];
   /** Entries up to this index are on this node's disk. */
@@ -217,12 +230,12 @@ export interface CoreState {
   /** Whether no process has run on this data directory before. */
   readonly isFirstStart: boolean;
   /**
-   * The nodes that have confirmed since the start that this node's data is complete, each with its voters if it has named
-   * them. Null if no confirmation is needed.
+   * The peers that have confirmed since startup that this node's data is complete, each with the voters of its
+   * configuration if it sent them. Null if no confirmation is needed.
    */
   readonly provenBy: Map<NodeId, VoterGroups | undefined> | null;
 
-  // Volatile.
+  // Volatile state.
   role: Role;
   leaderId: NodeId | null;
   commitIndex: LogIndex;
@@ -230,11 +243,11 @@ export interface CoreState {
   leaderCommit: LogIndex;
   /** The last index that the runtime was told to apply: the lower of commitIndex and durableIndex. */
   reportedCommitIndex: LogIndex;
-  /** The number of committed entries that the machine had not applied at the last tick. */
+  /** The number of committed entries that the state machine had not applied at the last tick. */
   unapplied: number;
-  /** The space on this node's disk for entries at the last tick. */
+  /** This node's free disk space for entries at the last tick. */
   spareBytes: number;
-  /** The wall clock at the last tick. It only goes into entries, and no decision depends on it. */
+  /** The wall clock at the last tick. It is only written into entries; no decision depends on it. */
   wallMs: number;
   /** The newest snapshot of this node. */
   snapshot: SnapshotInfo | null;
@@ -242,39 +255,40 @@ export interface CoreState {
   electionDeadlineMs: number;
   /** When this node last heard from the current leader; null if not known. */
   leaderContactMs: number | null;
-  /** When this node last heard from any leader, stepped aside, or started. */
+  /** When this node last heard from any leader, stepped down as a non-voter, or started. */
   lastLeaderMs: number;
   nextRequestId: number;
 
-  // Candidate.
+  // Candidate state.
   ballot: Ballot | null;
 
-  // Leader.
+  // Leader state.
   readonly peers: Map<NodeId, PeerProgress>;
   /**
-   * Until this time, a leader without contact to a majority does not step down, because it is new or the process was
-   * paused.
+   * Until this time, a leader does not step down for lack of contact with a majority, because it was just elected or
+   * its process was paused.
    */
   quorumGraceUntilMs: number;
   /** The index of the no-op entry that started this leader's term. */
   termStartIndex: LogIndex;
-  /** In the order in which they were appended. */
+  /** The pending proposals, in log order. */
   proposals: PendingProposal[];
   pendingProposalBytes: number;
   waitingReads: number[];
   readRound: ReadRound | null;
-  /** The membership change that this leader is carrying out. */
+  /** The membership change that this leader is executing. */
   change: MembershipChange | null;
   transfer: Transfer | null;
   /**
-   * Proposals that arrived during a transfer. They are not in the log, so they can be rejected safely if it succeeds.
+   * Proposals that are buffered during a leadership transfer. They are not in the log, so they can be rejected safely
+   * if the transfer succeeds.
    */
   heldProposals: Proposal[];
   heldProposalBytes: number;
 }
 
-/** The other members, voters and learners, in the order of their ids. */
-export function otherMembers(state: CoreState): readonly NodeId[] {
+/** Lists the ids of the other voters and learners, sorted. */
+export function listOtherMemberIds(state: CoreState): readonly NodeId[] {
   return membersOf(state.configuration)
     .map(({ id }) => id)
     .filter((id) => id !== state.options.id);
@@ -285,8 +299,11 @@ export function isMember(state: CoreState, configuration: Configuration): boolea
   return membersOf(configuration).some((member) => isSelf(state, member));
 }
 
-/** Whether a configuration names this node's data directory. It names none of an initial member. */
-export function hasIncarnation({ options }: CoreState, configuration: Configuration): boolean {
+/**
+ * Whether a configuration lists this node's id with its incarnation. Initial members are listed without one, so they
+ * never match.
+ */
+export function hasOwnIncarnation({ options }: CoreState, configuration: Configuration): boolean {
   return membersOf(configuration).some(
     ({ id, incarnation }) => id === options.id && incarnation === options.incarnation,
   );
@@ -294,20 +311,20 @@ export function hasIncarnation({ options }: CoreState, configuration: Configurat
 
 /** Whether this node is a voter in the current configuration. */
 export function isVotingMember(state: CoreState): boolean {
-  return isVoterIn(state, state.configuration);
+  return isSelfVoter(state, state.configuration);
 }
 
 /**
- * Whether this node may start an election. It may even if an uncommitted configuration removes it, because its log may
- * be the only one that can win and commit that configuration (dissertation 4.2.2). For the same reason, a learner may
- * if it blocks a candidate that takes it for a voter (docs/decisions/0012-membership.md).
+ * Whether this node may start an election. It may even if an uncommitted configuration removes it, because its log
+ * may be the only one that can win and commit that configuration (dissertation 4.2.2). For the same reason, a learner
+ * may campaign if it blocks a candidate that still counts it as a voter (docs/decisions/0012-membership.md).
  */
 export function mayCampaign(state: CoreState): boolean {
-  const isEligible = state.blocksCandidate ? isMember : isVoterIn;
+  const isEligible = state.blocksCandidate ? isMember : isSelfVoter;
   return state.configurations.some(({ configuration }) => isEligible(state, configuration));
 }
 
-function isVoterIn(state: CoreState, { voters, oldVoters }: Configuration): boolean {
+function isSelfVoter(state: CoreState, { voters, oldVoters }: Configuration): boolean {
   return [...voters, ...(oldVoters ?? [])].some((member) => isSelf(state, member));
 }
 
@@ -318,7 +335,7 @@ function isVoterIn(state: CoreState, { voters, oldVoters }: Configuration): bool
 function isSelf({ options }: CoreState, { id, incarnation }: Member): boolean {
   if (id !== options.id) return false;
   return incarnation === null
-    ? contains(options.configuration.voters, id)
+    ? containsId(options.configuration.voters, id)
     : incarnation === options.incarnation;
 }
 
@@ -329,13 +346,13 @@ export function resetElectionTimer(state: CoreState): void {
     state.nowMs + nextInteger(state.prng, electionTimeoutMsMin, electionTimeoutMsMax);
 }
 
-/** A pre-candidate asks again after a random number of heartbeat intervals from this range. */
+/** A pre-candidate retries after a random number of heartbeat intervals in this range. */
 const PRE_VOTE_HEARTBEATS_MIN = 2;
 const PRE_VOTE_HEARTBEATS_MAX = 6;
 
 /**
- * Chooses when a pre-candidate asks again. This is sooner than an election timeout, because asking disturbs nobody, and
- * nodes that refused because they recently heard from the leader will soon grant the vote.
+ * Schedules the next pre-vote. It comes sooner than an election timeout, because a pre-vote is not disruptive, and
+ * nodes that refused because they had recently heard from the leader will soon grant it.
  */
 export function resetPreVoteTimer(state: CoreState): void {
   const { heartbeatMs } = state.options;
@@ -347,7 +364,7 @@ export function resetPreVoteTimer(state: CoreState): void {
   state.electionDeadlineMs = state.nowMs + delayMs;
 }
 
-export function takeRequestId(state: CoreState): number {
+export function allocateRequestId(state: CoreState): number {
   return state.nextRequestId++;
 }
 
@@ -355,7 +372,7 @@ export function takeRequestId(state: CoreState): number {
  * Whether this node heard from a leader within the minimum election timeout. If so, it grants no votes (dissertation
  * 4.2.3).
  */
-export function hearsFromLeader(state: CoreState): boolean {
+export function hasRecentLeaderContact(state: CoreState): boolean {
   return (
     state.leaderId !== null &&
     state.leaderContactMs !== null &&
@@ -363,8 +380,8 @@ export function hearsFromLeader(state: CoreState): boolean {
   );
 }
 
-/** The last index that is both committed and durable on this node. */
-export function applicableIndex(state: CoreState): LogIndex {
+/** Returns the last index that may be applied: it is both committed and durable on this node. */
+export function getApplicableIndex(state: CoreState): LogIndex {
   return logIndex(Math.min(state.commitIndex, state.durableIndex));
 }
 

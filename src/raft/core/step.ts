@@ -1,9 +1,12 @@
+// The entry point of the Raft core: a deterministic state machine without I/O. The runtime passes each `Input` to
+// `step` and executes the `Effects` that it returns.
+
 import { assertNever } from '../../lib/assert.ts';
 import { logIndex, type NodeId } from '../model/brands.ts';
 import { receiveComparison } from './abstention.ts';
 import { advanceChange, receiveChange } from './change.ts';
 import { advanceCommitIndex } from './commit.ts';
-import { createDraft, type Draft, finish, reply } from './draft.ts';
+import { buildEffects, createDraft, type Draft, reply } from './draft.ts';
 import type { Effects } from './effects.ts';
 import {
   countOwnVote,
@@ -14,12 +17,12 @@ import {
 } from './election.ts';
 import { receiveAppendEntries, receiveInstallSnapshot } from './follower.ts';
 import type { Input } from './inputs.ts';
-import { installSnapshot, noteSnapshot } from './install-snapshot.ts';
+import { installSnapshot, receiveSnapshotSaved } from './install-snapshot.ts';
 import { trimWindow } from './log.ts';
 import { isRequest, type Message, type Request, type TimeoutNowResponse } from './messages.ts';
 import { receiveProposals } from './proposals.ts';
 import { receiveReads } from './reads.ts';
-import { receiveLost, replicateRead } from './replication.ts';
+import { receiveLogRead, receiveLost } from './replication.ts';
 import { receiveFollowerResponse } from './responses.ts';
 import { becomeFollower } from './roles.ts';
 import type { CoreState } from './state.ts';
@@ -33,7 +36,7 @@ import { receiveTransfer } from './transfer.ts';
 export function step(state: CoreState, input: Input): Effects {
   const draft = createDraft(state);
   dispatch(draft, input);
-  const effects = finish(draft);
+  const effects = buildEffects(draft);
   trimWindow(state.log, state.options.limits.windowBytesMax, state.durableIndex);
   return effects;
 }
@@ -58,9 +61,9 @@ function dispatch(draft: Draft, input: Input): void {
     case 'snapshotReceived':
       return installSnapshot(draft, input.snapshot);
     case 'snapshotSaved':
-      return noteSnapshot(draft, input.snapshot, input.coveredThrough);
+      return receiveSnapshotSaved(draft, input.snapshot, input.coveredThrough);
     case 'logRead':
-      return replicateRead(draft, input.to, input.entries);
+      return receiveLogRead(draft, input.to, input.entries);
     case 'changeConfiguration':
       return receiveChange(draft, input.request);
     case 'transferLeadership':
@@ -74,8 +77,8 @@ function dispatch(draft: Draft, input: Input): void {
 
 function receiveMessage(draft: Draft, input: Extract<Input, { type: 'receive' }>): void {
   const { from, requestId, message, isReachable = true } = input;
-  if (exhaustsTerms(draft.state, message)) {
-    if (isRequest(message)) refuse(draft, from, requestId, message);
+  if (exceedsTermJump(draft.state, message)) {
+    if (isRequest(message)) rejectRequest(draft, from, requestId, message);
     return;
   }
   switch (message.type) {
@@ -102,22 +105,23 @@ function receiveMessage(draft: Draft, input: Extract<Input, { type: 'receive' }>
   }
 }
 
-/** From this term on, half of the safe integers are used up and smaller jumps are allowed. */
-const SCARCE_TERM_MIN = 2 ** 52;
+/** From this term on, half of the safe integers are used up, and only small jumps are allowed. */
+const HIGH_TERM_MIN = 2 ** 52;
 
-/** The maximum jump from there on. Even a flood of requests would need years to use up the remaining terms. */
-const SCARCE_TERM_JUMP_MAX = 1024;
+/**
+ * The maximum jump from `HIGH_TERM_MIN` on. Even a flood of requests would need years to use up the remaining terms.
+ */
+const HIGH_TERM_JUMP_MAX = 1024;
 
 /** Whether a message raises the term by so much that terms could run out. */
-function exhaustsTerms(state: CoreState, message: Message): boolean {
+function exceedsTermJump(state: CoreState, message: Message): boolean {
   const term = message.type === 'preVote' ? message.nextTerm : message.term;
   const { termJumpMax } = state.options.limits;
-  const jumpMax =
-    state.currentTerm < SCARCE_TERM_MIN ? termJumpMax : Math.min(termJumpMax, SCARCE_TERM_JUMP_MAX);
+  const jumpMax = state.currentTerm < HIGH_TERM_MIN ? termJumpMax : Math.min(termJumpMax, HIGH_TERM_JUMP_MAX);
   return term > state.currentTerm + jumpMax;
 }
 
-function refuse(draft: Draft, to: NodeId, requestId: number, request: Request): void {
+function rejectRequest(draft: Draft, to: NodeId, requestId: number, request: Request): void {
   const term = draft.state.currentTerm;
   switch (request.type) {
     case 'requestVote':
@@ -156,8 +160,8 @@ function receivePersisted(draft: Draft, sequence: number): void {
 }
 
 /**
- * A newer term in any message shows that this node is behind (§5.1). Otherwise there is nothing to do: the target
- * starts its election.
+ * Steps down if the response has a newer term (§5.1). Nothing else is needed: the transfer target starts its own
+ * election.
  */
 function receiveTimeoutNowResponse(draft: Draft, response: TimeoutNowResponse): void {
   if (response.term > draft.state.currentTerm) becomeFollower(draft, response.term, null, 'newer-term');

@@ -1,23 +1,26 @@
+// Everything that a clock tick drives: election timeouts, heartbeats, request timeouts, and the leader's checks of
+// its quorum and its disk.
+
 import { advanceChange } from './change.ts';
 import { isQuorum } from './configuration.ts';
 import type { Draft } from './draft.ts';
 import { campaign } from './election.ts';
-import { isHeard, releaseSilent } from './peers.ts';
-import { expireFlights, sendDueHeartbeats } from './replication.ts';
+import { dropUnresponsiveRemovedPeers, hasRecentContact } from './peers.ts';
+import { expireInFlightRequests, sendDueHeartbeats } from './replication.ts';
 import { becomeFollower } from './roles.ts';
 import { type CoreState, resetElectionTimer } from './state.ts';
-import { expireTransfer, handOver } from './transfer.ts';
+import { expireTransfer, handOverLeadership } from './transfer.ts';
 
 /**
- * Handles the passing of time. If more than the minimum election timeout has passed at once, this process was paused.
- * Its knowledge of recent contacts is then out of date.
+ * Advances the clock. A jump of more than the minimum election timeout means that this process was paused, so its
+ * record of recent contacts is stale.
  */
 export function receiveTick(draft: Draft, elapsedMs: number): void {
   const { state } = draft;
   state.nowMs += elapsedMs;
   if (elapsedMs > state.options.electionTimeoutMsMin) resumeAfterPause(state);
   if (state.role === 'leader') {
-    leaderTick(draft);
+    tickLeader(draft);
     return;
   }
   expireTransfer(draft);
@@ -25,8 +28,7 @@ export function receiveTick(draft: Draft, elapsedMs: number): void {
 }
 
 /**
- * Resets everything that is measured by the clock, so that a pause of this process counts neither as contact with
- * others nor as their silence.
+ * Resets all timers, so that a pause of this process counts neither as contact with other nodes nor as their failure.
  */
 function resumeAfterPause(state: CoreState): void {
   resetElectionTimer(state);
@@ -38,50 +40,53 @@ function resumeAfterPause(state: CoreState): void {
   state.quorumGraceUntilMs = state.nowMs + state.options.electionTimeoutMsMin;
 }
 
-function leaderTick(draft: Draft): void {
+function tickLeader(draft: Draft): void {
   const { state } = draft;
   if (hasLostQuorum(state)) {
     becomeFollower(draft, state.currentTerm, null, 'quorum-lost');
     return;
   }
   if (isDiskStalled(state)) {
-    handOver(draft);
+    handOverLeadership(draft);
     becomeFollower(draft, state.currentTerm, null, 'disk-stalled');
     return;
   }
-  // Only after the checks above: if this node steps down, the proposals that waited for the transfer must not have been
-  // appended.
+  // This must follow the checks above: an expired transfer appends the buffered proposals, which a leader that steps
+  // down must not do.
   expireTransfer(draft);
-  expireFlights(draft);
-  releaseSilent(state);
+  expireInFlightRequests(draft);
+  dropUnresponsiveRemovedPeers(state);
   advanceChange(draft);
   if (state.role === 'leader') sendDueHeartbeats(draft);
 }
 
 /** How long a leader waits for a disk write, in election timeouts. */
-const STALLED_TIMEOUTS = 2;
-
-/** The same for a read. A slow one delays only one peer. But a leader with a full queue writes nothing that could stall. */
-const STALLED_READ_TIMEOUTS = 10;
+const WRITE_STALL_TIMEOUTS = 2;
 
 /**
- * A leader whose disk hangs could send heartbeats forever without completing any request, so it steps down. It cannot
- * be elected again before its own vote is on that disk.
+ * How long a leader waits for a disk read, in election timeouts. A slow read delays only one peer. But a leader with
+ * a full proposal queue writes nothing, so only reads can reveal a hung disk.
+ */
+const READ_STALL_TIMEOUTS = 10;
+
+/**
+ * Whether a disk read or write has been pending for too long. A leader with a hung disk could send heartbeats forever
+ * without completing any request, so it steps down. It cannot be reelected until its own vote is on that disk.
  */
 function isDiskStalled(state: CoreState): boolean {
-  const readsBeforeMs = state.nowMs - STALLED_READ_TIMEOUTS * state.options.electionTimeoutMsMax;
+  const readCutoffMs = state.nowMs - READ_STALL_TIMEOUTS * state.options.electionTimeoutMsMax;
   for (const { readingSinceMs } of state.peers.values())
-    if (readingSinceMs !== null && readingSinceMs < readsBeforeMs) return true;
+    if (readingSinceMs !== null && readingSinceMs < readCutoffMs) return true;
   const oldest = state.pendingPersists[0];
   if (oldest === undefined) return false;
-  return state.nowMs - oldest.sinceMs > STALLED_TIMEOUTS * state.options.electionTimeoutMsMax;
+  return state.nowMs - oldest.sinceMs > WRITE_STALL_TIMEOUTS * state.options.electionTimeoutMsMax;
 }
 
 /**
- * A leader steps down if it had no contact with a majority for an election timeout, so that clients can look for
- * another leader (dissertation 6.2).
+ * Whether the leader has had no contact with a majority for an election timeout. It then steps down, so that clients
+ * can look for another leader (dissertation 6.2).
  */
 function hasLostQuorum(state: CoreState): boolean {
   if (state.nowMs < state.quorumGraceUntilMs) return false;
-  return !isQuorum(state.configuration, (id) => isHeard(state, id));
+  return !isQuorum(state.configuration, (id) => hasRecentContact(state, id));
 }

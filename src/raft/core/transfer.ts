@@ -1,28 +1,30 @@
 import type { LogIndex, NodeId } from '../model/brands.ts';
-import { isVoter, voterIds } from './configuration.ts';
+import { getVoterIds, isVoter } from './configuration.ts';
 import type { Draft } from './draft.ts';
 import type { TransferRefusal } from './effects.ts';
-import { isHeard } from './peers.ts';
+import { hasRecentContact } from './peers.ts';
 import { appendProposals } from './proposals.ts';
 import { replicateTo } from './replication.ts';
-import { type CoreState, type PeerProgress, type Transfer, takeRequestId } from './state.ts';
+import { allocateRequestId, type CoreState, type PeerProgress, type Transfer } from './state.ts';
 
 /**
- * Starts a leadership transfer (dissertation 3.10): the target receives the rest of the log, then TimeoutNow. Proposals
- * are held meanwhile. If the transfer does not succeed within an election timeout, this node continues as the leader.
+ * Starts a leadership transfer (dissertation 3.10): the target receives the rest of the log, then TimeoutNow.
+ * Proposals are buffered meanwhile. If the transfer does not succeed within an election timeout, this node continues
+ * as the leader.
  */
-export function receiveTransfer(draft: Draft, transferId: number, wanted: NodeId | null): void {
+export function receiveTransfer(draft: Draft, transferId: number, requestedTarget: NodeId | null): void {
   const { state } = draft;
-  if (state.role !== 'leader') return reject(draft, transferId, 'not-leader');
-  if (state.transfer !== null) return reject(draft, transferId, 'transfer-in-progress');
-  if (wanted === state.options.id) {
-    draft.outcomes.push({ type: 'transferred', transferId, leaderId: wanted });
+  if (state.role !== 'leader') return rejectTransfer(draft, transferId, 'not-leader');
+  if (state.transfer !== null) return rejectTransfer(draft, transferId, 'transfer-in-progress');
+  if (requestedTarget === state.options.id) {
+    draft.outcomes.push({ type: 'transferred', transferId, leaderId: requestedTarget });
     return;
   }
-  // The commit index is enough: the target still receives the rest of the log, and proposals are held.
-  const target = wanted ?? bestTransferTarget(state, state.commitIndex);
+  // A target that has reached the commit index is good enough: it still receives the rest of the log, and no new
+  // proposals are appended.
+  const target = requestedTarget ?? findBestTransferTarget(state, state.commitIndex);
   if (target === null || !isVoter(state.configuration, target))
-    return reject(draft, transferId, 'no-such-voter');
+    return rejectTransfer(draft, transferId, 'no-such-voter');
   const deadlineMs = state.nowMs + state.options.electionTimeoutMsMax;
   state.transfer = { transferId, target, deadlineMs, sentMs: null };
   advanceTransfer(draft);
@@ -46,7 +48,10 @@ export function advanceTransfer(draft: Draft): void {
   sendTimeoutNow(draft, transfer.target);
 }
 
-/** Ends a transfer whose time is up, and appends the proposals that it held. */
+/**
+ * Aborts a transfer that has passed its deadline, and appends the buffered proposals. Before the deadline, advances
+ * the transfer.
+ */
 export function expireTransfer(draft: Draft): void {
   const { state } = draft;
   const { transfer } = state;
@@ -59,16 +64,16 @@ export function expireTransfer(draft: Draft): void {
   if (state.role === 'leader') appendProposals(draft, takeHeldProposals(state));
 }
 
-/** Ends a transfer that failed, because its time is up or this node was elected again. */
+/** Fails the current transfer, because it timed out or this node was elected again. */
 export function abortTransfer(draft: Draft): void {
   const { state } = draft;
   if (state.transfer === null) return;
-  reject(draft, state.transfer.transferId, 'timed-out');
+  rejectTransfer(draft, state.transfer.transferId, 'timed-out');
   state.transfer = null;
 }
 
-/** Ends the transfer that this node started, because another node leads. It need not be the target. */
-export function endTransferWith(draft: Draft, leaderId: NodeId): void {
+/** Reports this node's transfer as successful once another node leads, even if that node is not the target. */
+export function completeTransfer(draft: Draft, leaderId: NodeId): void {
   const { state } = draft;
   const { transfer } = state;
   if (transfer === null || leaderId === state.options.id) return;
@@ -77,8 +82,8 @@ export function endTransferWith(draft: Draft, leaderId: NodeId): void {
 }
 
 /**
- * Rejects the proposals that were held for a transfer. They are in no log, so clients can safely send them to the new
- * leader.
+ * Rejects the proposals that were buffered during a transfer. They are not in any log, so clients can safely resend
+ * them to the new leader.
  */
 export function rejectHeldProposals(draft: Draft): void {
   for (const { proposalId } of takeHeldProposals(draft.state))
@@ -86,41 +91,42 @@ export function rejectHeldProposals(draft: Draft): void {
 }
 
 /**
- * Lets another voter take over at once when this leader steps down, so that the cluster does not wait for an election
- * timeout. The target of a current transfer is preferred.
+ * Sends TimeoutNow to another voter when this leader steps down, so that the cluster does not wait for an election
+ * timeout. Prefers the target of a transfer in progress.
  */
-export function handOver(draft: Draft): void {
+export function handOverLeadership(draft: Draft): void {
   const { state } = draft;
   const target = state.transfer?.target;
   const isStillVoter = target !== undefined && isVoter(state.configuration, target);
-  const successor = isStillVoter ? target : bestTransferTarget(state, state.log.lastIndex);
+  const successor = isStillVoter ? target : findBestTransferTarget(state, state.log.lastIndex);
   if (successor !== null) sendTimeoutNow(draft, successor);
 }
 
 /**
- * The best voter to take over, among those with recent contact. If several have the log up to `complete`, it is the one
- * with the fewest unapplied entries, which can serve reads soonest; otherwise the one with the longest log.
+ * Returns the best successor among the voters with recent contact. Among those that have the log up to
+ * `caughtUpIndex`, it is the one with the fewest unapplied entries, which can serve reads soonest. Otherwise it is
+ * the one with the longest log.
  */
-function bestTransferTarget(state: CoreState, complete: LogIndex): NodeId | null {
+function findBestTransferTarget(state: CoreState, caughtUpIndex: LogIndex): NodeId | null {
   let best: { readonly id: NodeId; readonly progress: PeerProgress } | null = null;
-  for (const id of voterIds(state.configuration)) {
+  for (const id of getVoterIds(state.configuration)) {
     const progress = state.peers.get(id);
-    if (progress === undefined || !isHeard(state, id, state.options.electionTimeoutMsMin)) continue;
-    if (best === null || isBetterTarget(progress, best.progress, complete)) best = { id, progress };
+    if (progress === undefined || !hasRecentContact(state, id, state.options.electionTimeoutMsMin)) continue;
+    if (best === null || isBetterTarget(progress, best.progress, caughtUpIndex)) best = { id, progress };
   }
   return best?.id ?? null;
 }
 
-function isBetterTarget(one: PeerProgress, other: PeerProgress, complete: LogIndex): boolean {
-  const areComplete = one.matchIndex >= complete && other.matchIndex >= complete;
-  if (areComplete && one.unapplied !== other.unapplied) return one.unapplied < other.unapplied;
+function isBetterTarget(one: PeerProgress, other: PeerProgress, caughtUpIndex: LogIndex): boolean {
+  const areCaughtUp = one.matchIndex >= caughtUpIndex && other.matchIndex >= caughtUpIndex;
+  if (areCaughtUp && one.unapplied !== other.unapplied) return one.unapplied < other.unapplied;
   return one.matchIndex > other.matchIndex;
 }
 
 function sendTimeoutNow(draft: Draft, to: NodeId): void {
   const { state } = draft;
   const message = { type: 'timeoutNow', term: state.currentTerm, leaderId: state.options.id } as const;
-  draft.sendBeforePersist.push({ to, requestId: takeRequestId(state), message });
+  draft.sendBeforePersist.push({ to, requestId: allocateRequestId(state), message });
 }
 
 function takeHeldProposals(state: CoreState): CoreState['heldProposals'] {
@@ -130,6 +136,6 @@ function takeHeldProposals(state: CoreState): CoreState['heldProposals'] {
   return held;
 }
 
-function reject(draft: Draft, transferId: Transfer['transferId'], reason: TransferRefusal): void {
+function rejectTransfer(draft: Draft, transferId: Transfer['transferId'], reason: TransferRefusal): void {
   draft.outcomes.push({ type: 'transferRejected', transferId, reason });
 }

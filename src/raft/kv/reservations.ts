@@ -1,7 +1,7 @@
 import { RaftError } from '../../lib/errors.ts';
 import type { MachineHost } from '../built-in-machine.ts';
-import { contains, isQuorum, voterIds } from '../core/configuration.ts';
-import { isHeard } from '../core/peers.ts';
+import { containsId, getVoterIds, isQuorum } from '../core/configuration.ts';
+import { hasRecentContact } from '../core/peers.ts';
 import type { NodeId } from '../model/brands.ts';
 import { membersOf } from '../model/configuration.ts';
 import type { LockHolder } from '../model/lock.ts';
@@ -53,7 +53,7 @@ export class Reservations {
   async reserve(request: ReservationRequest, options: RequestOptions): Promise<ReservationResult> {
     const { core, clock, requireLevel } = this.#parts;
     if (core.role !== 'leader') throw rejection('not-leader');
-    if (!contains(membersOf(core.configuration), request.id))
+    if (!containsId(membersOf(core.configuration), request.id))
       throw new RaftError('usage', `Node ${request.id} is not a member.`);
     await requireLevel(this.#commandFor(request, UNKNOWN_START_COUNT), options);
     // A node that died a moment ago still counts as heard, so each has to answer a later message.
@@ -61,7 +61,7 @@ export class Reservations {
     const isReady = (id: NodeId) => this.#isComplete(id, commitIndex, nextRequestId);
     await pollUntil(
       clock,
-      () => [request.id, ...voterIds(core.configuration)].every(isReady),
+      () => [request.id, ...getVoterIds(core.configuration)].every(isReady),
       core.options.electionTimeoutMsMax,
     );
     const result = this.#queue.then(() => this.#decide(request, isReady, options));
@@ -136,7 +136,11 @@ export class Reservations {
       if (isSafe()) return { index, reserved: [], unready: [] };
       await propose(encodeKvRequest({ op: 'release', lease: index }));
     }
-    return { index: null, reserved, unready: [...voterIds(core.configuration)].filter((id) => !isReady(id)) };
+    return {
+      index: null,
+      reserved,
+      unready: [...getVoterIds(core.configuration)].filter((id) => !isReady(id)),
+    };
   }
 
   #commandFor({ id, ttlMs, owner }: ReservationRequest, startCount: number): Uint8Array {
@@ -194,7 +198,7 @@ export class Reservations {
     const { core } = this.#parts;
     if (id === core.options.id) return core.durableIndex >= index;
     const peer = core.peers.get(id);
-    if (peer === undefined || !isHeard(core, id)) return false;
+    if (peer === undefined || !hasRecentContact(core, id)) return false;
     return peer.matchIndex >= index && peer.confirmedRequestId >= requestId && peer.spareBytes >= 0;
   }
 }

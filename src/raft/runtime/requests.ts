@@ -3,9 +3,9 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CHANGE_WAIT_MS_MAX } from '../../lib/limits.ts';
 import type { MachineService } from '../built-in-machine.ts';
 import { previewChange } from '../core/change.ts';
-import { voterIds } from '../core/configuration.ts';
-import { latestConfiguration } from '../core/configuration-log.ts';
-import { isSpaceScarce } from '../core/proposals.ts';
+import { getVoterIds } from '../core/configuration.ts';
+import { getLatestConfiguration } from '../core/configuration-log.ts';
+import { isAnyNodeLowOnSpace } from '../core/proposals.ts';
 import type { CoreState } from '../core/state.ts';
 import type { SessionMachine } from '../machine/sessions.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../model/brands.ts';
@@ -211,7 +211,7 @@ export class Requests {
   /** Transfers leadership to another node if this one is the leader. Gives up after an election timeout. */
   async handOver(): Promise<void> {
     const { core } = this.#parts;
-    const voters = voterIds(core.configuration);
+    const voters = getVoterIds(core.configuration);
     // There is no other voter to transfer to.
     if (core.role !== 'leader' || (voters.size === 1 && voters.has(core.options.id))) return;
     // Let a transfer that a client requested finish first.
@@ -234,7 +234,7 @@ export class Requests {
     const { pending, driver, clock, core, machine, stateBytesMax } = this.#parts;
     const isStateFull = (machine.stateBytes ?? 0) > stateBytesMax;
     // Only then does it matter what the command does.
-    const needsSpace = !isOwn && (isStateFull || isSpaceScarce(core)) && machine.canGrow(command);
+    const needsSpace = !isOwn && (isStateFull || isAnyNodeLowOnSpace(core)) && machine.canGrow(command);
     if (isStateFull && needsSpace) throw stateFull(stateBytesMax);
     const timeMs = clock.wallMs();
     const payload = encodePayload(
@@ -275,7 +275,7 @@ export class Requests {
     if (request.isDryRun === true) {
       const refusal = previewChange(core, { changeId: 0, ...change });
       if (refusal !== null) throw changeRejection(refusal);
-      return { index: latestConfiguration(core).index };
+      return { index: getLatestConfiguration(core).index };
     }
     return await pending.change(limits, (changeId) =>
       driver.enqueue({ type: 'changeConfiguration', request: { changeId, ...change } }),

@@ -1,5 +1,5 @@
 import { createPrng } from '../../../src/lib/prng.ts';
-import { newFlow } from '../../../src/raft/core/flow.ts';
+import { createFlowControl } from '../../../src/raft/core/flow.ts';
 import type { CoreState } from '../../../src/raft/core/state.ts';
 import { INDEX_ZERO, TERM_ZERO } from '../../../src/raft/model/brands.ts';
 
@@ -16,7 +16,7 @@ export function normalize(core: CoreState): void {
     const pausedUntilMs = Math.max(0, peer.pausedUntilMs - core.nowMs);
     reset(peer, { pausedUntilMs, contactMs: null, lastSentMs: 0 });
     // These matter only for large entries, reads and removals.
-    reset(peer, { flow: newFlow(), confirmedRequestId: 0, knownCommitIndex: INDEX_ZERO });
+    reset(peer, { flow: createFlowControl(), confirmedRequestId: 0, knownCommitIndex: INDEX_ZERO });
     for (const flight of peer.flights.values())
       reset(flight, { sentAtMs: 0, delivered: { bytes: 0, sinceMs: 0 }, leaderCommit: INDEX_ZERO });
   }

@@ -1,11 +1,15 @@
 import type { LeaderHint } from '../../../lib/errors.ts';
-import { findMemberAt, isProven } from '../../core/abstention.ts';
-import { blockingVoters } from '../../core/change.ts';
-import { contains } from '../../core/configuration.ts';
-import { isConfigurationCommitted, knownMembers, latestConfiguration } from '../../core/configuration-log.ts';
+import { findMembershipIndex, isProven } from '../../core/abstention.ts';
+import { listBlockingVoters } from '../../core/change.ts';
+import { containsId } from '../../core/configuration.ts';
+import {
+  getLatestConfiguration,
+  isConfigurationCommitted,
+  listKnownMembers,
+} from '../../core/configuration-log.ts';
 import type { CoreEvent } from '../../core/effects.ts';
-import { isHeard } from '../../core/peers.ts';
-import { applicableIndex, type CoreState } from '../../core/state.ts';
+import { hasRecentContact } from '../../core/peers.ts';
+import { type CoreState, getApplicableIndex } from '../../core/state.ts';
 import { type LogIndex, logIndex, type NodeId } from '../../model/brands.ts';
 import { type Configuration, type Member, membersOf } from '../../model/configuration.ts';
 import type { KnownMembers, LocalIdentity, NodeProgress, PeerMemory } from '../../ports.ts';
@@ -68,7 +72,7 @@ function describeMember(core: CoreState, { id, url }: Member, incarnation: strin
     id,
     url,
     part: partOf(core.configuration, id),
-    isHeard: core.role === 'leader' ? isHeard(core, id) : null,
+    isHeard: core.role === 'leader' ? hasRecentContact(core, id) : null,
     matchIndex: matchIndexOf(core, id),
     incarnation,
     dialect: 'extended',
@@ -77,9 +81,9 @@ function describeMember(core: CoreState, { id, url }: Member, incarnation: strin
 }
 
 function partOf({ voters, oldVoters, learners }: Configuration, id: NodeId): MemberPart {
-  if (oldVoters === null) return contains(learners, id) ? 'learner' : 'voter';
-  if (contains(voters, id)) return contains(oldVoters, id) ? 'voter' : 'joining';
-  return contains(oldVoters, id) ? 'leaving' : 'learner';
+  if (oldVoters === null) return containsId(learners, id) ? 'learner' : 'voter';
+  if (containsId(voters, id)) return containsId(oldVoters, id) ? 'voter' : 'joining';
+  return containsId(oldVoters, id) ? 'leaving' : 'learner';
 }
 
 function matchIndexOf(core: CoreState, id: NodeId): LogIndex | null {
@@ -91,9 +95,9 @@ function describeConfiguration(core: CoreState): ServiceConfiguration {
   const phase = phaseOf(core);
   const behind = [...(core.change?.catchUps.keys() ?? [])];
   return {
-    index: latestConfiguration(core).index,
+    index: getLatestConfiguration(core).index,
     phase,
-    waitsFor: phase === 'catching-up' ? behind : blockingVoters(core),
+    waitsFor: phase === 'catching-up' ? behind : listBlockingVoters(core),
   };
 }
 
@@ -115,9 +119,9 @@ export function progressOf(core: CoreState, stateHashes: NodeProgress['stateHash
     term: durableTerm,
     // While a leader's snapshot replaces the log, durableIndex falls to the commit index, which can be old after a start.
     lastIndex: logIndex(Math.max(durableIndex, abstainThrough, snapshot?.index ?? 0)),
-    commitIndex: applicableIndex(core),
+    commitIndex: getApplicableIndex(core),
     stateHashes,
-    memberAt: findMemberAt(core),
+    memberAt: findMembershipIndex(core),
     isUnproven: isProven(core) ? undefined : true,
     isOutdated: core.outdatedBy === undefined ? undefined : true,
   };
@@ -125,7 +129,7 @@ export function progressOf(core: CoreState, stateHashes: NodeProgress['stateHash
 
 /** The members that this node must know: those in force, and those of later entries. */
 export function membersOfCore(core: CoreState): KnownMembers {
-  return { inForce: membersOf(core.configuration), all: knownMembers(core) };
+  return { inForce: membersOf(core.configuration), all: listKnownMembers(core) };
 }
 
 /** An event as a log line. */
