@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
-import { readTyped } from '../../src/raft/kv/typed-command.ts';
+import { parseCommandInput } from '../../src/raft/kv/typed-command.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 
 describe('a typed command', () => {
@@ -14,7 +14,7 @@ describe('a typed command', () => {
     'put text one\ntwo',
   ])('is sent as it is: %j', (text) => {
     const bytes = encodeUtf8(text);
-    const typed = readTyped(bytes);
+    const typed = parseCommandInput(bytes);
     expect(typed).toEqual({ type: 'command', bytes });
     expect(typed.type === 'command' && typed.bytes).toBe(bytes);
   });
@@ -32,7 +32,7 @@ describe('a typed command', () => {
     ['delete a ', 'delete a'],
     ['g\0e\0t\0 \0a\0', 'get a'],
   ])('is corrected: %j', (text, right) => {
-    const typed = readTyped(encodeUtf8(text));
+    const typed = parseCommandInput(encodeUtf8(text));
     expect(typed.type === 'command' && decodeUtf8(typed.bytes)).toBe(right);
   });
 
@@ -44,7 +44,7 @@ describe('a typed command', () => {
     ['put a 1\rput b 2\r', 'CR alone', 'CR LF'],
     ['set a 1', 'expected "put KEY VALUE"', undefined],
   ])('is refused with the cause: %j', (text, cause, fix) => {
-    expect(readTyped(encodeUtf8(text))).toEqual({
+    expect(parseCommandInput(encodeUtf8(text))).toEqual({
       type: 'problem',
       message: expect.stringContaining(cause),
       suggestions: fix === undefined ? [] : [expect.stringContaining(fix)],
@@ -58,7 +58,7 @@ describe('a typed command', () => {
     ['put a ', undefined],
     ['{"op":"put","key":"a","value":"1 "}', undefined],
   ])('keeps its value: %j', (text, note) => {
-    expect(readTyped(encodeUtf8(text))).toEqual({ type: 'command', bytes: encodeUtf8(text), note });
+    expect(parseCommandInput(encodeUtf8(text))).toEqual({ type: 'command', bytes: encodeUtf8(text), note });
   });
 });
 

@@ -26,7 +26,7 @@ import { indexAt, stateAt } from '../../src/operate/backup/state-at.ts';
 import { deleteLeftovers, isSnapshotDue, mergeSmallFiles } from '../../src/operate/backup/upkeep.ts';
 import { verifyBackup } from '../../src/operate/backup/verify.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
-import { restoredState } from '../../src/raft/kv/kv-snapshot.ts';
+import { buildRestoredState } from '../../src/raft/kv/kv-snapshot.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { configurationOf } from '../../src/raft/model/configuration.ts';
@@ -411,7 +411,7 @@ describe('a restore', () => {
     apply(2, { op: 'lock', lock: 'job', owner: 'ann', ttlMs: 5_000 });
     apply(3, { op: 'txn', changes: [{ op: 'put', key: 'alive', value: '' }], lease: 2 });
     machine.restore(
-      restoredState(concatBytes([...(machine.snapshot() ?? [])]), logIndex(100)),
+      buildRestoredState(concatBytes([...(machine.snapshot() ?? [])]), logIndex(100)),
       logIndex(100),
     );
 

@@ -14,12 +14,12 @@ it('a leader keeps no deadlines of leases that were released', async () => {
   const leaseTable = new LeaseTable();
   const core = { role: 'leader', currentTerm: term(1) } as const;
   const expiry = new LeaseExpiry({ core, clock, machine: { leaseTable }, propose: unused });
-  expiry.followLeadership();
+  expiry.syncWithLeadership();
   const before = measureHeap();
   for (let index = 1; index <= 200_000; index++) {
     const entry = { index, timeMs: 0 };
     leaseTable.begin({ ttlMs: 60_000 }, entry);
-    expiry.applied(logIndex(index));
+    expiry.onEntryApplied(logIndex(index));
     leaseTable.end(requirePresent(leaseTable.leases.get(index), 'the lease'), entry);
   }
   await clock.run(100);
@@ -34,9 +34,9 @@ it('a node lets only so many requests wait for a lock, but still answers its hol
   for (const index of [1, 2]) leaseTable.begin({ ttlMs: 60_000, claim }, { index, timeMs: 0 });
   const getLastApplied = () => logIndex(2);
   const waits = new LockWaits({ clock: new SimClock(), machine: { leaseTable }, getLastApplied });
-  for (let count = 0; count < LOCK_WAITS_MAX; count++) void waits.whileQueued(2, 1_000);
+  for (let count = 0; count < LOCK_WAITS_MAX; count++) void waits.waitWhileQueued(2, 1_000);
 
-  const [waiter, holder] = [waits.whileQueued(2, 1_000), waits.whileQueued(1, 1_000)];
+  const [waiter, holder] = [waits.waitWhileQueued(2, 1_000), waits.waitWhileQueued(1, 1_000)];
   waits.stop();
   await expect(waiter).rejects.toMatchObject({ code: 'too-many' });
   await expect(holder).resolves.toBeUndefined();

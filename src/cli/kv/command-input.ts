@@ -3,7 +3,7 @@ import type { RaftClient } from '../../client/client-types.ts';
 import { refusalAmong } from '../../client/survey.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
-import { readTyped } from '../../raft/kv/typed-command.ts';
+import { parseCommandInput } from '../../raft/kv/typed-command.ts';
 
 const POLL_MS = 100;
 
@@ -28,7 +28,7 @@ export class CommandInput {
 
   /** The command to send; undefined for a blank one. `place` is for messages: `Line 3: `. Errors: `machine-error`, `unreachable`. */
   async read(bytes: Uint8Array, place = ''): Promise<Uint8Array | undefined> {
-    const typed = readTyped(bytes);
+    const typed = parseCommandInput(bytes);
     const isClean = typed.type === 'command' && typed.bytes === bytes && typed.note === undefined;
     // Most commands are clean, so most runs need not ask.
     if (isClean) return bytes;

@@ -2,7 +2,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { createOtherVersionError } from '../../lib/other-version.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { createDisk, openDataDirectory } from '../../node/data-directory.ts';
-import { restoredState } from '../../raft/kv/kv-snapshot.ts';
+import { buildRestoredState } from '../../raft/kv/kv-snapshot.ts';
 import { INDEX_ZERO, logIndex } from '../../raft/model/brands.ts';
 import { configurationOf, type PeerAddress } from '../../raft/model/configuration.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
@@ -28,7 +28,7 @@ export async function restoreNode({ snapshot, clusterId, members, node }: Restor
   const { id, name, dataDir: directory } = node;
   if ((snapshot.info.level ?? 0) > LEVEL_MAX) throw createOtherVersionError('Could not use the snapshot');
   const index = logIndex(snapshot.info.index + INDEX_LEAP);
-  const state = restoredState(snapshot.state, index);
+  const state = buildRestoredState(snapshot.state, index);
   const disk = await createDisk(directory);
   if ((await disk.list('.')).length > 0)
     throw new RaftError('cannot-create', `${directory} is not empty.`, {

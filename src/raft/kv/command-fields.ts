@@ -1,35 +1,41 @@
+// Helpers shared by the parsers of key-value, transaction and lease commands.
+
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { KEY_BYTES_MAX } from '../../lib/limits.ts';
 import type { KvProblem, KvRefusal } from './protocol.ts';
 
-/** The fields of a command in JSON. */
-export type Fields = Readonly<Record<string, unknown>>;
+/** The unvalidated fields of a JSON command. */
+export type CommandFields = Readonly<Record<string, unknown>>;
 
-export type Parsed<Command> =
+export type ParseResult<Command> =
   | { readonly ok: true; readonly command: Command }
   | { readonly ok: false; readonly problem: KvProblem };
 
-export function bad(message: string): Parsed<never> {
+/** Returns a failed parse result with the code `bad-command`. */
+export function rejectCommand(message: string): ParseResult<never> {
   return { ok: false, problem: { code: 'bad-command', message } };
 }
 
-/** The response to a command that changes nothing. */
-export function refusal(error: KvProblem): KvRefusal {
+/** Builds the response to a rejected command, which changes nothing. */
+export function toRejectionResponse(error: KvProblem): KvRefusal {
   return { ok: false, error };
 }
 
-/** An unknown field may be misspelled. Ignoring it could do something other than intended. */
-export function hasOnly(fields: Fields, names: readonly string[]): boolean {
+/**
+ * Whether `fields` contains no names other than `names`. An unknown field may be a typo, and ignoring it could change
+ * the command's meaning.
+ */
+export function hasOnlyFields(fields: CommandFields, names: readonly string[]): boolean {
   for (const name in fields) if (!names.includes(name)) return false;
   return true;
 }
 
-export function isInteger(value: unknown, min = 1, max = Number.MAX_SAFE_INTEGER): value is number {
+export function isIntegerInRange(value: unknown, min = 1, max = Number.MAX_SAFE_INTEGER): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max;
 }
 
-/** The refusal of a key that is empty or too long. */
-export function badKey(key: string): Parsed<never> | undefined {
+/** Returns a failed parse result if the key is empty or too long, otherwise undefined. */
+export function rejectInvalidKey(key: string): ParseResult<never> | undefined {
   // A UTF-16 code unit takes at most three bytes in UTF-8, so most keys need not be encoded to check their length.
   if (key.length >= 1 && 3 * key.length <= KEY_BYTES_MAX) return undefined;
   const { length } = encodeUtf8(key);

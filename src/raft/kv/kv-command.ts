@@ -1,18 +1,24 @@
 import { encodeUtf8, startsWith, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { LIST_ITEMS_MAX } from '../../lib/limits.ts';
 import { LEASE_LEVEL, LEVEL_MAX } from '../model/level.ts';
-import { bad, badKey, type Fields, hasOnly, type Parsed } from './command-fields.ts';
+import {
+  type CommandFields,
+  hasOnlyFields,
+  type ParseResult,
+  rejectCommand,
+  rejectInvalidKey,
+} from './command-fields.ts';
 import { parseLeaseCommand, parseLeaseQuery } from './lease-command.ts';
 import type { KvCommand, LeaseQuery } from './protocol.ts';
 import { parseTxn } from './txn-command.ts';
 
-export type ParsedKvCommand = Parsed<KvCommand>;
+export type ParsedKvCommand = ParseResult<KvCommand>;
 
-/** The level of the first release that knows `replace`. */
+/** The cluster feature level that introduced `replace`. */
 const REPLACE_LEVEL = 1;
 
-/** The operations that were added later, with their levels. */
-const LEVELS: Readonly<Partial<Record<KvCommand['op'], number>>> = {
+/** The cluster feature level that each operation requires. Unlisted operations work at every level. */
+const REQUIRED_LEVELS: Readonly<Partial<Record<KvCommand['op'], number>>> = {
   replace: REPLACE_LEVEL,
   txn: LEASE_LEVEL,
   grant: LEASE_LEVEL,
@@ -21,118 +27,138 @@ const LEVELS: Readonly<Partial<Record<KvCommand['op'], number>>> = {
   expire: LEASE_LEVEL,
 };
 
-/** The response to another command, which must stay as it was at each level. */
-function formsAt(level: number): string {
-  const added = Object.entries(LEVELS).flatMap(([op, needed]) => (level < needed ? [] : `, ${op}`));
+/**
+ * Returns the error message for an unrecognized command. It is part of the response, so the text for each level must
+ * never change.
+ */
+function describeValidCommands(level: number): string {
+  const added = Object.entries(REQUIRED_LEVELS).flatMap(([op, needed]) => (level < needed ? [] : `, ${op}`));
   return (
     'expected "put KEY VALUE", "get KEY", "delete KEY", or JSON such as {"op":"put","key":"k","value":"v"} ' +
     `with op put, get, delete, cas${added.join('')} or list`
   );
 }
 
-/** The level without which a command is refused. */
-export function neededLevelOf(bytes: Uint8Array): number {
-  if (bytes[0] !== BRACE || startsWith(bytes, PUT_HEAD)) return 0;
+/** Returns the cluster feature level that a command requires; 0 for an invalid command. */
+export function getRequiredLevel(bytes: Uint8Array): number {
+  if (bytes[0] !== OPENING_BRACE || startsWith(bytes, JSON_PUT_PREFIX)) return 0;
   const parsed = parseKvCommand(bytes);
-  return parsed.ok ? (LEVELS[parsed.command.op] ?? 0) : 0;
+  return parsed.ok ? (REQUIRED_LEVELS[parsed.command.op] ?? 0) : 0;
 }
 
-const TYPED_PUT_HEAD = encodeUtf8('put ');
+const TEXT_PUT_PREFIX = encodeUtf8('put ');
 
-/** True only for commands that are a put or invalid. No operation on leases takes a "key", so a second "op" changes nothing. */
+/**
+ * Whether a command begins like a put, and so is either a put or invalid. A duplicate "op" field cannot turn it into
+ * a lease operation, because none of those takes a "key".
+ */
 export function isPut(bytes: Uint8Array): boolean {
-  return startsWith(bytes, PUT_HEAD) || startsWith(bytes, TYPED_PUT_HEAD);
+  return startsWith(bytes, JSON_PUT_PREFIX) || startsWith(bytes, TEXT_PUT_PREFIX);
 }
 
-const GET_HEAD = encodeUtf8('{"op":"get",');
+const JSON_GET_PREFIX = encodeUtf8('{"op":"get",');
 
-/** A query about leases or locks; undefined for any other. These are never in the log, so they have no level. */
-export function leaseQueryIn(bytes: Uint8Array): Parsed<LeaseQuery> | undefined {
-  const text = startsWith(bytes, GET_HEAD) ? undefined : tryDecodeUtf8(bytes);
+/**
+ * Parses a query about leases or locks; returns undefined for any other query. Queries are never logged, so no
+ * feature level applies.
+ */
+export function tryParseLeaseQuery(bytes: Uint8Array): ParseResult<LeaseQuery> | undefined {
+  const text = startsWith(bytes, JSON_GET_PREFIX) ? undefined : tryDecodeUtf8(bytes);
   if (text === undefined || !JSON_START.test(text)) return undefined;
-  const fields = fieldsIn(text);
+  const fields = parseJsonFields(text);
   return fields && parseLeaseQuery(fields);
 }
 
 /**
- * Parses a command by the rules of a level, either JSON or the short form that people type. Never throws, and gives the same
- * result on every node.
+ * Parses a command, in JSON or in the text form (`put KEY VALUE`), by the rules of a feature level. Never throws, and
+ * returns the same result on every node.
  */
 export function parseKvCommand(bytes: Uint8Array, level = LEVEL_MAX): ParsedKvCommand {
-  const put = bytes.length <= SHORT_BYTES_MAX ? plainPut(bytes) : undefined;
-  if (put !== undefined) return withKey(put);
+  const put = bytes.length <= FAST_PUT_BYTES_MAX ? tryParsePlainPut(bytes) : undefined;
+  if (put !== undefined) return validateKey(put);
   const text = tryDecodeUtf8(bytes);
-  if (text === undefined) return bad('the command is not UTF-8');
-  if (!JSON_START.test(text)) return parseTyped(text, level);
-  const fields = fieldsIn(text);
+  if (text === undefined) return rejectCommand('the command is not UTF-8');
+  if (!JSON_START.test(text)) return parseTextCommand(text, level);
+  const fields = parseJsonFields(text);
   return fields === undefined
-    ? bad('the command begins with { but is not valid JSON')
+    ? rejectCommand('the command begins with { but is not valid JSON')
     : parseFields(fields, level);
 }
 
 const JSON_START = /^\s*\{/;
 
-/** Above this, `JSON.parse` is faster than `plainPut`. */
-const SHORT_BYTES_MAX = 512;
+/** Above this size, `JSON.parse` is faster than `tryParsePlainPut`. */
+const FAST_PUT_BYTES_MAX = 512;
 
-const BRACE = 0x7b;
-const PUT_HEAD = encodeUtf8('{"op":"put","key":"');
-const PUT_MIDDLE = encodeUtf8('","value":"');
-const PUT_TAIL = encodeUtf8('"}');
+const OPENING_BRACE = 0x7b;
+const JSON_PUT_PREFIX = encodeUtf8('{"op":"put","key":"');
+const JSON_PUT_MIDDLE = encodeUtf8('","value":"');
+const JSON_PUT_SUFFIX = encodeUtf8('"}');
 
 /**
- * The command if it is a put as `JSON.stringify` writes it, in ASCII and without escapes. These are by far the most
- * frequent ones, and each node parses each of them, which takes half as long this way.
+ * Fast path: parses a put exactly as `JSON.stringify` writes it, in ASCII and without escapes; returns undefined for
+ * anything else. Such puts are by far the most frequent commands, every node parses each one, and this halves the
+ * time.
  */
-function plainPut(bytes: Uint8Array): Extract<KvCommand, { op: 'put' }> | undefined {
-  if (!startsWith(bytes, PUT_HEAD)) return undefined;
-  const keyEnd = plainEnd(bytes, PUT_HEAD.length);
-  if (!startsWith(bytes, PUT_MIDDLE, keyEnd)) return undefined;
-  const valueAt = keyEnd + PUT_MIDDLE.length;
-  const valueEnd = plainEnd(bytes, valueAt);
-  if (!startsWith(bytes, PUT_TAIL, valueEnd) || bytes.length !== valueEnd + PUT_TAIL.length) return undefined;
+function tryParsePlainPut(bytes: Uint8Array): Extract<KvCommand, { op: 'put' }> | undefined {
+  if (!startsWith(bytes, JSON_PUT_PREFIX)) return undefined;
+  const keyEnd = findPlainTextEnd(bytes, JSON_PUT_PREFIX.length);
+  if (!startsWith(bytes, JSON_PUT_MIDDLE, keyEnd)) return undefined;
+  const valueAt = keyEnd + JSON_PUT_MIDDLE.length;
+  const valueEnd = findPlainTextEnd(bytes, valueAt);
+  if (!startsWith(bytes, JSON_PUT_SUFFIX, valueEnd) || bytes.length !== valueEnd + JSON_PUT_SUFFIX.length)
+    return undefined;
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   return {
     op: 'put',
-    key: text.toString('latin1', PUT_HEAD.length, keyEnd),
+    key: text.toString('latin1', JSON_PUT_PREFIX.length, keyEnd),
     value: text.toString('latin1', valueAt, valueEnd),
   };
 }
 
-/** The position of the first byte from `at` on that does not stand for itself in a JSON text. */
-function plainEnd(bytes: Uint8Array, at: number): number {
+/** Returns the position of the first quote, backslash or byte outside printable ASCII at or after `at`. */
+function findPlainTextEnd(bytes: Uint8Array, at: number): number {
   for (let end = at; ; end++) {
     const byte = bytes[end];
     if (byte === undefined || byte < 0x20 || byte > 0x7e || byte === 0x22 || byte === 0x5c) return end;
   }
 }
 
-/** A slice keeps its whole string in memory, and a key outlives its first value. So the key of a longer command is copied. */
+/**
+ * The key of a longer command is copied: a string slice keeps its entire source in memory, and a key outlives its
+ * first value.
+ */
 const SLICED_LENGTH_MAX = 256;
 
 function copyText(text: string): string {
   return Buffer.from(text).toString();
 }
 
-/** Ignores one line break at the end, which tools such as `echo` add. */
-function parseTyped(text: string, level: number): ParsedKvCommand {
+/**
+ * Parses `put KEY VALUE`, `get KEY` or `delete KEY`. Ignores one trailing line break, which tools such as `echo` add.
+ */
+function parseTextCommand(text: string, level: number): ParsedKvCommand {
   const match = /^(put|get|delete) (\S+)/.exec(text);
-  if (match === null) return bad(formsAt(level));
+  if (match === null) return rejectCommand(describeValidCommands(level));
   const [head, op, key = ''] = match;
-  const rest = withoutLineBreak(text.slice(head.length));
+  const rest = stripLineBreak(text.slice(head.length));
   if (op === 'put' && rest.startsWith(' '))
-    return withKey({ op, key: text.length > SLICED_LENGTH_MAX ? copyText(key) : key, value: rest.slice(1) });
-  if ((op === 'get' || op === 'delete') && rest === '') return withKey({ op, key });
-  return bad(formsAt(level));
+    return validateKey({
+      op,
+      key: text.length > SLICED_LENGTH_MAX ? copyText(key) : key,
+      value: rest.slice(1),
+    });
+  if ((op === 'get' || op === 'delete') && rest === '') return validateKey({ op, key });
+  return rejectCommand(describeValidCommands(level));
 }
 
-/** Not a regular expression: on a long value it would try a match at every position. */
-function withoutLineBreak(text: string): string {
+/** Removes one trailing line break. A regular expression would try to match at every position of a long value. */
+function stripLineBreak(text: string): string {
   if (text.endsWith('\r\n')) return text.slice(0, -2);
   return text.endsWith('\n') ? text.slice(0, -1) : text;
 }
 
-function fieldsIn(text: string): Fields | undefined {
+function parseJsonFields(text: string): CommandFields | undefined {
   try {
     return JSON.parse(text);
   } catch {
@@ -141,75 +167,85 @@ function fieldsIn(text: string): Fields | undefined {
   }
 }
 
-function parseFields(fields: Fields, level: number): ParsedKvCommand {
+function parseFields(fields: CommandFields, level: number): ParsedKvCommand {
   const op = fields.op;
   const key = fields.key;
   const value = fields.value;
   switch (op) {
     case 'put':
-      if (!hasOnly(fields, ['op', 'key', 'value']) || typeof key !== 'string' || typeof value !== 'string') {
-        return bad('put takes a text "key" and a text "value", and nothing else');
+      if (
+        !hasOnlyFields(fields, ['op', 'key', 'value']) ||
+        typeof key !== 'string' ||
+        typeof value !== 'string'
+      ) {
+        return rejectCommand('put takes a text "key" and a text "value", and nothing else');
       }
-      return withKey({ op, key, value });
+      return validateKey({ op, key, value });
     case 'get':
     case 'delete':
-      if (!hasOnly(fields, ['op', 'key']) || typeof key !== 'string') {
-        return bad(`${op} takes a text "key", and nothing else`);
+      if (!hasOnlyFields(fields, ['op', 'key']) || typeof key !== 'string') {
+        return rejectCommand(`${op} takes a text "key", and nothing else`);
       }
-      return withKey({ op, key });
+      return validateKey({ op, key });
     case 'cas':
       return parseCas(fields, key, value);
     case 'list':
       return parseList(fields);
     case 'replace':
-      return level < REPLACE_LEVEL ? bad(formsAt(level)) : parseReplace(fields, key, value);
+      return level < REPLACE_LEVEL
+        ? rejectCommand(describeValidCommands(level))
+        : parseReplace(fields, key, value);
     default:
-      if (level < LEASE_LEVEL) return bad(formsAt(level));
-      return op === 'txn' ? parseTxn(fields) : (parseLeaseCommand(fields) ?? bad(formsAt(level)));
+      if (level < LEASE_LEVEL) return rejectCommand(describeValidCommands(level));
+      return op === 'txn'
+        ? parseTxn(fields)
+        : (parseLeaseCommand(fields) ?? rejectCommand(describeValidCommands(level)));
   }
 }
 
-function parseCas(fields: Fields, key: unknown, value: unknown): ParsedKvCommand {
+function parseCas(fields: CommandFields, key: unknown, value: unknown): ParsedKvCommand {
   const expect = fields.expect;
   const isComplete = typeof key === 'string' && typeof value === 'string';
   if (
-    !hasOnly(fields, ['op', 'key', 'expect', 'value']) ||
+    !hasOnlyFields(fields, ['op', 'key', 'expect', 'value']) ||
     !isComplete ||
     (typeof expect !== 'string' && expect !== null)
   ) {
-    return bad('cas takes a text "key", "expect" (a text, or null for an absent key) and a text "value"');
+    return rejectCommand(
+      'cas takes a text "key", "expect" (a text, or null for an absent key) and a text "value"',
+    );
   }
-  return withKey({ op: 'cas', key, expect, value });
+  return validateKey({ op: 'cas', key, expect, value });
 }
 
-function parseReplace(fields: Fields, key: unknown, value: unknown): ParsedKvCommand {
+function parseReplace(fields: CommandFields, key: unknown, value: unknown): ParsedKvCommand {
   const index = fields.index;
   const isComplete = typeof key === 'string' && (typeof value === 'string' || value === null);
   const isIndex = index === null || (Number.isSafeInteger(index) && Number(index) > 0);
-  if (!hasOnly(fields, ['op', 'key', 'index', 'value']) || !isComplete || !isIndex)
-    return bad(
+  if (!hasOnlyFields(fields, ['op', 'key', 'index', 'value']) || !isComplete || !isIndex)
+    return rejectCommand(
       'replace takes a text "key", "index" (of the item, or null for any) and "value" (a text, or null to delete it)',
     );
-  return withKey({ op: 'replace', key, index: index === null ? null : Number(index), value });
+  return validateKey({ op: 'replace', key, index: index === null ? null : Number(index), value });
 }
 
-function parseList(fields: Fields): ParsedKvCommand {
+function parseList(fields: CommandFields): ParsedKvCommand {
   const prefix = fields.prefix ?? '';
   const limit = fields.limit ?? LIST_ITEMS_MAX;
   const after = fields.after ?? null;
   if (
-    !hasOnly(fields, ['op', 'prefix', 'limit', 'after']) ||
+    !hasOnlyFields(fields, ['op', 'prefix', 'limit', 'after']) ||
     typeof prefix !== 'string' ||
     typeof limit !== 'number' ||
     !Number.isInteger(limit) ||
     limit < 1 ||
     (typeof after !== 'string' && after !== null)
   ) {
-    return bad('list takes an optional text "prefix", positive integer "limit" and text "after"');
+    return rejectCommand('list takes an optional text "prefix", positive integer "limit" and text "after"');
   }
   return { ok: true, command: { op: 'list', prefix, limit: Math.min(limit, LIST_ITEMS_MAX), after } };
 }
 
-function withKey(command: Extract<KvCommand, { key: string }>): ParsedKvCommand {
-  return badKey(command.key) ?? { ok: true, command };
+function validateKey(command: Extract<KvCommand, { key: string }>): ParsedKvCommand {
+  return rejectInvalidKey(command.key) ?? { ok: true, command };
 }

@@ -24,36 +24,43 @@ const DEFAULT_LIMITS: HistoryLimits = {
 };
 
 /**
- * Recent changes of the key-value machine, in a ring buffer. It starts at index 1, or after the snapshot from which the
- * machine was restored.
+ * The recent changes of the key-value store, in a ring buffer, from which watches are served. It starts at index 1,
+ * or after the snapshot from which the store was restored.
  */
 export class KvHistory implements ChangeHistory {
   readonly #limits: HistoryLimits;
   /** The ring buffer. It grows to `changesMax` items, then wraps around. */
   readonly #slots: (Change | undefined)[] = [];
-  /** `bytesOf` each slot. The oldest changes are no longer in the processor's cache, so to read them takes long. */
+  /**
+   * The estimated size of each slot's change. Stored separately, because the oldest changes have left the CPU cache
+   * and are slow to read.
+   */
   readonly #sizes: number[] = [];
-  /** The position of the oldest change. */
+  /** The slot of the oldest change. */
   #head = 0;
   #count = 0;
   #bytes = 0;
-  /** The last change that is no longer here, or the snapshot from which the machine was restored. */
-  #before: { readonly index: LogIndex } = { index: INDEX_ZERO };
+  /** The most recently dropped change, or the index of the snapshot from which the store was restored. */
+  #lastDropped: { readonly index: LogIndex } = { index: INDEX_ZERO };
 
   constructor(limits: Partial<HistoryLimits> = {}) {
     this.#limits = { ...DEFAULT_LIMITS, ...limits };
   }
 
   get oldestIndex(): LogIndex {
-    return logIndex(this.#before.index + 1);
+    return logIndex(this.#lastDropped.index + 1);
   }
 
-  /** Adds a change. Its index must not be lower than any other. */
+  /** Appends a change. Indexes must not decrease. */
   add(change: Change): void {
-    assert(change.index >= (this.#at(this.#count - 1)?.index ?? 0), 'A change comes late:', change.index);
+    assert(
+      change.index >= (this.#getChange(this.#count - 1)?.index ?? 0),
+      'A change comes late:',
+      change.index,
+    );
     if (this.#count === this.#limits.changesMax) this.#dropOldest();
     const slot = (this.#head + this.#count) % this.#limits.changesMax;
-    const bytes = bytesOf(change);
+    const bytes = estimateChangeBytes(change);
     this.#slots[slot] = change;
     this.#sizes[slot] = bytes;
     this.#count++;
@@ -62,54 +69,55 @@ export class KvHistory implements ChangeHistory {
     while (this.#bytes > this.#limits.bytesMax) this.#dropOldest();
   }
 
-  /** Clears the history after the state was replaced with a snapshot taken at `index`, which has no earlier changes. */
-  beginAfter(index: LogIndex): void {
+  /** Clears the history after a restore from a snapshot taken at `index`. A snapshot contains no past changes. */
+  resetAfter(index: LogIndex): void {
     this.#slots.length = 0;
     this.#head = 0;
     this.#count = 0;
     this.#bytes = 0;
-    this.#before = { index };
+    this.#lastDropped = { index };
   }
 
   read(from: LogIndex, selector: ChangeSelector): ChangePage {
     const { pageChangesMax, pageBytesMax } = this.#limits;
     const changes: Change[] = [];
-    const start = this.#positionOf(from);
+    const start = this.#findPosition(from);
     let bytes = 0;
     for (let position = start; position < this.#count; position++) {
-      const change = this.#at(position);
+      const change = this.#getChange(position);
       if (change === undefined) break;
       const isFull = position - start >= pageChangesMax || bytes >= pageBytesMax;
-      if (isFull && change.index !== this.#at(position - 1)?.index) return { changes, next: change.index };
+      if (isFull && change.index !== this.#getChange(position - 1)?.index)
+        return { changes, next: change.index };
       if (!isSelected(change, selector)) continue;
       changes.push(change);
-      bytes += bytesOf(change);
+      bytes += estimateChangeBytes(change);
     }
     return { changes, next: undefined };
   }
 
-  #at(position: number): Change | undefined {
+  #getChange(position: number): Change | undefined {
     return position < 0 ? undefined : this.#slots[(this.#head + position) % this.#limits.changesMax];
   }
 
   #dropOldest(): void {
-    const oldest = this.#at(0);
+    const oldest = this.#getChange(0);
     assert(oldest !== undefined && this.#count > 0, 'The history has nothing to drop');
-    this.#before = oldest;
-    // Otherwise its value would stay in memory until the buffer wraps around.
+    this.#lastDropped = oldest;
+    // Clear the slot, or the value would stay in memory until the buffer wraps around.
     this.#slots[this.#head] = undefined;
     this.#bytes -= this.#sizes[this.#head] ?? 0;
     this.#head = (this.#head + 1) % this.#limits.changesMax;
     this.#count--;
   }
 
-  /** The position of the first change at or after `from`. */
-  #positionOf(from: LogIndex): number {
+  /** Returns the position of the first change at or after `from`, counted from the oldest change. */
+  #findPosition(from: LogIndex): number {
     let low = 0;
     let high = this.#count;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if ((this.#at(middle)?.index ?? 0) < from) low = middle + 1;
+      if ((this.#getChange(middle)?.index ?? 0) < from) low = middle + 1;
       else high = middle;
     }
     return low;
@@ -120,9 +128,9 @@ function isSelected(change: Change, selector: ChangeSelector): boolean {
   return selector.type === 'key' ? change.key === selector.key : change.key.startsWith(selector.prefix);
 }
 
-/** An upper bound of the memory that a change takes: two bytes for each UTF-16 code unit, plus its fields. */
-function bytesOf({ key, value }: Change): number {
-  return 2 * (key.length + (value?.length ?? 0)) + FIELDS_BYTES;
+/** Returns an upper bound on a change's memory: two bytes per UTF-16 code unit, plus a fixed overhead. */
+function estimateChangeBytes({ key, value }: Change): number {
+  return 2 * (key.length + (value?.length ?? 0)) + CHANGE_OVERHEAD_BYTES;
 }
 
-const FIELDS_BYTES = 64;
+const CHANGE_OVERHEAD_BYTES = 64;

@@ -5,7 +5,7 @@ import { isPut } from './kv-command.ts';
 import { LeaseExpiry } from './lease-expiry.ts';
 import type { LeaseStore } from './lease-table.ts';
 import { LockWaits } from './lock-waits.ts';
-import { answerQuery } from './queries.ts';
+import { executeQuery } from './queries.ts';
 import { ReservationGuard, Reservations } from './reservations.ts';
 
 /** Creates the parts of the key-value store that are not replicated: lease expiry, waits for locks, and reservations. */
@@ -20,20 +20,20 @@ export function createKvService(
   const reservationGuard = new ReservationGuard(parts);
   const queryParts = { ...parts, leaseExpiry, lockWaits, reservationGuard };
   return {
-    applied: (index) => leaseExpiry.applied(index),
+    applied: (index) => leaseExpiry.onEntryApplied(index),
     progressed: () => {
       lockWaits.wake();
-      leaseExpiry.followLeadership();
+      leaseExpiry.syncWithLeadership();
     },
     // The new state has other leases. The next `progressed` starts to count them.
     replaced: () => leaseExpiry.stop(),
-    maintain: () => reservations.endFulfilled(),
-    query: (query, consistency, options) => answerQuery(queryParts, query, consistency, options),
+    maintain: () => reservations.releaseFulfilled(),
+    query: (query, consistency, options) => executeQuery(queryParts, query, consistency, options),
     // A put cannot touch a reservation, so it is not parsed again.
     needsScreening: (command) => !isPut(command),
     screen: (command, options) => reservationGuard.screen(command, options),
     reserveStop: (request, options) => reservations.reserve(request, options),
-    listReservedIds: () => reservations.ids(),
+    listReservedIds: () => reservations.listReservedIds(),
     getStats: () => {
       const { leaseTable } = machine;
       return {

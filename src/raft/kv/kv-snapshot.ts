@@ -7,31 +7,34 @@ import type { Change } from '../state-machine.ts';
 import type { SavedLease } from './lease-table.ts';
 
 /**
- * The last change of a key that exists. The store and the history share it, which takes less memory, and less work for the
- * garbage collector.
+ * An item of the store: the last put of its key. The store and the history share this object, which saves memory and
+ * garbage collection work.
  */
 export type KvItem = Extract<Change, { readonly type: 'put' }>;
 
 const FORMAT = 'raft-kv';
 const VERSION = 1;
-/** Only a store with leases has this version, so that older releases can read all that they can take part in. */
+/**
+ * Written only if the store has leases, so that older releases can read the snapshots of any cluster that they can
+ * join.
+ */
 const LEASES_VERSION = 2;
 const LINE_FEED = 0x0a;
 
-/** Chunks are at least this long, in code units, so that there are not too many. */
+/** The minimum length of a chunk in UTF-16 code units, which keeps the number of chunks low. */
 const CHUNK_LENGTH = 64 * 1024;
 
 /**
- * Encodes the store as lines of JSON: `["raft-kv",1,COUNT]`, then `[KEY,VALUE,INDEX]` for each item. A single JSON text
- * could exceed the maximum length of a JavaScript string. With leases, the first line is `["raft-kv",2,COUNT,LEASES]`, and
- * `[LEASE]` for each of them comes before the items.
+ * Encodes the store as JSON lines: `["raft-kv",1,COUNT]`, then `[KEY,VALUE,INDEX]` for each item. A single JSON
+ * document could exceed the maximum length of a JavaScript string. With leases, the first line is
+ * `["raft-kv",2,COUNT,LEASES]`, and one `[LEASE]` line per lease precedes the items.
  */
 export function* encodeKvSnapshot(
   items: readonly KvItem[],
   leases: readonly SavedLease[],
 ): Generator<Uint8Array, void> {
   let text = '';
-  for (const row of rowsOf(items, leases)) {
+  for (const row of generateRows(items, leases)) {
     text += `${JSON.stringify(row)}\n`;
     if (text.length < CHUNK_LENGTH) continue;
     yield encodeUtf8(text);
@@ -40,7 +43,10 @@ export function* encodeKvSnapshot(
   yield encodeUtf8(text);
 }
 
-function* rowsOf(items: readonly KvItem[], leases: readonly SavedLease[]): Generator<readonly unknown[]> {
+function* generateRows(
+  items: readonly KvItem[],
+  leases: readonly SavedLease[],
+): Generator<readonly unknown[]> {
   yield leases.length === 0
     ? [FORMAT, VERSION, items.length]
     : [FORMAT, LEASES_VERSION, items.length, leases.length];
@@ -49,25 +55,25 @@ function* rowsOf(items: readonly KvItem[], leases: readonly SavedLease[]): Gener
 }
 
 /**
- * Reads a snapshot. It throws a `RaftError`, also while the items are read: `damaged` if it is invalid or incomplete,
- * `unsupported` if it has another version.
+ * Decodes a snapshot. Throws `damaged` if it is invalid or incomplete, or `unsupported` for an unknown version. Items
+ * are decoded lazily, so iterating over them can throw too.
  */
 export function decodeKvSnapshot(snapshot: Uint8Array): {
   readonly leases: readonly SavedLease[];
   readonly items: Iterable<KvItem>;
 } {
-  const lines = linesOf(snapshot);
-  const [format, version, count, leaseCount = 0] = arrayIn(lines.next().value);
-  if (format !== FORMAT) throw damaged('it has no valid header');
+  const lines = splitLines(snapshot);
+  const [format, version, count, leaseCount = 0] = parseRow(lines.next().value);
+  if (format !== FORMAT) throw createDamagedError('it has no valid header');
   if (version !== VERSION && version !== LEASES_VERSION)
     throw createOtherVersionError(`Could not read a store of version ${String(version)}`);
   const leases: SavedLease[] = [];
   while (leases.length < Number(leaseCount)) {
-    const [lease] = arrayIn(lines.next().value);
-    if (!isLease(lease)) throw damaged(`lease ${leases.length + 1} is incomplete`);
+    const [lease] = parseRow(lines.next().value);
+    if (!isLease(lease)) throw createDamagedError(`lease ${leases.length + 1} is incomplete`);
     leases.push(lease);
   }
-  return { leases, items: itemsIn(lines, count) };
+  return { leases, items: decodeItems(lines, count) };
 }
 
 export function isKvSnapshot(snapshot: Uint8Array): boolean {
@@ -75,25 +81,25 @@ export function isKvSnapshot(snapshot: Uint8Array): boolean {
 }
 
 /**
- * The state of a snapshot for a new cluster that continues after `index`, far behind the old one. Nothing that a client had
- * with the old cluster is valid any more: no session, no lease and no lock.
+ * Converts a snapshot's state for a new cluster whose log continues after `index`, far beyond the old cluster's last
+ * index. Invalidates everything that clients held in the old cluster: sessions, leases and locks.
  */
-export function restoredState(snapshot: Uint8Array, index: LogIndex): Uint8Array {
+export function buildRestoredState(snapshot: Uint8Array, index: LogIndex): Uint8Array {
   const { machine } = decodeSessionSnapshot(snapshot);
   const sessions = encodeSessions({ forgotten: index, sessions: [] });
-  if (!hasLeases(machine)) return concatBytes([sessions, machine]);
+  if (!isSnapshotWithLeases(machine)) return concatBytes([sessions, machine]);
   const { leases, items } = decodeKvSnapshot(machine);
-  // Their keys must not become permanent. They get their time once more, under ids that no client knows.
-  const forKeys = leases
+  // Leased keys must not become permanent. Restart their TTL, under new lease ids that no client knows.
+  const keyLeases = leases
     .filter(({ keys }) => keys.length > 0)
     .map(
       ({ ttlMs, keys }, at): SavedLease => ({ id: index - leases.length + at, ttlMs, isForKeys: true, keys }),
     );
-  return concatBytes([sessions, ...encodeKvSnapshot([...items], forKeys)]);
+  return concatBytes([sessions, ...encodeKvSnapshot([...items], keyLeases)]);
 }
 
-/** False for the snapshots of other machines, too. */
-function hasLeases(snapshot: Uint8Array): boolean {
+/** Whether a snapshot is of a key-value store with leases. False for other state machines. */
+function isSnapshotWithLeases(snapshot: Uint8Array): boolean {
   return startsWith(snapshot, encodeUtf8(`["${FORMAT}",${LEASES_VERSION},`));
 }
 
@@ -102,37 +108,37 @@ function isLease(value: unknown): value is SavedLease {
   return Number.isSafeInteger(id) && Number.isSafeInteger(ttlMs) && Array.isArray(keys);
 }
 
-function* itemsIn(lines: Iterable<string>, count: unknown): Generator<KvItem> {
+function* decodeItems(lines: Iterable<string>, count: unknown): Generator<KvItem> {
   let seen = 0;
   for (const line of lines) {
-    const [key, value, index] = arrayIn(line);
+    const [key, value, index] = parseRow(line);
     if (typeof key !== 'string' || typeof value !== 'string' || !Number.isSafeInteger(index)) {
-      throw damaged(`item ${seen + 1} is incomplete`);
+      throw createDamagedError(`item ${seen + 1} is incomplete`);
     }
     seen++;
     yield { index: logIndex(Number(index)), type: 'put', key, value };
   }
-  if (seen !== count) throw damaged(`it contains ${seen} items, not ${String(count)}`);
+  if (seen !== count) throw createDamagedError(`it contains ${seen} items, not ${String(count)}`);
 }
 
-function* linesOf(bytes: Uint8Array): Generator<string, undefined> {
+function* splitLines(bytes: Uint8Array): Generator<string, undefined> {
   let start = 0;
   for (let end = bytes.indexOf(LINE_FEED); end !== -1; end = bytes.indexOf(LINE_FEED, start)) {
     yield decodeUtf8(bytes.subarray(start, end));
     start = end + 1;
   }
-  if (start < bytes.length) throw damaged('its last line is incomplete');
+  if (start < bytes.length) throw createDamagedError('its last line is incomplete');
 }
 
-function arrayIn(line: string | undefined): readonly unknown[] {
+function parseRow(line: string | undefined): readonly unknown[] {
   try {
     const value: unknown = JSON.parse(line ?? '');
     return Array.isArray(value) ? value : [];
   } catch (cause) {
-    throw damaged('a line is not JSON', cause);
+    throw createDamagedError('a line is not JSON', cause);
   }
 }
 
-function damaged(what: string, cause?: unknown): RaftError {
-  return new RaftError('damaged', `Could not read the snapshot of the machine: ${what}.`, { cause });
+function createDamagedError(problem: string, cause?: unknown): RaftError {
+  return new RaftError('damaged', `Could not read the snapshot of the machine: ${problem}.`, { cause });
 }

@@ -8,23 +8,23 @@ import { ATTACH, type BuiltInMachine, type MachineHost, type MachineService } fr
 import type { LogIndex } from '../model/brands.ts';
 import type { Condition } from '../model/transaction.ts';
 import type { ChangeHistory } from '../state-machine.ts';
-import { refusal } from './command-fields.ts';
-import { parseAtLevel } from './format-1-command.ts';
-import { leaseQueryIn, neededLevelOf, parseKvCommand } from './kv-command.ts';
+import { toRejectionResponse } from './command-fields.ts';
+import { parseKvCommandAtLevel } from './format-1-command.ts';
+import { getRequiredLevel, parseKvCommand, tryParseLeaseQuery } from './kv-command.ts';
 import { KvHistory } from './kv-history.ts';
 import { createKvService } from './kv-service.ts';
 import { decodeKvSnapshot, encodeKvSnapshot, type KvItem } from './kv-snapshot.ts';
 import { answerLeaseQuery, applyLeaseCommand } from './lease-requests.ts';
 import { LeaseTable } from './lease-table.ts';
 import type { KvAnswer, KvCommand, KvListItem, KvProblem, KvRefusal, TxnCommand } from './protocol.ts';
-import { asMeant, type TypedProblem } from './typed-command.ts';
+import { type CommandInputProblem, normalizeCommand } from './typed-command.ts';
 
-/** The memory for an item besides its key and value, in bytes, as measured with a million items. */
-const ITEM_BYTES = 146;
+/** The memory for an item apart from its key and value, as measured with a million items. */
+const ITEM_OVERHEAD_BYTES = 146;
 
 /**
- * An item with what it adds to the sums of the machine: when it is replaced, its text is no longer in the processor's cache.
- * Watches get the same object, so these fields are private.
+ * An item with its precomputed size and hash: by the time it is replaced, its text has left the CPU cache. Watches
+ * receive the same object, so these two fields are private.
  */
 class StoredItem implements KvItem {
   readonly index: LogIndex;
@@ -32,14 +32,14 @@ class StoredItem implements KvItem {
   readonly key: string;
   readonly value: string;
   readonly #bytes: number;
-  /** As a signed integer, which takes less memory. */
+  /** Stored as a signed 32-bit integer, which takes less memory. */
   readonly #hash: number;
 
   constructor(index: LogIndex, key: string, value: string) {
     this.index = index;
     this.key = key;
     this.value = value;
-    this.#bytes = ITEM_BYTES + estimateTextBytes(key) + estimateTextBytes(value);
+    this.#bytes = ITEM_OVERHEAD_BYTES + estimateTextBytes(key) + estimateTextBytes(value);
     this.#hash = hashText(hashText(index, key), value) | 0;
   }
 
@@ -55,9 +55,15 @@ class StoredItem implements KvItem {
 type KvQuery = Extract<KvCommand, { op: 'get' | 'list' }>;
 
 /**
- * The default machine: a key-value store. Keys and values are strings, and each value has the index of the command that
- * wrote it. Responses are JSON with `"ok":true`. An invalid command changes nothing and gets
+ * The default state machine: a key-value store. Keys and values are strings, and each item records the index of the
+ * command that wrote it. Responses are JSON with `"ok":true`. An invalid command changes nothing and gets
  * `{"ok":false,"error":{"code","message"}}`.
+ *
+ * @example
+ * ```ts
+ * const store = new KvMachine();
+ * const server = createServer({ id: '1', dataDir: './data/server1', apply: store });
+ * ```
  */
 export class KvMachine implements BuiltInMachine {
   #items = new Map<string, StoredItem>();
@@ -73,7 +79,7 @@ export class KvMachine implements BuiltInMachine {
     this.#history = history;
   }
 
-  /** The store, in no particular order. */
+  /** The items by key, in no particular order. */
   get items(): ReadonlyMap<string, KvItem> {
     return this.#items;
   }
@@ -100,39 +106,39 @@ export class KvMachine implements BuiltInMachine {
   }
 
   correctCommand(command: Uint8Array, isLine: boolean): Uint8Array {
-    const meant = asMeant(command, isLine);
-    if (meant instanceof Uint8Array) return meant;
-    const { message, suggestions } = meant;
+    const normalized = normalizeCommand(command, isLine);
+    if (normalized instanceof Uint8Array) return normalized;
+    const { message, suggestions } = normalized;
     throw new RaftError('bad-request', `The command was not applied: ${message}.`, { suggestions });
   }
 
   apply(index: LogIndex, command: Uint8Array, level = 0, timeMs = 0): Uint8Array {
-    const parsed = parseAtLevel(command, level);
-    if (!parsed.ok) return json(refusal(parsed.problem));
-    if (parsed.command.op !== 'put') return json(this.#execute(index, parsed.command, timeMs));
+    const parsed = parseKvCommandAtLevel(command, level);
+    if (!parsed.ok) return encodeJson(toRejectionResponse(parsed.problem));
+    if (parsed.command.op !== 'put') return encodeJson(this.#execute(index, parsed.command, timeMs));
     this.#write(parsed.command.key, parsed.command.value, index);
-    return written(index);
+    return encodePutResponse(index);
   }
 
   query(query: Uint8Array): Uint8Array {
-    const ofLeases = leaseQueryIn(query);
-    if (ofLeases?.ok === false) throw invalidQuery(ofLeases.problem);
-    if (ofLeases !== undefined) return json(answerLeaseQuery(this.#leaseTable, ofLeases.command));
-    const meant = asMeant(query, true);
-    if (!(meant instanceof Uint8Array)) throw invalidQuery(meant);
-    const parsed = parseKvCommand(meant);
-    if (!parsed.ok) throw invalidQuery(parsed.problem);
+    const leaseQuery = tryParseLeaseQuery(query);
+    if (leaseQuery?.ok === false) throw createInvalidQueryError(leaseQuery.problem);
+    if (leaseQuery !== undefined) return encodeJson(answerLeaseQuery(this.#leaseTable, leaseQuery.command));
+    const normalized = normalizeCommand(query, true);
+    if (!(normalized instanceof Uint8Array)) throw createInvalidQueryError(normalized);
+    const parsed = parseKvCommand(normalized);
+    if (!parsed.ok) throw createInvalidQueryError(parsed.problem);
     const { command } = parsed;
     if (command.op !== 'get' && command.op !== 'list') {
       throw new RaftError('machine-error', `"${command.op}" is not a query.`, {
         suggestions: ['Send it as a command: raft command --help'],
       });
     }
-    return json(this.#read(command));
+    return encodeJson(this.#read(command));
   }
 
   neededLevel(command: Uint8Array): number {
-    return neededLevelOf(command);
+    return getRequiredLevel(command);
   }
 
   canGrow(command: Uint8Array): boolean {
@@ -141,8 +147,8 @@ export class KvMachine implements BuiltInMachine {
   }
 
   /**
-   * Items are immutable, so only their list must be copied at once: 30 ms for a million. Their order depends only on the
-   * commands, also after a restore.
+   * Takes a snapshot. Items are immutable, so only the list of them is copied up front: 30 ms for a million. Their
+   * order depends only on the commands applied, even after a restore.
    */
   snapshot(): Iterable<Uint8Array> {
     return encodeKvSnapshot([...this.#items.values()], this.#leaseTable.save());
@@ -167,7 +173,7 @@ export class KvMachine implements BuiltInMachine {
     this.#keys = keys;
     this.#stateBytes = stateBytes;
     this.#hash = hash;
-    this.#history.beginAfter(index);
+    this.#history.resetAfter(index);
   }
 
   #execute(
@@ -208,15 +214,15 @@ export class KvMachine implements BuiltInMachine {
         };
   }
 
-  /** Without a lease, the key stays for ever, even if it had one. */
+  /** Writes an item. Without `lease`, the key becomes permanent, even if it had a lease before. */
   #write(key: string, value: string, index: LogIndex, lease?: number): void {
     if (lease === undefined) this.#leaseTable.detach(key);
     else this.#leaseTable.attach(key, lease);
-    const former = this.#items.get(key);
-    if (former === undefined) this.#keys.add(key);
-    else this.#forget(former);
-    // Keeps the former string of the key, which the garbage collector has already moved to old memory.
-    const item = new StoredItem(index, former?.key ?? key, value);
+    const previous = this.#items.get(key);
+    if (previous === undefined) this.#keys.add(key);
+    else this.#subtractFromTotals(previous);
+    // Reuse the existing key string, which the garbage collector has already promoted to the old generation.
+    const item = new StoredItem(index, previous?.key ?? key, value);
     this.#stateBytes += item.bytes;
     this.#hash = (this.#hash + item.hash) >>> 0;
     this.#items.set(key, item);
@@ -228,14 +234,14 @@ export class KvMachine implements BuiltInMachine {
     if (item === undefined) return false;
     this.#items.delete(key);
     this.#leaseTable.detach(key);
-    this.#forget(item);
+    this.#subtractFromTotals(item);
     this.#keys.remove(key);
     this.#history.add({ index, type: 'delete', key, value: null });
     return true;
   }
 
-  /** Subtracts an item from the sums. */
-  #forget({ bytes, hash }: StoredItem): void {
+  /** Subtracts an item from the store's total size and hash. */
+  #subtractFromTotals({ bytes, hash }: StoredItem): void {
     this.#stateBytes -= bytes;
     this.#hash = (this.#hash - hash) >>> 0;
   }
@@ -252,11 +258,11 @@ export class KvMachine implements BuiltInMachine {
 
   #replace(
     index: LogIndex,
-    { key, value, ...wanted }: Extract<KvCommand, { op: 'replace' }>,
+    { key, value, ...expected }: Extract<KvCommand, { op: 'replace' }>,
   ): KvAnswer<'replace'> {
     const item = this.#items.get(key);
     if (item === undefined) return { ok: true, replaced: false, found: false };
-    if (wanted.index !== null && wanted.index !== item.index)
+    if (expected.index !== null && expected.index !== item.index)
       return { ok: true, replaced: false, found: true, value: item.value, index: item.index };
     if (value === null) this.#delete(key, index);
     else this.#write(key, value, index);
@@ -270,19 +276,21 @@ export class KvMachine implements BuiltInMachine {
   ): KvAnswer<'txn'> | KvRefusal {
     const putKeys = changes.filter(addsToState).map(({ key }) => key);
     const problem = lease === undefined ? undefined : this.#leaseTable.whyNotAttach(putKeys, lease);
-    if (problem !== undefined) return refusal(problem);
-    const failed = conditions.flatMap((condition, position) => (this.#holds(condition) ? [] : position));
+    if (problem !== undefined) return toRejectionResponse(problem);
+    const failed = conditions.flatMap((condition, position) =>
+      this.#isConditionMet(condition) ? [] : position,
+    );
     if (failed.length > 0) return { ok: true, applied: false, failed };
-    const beginsLease = ttlMs !== undefined && putKeys.length > 0;
-    if (beginsLease) this.#leaseTable.begin({ ttlMs, isForKeys: true }, { index, timeMs });
+    const createsLease = ttlMs !== undefined && putKeys.length > 0;
+    if (createsLease) this.#leaseTable.begin({ ttlMs, isForKeys: true }, { index, timeMs });
     for (const change of changes) {
-      if (change.op === 'put') this.#write(change.key, change.value, index, beginsLease ? index : lease);
+      if (change.op === 'put') this.#write(change.key, change.value, index, createsLease ? index : lease);
       else this.#delete(change.key, index);
     }
     return { ok: true, applied: true, index };
   }
 
-  #holds(condition: Condition): boolean {
+  #isConditionMet(condition: Condition): boolean {
     if ('lock' in condition) return this.#leaseTable.isHeld(condition.lock, condition.token);
     const item = this.#items.get(condition.key);
     if ('exists' in condition) return condition.exists === (item !== undefined);
@@ -311,25 +319,25 @@ function addsToState(command: KvCommand): boolean {
   return 'ttlMs' in command || ('value' in command && command.value !== null);
 }
 
-function invalidQuery(problem: KvProblem | TypedProblem): RaftError {
+function createInvalidQueryError(problem: KvProblem | CommandInputProblem): RaftError {
   const suggestions = 'suggestions' in problem ? problem.suggestions : [];
   return new RaftError('machine-error', `Invalid query: ${problem.message}.`, { suggestions });
 }
 
-const WRITTEN = encodeUtf8('{"ok":true,"index":}');
+const PUT_RESPONSE_TEMPLATE = encodeUtf8('{"ok":true,"index":}');
 const CLOSING_BRACE = 0x7d;
 
-/** `{"ok":true,"index":INDEX}`, the response to a put. Byte by byte, because `utf8` of a template takes twice as long. */
-function written(index: LogIndex): Uint8Array {
+/** Encodes `{"ok":true,"index":INDEX}` byte by byte, because encoding a template string takes twice as long. */
+function encodePutResponse(index: LogIndex): Uint8Array {
   const digits = String(index);
-  const bytes = new Uint8Array(WRITTEN.length + digits.length);
-  bytes.set(WRITTEN);
+  const bytes = new Uint8Array(PUT_RESPONSE_TEMPLATE.length + digits.length);
+  bytes.set(PUT_RESPONSE_TEMPLATE);
   const end = bytes.length - 1;
   for (let i = 0; i < digits.length; i++) bytes[end - digits.length + i] = digits.charCodeAt(i);
   bytes[end] = CLOSING_BRACE;
   return bytes;
 }
 
-function json(value: KvAnswer | KvRefusal): Uint8Array {
+function encodeJson(value: KvAnswer | KvRefusal): Uint8Array {
   return encodeUtf8(JSON.stringify(value));
 }

@@ -5,20 +5,29 @@ import { rejection } from '../runtime/refusals.ts';
 import type { LeaseRecord, LeaseStore } from './lease-table.ts';
 import { encodeKvRequest } from './protocol.ts';
 
-/** How often the leader looks for leases that have run out, in milliseconds. */
+/** How often the leader checks for expired leases. */
 const TICK_MS = 50;
 
-/** Of a longer time between two looks, only this much counts: the process was paused, and nobody could renew. */
-const PAUSE_MS = 500;
+/**
+ * At most this much of the gap between two ticks counts against leases. A longer gap means that the process was
+ * paused, so clients could not renew.
+ */
+const TICK_GAP_MS_MAX = 500;
 
-/** A lease that a client has ended is forgotten within a minute, however long its time was. */
-const FORGET_TICKS = 60_000 / TICK_MS;
+/**
+ * Each lease is checked at least once a minute, so that a released lease is dropped from memory however long its TTL
+ * was.
+ */
+const CHECK_DELAY_TICKS_MAX = 60_000 / TICK_MS;
 
-/** If more than half of the counted leases have ended, and at least this many, they are forgotten at once. */
+/** Released leases are swept from memory when they outnumber the live leases by more than this. */
 const SWEEP_LEASES_MIN = 1_000;
 
-/** Ends that wait for their commit. If thousands of leases run out at once, clients' commands must still get through. */
-const PROPOSED_MAX = 1_000;
+/**
+ * The limit of uncommitted expiry commands. Client commands must still get through if thousands of leases expire at
+ * once.
+ */
+const PENDING_EXPIRIES_MAX = 1_000;
 
 export interface LeaseExpiryParts extends Pick<MachineHost, 'clock' | 'propose'> {
   readonly core: Pick<CoreState, 'role' | 'currentTerm'>;
@@ -26,68 +35,77 @@ export interface LeaseExpiryParts extends Pick<MachineHost, 'clock' | 'propose'>
 }
 
 /**
- * Ends leases that are not renewed. Only the leader counts, on its monotonic clock, and proposes each end as an entry. A
- * renewal is no entry, so a new leader does not know of it, and gives each lease its full time again.
+ * Expires leases that are not renewed. Only the leader tracks TTLs, on its monotonic clock, and it proposes each
+ * expiry as a log entry. Renewals are not logged, so a new leader does not know about them and gives each lease its
+ * full TTL again.
  */
 export class LeaseExpiry {
   readonly #parts: LeaseExpiryParts;
-  #countdown: Countdown | undefined;
+  #timerWheel: LeaseTimerWheel | undefined;
 
   constructor(parts: LeaseExpiryParts) {
     this.#parts = parts;
   }
 
-  /** Begins or ends the counting if this node has won or lost leadership. */
-  followLeadership(): void {
-    if (this.#countdown?.isCurrent === true) return;
+  /** Starts or stops tracking TTLs if this node has won or lost leadership. */
+  syncWithLeadership(): void {
+    if (this.#timerWheel?.isCurrent === true) return;
     this.stop();
-    if (this.#parts.core.role === 'leader') this.#countdown = new Countdown(this.#parts);
-  }
-
-  /** The command at this index was applied. It may have begun a lease. */
-  applied(index: LogIndex): void {
-    this.#countdown?.begin(index);
+    if (this.#parts.core.role === 'leader') this.#timerWheel = new LeaseTimerWheel(this.#parts);
   }
 
   /**
-   * Gives leases their full time again. Call it after a majority has confirmed this leader in `term`. Afterwards, each of
-   * them is either renewed or gone from the machine. Errors: `not-leader`, and those of a command.
+   * Starts tracking the lease that the command at `index` created, if any. A lease's id is the index of that command.
+   */
+  onEntryApplied(index: LogIndex): void {
+    this.#timerWheel?.track(index);
+  }
+
+  /**
+   * Resets leases to their full TTL. Call it after a majority has confirmed this leader in `term`. Afterward, each
+   * lease is either renewed or gone from the state machine. Errors: `not-leader`, and those of a command.
    */
   async renew(ids: readonly number[], term: Term): Promise<void> {
-    this.followLeadership();
-    // An end that this node proposed in that term may still be committed.
-    if (this.#countdown?.term !== term) throw rejection('not-leader');
-    await this.#countdown.renew(ids);
+    this.syncWithLeadership();
+    // An expiry that this node proposed in `term` may still be committed.
+    if (this.#timerWheel?.term !== term) throw rejection('not-leader');
+    await this.#timerWheel.renew(ids);
   }
 
   stop(): void {
-    this.#countdown?.stop();
-    this.#countdown = undefined;
+    this.#timerWheel?.stop();
+    this.#timerWheel = undefined;
   }
 }
 
-/** The time that leases have left during one term. It is a timing wheel, so a lease costs nothing until it is due. */
-class Countdown {
+/** Tracks the remaining TTL of each lease during one term. In a timing wheel, a lease costs nothing until it is due. */
+class LeaseTimerWheel {
   readonly term: Term;
   readonly #parts: LeaseExpiryParts;
-  /** By id, the tick at which a lease runs out. */
-  readonly #ends = new Map<number, number>();
-  /** By tick, the leases to look at. One that was renewed meanwhile moves on then. */
-  readonly #wheel = new Map<number, number[]>();
-  /** By id, the last attempt to end a lease. It stays if it fails, because its entry may be committed later. */
-  readonly #ending = new Map<number, Promise<unknown>>();
-  #proposed = 0;
+  /** The tick at which each lease expires, by lease id. */
+  readonly #expiryTicks = new Map<number, number>();
+  /**
+   * The ids of the leases to check, by tick. A lease that was renewed meanwhile moves to a later slot when it is
+   * checked.
+   */
+  readonly #slots = new Map<number, number[]>();
+  /**
+   * The last attempt to expire each lease, by lease id. A failed attempt is retained, because its entry may be
+   * committed later.
+   */
+  readonly #expiryAttempts = new Map<number, Promise<unknown>>();
+  #pendingExpiries = 0;
   #nextTick = 0;
-  #countedMs = 0;
-  #lookedMs: number;
+  #elapsedMs = 0;
+  #lastClockReadMs: number;
   #cancelTimer: (() => void) | undefined;
   #isStopped = false;
 
   constructor(parts: LeaseExpiryParts) {
     this.#parts = parts;
     this.term = parts.core.currentTerm;
-    this.#lookedMs = parts.clock.nowMs();
-    for (const id of parts.machine.leaseTable.leases.keys()) this.begin(id);
+    this.#lastClockReadMs = parts.clock.nowMs();
+    for (const id of parts.machine.leaseTable.leases.keys()) this.track(id);
   }
 
   get isCurrent(): boolean {
@@ -95,15 +113,15 @@ class Countdown {
     return role === 'leader' && currentTerm === this.term && !this.#isStopped;
   }
 
-  begin(id: number): void {
-    const lease = this.#lease(id);
-    if (lease !== undefined) this.#lookAt(id, this.#extend(lease));
+  track(id: number): void {
+    const lease = this.#findLease(id);
+    if (lease !== undefined) this.#scheduleCheck(id, this.#extend(lease));
   }
 
   async renew(ids: readonly number[]): Promise<void> {
-    const leases = ids.flatMap((id) => this.#lease(id) ?? []);
-    for (const lease of leases) if (!this.#ending.has(lease.id)) this.#extend(lease);
-    await Promise.all(leases.flatMap(({ id }) => this.#ending.get(id) ?? []));
+    const leases = ids.flatMap((id) => this.#findLease(id) ?? []);
+    for (const lease of leases) if (!this.#expiryAttempts.has(lease.id)) this.#extend(lease);
+    await Promise.all(leases.flatMap(({ id }) => this.#expiryAttempts.get(id) ?? []));
   }
 
   stop(): void {
@@ -111,79 +129,83 @@ class Countdown {
     this.#cancelTimer?.();
   }
 
-  #lease(id: number): LeaseRecord | undefined {
+  #findLease(id: number): LeaseRecord | undefined {
     return this.#parts.machine.leaseTable.leases.get(id);
   }
 
   #extend({ id, ttlMs }: LeaseRecord): number {
-    const end = Math.ceil((this.#nowMs() + ttlMs) / TICK_MS);
-    this.#ends.set(id, end);
-    return end;
+    const expiryTick = Math.ceil((this.#advanceTime() + ttlMs) / TICK_MS);
+    this.#expiryTicks.set(id, expiryTick);
+    return expiryTick;
   }
 
-  /** It never runs faster than the clock, so no lease ends early. */
-  #nowMs(): number {
+  /** Returns the elapsed time without long pauses. It never runs faster than the clock, so no lease expires early. */
+  #advanceTime(): number {
     const nowMs = this.#parts.clock.nowMs();
-    this.#countedMs += Math.min(nowMs - this.#lookedMs, PAUSE_MS);
-    this.#lookedMs = nowMs;
-    return this.#countedMs;
+    this.#elapsedMs += Math.min(nowMs - this.#lastClockReadMs, TICK_GAP_MS_MAX);
+    this.#lastClockReadMs = nowMs;
+    return this.#elapsedMs;
   }
 
-  #lookAt(id: number, wanted: number): void {
-    const tick = Math.min(wanted, this.#nextTick + FORGET_TICKS);
-    const due = this.#wheel.get(tick);
-    if (due === undefined) this.#wheel.set(tick, [id]);
+  #scheduleCheck(id: number, targetTick: number): void {
+    const tick = Math.min(targetTick, this.#nextTick + CHECK_DELAY_TICKS_MAX);
+    const due = this.#slots.get(tick);
+    if (due === undefined) this.#slots.set(tick, [id]);
     else due.push(id);
-    this.#tickLater();
+    this.#scheduleTick();
   }
 
-  #tickLater(): void {
+  #scheduleTick(): void {
     if (this.isCurrent) this.#cancelTimer ??= this.#parts.clock.after(TICK_MS, () => this.#tick());
   }
 
   #tick(): void {
     this.#cancelTimer = undefined;
     if (!this.isCurrent) return;
-    if (this.#ends.size > 2 * this.#parts.machine.leaseTable.leases.size + SWEEP_LEASES_MIN) this.#sweep();
-    for (const now = this.#nowMs() / TICK_MS; this.#nextTick <= now; this.#nextTick++) {
-      const due = this.#wheel.get(this.#nextTick) ?? [];
-      while (due.length > 0 && this.#proposed < PROPOSED_MAX) this.#endIfDue(due.pop() ?? 0);
+    if (this.#expiryTicks.size > 2 * this.#parts.machine.leaseTable.leases.size + SWEEP_LEASES_MIN)
+      this.#sweep();
+    for (const now = this.#advanceTime() / TICK_MS; this.#nextTick <= now; this.#nextTick++) {
+      const due = this.#slots.get(this.#nextTick) ?? [];
+      while (due.length > 0 && this.#pendingExpiries < PENDING_EXPIRIES_MAX)
+        this.#expireIfDue(due.pop() ?? 0);
       if (due.length > 0) break;
-      this.#wheel.delete(this.#nextTick);
+      this.#slots.delete(this.#nextTick);
     }
-    if (this.#wheel.size > 0) this.#tickLater();
+    if (this.#slots.size > 0) this.#scheduleTick();
   }
 
-  /** The limit of the state does not count leases that have ended, so they must not pile up here. */
+  /**
+   * Drops leases that no longer exist. They do not count toward the state size limit, so they must not pile up here.
+   */
   #sweep(): void {
-    for (const id of this.#ends.keys()) if (this.#lease(id) === undefined) this.#forget(id);
-    for (const [tick, ids] of this.#wheel) {
-      const kept = ids.filter((id) => this.#ends.has(id));
-      if (kept.length === 0) this.#wheel.delete(tick);
-      else this.#wheel.set(tick, kept);
+    for (const id of this.#expiryTicks.keys()) if (this.#findLease(id) === undefined) this.#forget(id);
+    for (const [tick, ids] of this.#slots) {
+      const live = ids.filter((id) => this.#expiryTicks.has(id));
+      if (live.length === 0) this.#slots.delete(tick);
+      else this.#slots.set(tick, live);
     }
   }
 
   #forget(id: number): void {
-    this.#ends.delete(id);
-    this.#ending.delete(id);
+    this.#expiryTicks.delete(id);
+    this.#expiryAttempts.delete(id);
   }
 
-  #endIfDue(id: number): void {
-    const lease = this.#lease(id);
-    const end = this.#ends.get(id) ?? 0;
+  #expireIfDue(id: number): void {
+    const lease = this.#findLease(id);
+    const expiryTick = this.#expiryTicks.get(id) ?? 0;
     if (lease === undefined) this.#forget(id);
-    else if (end > this.#nextTick) this.#lookAt(id, end);
-    else void this.#end(lease);
+    else if (expiryTick > this.#nextTick) this.#scheduleCheck(id, expiryTick);
+    else void this.#proposeExpiry(lease);
   }
 
-  async #end({ id, claim }: LeaseRecord): Promise<void> {
+  async #proposeExpiry({ id, claim }: LeaseRecord): Promise<void> {
     const attempt = this.#parts.propose(encodeKvRequest({ op: 'expire', lease: id, lock: claim?.lock }));
-    this.#ending.set(id, attempt);
-    this.#proposed++;
+    this.#expiryAttempts.set(id, attempt);
+    this.#pendingExpiries++;
     await Promise.allSettled([attempt]);
-    this.#proposed--;
-    // Then it is forgotten, or tried again.
-    this.#lookAt(id, this.#nextTick);
+    this.#pendingExpiries--;
+    // The next check drops the lease if it has expired, and otherwise tries again.
+    this.#scheduleCheck(id, this.#nextTick);
   }
 }

@@ -1,18 +1,18 @@
 import { assertNever } from '../../lib/assert.ts';
 import { LIST_LOCKS_MAX } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/counted.ts';
-import { refusal } from './command-fields.ts';
+import { toRejectionResponse } from './command-fields.ts';
 import type { AppliedEntry, LeaseTable } from './lease-table.ts';
 import type { KvAnswer, KvRefusal, LeaseCommand, LeaseQuery, LockCommand } from './protocol.ts';
 
-/** Applies a command and returns its response. Calls `deleteKey` for each key of a lease that ends. */
+/** Applies a lease command and returns its response. Calls `deleteKey` for each key of a released or expired lease. */
 export function applyLeaseCommand(
   table: LeaseTable,
   command: LeaseCommand,
   entry: AppliedEntry,
   deleteKey: (key: string) => void,
 ): KvAnswer<LeaseCommand['op']> | KvRefusal {
-  if (command.op === 'lock') return claim(table, command, entry);
+  if (command.op === 'lock') return applyLockCommand(table, command, entry);
   if (command.op === 'grant') {
     table.begin({ ttlMs: command.ttlMs }, entry);
     return { ok: true, lease: entry.index };
@@ -50,23 +50,23 @@ export function answerLeaseQuery(table: LeaseTable, query: LeaseQuery): KvAnswer
   }
 }
 
-function claim(
+function applyLockCommand(
   table: LeaseTable,
   { lock, owner, slots, ttlMs, wait }: LockCommand,
   entry: AppliedEntry,
 ): KvAnswer<'lock'> | KvRefusal {
-  const before = table.lock(lock);
-  // Its holders rely on the number that they asked for.
-  if (before !== undefined && before.slots !== slots) {
-    const message = `the lock ${JSON.stringify(lock)} is held with ${pluralize(before.slots, 'slot')}, not ${slots}`;
-    return refusal({ code: 'other-slots', message });
+  const existing = table.lock(lock);
+  // The current holders rely on the number of slots that they requested.
+  if (existing !== undefined && existing.slots !== slots) {
+    const message = `the lock ${JSON.stringify(lock)} is held with ${pluralize(existing.slots, 'slot')}, not ${slots}`;
+    return toRejectionResponse({ code: 'other-slots', message });
   }
-  const isTaken = before?.holders.length === slots;
-  if (isTaken && !wait) return { ok: true, taken: before };
+  const isTaken = existing?.holders.length === slots;
+  if (isTaken && !wait) return { ok: true, taken: existing };
   table.begin({ ttlMs, claim: { lock, owner, slots } }, entry);
   return {
     ok: true,
     lease: entry.index,
-    ...(isTaken ? { taken: before } : { holder: table.holder(entry.index) }),
+    ...(isTaken ? { taken: existing } : { holder: table.holder(entry.index) }),
   };
 }

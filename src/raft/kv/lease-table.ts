@@ -7,22 +7,23 @@ import type { LeaseTimes, LockHolder, LockState } from '../model/lock.ts';
 import type { KvProblem } from './protocol.ts';
 
 /**
- * The memory for a lease, for each of its keys, and for a lock, besides their names, in bytes. A lease also has a deadline on
- * the leader, and a copy while a snapshot is saved.
+ * The estimated memory for a lease, an attached key and a lock, excluding their names. The figure for a lease
+ * includes its deadline on the leader, and its copy while a snapshot is saved.
  */
-const LEASE_BYTES = 500;
-const KEY_BYTES = 100;
-const LOCK_BYTES = 700;
+const LEASE_OVERHEAD_BYTES = 500;
+const KEY_OVERHEAD_BYTES = 100;
+const LOCK_OVERHEAD_BYTES = 700;
 
-/** What the nodes agree on about a lease. Only the leader knows how much of its time is left. */
+/** The replicated state of a lease. Only the leader tracks how much of its TTL remains. */
 export interface LeaseRecord {
-  /** The index of the entry that began it. */
+  /** The index of the entry that created the lease. */
   readonly id: number;
   readonly ttlMs: number;
-  /** It only limits the life of keys, so it ends with the last of them. */
+  /** Marks a lease that exists only to give keys a TTL. It is removed with its last key. */
   readonly isForKeys?: true;
-  /** The lock that it holds or waits for. */
+  /** The lock that the lease holds or waits for. */
   readonly claim?: Claim;
+  /** Set once the lease holds the lock that it claims. */
   readonly grant?: Pick<LockHolder, 'slot' | 'token' | 'sinceMs'>;
 }
 
@@ -50,25 +51,28 @@ export interface AppliedEntry {
 
 interface Lock {
   readonly slots: number;
-  /** Ids of leases, by slot. */
+  /** The id of the lease that holds each taken slot. */
   readonly holders: Map<number, number>;
-  /** Ids of leases, in the order of their arrival. */
+  /** The ids of the waiting leases, in order of arrival. */
   readonly queue: Set<number>;
 }
 
 /**
- * The leases of the key-value store, with their keys and locks. An entry begins or ends at most one lease with a lock, so no
- * two holders get the same token.
+ * The leases of the key-value store, with their keys and locks. A fencing token is the index of the entry that
+ * granted the lock. An entry creates or removes at most one lease with a lock, so no two holders get the same token.
  */
 export class LeaseTable {
   readonly #leases = new Map<number, LeaseRecord>();
-  readonly #keys = new Map<number, Set<string>>();
-  readonly #leaseOfKey = new Map<string, number>();
+  readonly #keysByLease = new Map<number, Set<string>>();
+  readonly #leaseByKey = new Map<string, number>();
   readonly #locks = new Map<string, Lock>();
   readonly #lockNames = new SortedKeys();
-  /** By valid token, the name of its lock. */
-  readonly #tokens = new Map<number, string>();
-  /** By id. Snapshots and the hash of level 2 do not have these times, so no command may depend on them. */
+  /** The lock name for each valid fencing token. */
+  readonly #lockByToken = new Map<number, string>();
+  /**
+   * The creation time of each lease, by id. Snapshots and the state hash of feature level 2 omit these times, so no
+   * command may depend on them.
+   */
   readonly #beganMs = new Map<number, number>();
   #hash = 0;
   #bytes = 0;
@@ -80,17 +84,20 @@ export class LeaseTable {
     }
   }
 
-  /** By id, the oldest first. */
+  /** The leases by id, oldest first. */
   get leases(): ReadonlyMap<number, LeaseRecord> {
     return this.#leases;
   }
 
-  /** A sum over everything here. It is 0 without leases, so that the state has the same hash as in older releases. */
+  /**
+   * The sum of the hashes of all leases and attached keys. It is 0 without leases, so that the state hash matches
+   * that of older releases.
+   */
   get hash(): number {
     return this.#hash;
   }
 
-  /** An estimate of the memory. Only the leader's limit depends on it, so releases may differ in it. */
+  /** The estimated memory use. Only the leader's size limit depends on it, so releases may estimate it differently. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -99,77 +106,80 @@ export class LeaseTable {
     return this.#locks.size;
   }
 
-  /** Begins a lease. It gets the lock that it claims at once if a slot is free. */
+  /** Creates a lease. If it claims a lock with a free slot, it acquires the lock immediately. */
   begin(terms: Pick<LeaseRecord, 'ttlMs' | 'isForKeys' | 'claim'>, entry: AppliedEntry): void {
     this.#add({ id: entry.index, ...terms });
     this.#beganMs.set(entry.index, entry.timeMs);
-    if (terms.claim !== undefined) this.#passOn(terms.claim.lock, entry);
+    if (terms.claim !== undefined) this.#grantNextWaiter(terms.claim.lock, entry);
   }
 
-  /** Ends a lease, and gives its lock to the next in the queue. Returns its keys, which must be deleted. */
+  /** Removes a lease and passes its lock to the next waiter. Returns the lease's keys, which the caller must delete. */
   end(lease: LeaseRecord, entry: AppliedEntry): readonly string[] {
-    const keys = [...(this.#keys.get(lease.id) ?? [])];
+    const keys = [...(this.#keysByLease.get(lease.id) ?? [])];
     this.#remove(lease);
     for (const key of keys) this.detach(key);
-    if (lease.claim !== undefined) this.#passOn(lease.claim.lock, entry);
+    if (lease.claim !== undefined) this.#grantNextWaiter(lease.claim.lock, entry);
     return keys;
   }
 
+  /** Returns the id of the lease that a key is attached to, if any. */
   leaseOf(key: string): number | undefined {
-    return this.#leaseOfKey.get(key);
+    return this.#leaseByKey.get(key);
   }
 
-  /** Why a client cannot bind these keys to a lease. */
+  /** Returns why a client cannot attach these keys to a lease, or undefined if it can. */
   whyNotAttach(keys: readonly string[], id: number): KvProblem | undefined {
     const lease = this.#leases.get(id);
-    // One that only limits the life of keys could end in the middle of a transaction.
+    // A lease with `isForKeys` could be removed in the middle of a transaction.
     if (lease === undefined || lease.isForKeys)
       return { code: 'no-lease', message: `lease ${id} has ended, or was not granted to a client` };
-    const count = (this.#keys.get(id)?.size ?? 0) + keys.filter((key) => this.leaseOf(key) !== id).length;
+    const count =
+      (this.#keysByLease.get(id)?.size ?? 0) + keys.filter((key) => this.leaseOf(key) !== id).length;
     return count > LEASE_KEYS_MAX
       ? { code: 'lease-full', message: `a lease has at most ${LEASE_KEYS_MAX} keys` }
       : undefined;
   }
 
-  /** Binds a key to a lease, instead of the one that it has. */
+  /** Attaches a key to a lease, detaching it from any previous one. */
   attach(key: string, id: number): void {
     if (this.leaseOf(key) === id) return;
     this.detach(key);
-    this.#keys.set(id, (this.#keys.get(id) ?? new Set<string>()).add(key));
-    this.#leaseOfKey.set(key, id);
+    this.#keysByLease.set(id, (this.#keysByLease.get(id) ?? new Set<string>()).add(key));
+    this.#leaseByKey.set(key, id);
     this.#addToHash(hashText(id, key));
-    this.#bytes += KEY_BYTES + estimateTextBytes(key);
+    this.#bytes += KEY_OVERHEAD_BYTES + estimateTextBytes(key);
   }
 
   detach(key: string): void {
     const id = this.leaseOf(key);
     if (id === undefined) return;
-    this.#leaseOfKey.delete(key);
+    this.#leaseByKey.delete(key);
     this.#addToHash(-hashText(id, key));
-    this.#bytes -= KEY_BYTES + estimateTextBytes(key);
-    const keys = requirePresent(this.#keys.get(id), 'the keys of a lease');
+    this.#bytes -= KEY_OVERHEAD_BYTES + estimateTextBytes(key);
+    const keys = requirePresent(this.#keysByLease.get(id), 'the keys of a lease');
     keys.delete(key);
     if (keys.size > 0) return;
-    this.#keys.delete(id);
+    this.#keysByLease.delete(id);
     const lease = this.#leases.get(id);
     if (lease?.isForKeys) this.#remove(lease);
   }
 
-  /** Undefined if the lease does not hold a lock. */
+  /** Returns a lease as a lock holder, or undefined if it holds no lock. */
   holder(id: number): LockHolder | undefined {
     const { claim, grant } = this.#leases.get(id) ?? {};
     return claim && grant && { owner: claim.owner, lease: id, ...grant };
   }
 
+  /** Returns when a lease was created and when it acquired its lock, as far as they are known. */
   times(id: number): LeaseTimes {
     const grant = this.#leases.get(id)?.grant;
-    // A lock that was free is granted by the entry that begins its lease.
+    // If the lock was free, the entry that created the lease also granted the lock, so the two times are equal.
     const beganMs = grant?.token === id ? grant.sinceMs : this.#beganMs.get(id);
     return { beganMs, sinceMs: grant?.sinceMs };
   }
 
   isHeld(lock: string, token: number): boolean {
-    return this.#tokens.get(token) === lock;
+    return this.#lockByToken.get(token) === lock;
   }
 
   isWaiting(id: number): boolean {
@@ -177,7 +187,7 @@ export class LeaseTable {
     return claim !== undefined && grant === undefined;
   }
 
-  /** Undefined if nobody holds it. */
+  /** Returns the state of a lock, or undefined if it is not held. */
   lock(name: string): LockState | undefined {
     const lock = this.#locks.get(name);
     if (lock === undefined) return undefined;
@@ -190,7 +200,7 @@ export class LeaseTable {
     };
   }
 
-  /** At most `limit` locks with a prefix, in the order of their names, behind the name `after`. */
+  /** Returns up to `limit` locks whose names begin with `prefix` and sort after `after`, in name order. */
   locks(limit: number, prefix = '', after = ''): readonly LockState[] {
     const locks: LockState[] = [];
     for (const name of this.#lockNames.from(after > prefix ? after : prefix)) {
@@ -200,25 +210,25 @@ export class LeaseTable {
     return locks;
   }
 
-  /** A copy that later commands do not change. */
+  /** Returns a copy of the leases for a snapshot, unaffected by later commands. */
   save(): readonly SavedLease[] {
     return [...this.#leases.values()].map((lease) => ({
       ...lease,
-      keys: [...(this.#keys.get(lease.id) ?? [])],
+      keys: [...(this.#keysByLease.get(lease.id) ?? [])],
     }));
   }
 
   #add(lease: LeaseRecord): void {
     const { id, claim, grant } = lease;
     this.#leases.set(id, lease);
-    this.#addToHash(hashOf(lease));
+    this.#addToHash(hashLease(lease));
     this.#bytes += estimateBytes(lease);
     if (claim === undefined) return;
     const lock = this.#locks.get(claim.lock) ?? this.#createLock(claim);
     if (grant === undefined) lock.queue.add(id);
     else {
       lock.holders.set(grant.slot, id);
-      this.#tokens.set(grant.token, claim.lock);
+      this.#lockByToken.set(grant.token, claim.lock);
     }
   }
 
@@ -226,13 +236,13 @@ export class LeaseTable {
     const { id, claim, grant } = lease;
     this.#leases.delete(id);
     this.#beganMs.delete(id);
-    this.#addToHash(-hashOf(lease));
+    this.#addToHash(-hashLease(lease));
     this.#bytes -= estimateBytes(lease);
     const lock = claim && this.#locks.get(claim.lock);
     if (grant === undefined) lock?.queue.delete(id);
     else {
       lock?.holders.delete(grant.slot);
-      this.#tokens.delete(grant.token);
+      this.#lockByToken.delete(grant.token);
     }
   }
 
@@ -240,39 +250,39 @@ export class LeaseTable {
     const lock: Lock = { slots, holders: new Map(), queue: new Set() };
     this.#locks.set(name, lock);
     this.#lockNames.add(name);
-    this.#bytes += LOCK_BYTES;
+    this.#bytes += LOCK_OVERHEAD_BYTES;
     return lock;
   }
 
-  /** Gives a free slot to the first in the queue. Forgets a lock that nobody wants. */
-  #passOn(name: string, { index, timeMs }: AppliedEntry): void {
+  /** Grants a free slot to the first waiter. Deletes the lock if it has neither holders nor waiters. */
+  #grantNextWaiter(name: string, { index, timeMs }: AppliedEntry): void {
     const { slots, holders, queue } = requirePresent(this.#locks.get(name), 'a claimed lock');
     const [next] = queue;
     if (next === undefined && holders.size === 0) {
       this.#locks.delete(name);
       this.#lockNames.remove(name);
-      this.#bytes -= LOCK_BYTES;
+      this.#bytes -= LOCK_OVERHEAD_BYTES;
     }
     if (next === undefined || holders.size === slots) return;
     let slot = 1;
     while (holders.has(slot)) slot++;
     const waiting = requirePresent(this.#leases.get(next), 'a waiting lease');
     queue.delete(next);
-    this.#addToHash(-hashOf(waiting));
+    this.#addToHash(-hashLease(waiting));
     this.#bytes -= estimateBytes(waiting);
     this.#add({ ...waiting, grant: { slot, token: index, sinceMs: timeMs } });
   }
 
-  #addToHash(part: number): void {
-    this.#hash = (this.#hash + part) >>> 0;
+  #addToHash(delta: number): void {
+    this.#hash = (this.#hash + delta) >>> 0;
   }
 }
 
-/** Each lease has its own copy of the name of its lock. */
+/** Estimates a lease's memory. The lock name counts for every lease, because each has its own copy. */
 function estimateBytes({ claim }: LeaseRecord): number {
-  return LEASE_BYTES + (claim ? estimateTextBytes(claim.lock) + estimateTextBytes(claim.owner) : 0);
+  return LEASE_OVERHEAD_BYTES + (claim ? estimateTextBytes(claim.lock) + estimateTextBytes(claim.owner) : 0);
 }
 
-function hashOf({ id, ttlMs, claim, grant }: LeaseRecord): number {
+function hashLease({ id, ttlMs, claim, grant }: LeaseRecord): number {
   return hashText(id, [ttlMs, claim?.lock, grant?.slot, grant?.token].join());
 }

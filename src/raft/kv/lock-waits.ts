@@ -7,7 +7,10 @@ export interface LockWaitsParts extends Pick<MachineHost, 'clock' | 'getLastAppl
   readonly machine: LeaseStore;
 }
 
-/** Clients that wait on this node for their turn at a lock. Any node can tell them, so no connection to the leader is held. */
+/**
+ * Holds the requests of clients that wait on this node for a lock. Any node can notify them, so waiting needs no
+ * connection to the leader.
+ */
 export class LockWaits {
   readonly #parts: LockWaitsParts;
   readonly #waits = new Set<{ readonly lease: number; end(): void }>();
@@ -17,7 +20,7 @@ export class LockWaits {
   }
 
   /** Resolves when the lease has left the queue of its lock, or after `waitMs`. Errors: `too-many`. */
-  async whileQueued(lease: number, waitMs: number): Promise<void> {
+  async waitWhileQueued(lease: number, waitMs: number): Promise<void> {
     if (waitMs === 0 || !this.#isQueued(lease)) return;
     if (this.#waits.size >= LOCK_WAITS_MAX)
       throw new RaftError(
@@ -39,7 +42,7 @@ export class LockWaits {
     });
   }
 
-  /** More entries have been applied. */
+  /** Resolves the waits whose lease has left its queue. Call it after entries are applied. */
   wake(): void {
     for (const { lease, end } of this.#waits) if (!this.#isQueued(lease)) end();
   }

@@ -7,7 +7,7 @@ import { encodeUtf8 } from '../../lib/bytes.ts';
 import type { LeaseTimes, LockHolder, LockState } from '../model/lock.ts';
 import type { Condition, Transaction } from '../model/transaction.ts';
 
-/** A command or query of the key-value machine. */
+/** A command or query of the key-value store. */
 export type KvCommand =
   | { readonly op: 'put'; readonly key: string; readonly value: string }
   | { readonly op: 'get'; readonly key: string }
@@ -15,8 +15,8 @@ export type KvCommand =
   /** Writes `value` if the current value is `expect`, or, if `expect` is null, if the key does not exist. */
   | { readonly op: 'cas'; readonly key: string; readonly expect: string | null; readonly value: string }
   /**
-   * Replaces an item that was written at this index; with null, any item. The value null deletes it. Needs level 1: see
-   * `neededLevelOf`.
+   * Replaces an item if it was last written at `index`; a null `index` matches any existing item. A null `value`
+   * deletes the item. Requires feature level 1: see `getRequiredLevel`.
    */
   | {
       readonly op: 'replace';
@@ -34,14 +34,20 @@ export interface TxnCommand extends Transaction {
   readonly conditions: readonly Condition[];
 }
 
-/** A command that begins or ends a lease. The id of a lease is the index of the entry that began it. */
+/** A command that creates or removes a lease. A lease's id is the index of the entry that created it. */
 export type LeaseCommand =
   | { readonly op: 'grant'; readonly ttlMs: number }
   | LockCommand
-  /** A client releases a lease, and the leader lets it expire. `lock` tells readers of the log what it was for. */
+  /**
+   * A client sends `release`; the leader sends `expire`. `lock` shows readers of the log which lock the lease was
+   * for.
+   */
   | { readonly op: 'release' | 'expire'; readonly lease: number; readonly lock?: string | undefined };
 
-/** Begins a lease that holds a lock. If all slots are taken, it joins the queue, or fails without `wait`. */
+/**
+ * Creates a lease that acquires a lock. If all slots are taken, the lease joins the queue with `wait`, and the
+ * command fails without it.
+ */
 export interface LockCommand {
   readonly op: 'lock';
   readonly lock: string;
@@ -52,11 +58,16 @@ export interface LockCommand {
 }
 
 export type LeaseQuery =
-  /** Which of the leases have ended. The leader gives the others their full time again: see `LeaseExpiry`. */
+  /** Reports which of the leases no longer exist. The leader resets the TTL of the others: see `LeaseExpiry`. */
   | { readonly op: 'renew'; readonly leases: readonly number[] }
-  /** Whether a lease holds its lock. While it is in the queue, a node delays the response for up to `waitMs`. */
+  /**
+   * Reports whether a lease holds its lock. While the lease is queued, the node delays the response for up to
+   * `waitMs`.
+   */
   | { readonly op: 'lease'; readonly lease: number; readonly waitMs: number }
-  /** The locks whose names begin with `prefix`. For the next page, `after` is the last name of the previous one. */
+  /**
+   * Lists the locks whose names begin with `prefix`. For the next page, `after` is the last name of the previous one.
+   */
   | { readonly op: 'locks'; readonly prefix: string; readonly after: string };
 
 /** A command or query as its sender writes it. A lock has one slot unless the sender says otherwise. */
@@ -120,7 +131,7 @@ export interface KvRefusal {
   readonly error: KvProblem;
 }
 
-/** Why the store refuses a command. */
+/** Why the key-value store rejects a command. */
 export interface KvProblem {
   readonly code: 'bad-command' | 'bad-key' | 'no-lease' | 'lease-full' | 'other-slots';
   readonly message: string;

@@ -2,7 +2,7 @@ import { RaftError } from '../../lib/errors.ts';
 import type { MachineHost } from '../built-in-machine.ts';
 import type { Consistency, QueryOptions } from '../service.ts';
 import type { StateMachine } from '../state-machine.ts';
-import { leaseQueryIn } from './kv-command.ts';
+import { tryParseLeaseQuery } from './kv-command.ts';
 import type { LeaseExpiry } from './lease-expiry.ts';
 import type { LockWaits } from './lock-waits.ts';
 import type { ReservationGuard } from './reservations.ts';
@@ -10,27 +10,30 @@ import type { ReservationGuard } from './reservations.ts';
 export interface QueryParts extends Pick<MachineHost, 'read'> {
   readonly machine: Pick<StateMachine, 'query'>;
   readonly leaseExpiry: Pick<LeaseExpiry, 'renew'>;
-  readonly lockWaits: Pick<LockWaits, 'whileQueued'>;
-  readonly reservationGuard: Pick<ReservationGuard, 'checkLeases'>;
+  readonly lockWaits: Pick<LockWaits, 'waitWhileQueued'>;
+  readonly reservationGuard: Pick<ReservationGuard, 'checkLeaseAccess'>;
 }
 
-/** See `RaftService.query`. Two queries of the key-value store need a clock, which a machine must not have. */
-export async function answerQuery(
+/**
+ * Implements `RaftService.query`. Two queries of the key-value store, renewing a lease and waiting for a lock, are
+ * handled here because they need a clock, which a state machine must not have.
+ */
+export async function executeQuery(
   { machine, read, leaseExpiry, lockWaits, reservationGuard }: QueryParts,
   query: Uint8Array,
   consistency: Consistency,
   options: QueryOptions,
 ): Promise<Uint8Array> {
-  const parsed = leaseQueryIn(query);
-  const timed = parsed?.ok === true ? parsed.command : undefined;
-  if (timed?.op === 'renew') {
+  const parsed = tryParseLeaseQuery(query);
+  const leaseQuery = parsed?.ok === true ? parsed.command : undefined;
+  if (leaseQuery?.op === 'renew') {
     if (options.isReadOnly === true)
       throw new RaftError('not-permitted', 'To renew a lease needs the role write.');
     if (consistency === 'stale') throw new RaftError('bad-request', 'A stale query cannot renew a lease.');
-    if (options.lacksAdmin === true) await reservationGuard.checkLeases(timed.leases, options);
-    return await read(query, options, (term) => leaseExpiry.renew(timed.leases, term));
+    if (options.lacksAdmin === true) await reservationGuard.checkLeaseAccess(leaseQuery.leases, options);
+    return await read(query, options, (term) => leaseExpiry.renew(leaseQuery.leases, term));
   }
-  if (timed?.op === 'lease' && options.forwarded !== true)
-    await lockWaits.whileQueued(timed.lease, timed.waitMs);
+  if (leaseQuery?.op === 'lease' && options.forwarded !== true)
+    await lockWaits.waitWhileQueued(leaseQuery.lease, leaseQuery.waitMs);
   return consistency === 'stale' ? machine.query(query) : await read(query, options);
 }

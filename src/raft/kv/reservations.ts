@@ -1,3 +1,7 @@
+// Stop reservations: the leader's permission to stop one node, granted only if the other voters still form a quorum.
+// A reservation is stored as a lock in the key-value store, and is released when the node has restarted and caught
+// up.
+
 import { RaftError } from '../../lib/errors.ts';
 import type { MachineHost } from '../built-in-machine.ts';
 import { containsId, getVoterIds, isQuorum } from '../core/configuration.ts';
@@ -19,8 +23,11 @@ import { parseKvCommand } from './kv-command.ts';
 import type { LeaseStore } from './lease-table.ts';
 import { encodeKvRequest } from './protocol.ts';
 
-/** A release that names a lock ends only a lease of that lock. */
-const NO_RESERVATION = 'raft/none';
+/**
+ * A lock name that no reservation has. A release that names a lock affects only a lease of that lock, so this name
+ * makes it miss every reservation.
+ */
+const PLACEHOLDER_LOCK = 'raft/none';
 
 export interface ReservationsParts extends MachineHost {
   readonly machine: LeaseStore;
@@ -28,77 +35,89 @@ export interface ReservationsParts extends MachineHost {
 
 type Reservation = ReservedNode & LockHolder;
 
-/** When this node first saw a reservation, on its monotonic clock, and the start count that it then knew of the reserved node. */
-interface Sighting {
+/**
+ * When this node first saw a reservation, on its monotonic clock, and the reserved node's start count as known at
+ * that time.
+ */
+interface FirstSeen {
   readonly atMs: number;
   readonly startCount: number;
 }
 
-/** The leader grants the right to stop a node, one request at a time, so that two operators cannot both use the last spare. */
+/**
+ * Grants stop reservations on the leader. It decides one request at a time, so that two operators cannot both stop
+ * the last node that the quorum can spare.
+ */
 export class Reservations {
   readonly #parts: ReservationsParts;
   #queue: Promise<unknown> = Promise.resolve();
-  /** The commit index at the last look for nodes that are back. Under load, none ever has the very last entry. */
-  #committedBefore = Number.POSITIVE_INFINITY;
+  /**
+   * The commit index at the previous call of `releaseFulfilled`. Nodes are compared with this older index, because
+   * under load no follower has the very last entry.
+   */
+  #previousCommitIndex = Number.POSITIVE_INFINITY;
   /** The node whose reservation is proposed, but not yet applied. */
-  #proposed: NodeId | undefined;
-  /** By lease. */
-  readonly #sightings = new Map<number, Sighting>();
+  #proposedNodeId: NodeId | undefined;
+  /** When each reservation was first seen, by lease id. */
+  readonly #firstSeen = new Map<number, FirstSeen>();
 
   constructor(parts: ReservationsParts) {
     this.#parts = parts;
   }
 
-  /** See `RaftService.reserveStop`. */
+  /** Implements `RaftService.reserveStop`. */
   async reserve(request: ReservationRequest, options: RequestOptions): Promise<ReservationResult> {
     const { core, clock, requireLevel } = this.#parts;
     if (core.role !== 'leader') throw rejection('not-leader');
     if (!containsId(membersOf(core.configuration), request.id))
       throw new RaftError('usage', `Node ${request.id} is not a member.`);
-    await requireLevel(this.#commandFor(request, UNKNOWN_START_COUNT), options);
-    // A node that died a moment ago still counts as heard, so each has to answer a later message.
+    await requireLevel(this.#buildLockCommand(request, UNKNOWN_START_COUNT), options);
+    // A node that has just crashed still counts as recently heard from, so each must respond to a new request.
     const { commitIndex, nextRequestId } = core;
-    const isReady = (id: NodeId) => this.#isComplete(id, commitIndex, nextRequestId);
+    const isReady = (id: NodeId) => this.#isCaughtUp(id, commitIndex, nextRequestId);
     await pollUntil(
       clock,
       () => [request.id, ...getVoterIds(core.configuration)].every(isReady),
       core.options.electionTimeoutMsMax,
     );
-    const result = this.#queue.then(() => this.#decide(request, isReady, options));
+    const result = this.#queue.then(() => this.#grantIfSafe(request, isReady, options));
     this.#queue = result.catch(() => {});
     return await result;
   }
 
-  /** The nodes that are reserved, or about to be. */
-  ids(): readonly string[] {
-    return this.#all()
+  /** Returns the ids of the nodes that are reserved, or about to be. */
+  listReservedIds(): readonly string[] {
+    return this.#listReservations()
       .map(({ id }) => id)
-      .concat(this.#proposed ?? []);
+      .concat(this.#proposedNodeId ?? []);
   }
 
-  /** Called now and then: ends the reservations of nodes that have started again and caught up, or are no members any more. */
-  async endFulfilled(): Promise<void> {
+  /**
+   * Releases the reservations of nodes that have restarted and caught up, or are no longer members. Called
+   * periodically.
+   */
+  async releaseFulfilled(): Promise<void> {
     const { core, propose } = this.#parts;
-    const index = this.#committedBefore;
-    this.#committedBefore = core.commitIndex;
-    // Followers too, because they may lead when the node is back.
-    this.#recordSightings();
+    const index = this.#previousCommitIndex;
+    this.#previousCommitIndex = core.commitIndex;
+    // Followers record this too, because they may be the leader by the time the node is back.
+    this.#recordFirstSeen();
     if (core.role !== 'leader') return;
-    for (const reservation of this.#all()) {
-      const id = this.#memberOf(reservation);
-      const isBack =
-        id === undefined || (this.#isComplete(id, index) && (await this.#hasRestarted(id, reservation)));
+    for (const reservation of this.#listReservations()) {
+      const id = this.#findMemberId(reservation);
+      const isFulfilled =
+        id === undefined || (this.#isCaughtUp(id, index) && (await this.#hasRestarted(id, reservation)));
       const release = {
         op: 'release',
         lease: reservation.lease,
         lock: reservationName(reservation),
       } as const;
-      // If it fails, the next look tries again.
-      if (isBack) await propose(encodeKvRequest(release)).catch(() => {});
+      // After a failure, the next periodic call tries again.
+      if (isFulfilled) await propose(encodeKvRequest(release)).catch(() => {});
     }
   }
 
-  async #decide(
+  async #grantIfSafe(
     request: ReservationRequest,
     isReady: (id: NodeId) => boolean,
     options: RequestOptions,
@@ -106,33 +125,34 @@ export class Reservations {
     const { core, getStartCount, propose, waitUntilApplied } = this.#parts;
     const term = core.currentTerm;
     if (core.role !== 'leader') throw rejection('not-leader');
-    // Also reservations whose clients have given up, and those of earlier leaders.
+    // Apply the entire log first, to include reservations from earlier leaders and from clients that have given up.
     await waitUntilApplied(core.log.lastIndex, options);
     if (core.role !== 'leader' || core.currentTerm !== term) throw rejection('not-leader');
-    const all = this.#all();
+    const all = this.#listReservations();
     const reserved = all.map(({ id }) => id);
-    const remains = (id: NodeId) => id !== request.id && !reserved.includes(id) && isReady(id);
+    const isRemainingVoter = (id: NodeId) => id !== request.id && !reserved.includes(id) && isReady(id);
     const isTaken = reserved.includes(request.id) && request.isShared !== true;
-    // A change in progress counts only the reservations that it began with.
+    // A membership change in progress only knows the reservations that existed when it started, so check its target
+    // too.
     const isSafe = () =>
-      isQuorum(core.configuration, remains) &&
-      (core.change === null || isQuorum(core.change.target, remains));
-    const own = all.find(({ id, owner }) => id === request.id && owner === request.owner);
-    // One that a restart may have fulfilled is about to end, so it does not cover another stop.
+      isQuorum(core.configuration, isRemainingVoter) &&
+      (core.change === null || isQuorum(core.change.target, isRemainingVoter));
+    const existing = all.find(({ id, owner }) => id === request.id && owner === request.owner);
+    // A reservation that a restart may have fulfilled is about to be released, so it cannot cover another stop.
     const isUnused = (reservation: Reservation) =>
       (isReady(request.id) || reservation.startCount === UNKNOWN_START_COUNT) &&
       !this.#hasHigherStartCount(request.id, reservation);
-    if (own !== undefined && isUnused(own) && isSafe())
-      return { index: own.lease, reserved: [], unready: [] };
+    if (existing !== undefined && isUnused(existing) && isSafe())
+      return { index: existing.lease, reserved: [], unready: [] };
     if (!isTaken && isSafe()) {
-      // A node that does not answer may have started again without the leader's knowledge.
+      // An unresponsive node may have restarted without the leader's knowledge.
       const startCount = isReady(request.id) ? getStartCount(request.id) : UNKNOWN_START_COUNT;
-      this.#proposed = request.id;
-      const { index } = await propose(this.#commandFor(request, startCount)).finally(() => {
-        this.#proposed = undefined;
+      this.#proposedNodeId = request.id;
+      const { index } = await propose(this.#buildLockCommand(request, startCount)).finally(() => {
+        this.#proposedNodeId = undefined;
       });
-      this.#recordSightings();
-      // A change may have been on its way to the core.
+      this.#recordFirstSeen();
+      // Check again: a membership change may have been queued for the core in the meantime.
       if (isSafe()) return { index, reserved: [], unready: [] };
       await propose(encodeKvRequest({ op: 'release', lease: index }));
     }
@@ -143,16 +163,17 @@ export class Reservations {
     };
   }
 
-  #commandFor({ id, ttlMs, owner }: ReservationRequest, startCount: number): Uint8Array {
+  #buildLockCommand({ id, ttlMs, owner }: ReservationRequest, startCount: number): Uint8Array {
     const lock = reservationName({ id, startCount });
-    // A shared reservation waits in the queue of the lock, so there is no gap if the first one ends during the stop.
+    // A shared reservation waits in the lock's queue, so there is no gap if the first reservation expires during the
+    // stop.
     const command = encodeKvRequest({ op: 'lock', lock, owner, ttlMs, wait: true });
     const parsed = parseKvCommand(command);
     if (parsed.ok) return command;
     throw new RaftError('bad-request', `Invalid reservation: ${parsed.problem.message}.`);
   }
 
-  #all(): readonly Reservation[] {
+  #listReservations(): readonly Reservation[] {
     const { leaseTable } = this.#parts.machine;
     return leaseTable.locks(leaseTable.lockCount, RESERVATION_PREFIX).flatMap(({ name, holders }) => {
       const node = reservedBy(name);
@@ -160,41 +181,44 @@ export class Reservations {
     });
   }
 
-  #recordSightings(): void {
+  #recordFirstSeen(): void {
     const { machine, clock, getStartCount } = this.#parts;
-    for (const lease of this.#sightings.keys())
-      if (!machine.leaseTable.leases.has(lease)) this.#sightings.delete(lease);
-    for (const reservation of this.#all()) {
-      const id = this.#memberOf(reservation);
-      if (id !== undefined && !this.#sightings.has(reservation.lease))
-        this.#sightings.set(reservation.lease, { atMs: clock.nowMs(), startCount: getStartCount(id) });
+    for (const lease of this.#firstSeen.keys())
+      if (!machine.leaseTable.leases.has(lease)) this.#firstSeen.delete(lease);
+    for (const reservation of this.#listReservations()) {
+      const id = this.#findMemberId(reservation);
+      if (id !== undefined && !this.#firstSeen.has(reservation.lease))
+        this.#firstSeen.set(reservation.lease, { atMs: clock.nowMs(), startCount: getStartCount(id) });
     }
   }
 
-  /** Whether the process of a node provably started after its reservation. */
+  /** Whether the node's process provably started after its reservation was made. */
   async #hasRestarted(id: NodeId, reservation: Reservation): Promise<boolean> {
     const { clock, fetchUptimeMs } = this.#parts;
     if (!this.#hasHigherStartCount(id, reservation)) return false;
     if (reservation.startCount !== UNKNOWN_START_COUNT) return true;
-    // Both are durations, so the clocks of the two nodes need not agree.
+    // Both values are durations, so the clocks of the two nodes need not agree.
     const reservedForMs =
-      clock.nowMs() - (this.#sightings.get(reservation.lease)?.atMs ?? Number.POSITIVE_INFINITY);
+      clock.nowMs() - (this.#firstSeen.get(reservation.lease)?.atMs ?? Number.POSITIVE_INFINITY);
     const uptimeMs = await fetchUptimeMs(id);
     return uptimeMs !== undefined && uptimeMs < reservedForMs;
   }
 
   #hasHigherStartCount(id: NodeId, { lease, startCount }: Reservation): boolean {
-    const known = startCount === UNKNOWN_START_COUNT ? this.#sightings.get(lease)?.startCount : undefined;
+    const known = startCount === UNKNOWN_START_COUNT ? this.#firstSeen.get(lease)?.startCount : undefined;
     return this.#parts.getStartCount(id) > (known ?? startCount);
   }
 
-  /** Undefined if the reserved node is not a member. */
-  #memberOf({ id }: Reservation): NodeId | undefined {
+  /** Returns the id of the reserved node, or undefined if it is not a member. */
+  #findMemberId({ id }: Reservation): NodeId | undefined {
     return membersOf(this.#parts.core.configuration).find((member) => member.id === id)?.id;
   }
 
-  /** Whether a node has the log up to an index and room for more, and has answered this request of the leader or a later one. */
-  #isComplete(id: NodeId, index: number, requestId = 0): boolean {
+  /**
+   * Whether a node has the log up to `index`, has spare disk space, and has responded to the leader's request
+   * `requestId` or a later one.
+   */
+  #isCaughtUp(id: NodeId, index: number, requestId = 0): boolean {
     const { core } = this.#parts;
     if (id === core.options.id) return core.durableIndex >= index;
     const peer = core.peers.get(id);
@@ -204,8 +228,9 @@ export class Reservations {
 }
 
 /**
- * Keeps clients without the role admin away from reservations, which are ordinary locks to the store. The node that a client
- * asks does this before it forwards, because only that node knows the role. Errors: `not-permitted`, and those of a read.
+ * Prevents clients without the admin role from modifying stop reservations, which the key-value store treats as
+ * ordinary locks. The node that receives a request checks it before forwarding, because only that node knows the
+ * client's role. Errors: `not-permitted`, and those of a read.
  */
 export class ReservationGuard {
   readonly #parts: ReservationsParts;
@@ -214,31 +239,37 @@ export class ReservationGuard {
     this.#parts = parts;
   }
 
-  /** Takes a command as it would enter the log. Returns the one to append. */
+  /**
+   * Throws if a normalized command refers to a reservation. Otherwise returns the command to append, which may be
+   * rewritten.
+   */
   async screen(bytes: Uint8Array, options: RequestOptions): Promise<Uint8Array> {
     const parsed = parseKvCommand(bytes);
     if (!parsed.ok) return bytes;
     const { command } = parsed;
-    if ('lock' in command && command.lock !== undefined) refuseReservation(command.lock);
+    if ('lock' in command && command.lock !== undefined) throwIfReservation(command.lock);
     else if ('lease' in command && command.lease !== undefined) {
-      const areKnown = await this.checkLeases([command.lease], options);
-      // A reservation may still get this id before the release is applied.
-      if (!areKnown && command.op !== 'txn') return encodeKvRequest({ ...command, lock: NO_RESERVATION });
+      const areKnown = await this.checkLeaseAccess([command.lease], options);
+      // The lease does not exist yet, and a reservation could get its id before this release is applied.
+      if (!areKnown && command.op !== 'txn') return encodeKvRequest({ ...command, lock: PLACEHOLDER_LOCK });
     }
     return bytes;
   }
 
-  /** Throws if a lease is a reservation. Returns false if an id is that of a future entry. */
-  async checkLeases(ids: readonly number[], options: RequestOptions): Promise<boolean> {
+  /**
+   * Throws if one of the leases is a reservation. Returns false if an id is the index of an entry that is not applied
+   * yet.
+   */
+  async checkLeaseAccess(ids: readonly number[], options: RequestOptions): Promise<boolean> {
     const { machine, getLastApplied, readIndex, waitUntilApplied } = this.#parts;
     const areKnown = () => ids.every((id) => id <= getLastApplied());
     if (!areKnown()) await waitUntilApplied(await readIndex(options), options);
-    for (const id of ids) refuseReservation(machine.leaseTable.leases.get(id)?.claim?.lock);
+    for (const id of ids) throwIfReservation(machine.leaseTable.leases.get(id)?.claim?.lock);
     return areKnown();
   }
 }
 
-function refuseReservation(lock: string | undefined): void {
+function throwIfReservation(lock: string | undefined): void {
   if (lock?.startsWith(RESERVATION_PREFIX) !== true) return;
   throw new RaftError(
     'not-permitted',

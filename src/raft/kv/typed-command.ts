@@ -1,78 +1,87 @@
+// Normalizes key-value commands that were typed by hand or exported from other tools, before they enter the log.
+
 import { areBytesEqual, encodeUtf8 } from '../../lib/bytes.ts';
 import { decodeTextFile } from '../../lib/text/saved-text.ts';
 import { parseKvCommand } from './kv-command.ts';
 
-/** A command for the key-value store, as a person or another program has written it. */
-export type TypedCommand =
+/** The result of leniently parsing a key-value command from a user or another program. */
+export type CommandInput =
   | {
       readonly type: 'command';
-      /** The same bytes if nothing had to be corrected. */
+      /** The normalized command. It is the input array itself if nothing needed correction. */
       readonly bytes: Uint8Array;
-      /** A part of the value that the user may not expect. */
+      /** A warning that the value contains something that the user may not have intended, such as quotes. */
       readonly note?: string;
     }
   | { readonly type: 'blank' }
-  | TypedProblem;
+  | CommandInputProblem;
 
-export interface TypedProblem {
+export interface CommandInputProblem {
   readonly type: 'problem';
-  /** A clause. */
+  /** What is wrong with the command, as a clause. */
   readonly message: string;
   readonly suggestions: readonly string[];
 }
 
-const QUOTE = /^(put|get|delete) ["'`“”„‘’«]/;
-const QUOTED = /^(put|get|delete) (["'])(.*?)\2(?: (["']?)(.*)\4)?$/s;
+const KEY_STARTS_WITH_QUOTE = /^(put|get|delete) ["'`“”„‘’«]/;
+const QUOTED_COMMAND = /^(put|get|delete) (["'])(.*?)\2(?: (["']?)(.*)\4)?$/s;
 /** Longer commands are not repeated in a suggestion. */
 const EXAMPLE_LENGTH_MAX = 200;
 
-/** A put without quotes around its key, and not in JSON. */
+/** Matches a text-form put whose key is not quoted. */
 const PLAIN_PUT = /^put (?!["'`])[!-~]+ /;
-const PLAIN_HEAD_BYTES = 128;
-/** A key in quotes and without blanks. A program that writes such keys also reads them with the quotes. */
-const QUOTED_WORD = /^(put|get|delete) (["'`])\S*\2(?:\s|$)/;
-const BRACE = 0x7b;
+const EXAMINED_PREFIX_BYTES = 128;
+/**
+ * Matches a quoted key without spaces. It is left alone: a program that writes such keys also reads them with the
+ * quotes.
+ */
+const QUOTED_SINGLE_WORD_KEY = /^(put|get|delete) (["'`])\S*\2(?:\s|$)/;
+const OPENING_BRACE = 0x7b;
 const CARRIAGE_RETURN = 0x0d;
 
 /**
- * Returns the command that the sender probably meant, or why the store would misread it. A node calls this before it logs a
- * command. Commands that the store refuses are not changed, because programs rely on its responses; nor is a CR at the end
- * of a value that was not a line of a text.
+ * Returns the command that the sender probably meant, or a problem if the store would misread it. A node calls this
+ * before it logs a command. Commands that the store rejects are left unchanged, because programs rely on its
+ * responses. A trailing CR is removed only if the command was a line of text (`isLine`).
  */
-export function asMeant(bytes: Uint8Array, isLine: boolean): Uint8Array | TypedProblem {
+export function normalizeCommand(bytes: Uint8Array, isLine: boolean): Uint8Array | CommandInputProblem {
   if (isPlain(bytes)) return bytes;
-  const head = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, PLAIN_HEAD_BYTES));
-  if (QUOTED_WORD.test(head.toString('latin1'))) return bytes;
-  const typed = readTyped(bytes);
-  if (typed.type === 'command') return !isLine && bytes.at(-1) === CARRIAGE_RETURN ? bytes : typed.bytes;
-  return typed.type === 'problem' && parseKvCommand(bytes).ok ? typed : bytes;
+  const head = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, EXAMINED_PREFIX_BYTES));
+  if (QUOTED_SINGLE_WORD_KEY.test(head.toString('latin1'))) return bytes;
+  const input = parseCommandInput(bytes);
+  if (input.type === 'command') return !isLine && bytes.at(-1) === CARRIAGE_RETURN ? bytes : input.bytes;
+  return input.type === 'problem' && parseKvCommand(bytes).ok ? input : bytes;
 }
 
-/** Fast path: whether a command has a usual form, which needs no correction. */
+/** Fast path: whether a command is in a common form that needs no correction. */
 function isPlain(bytes: Uint8Array): boolean {
-  if (bytes[0] === BRACE) return true;
-  const head = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, PLAIN_HEAD_BYTES));
+  if (bytes[0] === OPENING_BRACE) return true;
+  const head = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, EXAMINED_PREFIX_BYTES));
   return PLAIN_PUT.test(head.toString('latin1')) && !bytes.includes(CARRIAGE_RETURN);
 }
 
 /**
- * Reads a command more leniently than the store, whose rules cannot change without a new level. It removes a byte-order
- * mark, blanks that have no meaning and the CR of a Windows line, and takes tabs between the words. It refuses what the
- * store would misread.
+ * Parses a command more leniently than the store, whose rules cannot change without a new feature level. Removes a
+ * byte-order mark, insignificant whitespace and the CR of a Windows line ending, and accepts tabs between words.
+ * Rejects what the store would misread.
  */
-export function readTyped(bytes: Uint8Array): TypedCommand {
+export function parseCommandInput(bytes: Uint8Array): CommandInput {
   const text = decodeTextFile(bytes);
-  if (text === undefined) return problem('it is not UTF-8', ['Convert it: iconv -f LATIN1 -t UTF-8 FILE']);
-  const tidy = tidied(text);
-  if (tidy === '') return { type: 'blank' };
-  if (QUOTE.test(tidy)) return problem('the store takes quotes as a part of the key', [jsonFor(tidy)]);
-  if (/^put [^\n]*\r(put|get|delete) /.test(tidy))
-    return problem('its lines end with CR alone', ['Save the text with LF or CR LF at the end of lines.']);
-  const typed = encodeUtf8(tidy);
-  const command = areBytesEqual(typed, bytes) ? bytes : typed;
+  if (text === undefined)
+    return toInputProblem('it is not UTF-8', ['Convert it: iconv -f LATIN1 -t UTF-8 FILE']);
+  const normalized = normalizeWhitespace(text);
+  if (normalized === '') return { type: 'blank' };
+  if (KEY_STARTS_WITH_QUOTE.test(normalized))
+    return toInputProblem('the store takes quotes as a part of the key', [suggestJsonForm(normalized)]);
+  if (/^put [^\n]*\r(put|get|delete) /.test(normalized))
+    return toInputProblem('its lines end with CR alone', [
+      'Save the text with LF or CR LF at the end of lines.',
+    ]);
+  const normalizedBytes = encodeUtf8(normalized);
+  const command = areBytesEqual(normalizedBytes, bytes) ? bytes : normalizedBytes;
   const parsed = parseKvCommand(command);
-  if (!parsed.ok) return problem(parsed.problem.message, []);
-  const value = !tidy.startsWith('{') && parsed.command.op === 'put' ? parsed.command.value : '';
+  if (!parsed.ok) return toInputProblem(parsed.problem.message, []);
+  const value = !normalized.startsWith('{') && parsed.command.op === 'put' ? parsed.command.value : '';
   const note = /^(["']).*\1$/s.test(value)
     ? 'The quotes are part of the value.'
     : /\S[ \t]+$/.test(value)
@@ -85,9 +94,9 @@ export function readTyped(bytes: Uint8Array): TypedCommand {
 
 export const SAVE_AS_UTF8 = 'Save it as UTF-8, or convert it: iconv -f UTF-16 -t UTF-8 FILE';
 
-function tidied(text: string): string {
-  // A byte-order mark is a blank for JavaScript.
-  const start = withoutReturns(text.trimStart());
+function normalizeWhitespace(text: string): string {
+  // `trimStart` also removes a byte-order mark, which JavaScript treats as whitespace.
+  const start = stripTrailingReturns(text.trimStart());
   const [head, op, key, separator] = /^(put|get|delete)[^\S\r\n]+(\S+)([^\S\r\n]?)/.exec(start) ?? [];
   if (head === undefined) return start;
   if (op !== 'put') return start.trimEnd();
@@ -96,20 +105,20 @@ function tidied(text: string): string {
   return `${op} ${key}${separator === '' ? '' : ' '}${separator === '\t' ? value.replace(/\t+$/, '') : value}`;
 }
 
-/** Not a regular expression: on a long value it would try a match at every CR. */
-function withoutReturns(text: string): string {
+/** Removes trailing CRs. A regular expression would try to match at every CR of a long value. */
+function stripTrailingReturns(text: string): string {
   let end = text.length;
   while (text[end - 1] === '\r') end--;
   return text.slice(0, end);
 }
 
-/** The JSON form of a command with quotes, as the user has probably meant it. */
-function jsonFor(text: string): string {
+/** Suggests the JSON command that the user probably meant by a command with quotes. */
+function suggestJsonForm(text: string): string {
   const [, op = 'put', , key = 'my key', , value = op === 'put' ? 'v' : undefined] =
-    text.length > EXAMPLE_LENGTH_MAX ? [] : (QUOTED.exec(text) ?? []);
+    text.length > EXAMPLE_LENGTH_MAX ? [] : (QUOTED_COMMAND.exec(text) ?? []);
   return `Use JSON: ${JSON.stringify({ op, key, value })}`;
 }
 
-function problem(message: string, suggestions: readonly string[]): TypedCommand {
+function toInputProblem(message: string, suggestions: readonly string[]): CommandInput {
   return { type: 'problem', message, suggestions };
 }

@@ -1,5 +1,5 @@
 import { formatUtcTime } from '../../../lib/sys/time-text.ts';
-import { parseAtLevel } from '../../../raft/kv/format-1-command.ts';
+import { parseKvCommandAtLevel } from '../../../raft/kv/format-1-command.ts';
 import type { KvCommand } from '../../../raft/kv/protocol.ts';
 import { levelOf } from '../../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../../raft/model/level.ts';
@@ -161,6 +161,6 @@ export class EntryValues {
 /** The key-value command in an entry; null if there is none. */
 export function kvCommandOf(payload: AnyPayload): KvCommand | null {
   if (!('command' in payload)) return null;
-  const parsed = parseAtLevel(payload.command, levelOf(payload, LEVEL_MAX));
+  const parsed = parseKvCommandAtLevel(payload.command, levelOf(payload, LEVEL_MAX));
   return parsed.ok ? parsed.command : null;
 }

@@ -2,7 +2,7 @@ import { encodeUtf8, startsWith } from '../../../lib/bytes.ts';
 import { nextChance, nextInteger, type Prng } from '../../../lib/prng.ts';
 import type { BuiltInMachine } from '../../../raft/built-in-machine.ts';
 import { KvMachine } from '../../../raft/kv/kv.ts';
-import { neededLevelOf } from '../../../raft/kv/kv-command.ts';
+import { getRequiredLevel } from '../../../raft/kv/kv-command.ts';
 import { type HistoryLimits, KvHistory } from '../../../raft/kv/kv-history.ts';
 import type { LogIndex } from '../../../raft/model/brands.ts';
 import { LEVEL_MAX } from '../../../raft/model/level.ts';
@@ -16,7 +16,7 @@ const PUT_HEAD = encodeUtf8('{"op":"put",');
 
 /** The level that a command needs. */
 export function levelOfCommand(command: Uint8Array): number {
-  return startsWith(command, SET_HEAD) ? NEXT_RELEASE : neededLevelOf(command);
+  return startsWith(command, SET_HEAD) ? NEXT_RELEASE : getRequiredLevel(command);
 }
 
 /**
