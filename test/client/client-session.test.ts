@@ -5,7 +5,7 @@ import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { RaftError, type RaftErrorCode } from '../../src/lib/errors.ts';
 import { SESSION_COMMANDS_MAX } from '../../src/lib/limits.ts';
 import { encodeSessions } from '../../src/raft/machine/session-snapshot.ts';
-import { refusalError, SessionMachine } from '../../src/raft/machine/sessions.ts';
+import { createSessionRefusalError, SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import type { CommandOptions, CommandResult } from '../../src/raft/service.ts';
 import { Recorder, SMALL_LIMITS } from '../machine/sessions.ts';
@@ -95,7 +95,7 @@ class Leader {
     if (place === undefined) return { ...position, response: this.machine.apply(position.index, command) };
     const session = { place, command };
     const answer = this.machine.applyInSession(position, session);
-    if (answer.type === 'refused') throw refusalError(answer.refusal);
+    if (answer.type === 'refused') throw createSessionRefusalError(answer.refusal);
     return answer;
   }
 }

@@ -4,7 +4,7 @@ import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { EchoMachine } from '../../src/raft/machine/machines.ts';
-import { refusalError, SessionMachine } from '../../src/raft/machine/sessions.ts';
+import { createSessionRefusalError, SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 import { scaled } from '../support/scale.ts';
 import { stateOf } from '../support/state-of.ts';
@@ -139,11 +139,11 @@ describe('a refusal', () => {
     ['acknowledged', 'session-expired'],
     ['commands-full', 'too-many'],
   ] as const)('for the reason %s is reported as %s', (reason, code) => {
-    expect(refusalError({ reason }).code).toBe(code);
+    expect(createSessionRefusalError({ reason }).code).toBe(code);
   });
 
   it('for an answer that is gone says which entry the command became', () => {
-    const error = refusalError({ reason: 'answer-dropped', index: logIndex(12), term: term(3) });
+    const error = createSessionRefusalError({ reason: 'answer-dropped', index: logIndex(12), term: term(3) });
     expect(error.code).toBe('session-expired');
     expect(error.message).toContain('was applied as entry 12 of term 3');
   });

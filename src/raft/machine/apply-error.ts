@@ -1,22 +1,22 @@
 import { RaftError } from '../../lib/errors.ts';
 import type { LogIndex } from '../model/brands.ts';
 
-/** Why `apply` failed, and how to avoid that. */
-interface Fault {
-  /** Completes the sentence "apply ...". */
+/** Why a state machine's `apply` failed, and how to fix it. */
+interface ApplyFault {
+  /** What `apply` did, such as "returned a string". */
   readonly what: string;
   readonly advice: string;
   readonly cause?: unknown;
 }
 
 /**
- * A machine's `apply` failed. The node stops, because the state after this command is unknown. The command is committed,
- * so the node stops at it again after a restart, until `apply` is corrected.
+ * Thrown if a state machine's `apply` fails. The node stops, because the state after this command is unknown. The
+ * command is committed, so the node stops at it again on every restart until `apply` is fixed.
  */
 export class ApplyError extends RaftError {
   readonly index: LogIndex;
 
-  constructor(index: LogIndex, { what, advice, cause }: Fault) {
+  constructor(index: LogIndex, { what, advice, cause }: ApplyFault) {
     super(
       'machine-error',
       `apply ${what} for the command at index ${index}, so the node stopped. The command is committed, and fails again after a restart until apply is corrected.`,
@@ -31,15 +31,15 @@ export class ApplyError extends RaftError {
     this.index = index;
   }
 
-  /** For the log of the node, with the stack of what `apply` threw. */
-  report(): string {
+  /** Formats the error for the node's log, with the stack trace of the exception that `apply` threw. */
+  formatForLog(): string {
     const stack = this.cause instanceof Error ? `\n${this.cause.stack}` : '';
     return `${this.message} ${this.suggestions.join(' ')}${stack}`;
   }
 }
 
-/** The fault of an `apply` that threw. */
-export function thrown(cause: unknown): Fault {
+/** Describes an exception that `apply` threw. */
+export function diagnoseApplyException(cause: unknown): ApplyFault {
   const text = cause instanceof Error ? cause.message : String(cause);
   return {
     what: `threw "${text}"`,
@@ -49,10 +49,10 @@ export function thrown(cause: unknown): Fault {
   };
 }
 
-/** The fault of an `apply` that returned something other than a `Uint8Array`. */
-export function returned(value: unknown): Fault {
+/** Describes a return value of `apply` that is not a `Uint8Array`. */
+export function diagnoseApplyResult(value: unknown): ApplyFault {
   if (value instanceof Promise) {
-    // If it rejected, Node would end the whole process.
+    // An unhandled rejection would crash the whole process.
     value.catch(() => {});
     return { what: 'returned a promise', advice: 'Make apply synchronous on every server: it cannot wait.' };
   }

@@ -1,28 +1,31 @@
 import { INDEX_MAX } from '../../lib/limits.ts';
 import type { LogIndex, SessionId } from '../model/brands.ts';
 import type { Format1Place } from '../model/format-1.ts';
-import type { SessionLimits, SessionTable, SessionTableState, SessionVerdict } from './session-table.ts';
+import type { SessionDecision, SessionLimits, SessionTable, SessionTableState } from './session-table.ts';
 
-/** A session can be opened until this long after its client has read the log time. */
+/** A session can be opened for this long after its client has read the log time. */
 const OPEN_WINDOW_MS = 2 * 60_000;
 
-/** A session ends if it is not used for longer. */
+/** A session expires if it is unused for longer than this. */
 const EXPIRY_MS = 60 * 60_000;
 
 /**
- * The rules for sessions in entries of format 1: sessions open and end by log time. A `SessionTable`, which is empty at
- * first, decides everything else.
+ * Applies the session rules of data format 1, in which sessions open and expire by log time (the timestamps in the
+ * entries). All other decisions are left to a `SessionTable`, which starts empty.
  */
 export class Format1Sessions {
   readonly #table: SessionTable;
   readonly #sessionsMax: number;
   #logTimeMs = 0;
-  /** The log time when each session was last used. The least recently used one comes first, as in the table. */
-  readonly #usedMs = new Map<SessionId, number>();
-  /** No session was last used before this. Finding the first item of a `Map` is slow if many were deleted before it. */
+  /** The log time at which each session was last used, least recently used first, as in the table. */
+  readonly #lastUsedMs = new Map<SessionId, number>();
+  /**
+   * A lower bound of the times in `#lastUsedMs`. Cached, because finding the first item of a `Map` is slow after many
+   * deletions.
+   */
   #oldestUsedMs = 0;
-  /** Sessions that must not open again, the oldest first. */
-  readonly #ended = new Set<SessionId>();
+  /** Sessions that must not reopen, oldest first. */
+  readonly #closedSessions = new Set<SessionId>();
 
   constructor(table: SessionTable, { sessionsMax }: Pick<SessionLimits, 'sessionsMax'>) {
     this.#table = table;
@@ -30,27 +33,27 @@ export class Format1Sessions {
   }
 
   /** See `SessionTable.decide`. */
-  decide(place: Format1Place, index: LogIndex): SessionVerdict {
+  decide(place: Format1Place, index: LogIndex): SessionDecision {
     const { session, logTimeMs } = place;
     this.#logTimeMs = Math.max(this.#logTimeMs, logTimeMs);
-    if (this.#isUnusedFor(EXPIRY_MS, this.#oldestUsedMs)) this.#endExpired();
-    const refusal = this.#usedMs.has(session) ? undefined : this.#open(place);
+    if (this.#hasElapsed(EXPIRY_MS, this.#oldestUsedMs)) this.#closeExpired();
+    const refusal = this.#lastUsedMs.has(session) ? undefined : this.#tryOpen(place);
     if (refusal !== undefined) return { type: 'refused', refusal: { reason: refusal } };
-    this.#usedMs.delete(session);
-    this.#usedMs.set(session, this.#logTimeMs);
-    // For the table, every session is new enough to open.
+    this.#lastUsedMs.delete(session);
+    this.#lastUsedMs.set(session, this.#logTimeMs);
+    // The time rules have admitted this session, so give it an `openedAt` that the table always accepts.
     return this.#table.decide({ ...place, openedAt: index - 1 }, index);
   }
 
   /**
-   * What the table continues with at the first later entry, which has this index. Its rules compare indexes, but a client
-   * of format 1 that repeats an old command sends a log time, which may look like a recent index. So the table also gets
-   * the ended sessions, as if their clients had acknowledged all commands.
+   * Returns the table state to continue with at `index`, the first entry after those of data format 1. The current
+   * rules compare indexes, but a format 1 client that retries an old command sends a log time, which may look like a
+   * recent index. So the state also includes the closed sessions, as if their clients had acknowledged every command.
    */
   convert(index: LogIndex): SessionTableState {
-    const sessions = this.#table.state().sessions.map((session) => ({ ...session, lastUsed: index }));
+    const sessions = this.#table.exportState().sessions.map((session) => ({ ...session, lastUsed: index }));
     const room = Math.max(0, this.#sessionsMax - sessions.length);
-    const ended = [...this.#ended].slice(Math.max(0, this.#ended.size - room));
+    const ended = [...this.#closedSessions].slice(Math.max(0, this.#closedSessions.size - room));
     const closed = ended.map((id) => ({
       id,
       lastUsed: index,
@@ -61,47 +64,47 @@ export class Format1Sessions {
   }
 
   /** Makes room for a new session, or returns why it cannot open. */
-  #open({ session, openedAtMs }: Format1Place): 'no-session' | 'sessions-full' | undefined {
-    // The log time cannot have been read before it was reached.
-    if (openedAtMs > this.#logTimeMs || this.#isUnusedFor(OPEN_WINDOW_MS, openedAtMs)) {
-      this.#end(session);
+  #tryOpen({ session, openedAtMs }: Format1Place): 'no-session' | 'sessions-full' | undefined {
+    // A client cannot have read a log time that is still in the future.
+    if (openedAtMs > this.#logTimeMs || this.#hasElapsed(OPEN_WINDOW_MS, openedAtMs)) {
+      this.#markClosed(session);
       return 'no-session';
     }
-    if (this.#usedMs.size >= this.#sessionsMax) {
-      const [[, usedMs] = ['', 0]] = this.#usedMs;
-      if (!this.#isUnusedFor(OPEN_WINDOW_MS, usedMs)) return 'sessions-full';
-      this.#endOldest();
+    if (this.#lastUsedMs.size >= this.#sessionsMax) {
+      const [[, usedMs] = ['', 0]] = this.#lastUsedMs;
+      if (!this.#hasElapsed(OPEN_WINDOW_MS, usedMs)) return 'sessions-full';
+      this.#closeOldest();
     }
-    this.#ended.delete(session);
+    this.#closedSessions.delete(session);
     return undefined;
   }
 
-  #isUnusedFor(ms: number, sinceMs: number): boolean {
+  #hasElapsed(ms: number, sinceMs: number): boolean {
     return this.#logTimeMs - sinceMs > ms;
   }
 
-  #endExpired(): void {
-    for (const usedMs of this.#usedMs.values()) {
+  #closeExpired(): void {
+    for (const usedMs of this.#lastUsedMs.values()) {
       this.#oldestUsedMs = usedMs;
-      if (!this.#isUnusedFor(EXPIRY_MS, usedMs)) return;
-      this.#endOldest();
+      if (!this.#hasElapsed(EXPIRY_MS, usedMs)) return;
+      this.#closeOldest();
     }
     this.#oldestUsedMs = this.#logTimeMs;
   }
 
-  #endOldest(): void {
-    const [session] = this.#usedMs.keys();
+  #closeOldest(): void {
+    const [session] = this.#lastUsedMs.keys();
     if (session === undefined) return;
-    this.#usedMs.delete(session);
-    this.#table.forgetOldest();
-    this.#end(session);
+    this.#lastUsedMs.delete(session);
+    this.#table.evictOldest();
+    this.#markClosed(session);
   }
 
-  #end(session: SessionId): void {
-    this.#ended.delete(session);
-    this.#ended.add(session);
-    if (this.#ended.size <= this.#sessionsMax) return;
-    const [oldest = session] = this.#ended;
-    this.#ended.delete(oldest);
+  #markClosed(session: SessionId): void {
+    this.#closedSessions.delete(session);
+    this.#closedSessions.add(session);
+    if (this.#closedSessions.size <= this.#sessionsMax) return;
+    const [oldest = session] = this.#closedSessions;
+    this.#closedSessions.delete(oldest);
   }
 }

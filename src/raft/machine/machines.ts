@@ -1,7 +1,15 @@
 import type { LogIndex } from '../model/brands.ts';
 import type { StateMachine } from '../state-machine.ts';
 
-/** Returns each command as its response, and has no state. */
+/**
+ * A state machine without state that responds to each command with the command itself.
+ *
+ * @example
+ * ```ts
+ * const machine = new EchoMachine();
+ * const server = createServer({ id: '1', dataDir: './data/server1', apply: machine });
+ * ```
+ */
 export class EchoMachine implements StateMachine {
   apply(_index: LogIndex, command: Uint8Array): Uint8Array {
     return command;

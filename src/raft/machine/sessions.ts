@@ -5,25 +5,25 @@ import type { BuiltInMachine } from '../built-in-machine.ts';
 import type { LogIndex, Term } from '../model/brands.ts';
 import { FORMAT_1_LEVEL, type Format1Place } from '../model/format-1.ts';
 import type { SessionPlace } from '../model/session-command.ts';
-import { ApplyError, returned, thrown } from './apply-error.ts';
+import { ApplyError, diagnoseApplyException, diagnoseApplyResult } from './apply-error.ts';
 import { Format1Sessions } from './format-1-sessions.ts';
 import { decodeSessionSnapshot, encodeSessions } from './session-snapshot.ts';
 import {
   SESSION_LIMITS,
+  type SessionDecision,
   type SessionLimits,
   type SessionRefusal,
   SessionTable,
-  type SessionVerdict,
 } from './session-table.ts';
 
-/** To hash a snapshot of this size takes a few milliseconds. */
+/** Larger snapshots are not hashed. Hashing one of this size takes a few milliseconds. */
 const HASHED_BYTES_MAX = 1024 * 1024;
 
 /**
- * The result of a committed command: the machine's response and the entry that it belongs to, or why it was not
- * applied.
+ * The result of a committed command: the state machine's response and the entry that produced it, or why the command
+ * was not applied.
  */
-export type ApplyResult = Exclude<SessionVerdict, { readonly type: 'apply' }>;
+export type ApplyResult = Exclude<SessionDecision, { readonly type: 'apply' }>;
 
 export interface EntryPosition {
   readonly index: LogIndex;
@@ -31,17 +31,20 @@ export interface EntryPosition {
 }
 
 /**
- * Adds client sessions to a machine: a retried command gets the earlier response and is not applied again. The sessions
- * are replicated state, and are included in snapshots.
+ * Adds client sessions to a state machine: a retried command gets its earlier response and is not applied again.
+ * Sessions are replicated state, and are included in snapshots.
  */
 export class SessionMachine {
   readonly #machine: BuiltInMachine;
   readonly #limits: SessionLimits;
   #table: SessionTable;
-  /** Set while the last applied entry is of format 1. Snapshots do not contain what it knows. */
-  #format1: Format1Sessions | undefined;
-  /** The snapshots are too large to hash them. */
-  #isLarge = false;
+  /**
+   * Set while the last applied entry has data format 1. Snapshots cannot store this state, so none is taken
+   * meanwhile.
+   */
+  #format1Sessions: Format1Sessions | undefined;
+  /** Set once a snapshot has exceeded `HASHED_BYTES_MAX`. */
+  #isTooLargeToHash = false;
 
   constructor(machine: BuiltInMachine, limits: SessionLimits = SESSION_LIMITS) {
     this.#machine = machine;
@@ -49,14 +52,14 @@ export class SessionMachine {
     this.#table = new SessionTable(limits);
   }
 
-  /** See `StateMachine`. */
+  /** See `StateMachine.stateBytes`. */
   get stateBytes(): number | undefined {
     return this.#machine.stateBytes;
   }
 
-  /** Whether a snapshot can be taken now, from which the machine can be restored. */
+  /** Whether a restorable snapshot can be taken now. */
   get hasSnapshots(): boolean {
-    return this.#format1 === undefined && this.#canBeRestored;
+    return this.#format1Sessions === undefined && this.#canBeRestored;
   }
 
   get #canBeRestored(): boolean {
@@ -67,42 +70,42 @@ export class SessionMachine {
     return this.#machine.canGrow?.(command) ?? true;
   }
 
-  /** See `BuiltInMachine`. */
+  /** See `BuiltInMachine.correctCommand`. */
   correctCommand(command: Uint8Array, isLine: boolean): Uint8Array {
     return this.#machine.correctCommand?.(command, isLine) ?? command;
   }
 
-  /** See `BuiltInMachine`. */
+  /** See `BuiltInMachine.neededLevel`. */
   neededLevel(command: Uint8Array): number {
     return this.#machine.neededLevel?.(command) ?? 0;
   }
 
   /**
-   * Changes to the rules for sessions of a level. Call it for each no-op: every leader begins with one, so the first entry
-   * after those of format 1 is one.
+   * Switches to the session rules of a feature level. Call it for each no-op entry: every leader starts its term with
+   * one, so the first entry after those of data format 1 is a no-op.
    */
   beginTerm(index: LogIndex, level: number): void {
-    if (level === FORMAT_1_LEVEL) this.#format1 ??= new Format1Sessions(this.#table, this.#limits);
-    else if (this.#format1 !== undefined) {
-      this.#table = new SessionTable(this.#limits, this.#format1.convert(index));
-      this.#format1 = undefined;
+    if (level === FORMAT_1_LEVEL) this.#format1Sessions ??= new Format1Sessions(this.#table, this.#limits);
+    else if (this.#format1Sessions !== undefined) {
+      this.#table = new SessionTable(this.#limits, this.#format1Sessions.convert(index));
+      this.#format1Sessions = undefined;
     }
   }
 
   /**
-   * Applies a command outside a session. If it was committed twice, it is applied twice. Throws an `ApplyError` if the
-   * machine fails.
+   * Applies a command outside a session. If it was committed twice, it is applied twice. Throws an `ApplyError` if
+   * the state machine fails.
    */
   apply(index: LogIndex, command: Uint8Array, level = 0, timeMs = 0): Uint8Array {
-    let answer: unknown;
+    let response: unknown;
     try {
-      answer = this.#machine.apply(index, command, level, timeMs);
+      response = this.#machine.apply(index, command, level, timeMs);
     } catch (error) {
-      throw new ApplyError(index, thrown(error));
+      throw new ApplyError(index, diagnoseApplyException(error));
     }
-    // Custom machines may be plain JavaScript, so check the type.
-    if (answer instanceof Uint8Array) return answer;
-    throw new ApplyError(index, returned(answer));
+    // A custom state machine may be plain JavaScript, so check the type.
+    if (response instanceof Uint8Array) return response;
+    throw new ApplyError(index, diagnoseApplyResult(response));
   }
 
   /** Applies a command in a session, unless it was applied before or is refused. */
@@ -112,34 +115,36 @@ export class SessionMachine {
     level = 0,
     timeMs = 0,
   ): ApplyResult {
-    const verdict = this.#decide(place, index);
-    if (verdict.type !== 'apply') return verdict;
+    const decision = this.#decide(place, index);
+    if (decision.type !== 'apply') return decision;
     const response = this.apply(index, command, level, timeMs);
-    this.#table.note(place, { index, term }, response);
+    this.#table.recordResponse(place, { index, term }, response);
     return { type: 'answered', index, term, response };
   }
 
-  #decide(place: SessionPlace | Format1Place, index: LogIndex): SessionVerdict {
+  #decide(place: SessionPlace | Format1Place, index: LogIndex): SessionDecision {
     if ('openedAt' in place) return this.#table.decide(place, index);
     this.beginTerm(index, FORMAT_1_LEVEL);
-    return requirePresent(this.#format1, 'the sessions of format 1').decide(place, index);
+    return requirePresent(this.#format1Sessions, 'the sessions of format 1').decide(place, index);
   }
 
   query(query: Uint8Array): Uint8Array {
     return this.#machine.query(query);
   }
 
-  /** A hash of the machine's state; undefined if that would take too long. */
+  /**
+   * Returns a hash of the state machine's state, or undefined if it has no snapshots or hashing would take too long.
+   */
   hash(): number | undefined {
     if (this.#machine.hash !== undefined) return this.#machine.hash();
-    if (this.#isLarge || !this.#canBeRestored) return undefined;
+    if (this.#isTooLargeToHash || !this.#canBeRestored) return undefined;
     const snapshot = this.#machine.snapshot?.() ?? [];
     let hash = HASH_START;
     let bytes = 0;
     for (const chunk of snapshot instanceof Uint8Array ? [snapshot] : snapshot) {
       bytes += chunk.length;
       if (bytes > HASHED_BYTES_MAX) {
-        this.#isLarge = true;
+        this.#isTooLargeToHash = true;
         return undefined;
       }
       hash = hashBytes(hash, chunk);
@@ -147,11 +152,14 @@ export class SessionMachine {
     return hash;
   }
 
-  /** Undefined if the machine cannot be restored from a snapshot. */
+  /** Takes a snapshot of the sessions and the state machine. Returns undefined unless `hasSnapshots`. */
   snapshot(): Iterable<Uint8Array> | undefined {
     const machine = this.hasSnapshots ? this.#machine.snapshot?.() : undefined;
     if (machine === undefined) return undefined;
-    return inOrder(encodeSessions(this.#table.state()), machine instanceof Uint8Array ? [machine] : machine);
+    return concatSnapshotParts(
+      encodeSessions(this.#table.exportState()),
+      machine instanceof Uint8Array ? [machine] : machine,
+    );
   }
 
   /** Throws a `RaftError` (`damaged`) if the snapshot is invalid. The state is then unchanged. */
@@ -159,14 +167,14 @@ export class SessionMachine {
     const { state, machine } = decodeSessionSnapshot(snapshot);
     this.#machine.restore?.(machine, index);
     this.#table = new SessionTable(this.#limits, state);
-    this.#format1 = undefined;
+    this.#format1Sessions = undefined;
   }
 }
 
-function* inOrder(sessions: Uint8Array, machine: Iterable<Uint8Array>): Generator<Uint8Array> {
+function* concatSnapshotParts(sessions: Uint8Array, machine: Iterable<Uint8Array>): Generator<Uint8Array> {
   yield sessions;
   for (const chunk of machine) {
-    // Text would be saved as other bytes, and the log that it replaces would be deleted.
+    // A string would be saved as the wrong bytes, and the log that the snapshot replaces would be deleted.
     if (typeof chunk === 'string')
       throw new RaftError(
         'machine-error',
@@ -176,15 +184,17 @@ function* inOrder(sessions: Uint8Array, machine: Iterable<Uint8Array>): Generato
   }
 }
 
-/** The error for a command that its session refused. */
-export function refusalError(refusal: SessionRefusal): RaftError {
+/** Creates the client-facing error for a command that the session table rejected. */
+export function createSessionRefusalError(refusal: SessionRefusal): RaftError {
   switch (refusal.reason) {
     case 'no-session':
-      return expired('The session has expired. The command was not applied.');
+      return createSessionExpiredError('The session has expired. The command was not applied.');
     case 'acknowledged':
-      return expired('The client has already acknowledged this command. It was not applied again.');
+      return createSessionExpiredError(
+        'The client has already acknowledged this command. It was not applied again.',
+      );
     case 'answer-dropped':
-      return expired(
+      return createSessionExpiredError(
         `The command was applied as entry ${refusal.index} of term ${refusal.term}, but its response is no longer available.`,
       );
     case 'sessions-full':
@@ -200,7 +210,7 @@ export function refusalError(refusal: SessionRefusal): RaftError {
   }
 }
 
-function expired(message: string): RaftError {
+function createSessionExpiredError(message: string): RaftError {
   return new RaftError('session-expired', message, {
     suggestions: ['If this was a retry, check whether the command was applied. Then start a new session.'],
   });

@@ -2,7 +2,7 @@ import { assertNever } from '../../lib/assert.ts';
 import { createApplyError, RaftError } from '../../lib/errors.ts';
 import type { Outcome } from '../core/effects.ts';
 import type { ApplyError } from '../machine/apply-error.ts';
-import { type ApplyResult, refusalError } from '../machine/sessions.ts';
+import { type ApplyResult, createSessionRefusalError } from '../machine/sessions.ts';
 import type { LogIndex } from '../model/brands.ts';
 import type { Clock } from '../ports.ts';
 import type { CommandResult, MembershipResult, TransferResult } from '../service.ts';
@@ -111,7 +111,8 @@ export class PendingRequests {
     this.#committed.shift();
     const { proposalId, sinceMs } = committed;
     this.#recorder.answered(this.#clock.nowMs() - sinceMs);
-    if (answer.type === 'refused') this.#commands.reject(proposalId, refusalError(answer.refusal));
+    if (answer.type === 'refused')
+      this.#commands.reject(proposalId, createSessionRefusalError(answer.refusal));
     else
       this.#commands.resolve(proposalId, {
         index: answer.index,

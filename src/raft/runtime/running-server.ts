@@ -265,7 +265,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   /** The disk or the machine has failed, or the core cannot continue safely. */
   failed(reason: RaftError): void {
     if (reason instanceof ApplyError) {
-      this.#parts.options.logger.warn(reason.report());
+      this.#parts.options.logger.warn(reason.formatForLog());
       this.#pending.applyFailed(reason);
     }
     this.#parts.ended(reason);
