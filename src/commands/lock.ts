@@ -12,7 +12,7 @@ import { type Ending, runLocked } from '../cli/lock/run-locked.ts';
 import type { RaftClient } from '../client/client-types.ts';
 import type { Lock, LockOptions } from '../client/coordination/types.ts';
 import { LEASE_TTL_MS, LOCK_SLOTS_MAX } from '../lib/limits.ts';
-import { heldWords, type LockState } from '../raft/model/lock.ts';
+import { formatLockHolders, type LockState } from '../raft/model/lock.ts';
 
 const FORM = 'raft lock NAME -- COMMAND';
 const NO_DASHES = `Put -- before the command (${FORM}).`;
@@ -122,7 +122,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
     const onWait = (lock: LockState): void => {
       // A script may be waiting for the lock that it holds itself.
       if (process.stderr.isTTY || process.env.RAFT_LOCK_NAME === name)
-        this.note(lineFor(`Waiting for the lock, which is ${heldWords(lock)}.`, process.stderr));
+        this.note(lineFor(`Waiting for the lock, which is ${formatLockHolders(lock)}.`, process.stderr));
     };
     try {
       return await client.lock(name, { ...options, onWait, signal: waiting.signal });

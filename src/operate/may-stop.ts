@@ -10,7 +10,7 @@ import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import { quoteShellArg } from '../lib/text/shell-word.ts';
 import { nodeId } from '../raft/model/brands.ts';
 import type { LockHolder } from '../raft/model/lock.ts';
-import { RESERVATION_PREFIX, reservedBy } from '../raft/model/reservation.ts';
+import { parseReservationName, RESERVATION_PREFIX } from '../raft/model/reservation.ts';
 import type { FoundCluster } from './found-cluster.ts';
 import { whyNotStop } from './health/may-stop.ts';
 import { observeCluster } from './monitor/watch-cluster.ts';
@@ -144,7 +144,9 @@ async function ask(
 async function reservations(client: RaftClient): Promise<ReadonlyMap<string, LockHolder>> {
   const locks = await client.locks(RESERVATION_PREFIX);
   return new Map(
-    locks.flatMap(({ name, holders }) => holders.map((holder) => [reservedBy(name)?.id ?? '', holder])),
+    locks.flatMap(({ name, holders }) =>
+      holders.map((holder) => [parseReservationName(name)?.id ?? '', holder]),
+    ),
   );
 }
 

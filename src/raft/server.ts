@@ -5,7 +5,7 @@ import { isQuorum } from './core/configuration.ts';
 import { getLastTerm } from './core/log.ts';
 import { SessionMachine } from './machine/sessions.ts';
 import { INDEX_ZERO, type LogIndex, type NodeId, TERM_ZERO, type Term } from './model/brands.ts';
-import { type PeerAddress, voterGroupsOf } from './model/configuration.ts';
+import { getVoterGroups, type PeerAddress } from './model/configuration.ts';
 import { LEVEL_MAX } from './model/level.ts';
 import type { Network, OpenedStore } from './ports.ts';
 import { checkMembers, notRunning } from './runtime/checks.ts';
@@ -257,7 +257,7 @@ export class Server implements RaftService {
       startCount: recovered.startCount,
       members: membersOfCore(core),
       isQuorum: (includes) => isQuorum(core.configuration, includes),
-      voters: () => voterGroupsOf(core.configuration),
+      voters: () => getVoterGroups(core.configuration),
       progress: () => progressOf(core, stateHashes.sent),
     });
     this.#running = new RunningServer({

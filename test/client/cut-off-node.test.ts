@@ -6,7 +6,7 @@ import { RaftError } from '../../src/lib/errors.ts';
 import { createStreamReader } from '../../src/logfmt/read-stream.ts';
 import { readSnapshot } from '../../src/logfmt/snapshot.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
-import { configurationOf } from '../../src/raft/model/configuration.ts';
+import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import type { RaftService } from '../../src/raft/service.ts';
 import { WatchedMachine } from '../support/watched-machine.ts';
 import { closeAfterEach, fakeService, IDLE_STATUS, identity, startNode } from '../transport/nodes.ts';
@@ -41,7 +41,7 @@ async function startCutOffNode(ofLeader: Partial<RaftService>): Promise<string> 
 }
 
 it('a snapshot is found by the address of a node that is cut off', async () => {
-  const configuration = { index: INDEX_ZERO, configuration: configurationOf({ voters: [] }) };
+  const configuration = { index: INDEX_ZERO, configuration: createConfiguration({ voters: [] }) };
   const info = { clusterId: 'cluster-a', index: logIndex(7), term: term(1), timeMs: null, configuration };
   const url = await startCutOffNode({ snapshot: async () => ({ info, state: [encodeUtf8('state')] }) });
 

@@ -6,7 +6,7 @@ import { HttpForward } from '../../src/client/forward.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { RESPONSE_BYTES_MAX } from '../../src/lib/limits.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
-import { sessionIdOfBytes } from '../../src/raft/model/session-command.ts';
+import { decodeSessionId } from '../../src/raft/model/session-command.ts';
 
 const LEADER = nodeId('13529762455909600464');
 const COMMAND = { command: encodeUtf8('put a 1'), place: undefined };
@@ -69,7 +69,7 @@ describe('a request that a follower forwards to the leader', () => {
   const IN_SESSION = {
     command: encodeUtf8('put a 1'),
     place: {
-      session: sessionIdOfBytes(new Uint8Array(16)),
+      session: decodeSessionId(new Uint8Array(16)),
       sequence: 7,
       acknowledgedBelow: 5,
       openedAt: 1_000,

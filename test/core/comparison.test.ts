@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { CoreState } from '../../src/raft/core/state.ts';
 import { step } from '../../src/raft/core/step.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
-import { configurationOf } from '../../src/raft/model/configuration.ts';
+import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import { encodePayload } from '../../src/raft/model/entry.ts';
 import { DEFAULT_TIMING } from '../../src/raft/timing.ts';
 import { restoredCore } from '../support/restored-core.ts';
@@ -89,7 +89,7 @@ it.each([
   (_, incarnation, finding) => {
     const core = restoredCore({ size: 3, entries: 0 });
     const voters = ['1', '2', '3'].map((id) => ({ id: nodeId(id), url: null, incarnation }));
-    const command = encodePayload({ kind: 'configuration', configuration: configurationOf({ voters }) });
+    const command = encodePayload({ kind: 'configuration', configuration: createConfiguration({ voters }) });
     const message = {
       type: 'appendEntries',
       term: term(1),

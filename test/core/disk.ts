@@ -3,7 +3,7 @@ import type { LoggedConfiguration } from '../../src/raft/core/configuration.ts';
 import type { HardState, Persist } from '../../src/raft/core/effects.ts';
 import type { TermRun } from '../../src/raft/core/log.ts';
 import { INDEX_ZERO, type LogIndex, TERM_ZERO, term } from '../../src/raft/model/brands.ts';
-import { configurationIn, type Entry } from '../../src/raft/model/entry.ts';
+import { decodeConfigurationEntry, type Entry } from '../../src/raft/model/entry.ts';
 import type { SnapshotInfo } from '../../src/raft/model/snapshot.ts';
 
 /** A snapshot whose state is everything that was applied. The core passes it on as it is. */
@@ -62,7 +62,7 @@ export function runsOf({ entries, baseIndex }: DurableState): TermRun[] {
 /** The configurations in a log and in the snapshot before it, as a log store reports them. */
 export function configurationsIn({ entries, baseIndex, snapshot }: DurableState): LoggedConfiguration[] {
   const logged = entries.slice(baseIndex).flatMap(({ index, command }) => {
-    const configuration = configurationIn(command);
+    const configuration = decodeConfigurationEntry(command);
     return configuration === undefined ? [] : [{ index, configuration }];
   });
   const isBefore = snapshot !== null && snapshot.configuration.index <= baseIndex;

@@ -10,7 +10,7 @@ import type {
 import { getTermAt } from '../../src/raft/core/log.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../../src/raft/model/brands.ts';
 import type { Configuration } from '../../src/raft/model/configuration.ts';
-import { configurationIn, type Entry } from '../../src/raft/model/entry.ts';
+import { decodeConfigurationEntry, type Entry } from '../../src/raft/model/entry.ts';
 import type { SnapshotInfo } from '../../src/raft/model/snapshot.ts';
 import { check } from './check.ts';
 import { describeEntries } from './describe.ts';
@@ -170,7 +170,7 @@ export class Invariants implements SandboxObserver {
       initial,
       hasBeenMember:
         means(node.core.options.configuration, node) ||
-        entries.some(({ command }) => isMeantBy(node, configurationIn(command))),
+        entries.some(({ command }) => isMeantBy(node, decodeConfigurationEntry(command))),
     };
     this.#witnesses.set(node.id, fresh);
     return fresh;
@@ -202,7 +202,7 @@ export class Invariants implements SandboxObserver {
         checkSuccession(node, expectedConfiguration(witness.log, witness.initial), entry, termOfCommit);
       this.#checkLogMatching(node, entry, witness.log.at(-1));
       witness.log.push(entry);
-      if (isMeantBy(node, configurationIn(entry.command))) witness.hasBeenMember = true;
+      if (isMeantBy(node, decodeConfigurationEntry(entry.command))) witness.hasBeenMember = true;
     }
   }
 

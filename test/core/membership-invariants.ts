@@ -1,6 +1,6 @@
 import type { LogIndex, NodeId, Term } from '../../src/raft/model/brands.ts';
-import { type Configuration, type Member, membersOf } from '../../src/raft/model/configuration.ts';
-import { configurationIn, type Entry } from '../../src/raft/model/entry.ts';
+import { type Configuration, listAllMembers, type Member } from '../../src/raft/model/configuration.ts';
+import { decodeConfigurationEntry, type Entry } from '../../src/raft/model/entry.ts';
 import { check } from './check.ts';
 import { describeEntries } from './describe.ts';
 import type { SandboxNode } from './sandbox.ts';
@@ -17,7 +17,7 @@ export interface Expected {
  */
 export function expectedConfiguration(log: readonly Entry[], initial: Configuration): Expected {
   for (const { index, command } of log.toReversed()) {
-    const configuration = configurationIn(command);
+    const configuration = decodeConfigurationEntry(command);
     if (configuration !== undefined) return { index, configuration };
   }
   return { index: 0, configuration: initial };
@@ -37,7 +37,7 @@ export function isMajorityOfAll(
  * A leader appends a configuration only behind one that is committed, in a term of which something is, and a legal one.
  */
 export function checkSuccession(node: SandboxNode, before: Expected, next: Entry, termOfCommit: Term): void {
-  const configuration = configurationIn(next.command);
+  const configuration = decodeConfigurationEntry(next.command);
   if (configuration === undefined) return;
   const what = describeEntries([next]);
   check(before.index <= node.core.commitIndex, `${node.id} appends ${what}, and ${before.index} is open`);
@@ -75,7 +75,7 @@ export function checkConfiguration(
 /** Whether a configuration means this node with the data that it has. */
 export function means(configuration: Configuration, { core, id }: SandboxNode): boolean {
   const { options } = core;
-  const member = membersOf(configuration).find((known) => known.id === id);
+  const member = listAllMembers(configuration).find((known) => known.id === id);
   if (member === undefined) return false;
   if (member.incarnation !== null) return member.incarnation === options.incarnation;
   return options.configuration.voters.some((initial) => initial.id === id);

@@ -8,7 +8,7 @@ import {
   type Term,
   term,
 } from '../../src/raft/model/brands.ts';
-import { type Entry, encodePayload, type NewPayload } from '../../src/raft/model/entry.ts';
+import { type Entry, encodePayload, type WritablePayload } from '../../src/raft/model/entry.ts';
 import { sandboxId } from './sandbox.ts';
 
 /** A kind byte that no version knows. */
@@ -104,7 +104,7 @@ export function entriesOf(text: string | undefined): Entry[] {
   });
 }
 
-function payloadOf(text: string): NewPayload {
+function payloadOf(text: string): WritablePayload {
   if (text === 'noop') return { kind: 'noop', timeMs: 0 };
   if (text === 'unknown') return { kind: 'unknown', kindByte: UNKNOWN_KIND_BYTE, body: encodeUtf8(text) };
   return { kind: 'command', command: encodeUtf8(text) };

@@ -7,7 +7,7 @@ import type { InstallSnapshot } from '../../src/raft/core/messages.ts';
 import type { CoreLimits, CoreState } from '../../src/raft/core/state.ts';
 import { step } from '../../src/raft/core/step.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, type NodeId, nodeId } from '../../src/raft/model/brands.ts';
-import { configurationOf, type Member, membersOf } from '../../src/raft/model/configuration.ts';
+import { createConfiguration, listAllMembers, type Member } from '../../src/raft/model/configuration.ts';
 import { ENTRY_MARK, type Entry, encodePayload } from '../../src/raft/model/entry.ts';
 import {
   applyPersist,
@@ -337,7 +337,7 @@ export class Sandbox {
       if (other.id === id) return false;
       const target = other.core.change?.target;
       return [other.core.configuration, ...(target === undefined ? [] : [target])].some((configuration) => {
-        const known = membersOf(configuration).find((member) => member.id === id);
+        const known = listAllMembers(configuration).find((member) => member.id === id);
         return known !== undefined && (known.incarnation ?? incarnation) === incarnation;
       });
     });
@@ -363,7 +363,7 @@ export class Sandbox {
         id,
         incarnation: incarnationOf(id, births),
         levelMax: 0,
-        configuration: configurationOf({ voters }),
+        configuration: createConfiguration({ voters }),
         seed: `${seed}/${runs}`,
         electionTimeoutMsMin: ELECTION_TIMEOUT_MS_MIN,
         electionTimeoutMsMax: 200,
@@ -432,7 +432,7 @@ export function sandboxId(text: string): NodeId {
 }
 
 function memberIn(node: SandboxNode, id: NodeId): Member | undefined {
-  return membersOf(node.core.configuration).find((member) => member.id === id);
+  return listAllMembers(node.core.configuration).find((member) => member.id === id);
 }
 
 function initialMember(id: NodeId): Member {

@@ -2,7 +2,7 @@ import { requirePresent } from '../../src/lib/assert.ts';
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { createPrng, nextChance, nextInteger, type Prng } from '../../src/lib/prng.ts';
 import { logIndex, type NodeId } from '../../src/raft/model/brands.ts';
-import { membersOf } from '../../src/raft/model/configuration.ts';
+import { listAllMembers } from '../../src/raft/model/configuration.ts';
 import { describeCore, describeEffects } from './describe.ts';
 import type { Torn } from './disk.ts';
 import { Invariants } from './invariants.ts';
@@ -140,7 +140,7 @@ function recover(world: World): void {
     passTime(box, RECOVERY_MS / 10);
   } while (leader.core.commitIndex < lostThrough && leader.core.role === 'leader');
   const last = leader.durable.entries.at(-1);
-  const members = new Set(membersOf(leader.core.configuration).map(({ id }) => id));
+  const members = new Set(listAllMembers(leader.core.configuration).map(({ id }) => id));
   if (leader.core.configuration.oldVoters !== null) throw stuck(box, 'A change of members never ends');
   for (const id of ids) {
     const { core, durable } = box.node(id);
@@ -174,7 +174,7 @@ function demandChange(world: World, leader: SandboxNode): void {
   for (const { id, isUp } of box.nodes.values()) if (!isUp) box.restart(id);
   const voters = ids.filter(() => nextChance(prng, 0.5));
   if (voters.length === 0) return;
-  const before = membersOf(leader.core.configuration);
+  const before = listAllMembers(leader.core.configuration);
   changeAt(world, leader.id, { voters, learners: [] }, false);
   passTime(box, RECOVERY_MS);
   demandAnswers(world);

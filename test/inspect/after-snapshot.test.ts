@@ -12,7 +12,7 @@ import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
-import { configurationOf } from '../../src/raft/model/configuration.ts';
+import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import { entriesOf } from './entries.ts';
 import { collect, segmentName, TempDir } from './temp-dir.ts';
 
@@ -22,7 +22,7 @@ const ENTRIES = entriesOf(Array.from({ length: 9 }, (_, i) => [1, `put key-${i %
 async function compactedLog(dir: TempDir): Promise<LogLocation> {
   const machine = new SessionMachine(new KvMachine());
   for (const { index, command } of ENTRIES.slice(0, 6)) machine.apply(index, command);
-  const configuration = { index: logIndex(0), configuration: configurationOf({ voters: [] }) };
+  const configuration = { index: logIndex(0), configuration: createConfiguration({ voters: [] }) };
   const info = { clusterId: 'cluster', index: logIndex(6), term: term(1), timeMs: null, configuration };
   const file = concatBytes([...encodeSnapshot(info, machine.snapshot() ?? [])]);
   await dir.write('snapshots/00000000000000000006.snapshot', file);

@@ -2,7 +2,7 @@ import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { logIndex, nodeId, type SessionId, term } from '../../src/raft/model/brands.ts';
 import type { Member } from '../../src/raft/model/configuration.ts';
 import { type Entry, encodePayload } from '../../src/raft/model/entry.ts';
-import { sessionIdOfBytes } from '../../src/raft/model/session-command.ts';
+import { decodeSessionId } from '../../src/raft/model/session-command.ts';
 
 /** What an entry of a test's log holds, in short: text is a command. */
 export type Content = string | Uint8Array | NoopContent | SessionContent | ConfigurationContent;
@@ -46,7 +46,7 @@ export function entriesOf(
 
 /** The id of the session with a number. */
 export function sessionOf(number: number): SessionId {
-  return sessionIdOfBytes(new Uint8Array(16).fill(number));
+  return decodeSessionId(new Uint8Array(16).fill(number));
 }
 
 function commandOf(content: Content): Uint8Array {

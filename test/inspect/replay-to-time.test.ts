@@ -7,7 +7,7 @@ import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
-import { configurationOf } from '../../src/raft/model/configuration.ts';
+import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import { type Content, entriesOf, NOOP } from './entries.ts';
 import { segmentName, TempDir } from './temp-dir.ts';
 
@@ -61,7 +61,7 @@ describe('the state at a time', () => {
   it('is known from the time of the snapshot on', async () => {
     await using dir = await TempDir.make();
     const machine = new SessionMachine(new KvMachine());
-    const configuration = { index: logIndex(0), configuration: configurationOf({ voters: [] }) };
+    const configuration = { index: logIndex(0), configuration: createConfiguration({ voters: [] }) };
     const position = { index: logIndex(6), term: term(1), timeMs: at(10).getTime() };
     const info = { clusterId: 'cluster', ...position, configuration };
     const file = concatBytes([...encodeSnapshot(info, machine.snapshot() ?? [])]);

@@ -7,7 +7,7 @@ import { concatBytes, encodeUtf8, tryDecodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { ENTRY_MARK, encodePayload } from '../../src/raft/model/entry.ts';
-import { sessionIdOfBytes } from '../../src/raft/model/session-command.ts';
+import { decodeSessionId } from '../../src/raft/model/session-command.ts';
 import { fixture, fixtureLines, fixturePath, plainLog, type SeedLine } from '../logfmt/logs.ts';
 import { entriesOf, NOOP } from './entries.ts';
 import { collect, segmentName, TempDir } from './temp-dir.ts';
@@ -96,7 +96,7 @@ describe('dump', () => {
 
   it('names the session and the sequence of a command in a session, whose own bytes are its preview', async () => {
     await using dir = await TempDir.make();
-    const session = sessionIdOfBytes(new Uint8Array(16).fill(0xab));
+    const session = decodeSessionId(new Uint8Array(16).fill(0xab));
     const place = { session, sequence: 2 ** 52, acknowledgedBelow: 1, openedAt: 0 };
     const command = encodePayload({ kind: 'session', place, timeMs: 0, command: encodeUtf8('put a 1') });
     const location = await locateLog(

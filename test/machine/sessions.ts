@@ -2,7 +2,7 @@ import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import type { SessionLimits } from '../../src/raft/machine/session-table.ts';
 import { type ApplyResult, SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { logIndex, type SessionId, term } from '../../src/raft/model/brands.ts';
-import { sessionIdOfBytes } from '../../src/raft/model/session-command.ts';
+import { decodeSessionId } from '../../src/raft/model/session-command.ts';
 import type { StateMachine } from '../../src/raft/state-machine.ts';
 import { stateOf } from '../support/state-of.ts';
 
@@ -39,7 +39,7 @@ export class Recorder implements StateMachine {
 export function sessionId(n: number): SessionId {
   const bytes = new Uint8Array(16);
   new DataView(bytes.buffer).setUint32(12, n);
-  return sessionIdOfBytes(bytes);
+  return decodeSessionId(bytes);
 }
 
 /** A command of a test: session 1, acknowledging nothing, opened at 0, unless it says otherwise. */

@@ -3,15 +3,15 @@ import { describe, expect, it } from 'vitest';
 import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { COMMAND_BYTES_MAX, FRAME_COMMAND_BYTES_MAX } from '../../src/lib/limits.ts';
 import {
-  callerNameIn,
+  decodeCallerName,
   decodePayload,
   ENTRY_MARK,
   encodePayload,
-  type NewPayload,
+  type WritablePayload,
 } from '../../src/raft/model/entry.ts';
-import { sessionIdOfBytes } from '../../src/raft/model/session-command.ts';
+import { decodeSessionId } from '../../src/raft/model/session-command.ts';
 
-const SESSION = sessionIdOfBytes(new Uint8Array(16).fill(0xab));
+const SESSION = decodeSessionId(new Uint8Array(16).fill(0xab));
 const PLACE = { session: SESSION, sequence: 7, acknowledgedBelow: 5, openedAt: 1_000 };
 const HEAD_BYTES = 58;
 const TIME_MS = Date.UTC(2026, 0, 31, 12);
@@ -27,7 +27,7 @@ describe('a command in a session', () => {
   it('comes out of the bytes of its entry as it went in', () => {
     const place = fc
       .record({
-        session: fc.uint8Array({ minLength: 16, maxLength: 16 }).map(sessionIdOfBytes),
+        session: fc.uint8Array({ minLength: 16, maxLength: 16 }).map(decodeSessionId),
         sequence: count,
         acknowledgedBelow: count,
         openedAt: fc.integer({ min: 0, max: 2 ** 52 }),
@@ -57,8 +57,8 @@ describe('a command in a session', () => {
           command,
           ...(kind === 'session' ? { place: PLACE } : {}),
         };
-        const encoded = encodePayload(payload as NewPayload, caller);
-        expect([decodePayload(encoded), callerNameIn(encoded)]).toEqual([payload, caller]);
+        const encoded = encodePayload(payload as WritablePayload, caller);
+        expect([decodePayload(encoded), decodeCallerName(encoded)]).toEqual([payload, caller]);
         // A name in a name, a cut one, and one without a command.
         for (const bytes of [
           encodeTwice(encoded),

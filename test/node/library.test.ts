@@ -11,7 +11,7 @@ import {
   localPeer,
   type Server,
 } from '../../src/index.ts';
-import { sessionIdOfBytes } from '../../src/raft/model/session-command.ts';
+import { decodeSessionId } from '../../src/raft/model/session-command.ts';
 import { eventually } from '../support/eventually.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -155,7 +155,7 @@ async function putThroughEach(servers: readonly Server[]): Promise<void> {
 
 /** The same command with the same place, through each server: what it was answered, and with which index. */
 async function commandThroughEach(servers: readonly Server[], key: string): Promise<readonly string[]> {
-  const session = sessionIdOfBytes(new Uint8Array(16).fill(1));
+  const session = decodeSessionId(new Uint8Array(16).fill(1));
   const place = { session, sequence: 1, acknowledgedBelow: 1, openedAt: 0 };
   const command = Buffer.from(JSON.stringify({ op: 'cas', key, expect: null, value: 'v' }));
   const results: string[] = [];

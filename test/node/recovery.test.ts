@@ -13,7 +13,7 @@ import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
 import { beginCluster } from '../../src/operate/recovery/begin-cluster.ts';
 import { planRecovery, type RecoveryPlan } from '../../src/operate/recovery/survivors.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
-import { configurationOf, type Member } from '../../src/raft/model/configuration.ts';
+import { createConfiguration, type Member } from '../../src/raft/model/configuration.ts';
 import { snapshotPath } from '../../src/raft/storage/layout.ts';
 import { eventually } from '../support/eventually.ts';
 import { seeds } from '../support/scale.ts';
@@ -257,8 +257,8 @@ it.each([
 
 it('counts on a learner that has a newer log than the leader that began to promote it', async () => {
   const directory = temporaryDirectory();
-  const before = configurationOf({ voters: members('1', '2', '3'), learners: members('4') });
-  const joint = { ...configurationOf({ voters: members('1', '2', '3', '4') }), oldVoters: before.voters };
+  const before = createConfiguration({ voters: members('1', '2', '3'), learners: members('4') });
+  const joint = { ...createConfiguration({ voters: members('1', '2', '3', '4') }), oldVoters: before.voters };
   await createLog(
     directory,
     '1',
@@ -310,7 +310,7 @@ it.each([
 
 it('does not count on the vote of a sole voter with a cut entry, even if a learner has it', async () => {
   const directory = temporaryDirectory();
-  const alone = configurationOf({ voters: members('1'), learners: members('2', '3') });
+  const alone = createConfiguration({ voters: members('1'), learners: members('2', '3') });
   await createLog(directory, '1', [1, [4, alone]], 2, logIndex(3));
   await createLog(directory, '2', [1, [4, alone], 4], 2);
   // It still takes node 2 for a voter, and so makes it campaign.
@@ -347,7 +347,7 @@ describe('a directory is read as its node would find it', () => {
   it('with a log that ends before its snapshot, it does not start', async () => {
     const plan = await planAfter((directory) => {
       const voters = members('1', '2', '3');
-      const configuration = { index: logIndex(0), configuration: configurationOf({ voters }) };
+      const configuration = { index: logIndex(0), configuration: createConfiguration({ voters }) };
       const info = { clusterId: 'any', index: logIndex(61), term: term(3), timeMs: null, configuration };
       mkdirSync(join(directory, 'snapshots'), { recursive: true });
       writeFileSync(

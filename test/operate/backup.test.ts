@@ -29,10 +29,10 @@ import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { buildRestoredState } from '../../src/raft/kv/kv-snapshot.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
-import { configurationOf } from '../../src/raft/model/configuration.ts';
+import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import { encodePayload } from '../../src/raft/model/entry.ts';
 import { LEASE_LEVEL } from '../../src/raft/model/level.ts';
-import { sessionIdOfBytes } from '../../src/raft/model/session-command.ts';
+import { decodeSessionId } from '../../src/raft/model/session-command.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const HOUR_MS = 3_600_000;
@@ -69,7 +69,7 @@ async function saveThrough(
 
 async function saveSnapshot(timeMs = 1_000 * position.index): Promise<string> {
   const index = logIndex(position.index);
-  const configuration = { index: INDEX_ZERO, configuration: configurationOf({ voters }) };
+  const configuration = { index: INDEX_ZERO, configuration: createConfiguration({ voters }) };
   const info = { ...position, index, term: term(1), timeMs, configuration };
   await writeSnapshot(dir, Readable.from(encodeSnapshot(info, machine.snapshot() ?? [])));
   return snapshotPath(dir, index);
@@ -417,7 +417,7 @@ describe('a restore', () => {
 
     expect(store.leaseTable.save()).toEqual([{ id: 99, ttlMs: 5_000, isForKeys: true, keys: ['alive'] }]);
     const place = {
-      session: sessionIdOfBytes(new Uint8Array(16)),
+      session: decodeSessionId(new Uint8Array(16)),
       sequence: 1,
       acknowledgedBelow: 1,
       openedAt: 3,

@@ -4,13 +4,13 @@ import { compareKeys } from '../../src/operate/backup/restore-keys.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { INDEX_ZERO, logIndex, term } from '../../src/raft/model/brands.ts';
-import { configurationOf } from '../../src/raft/model/configuration.ts';
+import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import type { Snapshot } from '../../src/raft/model/snapshot.ts';
 
 function stateAfter(commands: readonly string[], clusterId = 'a'): Snapshot {
   const machine = new SessionMachine(new KvMachine());
   for (const [i, command] of commands.entries()) machine.apply(logIndex(i + 1), encodeUtf8(command));
-  const configuration = { index: INDEX_ZERO, configuration: configurationOf({ voters: [] }) };
+  const configuration = { index: INDEX_ZERO, configuration: createConfiguration({ voters: [] }) };
   const info = { clusterId, index: logIndex(commands.length), term: term(1), timeMs: null, configuration };
   return { info, state: concatBytes([...(machine.snapshot() ?? [])]), bytes: 0 };
 }

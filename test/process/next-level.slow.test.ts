@@ -13,7 +13,7 @@ import { restoreNode } from '../../src/operate/recovery/restore-node.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
-import { configurationOf } from '../../src/raft/model/configuration.ts';
+import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import { LEVEL_MAX } from '../../src/raft/model/level.ts';
 import { eventually } from '../support/eventually.ts';
 import { nextRelease } from '../support/next-release.ts';
@@ -81,7 +81,7 @@ it.runIf(hasReleaseHistory)(
     const dataDir = join(temporaryDirectory(), 'node');
     const [id, url] = [nodeId('9'), 'http://127.0.0.1:1'];
     const members = [{ id, url }];
-    const configuration = { index: INDEX_ZERO, configuration: configurationOf({ voters: [] }) };
+    const configuration = { index: INDEX_ZERO, configuration: createConfiguration({ voters: [] }) };
     const info = { clusterId: 'a', index: logIndex(7), term: term(1), timeMs: null, configuration };
     const state = concatBytes([
       ...requirePresent(new SessionMachine(new KvMachine()).snapshot(), 'a snapshot'),

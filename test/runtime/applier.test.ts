@@ -3,7 +3,7 @@ import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { EchoMachine } from '../../src/raft/machine/machines.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { type LogIndex, logIndex, term } from '../../src/raft/model/brands.ts';
-import { configurationOf } from '../../src/raft/model/configuration.ts';
+import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import { type Entry, encodePayload } from '../../src/raft/model/entry.ts';
 import { Applier, emptyPosition } from '../../src/raft/runtime/applier.ts';
 import { SimClock } from '../../src/testing/sim/world/clock.ts';
@@ -25,7 +25,7 @@ function slowApplier() {
       machine: new SessionMachine(new EchoMachine()),
       clock,
       stateHashes: { applied: () => {} },
-      start: emptyPosition(configurationOf({ voters: [] })),
+      start: emptyPosition(createConfiguration({ voters: [] })),
     },
     { applied: ({ index }) => applied.push(index), progressed: () => {}, replaced: unused, failed: unused },
   );

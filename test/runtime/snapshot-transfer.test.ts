@@ -3,7 +3,7 @@ import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import type { Input } from '../../src/raft/core/inputs.ts';
 import type { InstallSnapshot } from '../../src/raft/core/messages.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
-import { configurationOf } from '../../src/raft/model/configuration.ts';
+import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import { SnapshotTransfer } from '../../src/raft/runtime/maintenance/snapshot-transfer.ts';
 import { restoredCore } from '../support/restored-core.ts';
 import { UNUSED_SNAPSHOTS, unused } from '../support/unused-store.ts';
@@ -13,7 +13,7 @@ const SNAPSHOT = {
   index: logIndex(9),
   term: term(1),
   timeMs: null,
-  configuration: { index: logIndex(0), configuration: configurationOf({ voters: [] }) },
+  configuration: { index: logIndex(0), configuration: createConfiguration({ voters: [] }) },
 };
 
 /** A node without a log that receives snapshot 9. Writes wait for `finishWrite`. */

@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
-import { configurationOf } from '../../src/raft/model/configuration.ts';
+import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import type { SnapshotInfo } from '../../src/raft/model/snapshot.ts';
 import type { Disk } from '../../src/raft/storage/disk.ts';
 import type { OpenedStorage } from '../../src/raft/storage/open-storage.ts';
@@ -12,7 +12,7 @@ import { seeds } from '../support/scale.ts';
 import { DISKS, open } from './directories.ts';
 import { entriesOf, hardStateOf } from './workload.ts';
 
-const INITIAL = { index: logIndex(0), configuration: configurationOf({ voters: [] }) };
+const INITIAL = { index: logIndex(0), configuration: createConfiguration({ voters: [] }) };
 
 function snapshotAt(index: number, ofTerm: number): SnapshotInfo {
   return {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
-import { configurationOf } from '../../src/raft/model/configuration.ts';
+import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import { encodePayload } from '../../src/raft/model/entry.ts';
 import type { SnapshotInfo } from '../../src/raft/model/snapshot.ts';
 import type { Disk } from '../../src/raft/storage/disk.ts';
@@ -16,7 +16,7 @@ const INFO: SnapshotInfo = {
   index: logIndex(20),
   term: term(2),
   timeMs: null,
-  configuration: { index: logIndex(0), configuration: configurationOf({ voters: [] }) },
+  configuration: { index: logIndex(0), configuration: createConfiguration({ voters: [] }) },
   level: 1,
 };
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { BLOCK_BYTES_MAX } from '../../src/logfmt/snapshot.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
-import { configurationOf } from '../../src/raft/model/configuration.ts';
+import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import type { SnapshotInfo } from '../../src/raft/model/snapshot.ts';
 import { snapshotPath } from '../../src/raft/storage/layout.ts';
 import { SnapshotFiles } from '../../src/raft/storage/snapshots.ts';
@@ -13,7 +13,7 @@ const voters = [{ id: nodeId('1'), url: 'http://127.0.0.1:7600', incarnation: nu
 const MIB = 1024 * 1024;
 
 function infoAt(index: number): SnapshotInfo {
-  const configuration = { index: logIndex(0), configuration: configurationOf({ voters }) };
+  const configuration = { index: logIndex(0), configuration: createConfiguration({ voters }) };
   return { clusterId: 'cluster', index: logIndex(index), term: term(3), timeMs: null, configuration };
 }
 

@@ -11,7 +11,7 @@ import { makeServer } from '../../src/node/make-server.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import type { Configuration } from '../../src/raft/model/configuration.ts';
-import { configurationIn, type Entry } from '../../src/raft/model/entry.ts';
+import { decodeConfigurationEntry, type Entry } from '../../src/raft/model/entry.ts';
 import type { LogStore } from '../../src/raft/ports.ts';
 import { DEFAULT_TIMING } from '../../src/raft/timing.ts';
 
@@ -37,7 +37,7 @@ function dieAt(failpoint: Failpoint): void {
 }
 
 function configurationsIn(entries: readonly Entry[]): readonly Configuration[] {
-  return entries.map(({ command }) => configurationIn(command)).filter((each) => each !== undefined);
+  return entries.map(({ command }) => decodeConfigurationEntry(command)).filter((each) => each !== undefined);
 }
 
 /** The last joint configuration that was persisted tells C_new from other configurations without C_old. */

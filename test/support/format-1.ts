@@ -4,7 +4,7 @@ import { crc32 } from '../../src/logfmt/crc.ts';
 import { decodeIdentity, encodeIdentity } from '../../src/logfmt/identity.ts';
 import type { SessionId } from '../../src/raft/model/brands.ts';
 import { ENTRY_MARK } from '../../src/raft/model/entry.ts';
-import { bytesOfSessionId } from '../../src/raft/model/session-command.ts';
+import { encodeSessionId } from '../../src/raft/model/session-command.ts';
 
 /** A data directory as f11d6a8 wrote it: `state` had no startCount. */
 export function inFormat1(files: ReadonlyMap<string, Uint8Array>): Map<string, Uint8Array> {
@@ -34,6 +34,6 @@ export function format1Entry(sent: Format1Command): Uint8Array {
   const { session, sequence, logTimeMs, openedAtMs = logTimeMs, command } = sent;
   const numbers = new Uint8Array(32);
   for (const [i, value] of [sequence, 1, logTimeMs, openedAtMs].entries()) setUint64(numbers, 8 * i, value);
-  const head = Uint8Array.of(...ENTRY_MARK, SESSION_KIND, VERSION, ...bytesOfSessionId(session));
+  const head = Uint8Array.of(...ENTRY_MARK, SESSION_KIND, VERSION, ...encodeSessionId(session));
   return concatBytes([head, numbers, encodeUtf8(command)]);
 }

@@ -1,7 +1,7 @@
 import type { CoreState } from '../../src/raft/core/state.ts';
 import { step } from '../../src/raft/core/step.ts';
 import { INDEX_ZERO, logIndex, nodeId, TERM_ZERO, term } from '../../src/raft/model/brands.ts';
-import { membersOf } from '../../src/raft/model/configuration.ts';
+import { listAllMembers } from '../../src/raft/model/configuration.ts';
 import { restoreCore } from '../../src/raft/runtime/restore-core.ts';
 import { DEFAULT_TIMING } from '../../src/raft/timing.ts';
 
@@ -37,7 +37,7 @@ export function restoredCore(node: {
     Array.from({ length: size }, (_, i) => ({ id: nodeId(String(i + 1)), url: undefined })),
   );
   if (isProven)
-    for (const { id: by } of membersOf(core.configuration))
+    for (const { id: by } of listAllMembers(core.configuration))
       step(core, { type: 'compared', by, finding: 'complete' });
   return core;
 }

@@ -8,7 +8,7 @@ import { detectEncoding } from '../../lib/text/saved-text.ts';
 import { getField } from '../../net/http/json.ts';
 import { encodeKvRequest, type KvAnswer, type KvRequest } from '../../raft/kv/protocol.ts';
 import { SAVE_AS_UTF8 } from '../../raft/kv/typed-command.ts';
-import { conditionWords, type Transaction } from '../../raft/model/transaction.ts';
+import { describeCondition, type Transaction } from '../../raft/model/transaction.ts';
 import type { Consistency } from '../../raft/service.ts';
 import { STREAM, usage } from '../flags/values.ts';
 import { readStandardInput } from '../io/standard-input.ts';
@@ -31,7 +31,7 @@ export async function transact(
 ): Promise<{ readonly index: number }> {
   const result = await client.transaction(transaction);
   if (result.applied) return result;
-  const failed = result.failed.map(conditionWords).join('; ');
+  const failed = result.failed.map(describeCondition).join('; ');
   throw new RaftError(
     'answered-no',
     `Nothing was changed. Failed ${pluralizeNoun(result.failed.length, 'condition')}: ${failed}.`,

@@ -3,7 +3,7 @@ import type { RaftClient } from '../../client/client-types.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { quorumSize } from '../../raft/model/configuration.ts';
+import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { LiveArea } from '../io/live-area.ts';
 import { PHASES } from './config-report.ts';
 
@@ -51,7 +51,7 @@ export function changePhases({ voters }: Membership, { leader, known }: ClusterV
       alive: !members.some((member) => member.id === id && member.url === url && member.isHeard === false),
     }));
     const alive = shown.filter((voter) => voter.alive).length;
-    return { of, voters: shown, needed: quorumSize(shown.length), alive };
+    return { of, voters: shown, needed: getQuorumSize(shown.length), alive };
   };
   const phase = (name: string, ...majorities: readonly ReturnType<typeof majority>[]) => {
     const spare = Math.min(...majorities.map(({ alive, needed }) => alive - needed));

@@ -12,7 +12,7 @@ import type { Membership } from '../../client/protocol/membership-plan.ts';
 import { CHANGE_TIMEOUT_MS, INDEX_MAX } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 import { getField } from '../../net/http/json.ts';
-import { quorumSize } from '../../raft/model/configuration.ts';
+import { getQuorumSize } from '../../raft/model/configuration.ts';
 import { BaseCommand } from '../base-command.ts';
 import { findCluster } from '../cluster/find-cluster.ts';
 import { seconds, serverFlags, wholeNumber } from '../flags/flags.ts';
@@ -86,7 +86,7 @@ export abstract class MembershipCommand extends BaseCommand {
     const change = await changeMembers(wanted, withProgress);
     const { index, isChanged, members, view } = change;
     if (flags['dry-run']) {
-      const needed = quorumSize(members.voters.length);
+      const needed = getQuorumSize(members.voters.length);
       const alive = members.voters.length - silentVoters(view, members).length;
       const phases = changePhases(members, view);
       const json = { index, ...membersJson(members, view), needed, alive, phases };

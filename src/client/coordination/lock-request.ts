@@ -1,7 +1,7 @@
 import { RaftError } from '../../lib/errors.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 import { sleepOnClock } from '../../lib/time.ts';
-import { heldWords, type LockHolder, type LockState } from '../../raft/model/lock.ts';
+import { formatLockHolders, type LockHolder, type LockState } from '../../raft/model/lock.ts';
 import { type LeaseKeeper, stopwatch } from './lease-keeper.ts';
 import { isOutage, RETRY_MS, type Store } from './store.ts';
 import type { Lease, Lock, LockOptions } from './types.ts';
@@ -106,7 +106,7 @@ export class LockRequest {
     // After a wait, others may hold it than at first.
     const why =
       waitMs === 0 && this.#taken !== undefined
-        ? `is ${heldWords(this.#taken)}`
+        ? `is ${formatLockHolders(this.#taken)}`
         : `was not free within ${waitMs / 1_000} s`;
     return new RaftError('answered-no', `The lock ${JSON.stringify(name)} ${why}.`, {
       suggestions: ['raft lock --list   # shows who holds it, and since when'],

@@ -4,7 +4,7 @@ import { createApplyError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { HEADERS } from '../../net/http/paths.ts';
 import { isCallerName } from '../../net/tls/roles.ts';
 import { logIndex, parseSessionId, term } from '../../raft/model/brands.ts';
-import { problemWithPlace, type SessionPlace } from '../../raft/model/session-command.ts';
+import { type SessionPlace, validateSessionPlace } from '../../raft/model/session-command.ts';
 import type { CommandResult } from '../../raft/service.ts';
 
 const ALL = [HEADERS.session, HEADERS.sequence, HEADERS.acknowledged, HEADERS.sessionOpened] as const;
@@ -33,7 +33,7 @@ export function sessionPlaceIn(headers: IncomingHttpHeaders): SessionPlace | und
     acknowledgedBelow: countIn(headers, HEADERS.acknowledged),
     openedAt: countIn(headers, HEADERS.sessionOpened),
   };
-  const problem = problemWithPlace(place);
+  const problem = validateSessionPlace(place);
   if (problem !== undefined) throw malformed(problem);
   return place;
 }

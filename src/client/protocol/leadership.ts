@@ -1,4 +1,4 @@
-import { quorumSize } from '../../raft/model/configuration.ts';
+import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { MemberStatus, NodeStatus } from './schema.ts';
 
 /**
@@ -49,7 +49,7 @@ export function followedLeader(
   );
   for (const { id, isHeard } of leader.members) if (isHeard === true && mute.includes(id)) followers.add(id);
   const isFollowed = (voters: readonly MemberStatus[]): boolean =>
-    voters.filter(({ id }) => followers.has(id)).length >= quorumSize(voters.length);
+    voters.filter(({ id }) => followers.has(id)).length >= getQuorumSize(voters.length);
   return voterSets(leader.members).every(isFollowed) ? leader : undefined;
 }
 
@@ -67,7 +67,7 @@ export function namedLeader(statuses: readonly NodeStatus[]): string | undefined
         id === leaderId ||
         statuses.some((status) => status.id === id && status.leaderId === leaderId && status.term === term);
       return voterSets(members).every(
-        (voters) => voters.filter(({ id }) => names(id)).length >= quorumSize(voters.length),
+        (voters) => voters.filter(({ id }) => names(id)).length >= getQuorumSize(voters.length),
       );
     })?.leaderId ?? undefined
   );

@@ -5,7 +5,7 @@ import { pluralize, pluralizeNoun } from '../../lib/text/counted.ts';
 import { quoteValue } from '../../lib/text/quoted-value.ts';
 import type { KvCommand } from '../../raft/kv/protocol.ts';
 import type { Configuration, Member } from '../../raft/model/configuration.ts';
-import { conditionWords, type Transaction } from '../../raft/model/transaction.ts';
+import { describeCondition, type Transaction } from '../../raft/model/transaction.ts';
 import { kvCommandOf } from './expression/entry-values.ts';
 import type { AnyPayload } from './payload.ts';
 import { previewOf, shortText } from './preview.ts';
@@ -97,7 +97,7 @@ function transactionWords({ changes, conditions = [], ttlMs, lease }: Transactio
     changes.length === 0 ? 'check' : changes.map(kvWords).join(', '),
     ...(ttlMs === undefined ? [] : [`for ${ttlMs / 1_000} s`]),
     ...(lease === undefined ? [] : [`with lease ${lease}`]),
-    ...(conditions.length === 0 ? [] : [`if ${conditions.map(conditionWords).join(' and ')}`]),
+    ...(conditions.length === 0 ? [] : [`if ${conditions.map(describeCondition).join(' and ')}`]),
   ].join(' ');
 }
 

@@ -1,5 +1,5 @@
 import { FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
-import { callerNameIn, decodePayload, type Payload, type PayloadKind } from '../../raft/model/entry.ts';
+import { decodeCallerName, decodePayload, type Payload, type PayloadKind } from '../../raft/model/entry.ts';
 import type { ForeignPayload, LogEntry } from '../systems/foreign-entry.ts';
 
 /** The meaning of an entry, whatever system has written it. */
@@ -20,7 +20,7 @@ export function timeOf(payload: AnyPayload): number | undefined {
 
 /** The name of the client that sent a command; undefined if it is not known. */
 export function callerOf({ command, foreign }: Pick<LogEntry, 'command' | 'foreign'>): string | undefined {
-  return foreign === undefined ? callerNameIn(command) : undefined;
+  return foreign === undefined ? decodeCallerName(command) : undefined;
 }
 
 /** The length of the command in its file, also of a masked one. */

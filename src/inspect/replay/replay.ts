@@ -7,7 +7,7 @@ import { KvMachine } from '../../raft/kv/kv.ts';
 import { KvHistory } from '../../raft/kv/kv-history.ts';
 import { SessionMachine } from '../../raft/machine/sessions.ts';
 import { type LogIndex, logIndex, term } from '../../raft/model/brands.ts';
-import { decodePayload, levelOf, type Payload, timeOf } from '../../raft/model/entry.ts';
+import { decodePayload, getPayloadLevel, getPayloadTime, type Payload } from '../../raft/model/entry.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Change } from '../../raft/state-machine.ts';
 import { kvCommandOf } from '../entry/expression/entry-values.ts';
@@ -114,7 +114,7 @@ export class Replay {
   apply(frame: LogEntry): ReplayedEffect {
     const index = logIndex(Number(frame.index));
     const payload = decodePayload(frame.command);
-    const level = levelOf(payload, this.#level);
+    const level = getPayloadLevel(payload, this.#level);
     switch (payload.kind) {
       case 'noop':
         this.#machine.beginTerm(index, level);
@@ -125,14 +125,14 @@ export class Replay {
       case 'configuration':
         return NO_EFFECT;
       case 'command':
-        this.#machine.apply(index, payload.command, level, timeOf(payload));
+        this.#machine.apply(index, payload.command, level, getPayloadTime(payload));
         break;
       case 'session':
         this.#machine.applyInSession(
           { index, term: term(Number(frame.term)) },
           payload,
           level,
-          timeOf(payload),
+          getPayloadTime(payload),
         );
         break;
       case 'unknown':

@@ -1,7 +1,7 @@
 import { STATS_GROUPS_MAX } from '../../lib/limits.ts';
 import { KvMachine } from '../../raft/kv/kv.ts';
 import { SessionMachine } from '../../raft/machine/sessions.ts';
-import { membersOf } from '../../raft/model/configuration.ts';
+import { listAllMembers } from '../../raft/model/configuration.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { GroupStats } from './stats.ts';
 import { byBytes, countPrefix, prefixOf, type Tally } from './tally.ts';
@@ -26,7 +26,7 @@ export interface SnapshotStats {
 export function snapshotStats({ info, state, bytes }: Snapshot): SnapshotStats {
   const { clusterId, index, term, timeMs, configuration } = info;
   const time = timeMs === null ? null : new Date(timeMs).toISOString();
-  const members = membersOf(configuration.configuration).map(({ id, url }) => ({ id, url }));
+  const members = listAllMembers(configuration.configuration).map(({ id, url }) => ({ id, url }));
   const items = itemsIn(state, info.index);
   const prefixes = new Map<string | null, Tally>();
   for (const [key, { value }] of items ?? [])

@@ -20,7 +20,7 @@ import { parseErrorBody } from '../../net/http/error-body.ts';
 import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { INDEX_ZERO, nodeId, TERM_ZERO } from '../../raft/model/brands.ts';
-import { quorumSize } from '../../raft/model/configuration.ts';
+import { getQuorumSize } from '../../raft/model/configuration.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Hello } from '../../raft/ports.ts';
 import type { HeldLock } from '../../raft/storage/lock.ts';
@@ -160,7 +160,7 @@ interface OtherVoters {
 function countOthers({ members }: NodeStatus, id: string): OtherVoters {
   const voters = members.filter(({ part }) => part === 'voter');
   const heard = voters.filter((voter) => voter.id !== id && voter.isHeard === true).length;
-  return { heard, voters: voters.length, isMajority: heard >= quorumSize(voters.length) };
+  return { heard, voters: voters.length, isMajority: heard >= getQuorumSize(voters.length) };
 }
 
 function requireOthers(leader: NodeStatus, id: string): void {
@@ -173,7 +173,7 @@ function requireOthers(leader: NodeStatus, id: string): void {
   if (isMajority) return;
   throw new RaftError(
     'no-leader',
-    `Without this node, the leader hears ${heard} of ${pluralize(voters, 'voter')}, and needs ${quorumSize(voters)}. Nothing was changed.`,
+    `Without this node, the leader hears ${heard} of ${pluralize(voters, 'voter')}, and needs ${getQuorumSize(voters)}. Nothing was changed.`,
     {
       suggestions: [
         'raft status   # shows which nodes to start first',

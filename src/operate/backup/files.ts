@@ -12,7 +12,7 @@ import { createOtherVersionError } from '../../lib/other-version.ts';
 import { type AtomicWriteOptions, writeFileAtomic } from '../../lib/sys/whole-file.ts';
 import { decodeEntries, encodeFrames } from '../../logfmt/frame.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
-import { decodePayload, type Entry, timeOf } from '../../raft/model/entry.ts';
+import { decodePayload, type Entry, getPayloadTime } from '../../raft/model/entry.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import {
   anchorPath,
@@ -56,7 +56,7 @@ export interface Entries extends Omit<EntriesHeader, 'timesMs'> {
 }
 
 export function timeOfEntry({ command }: Entry): number | undefined {
-  return timeOf(decodePayload(command));
+  return getPayloadTime(decodePayload(command));
 }
 
 /** The position of the last one. */

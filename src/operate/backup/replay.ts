@@ -3,7 +3,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { createOtherVersionError } from '../../lib/other-version.ts';
 import { isKvSnapshot } from '../../raft/kv/kv-snapshot.ts';
 import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
-import { configurationIn } from '../../raft/model/entry.ts';
+import { decodeConfigurationEntry } from '../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import type { EntriesFile } from './directory.ts';
@@ -57,7 +57,7 @@ export class BackupReplay {
         term: BigInt(entry.term),
         command: entry.command,
       });
-      const configuration = configurationIn(entry.command);
+      const configuration = decodeConfigurationEntry(entry.command);
       this.#info = {
         ...this.#info,
         index: entry.index,

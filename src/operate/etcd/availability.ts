@@ -1,4 +1,4 @@
-import { quorumSize } from '../../raft/model/configuration.ts';
+import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { isFull, isRunning, type Member, type Observation } from './observation.ts';
 
@@ -20,7 +20,7 @@ export interface Availability {
 export function availabilityOf(observation: Observation): Availability {
   const voting = observation.members.filter(({ isLearner }) => !isLearner);
   const voters = voting.length + observation.unseen;
-  const quorum = quorumSize(voters);
+  const quorum = getQuorumSize(voters);
   const serving = voting.filter((member) => serves(member, observation));
   const apart = serving.filter((member) => member.lacksPeers && member !== observation.leader);
   // All but one of them may have to fail before the rest can elect any of its members.

@@ -1,7 +1,7 @@
 import { compareNodes } from '../../client/protocol/compare-nodes.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
 import type { Validity } from '../../net/tls/validity.ts';
-import { quorumSize } from '../../raft/model/configuration.ts';
+import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { ClockReading } from '../health/clock-reading.ts';
 import type { ObservedNode, ProbeFailure } from '../health/observation.ts';
 import type { Alarm, ListedMember, MemberStatus } from './answers.ts';
@@ -219,7 +219,7 @@ function majoritiesIn(answers: readonly MemberAnswer[]): readonly (readonly Memb
       const listed = group.find(({ members }) => members !== undefined)?.members ?? [];
       const voters = listed.filter(({ isLearner }) => !isLearner);
       const votes = voters.filter(({ id }) => leaders.get(id) === leaderId).length;
-      return votes >= quorumSize(voters.length) ? [{ group, votes }] : [];
+      return votes >= getQuorumSize(voters.length) ? [{ group, votes }] : [];
     })
     .sort((a, b) => b.votes - a.votes)
     .map(({ group }) => group);

@@ -1,5 +1,5 @@
 import { voterSets } from '../../client/protocol/leadership.ts';
-import { quorumSize } from '../../raft/model/configuration.ts';
+import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import { withoutLostLogs } from './rules/lost-log-rule.ts';
 import { canLose, reliableVoters } from './tolerance.ts';
@@ -44,7 +44,10 @@ export function whyNotStop(
   if (canLose(whole, gone)) return undefined;
   const reasons = absent.size === 0 ? '' : `: ${[...absent.values()].join(', ')}`;
   for (const voters of sets) {
-    const [left, needed] = [voters.filter((voter) => !gone.has(voter.id)).length, quorumSize(voters.length)];
+    const [left, needed] = [
+      voters.filter((voter) => !gone.has(voter.id)).length,
+      getQuorumSize(voters.length),
+    ];
     if (left < needed)
       return `That would leave ${left} of ${voters.length} voters, and a majority is ${needed}${reasons}.`;
   }

@@ -1,6 +1,6 @@
 import { voterSets } from '../../client/protocol/leadership.ts';
 import type { MemberStatus } from '../../client/protocol/schema.ts';
-import { quorumSize } from '../../raft/model/configuration.ts';
+import { getQuorumSize } from '../../raft/model/configuration.ts';
 import { isAccepted } from './links.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 
@@ -67,7 +67,7 @@ export function largestGroup(observation: Observation): readonly ObservedNode[] 
 export function isMajority(group: readonly ObservedNode[], members: readonly MemberStatus[]): boolean {
   return voterSets(members).every(
     (voters) =>
-      voters.filter(({ id }) => group.some((node) => node.id === id)).length >= quorumSize(voters.length),
+      voters.filter(({ id }) => group.some((node) => node.id === id)).length >= getQuorumSize(voters.length),
   );
 }
 

@@ -1,6 +1,6 @@
 import { voterSets } from '../../client/protocol/leadership.ts';
 import type { MemberStatus } from '../../client/protocol/schema.ts';
-import { quorumSize } from '../../raft/model/configuration.ts';
+import { getQuorumSize } from '../../raft/model/configuration.ts';
 import { isAccepted } from './links.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import { isStalling } from './process-load.ts';
@@ -147,7 +147,7 @@ function spareOf(
   if (failed.has(id)) return -1;
   const spares = sets.map((voters) => {
     const left = voters.filter((voter) => followers.has(voter.id) && !failed.has(voter.id));
-    return left.length - quorumSize(voters.length);
+    return left.length - getQuorumSize(voters.length);
   });
   return Math.min(...spares);
 }

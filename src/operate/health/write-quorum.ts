@@ -1,7 +1,7 @@
 import { voterSets } from '../../client/protocol/leadership.ts';
 import type { MemberStatus, NodeReport } from '../../client/protocol/schema.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
-import { quorumSize } from '../../raft/model/configuration.ts';
+import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import { canVote } from './reach.ts';
 import { STUCK_WRITE_MS } from './slow-writes.ts';
@@ -79,6 +79,6 @@ function hasQuorumOf(
       const node = nodes.find(({ id }) => id === member.id);
       return isAble(node) && canConfirm(member, node, leader);
     });
-    return able.length >= quorumSize(voters.length);
+    return able.length >= getQuorumSize(voters.length);
   });
 }

@@ -5,7 +5,7 @@ import { APPEND_BYTES_MAX } from '../../lib/limits.ts';
 import { encodeSnapshot } from '../../logfmt/snapshot.ts';
 import { createDisk, openDataDirectory } from '../../node/data-directory.ts';
 import { INDEX_ZERO, logIndex, term } from '../../raft/model/brands.ts';
-import { configurationOf } from '../../raft/model/configuration.ts';
+import { createConfiguration } from '../../raft/model/configuration.ts';
 import { type Entry, encodePayload } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 import type { LogStore, OpenedStore } from '../../raft/ports.ts';
@@ -41,7 +41,7 @@ export async function beginCluster({ from, to, url, clusterId }: BeginOptions): 
     const copied = await copySnapshot(from, { store, snapshots, clusterId });
     await copyEntries(from, copied, store);
     const voters = [{ id, url, incarnation: self.incarnation }];
-    const command = encodePayload({ kind: 'configuration', configuration: configurationOf({ voters }) });
+    const command = encodePayload({ kind: 'configuration', configuration: createConfiguration({ voters }) });
     const index = logIndex(Number(from.lastIndex) + 1);
     await store.persist({ entries: [{ index, term: newTerm, command }] });
   } finally {

@@ -4,12 +4,12 @@ import { surveyLog } from '../../inspect/repair/survey.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import {
   type Configuration,
+  getVoterGroups,
   hasMajorities,
   isSoleVoter,
+  listAllMembers,
   type Member,
-  membersOf,
   type VoterGroups,
-  voterGroupsOf,
 } from '../../raft/model/configuration.ts';
 import type { Survivor } from './read-survivor.ts';
 
@@ -92,7 +92,7 @@ function hasCut({ state }: Survivor): boolean {
 }
 
 function votersOf({ configuration, identity }: Survivor): VoterGroups {
-  return configuration === undefined ? [identity.peers.map(({ id }) => id)] : voterGroupsOf(configuration);
+  return configuration === undefined ? [identity.peers.map(({ id }) => id)] : getVoterGroups(configuration);
 }
 
 /** A voter may until it knows that its removal is committed, a learner if it blocks a candidate: see `mayCampaign` in the core. */
@@ -101,8 +101,8 @@ function mayCampaign(survivor: Survivor, all: readonly Survivor[]): boolean {
   const committed = configurations.findLastIndex(({ index }) => index <= committedThrough);
   const eligibleIn = (configuration: Configuration) =>
     blocksCandidate(survivor, all)
-      ? membersOf(configuration).map(({ id }) => id)
-      : voterGroupsOf(configuration).flat();
+      ? listAllMembers(configuration).map(({ id }) => id)
+      : getVoterGroups(configuration).flat();
   const possible = configurations
     .slice(Math.max(committed, 0))
     .flatMap(({ configuration }) => eligibleIn(configuration));
@@ -138,5 +138,5 @@ function isNewer(one: Pick<Survivor, 'lastTerm' | 'lastIndex'>, other: Survivor)
 /** The member with this id in the configuration of the newest log. */
 function memberIn(all: readonly Survivor[], id: NodeId): Member | undefined {
   const newest = all.reduce((a, b) => (isNewer(b, a) ? b : a));
-  return newest.configuration && membersOf(newest.configuration).find((member) => member.id === id);
+  return newest.configuration && listAllMembers(newest.configuration).find((member) => member.id === id);
 }

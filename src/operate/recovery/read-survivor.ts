@@ -15,7 +15,7 @@ import { type Decoded, decodeState, type StateRecord } from '../../logfmt/record
 import type { ScanResult } from '../../logfmt/scan.ts';
 import { logIndex, type NodeId } from '../../raft/model/brands.ts';
 import type { Configuration } from '../../raft/model/configuration.ts';
-import { configurationIn } from '../../raft/model/entry.ts';
+import { decodeConfigurationEntry } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 
 /** A data directory that is left after the loss of others, as its node would find it at a start. */
@@ -162,7 +162,7 @@ async function readContent(
     if (damage === undefined && index === readableThrough + 1n) readableThrough = index;
     if (term !== lastTerm) terms.push({ from: index, term });
     [lastIndex, lastTerm] = [index, term];
-    const configuration = configurationIn(command);
+    const configuration = decodeConfigurationEntry(command);
     if (configuration !== undefined) configurations.push({ index: logIndex(Number(index)), configuration });
   }
   return { lastIndex, lastTerm, terms, configurations, damage, readableThrough, logEnd, cutThrough };

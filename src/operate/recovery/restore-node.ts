@@ -4,7 +4,7 @@ import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { createDisk, openDataDirectory } from '../../node/data-directory.ts';
 import { buildRestoredState } from '../../raft/kv/kv-snapshot.ts';
 import { INDEX_ZERO, logIndex } from '../../raft/model/brands.ts';
-import { configurationOf, type PeerAddress } from '../../raft/model/configuration.ts';
+import { createConfiguration, type PeerAddress } from '../../raft/model/configuration.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { putSnapshot } from './begin-cluster.ts';
@@ -37,7 +37,7 @@ export async function restoreNode({ snapshot, clusterId, members, node }: Restor
   const nodeData = { disk, directory, id, name, clusterId, blankDirectory: 'initialize' } as const;
   const opened = await openDataDirectory(nodeData, members);
   const voters = members.map((member) => ({ id: member.id, url: member.url ?? null, incarnation: null }));
-  const configuration = { index: INDEX_ZERO, configuration: configurationOf({ voters }) };
+  const configuration = { index: INDEX_ZERO, configuration: createConfiguration({ voters }) };
   const hardState = { currentTerm: snapshot.info.term, votedFor: null, abstainThrough: INDEX_ZERO };
   try {
     await opened.store.persist({ hardState, entries: [] });

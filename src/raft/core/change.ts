@@ -2,7 +2,12 @@
 // up, commits C_old,new, and then commits C_new.
 
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
-import { type Configuration, configurationOf, type Member, quorumSize } from '../model/configuration.ts';
+import {
+  type Configuration,
+  createConfiguration,
+  getQuorumSize,
+  type Member,
+} from '../model/configuration.ts';
 import { encodePayload } from '../model/entry.ts';
 import { hasStalled, trackCatchUps } from './catch-up.ts';
 import type { MembershipChange } from './change-state.ts';
@@ -43,7 +48,7 @@ function createChange(state: CoreState, request: ChangeRequest): MembershipChang
     changeId,
     isForced,
     reserved,
-    target: configurationOf(request),
+    target: createConfiguration(request),
     before: state.configuration,
     catchUps: new Map(),
     refusal: null,
@@ -176,7 +181,7 @@ function isLearner(configuration: Configuration, member: Member): boolean {
 
 function addLearners(configuration: Configuration, newVoters: readonly Member[]): Configuration {
   const others = configuration.learners.filter(({ id }) => !containsId(newVoters, id));
-  return configurationOf({ voters: configuration.voters, learners: [...others, ...newVoters] });
+  return createConfiguration({ voters: configuration.voters, learners: [...others, ...newVoters] });
 }
 
 /**
@@ -203,7 +208,7 @@ function findQuorumRisk(
   const silent = voters
     .map(({ id }) => id)
     .filter((id) => !hasRecentContact(state, id) && !containsId(assumedAlive, id));
-  const quorum = quorumSize(voters.length);
+  const quorum = getQuorumSize(voters.length);
   if (voters.length - silent.length < quorum) return { reason: 'quorum-at-risk', silent, quorum };
   const reserved = voters
     .map(({ id }) => id)

@@ -2,8 +2,8 @@
 // committed (§6), so a truncation must roll it back.
 
 import type { LogIndex, NodeId } from '../model/brands.ts';
-import { type Member, membersOf } from '../model/configuration.ts';
-import { configurationIn, type Entry } from '../model/entry.ts';
+import { listAllMembers, type Member } from '../model/configuration.ts';
+import { decodeConfigurationEntry, type Entry } from '../model/entry.ts';
 import type { LoggedConfiguration } from './configuration.ts';
 import type { CoreEvent } from './effects.ts';
 import { type CoreState, isMember } from './state.ts';
@@ -17,7 +17,7 @@ export function getLatestConfiguration(state: CoreState): LoggedConfiguration {
 export function recordConfigurations(state: CoreState, entries: readonly Entry[]): boolean {
   let isChanged = false;
   for (const { index, command } of entries) {
-    const configuration = configurationIn(command);
+    const configuration = decodeConfigurationEntry(command);
     if (configuration === undefined) continue;
     state.configurations.push({ index, configuration });
     isChanged = true;
@@ -65,7 +65,7 @@ export function findOwnRemovalIndex(state: CoreState): LogIndex | null {
 export function listKnownMembers(state: CoreState): readonly Member[] {
   const members = new Map<NodeId, Member>();
   for (const { configuration } of state.configurations) {
-    for (const member of membersOf(configuration)) members.set(member.id, member);
+    for (const member of listAllMembers(configuration)) members.set(member.id, member);
   }
   return [...members.values()];
 }

@@ -1,7 +1,7 @@
 // Quorum arithmetic and membership tests for simple and joint configurations (§6).
 
 import type { LogIndex, NodeId } from '../model/brands.ts';
-import { type Configuration, type Member, quorumSize } from '../model/configuration.ts';
+import { type Configuration, getQuorumSize, type Member } from '../model/configuration.ts';
 
 /** A configuration and its index in the log; 0 for the initial configuration. */
 export interface LoggedConfiguration {
@@ -60,10 +60,10 @@ function isSameMember(a: Member, b: Member | undefined): boolean {
 function isMajority(voters: readonly Member[], isCounted: (id: NodeId) => boolean): boolean {
   let count = 0;
   for (const { id } of voters) if (isCounted(id)) count++;
-  return count >= quorumSize(voters.length);
+  return count >= getQuorumSize(voters.length);
 }
 
 function computeMajorityValue(voters: readonly Member[], getValue: (id: NodeId) => number): number {
   const values = voters.map(({ id }) => getValue(id)).sort((a, b) => b - a);
-  return values[quorumSize(voters.length) - 1] ?? 0;
+  return values[getQuorumSize(voters.length) - 1] ?? 0;
 }

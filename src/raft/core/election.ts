@@ -2,7 +2,7 @@
 // it is no longer a member.
 
 import { INDEX_ZERO, type LogIndex, type NodeId, type Term, term } from '../model/brands.ts';
-import { membersOf } from '../model/configuration.ts';
+import { listAllMembers } from '../model/configuration.ts';
 import { hasCompleteData, mustAbstain } from './abstention.ts';
 import { containsId, getVoterIds, isQuorum } from './configuration.ts';
 import {
@@ -150,7 +150,8 @@ function findCandidateRemovalIndex(state: CoreState, request: PreVote): LogIndex
     return undefined;
   const { index, configuration } = getLatestConfiguration(state);
   // The initial configuration cannot remove a node, and it is empty on a node that joins later.
-  if (index === INDEX_ZERO || containsId(membersOf(configuration), request.candidateId)) return undefined;
+  if (index === INDEX_ZERO || containsId(listAllMembers(configuration), request.candidateId))
+    return undefined;
   return index;
 }
 

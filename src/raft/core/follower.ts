@@ -1,7 +1,7 @@
 // The follower's side of log replication: handles AppendEntries (§5.3) and InstallSnapshot (§7).
 
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
-import { type Entry, levelIn, unknownKindIn } from '../model/entry.ts';
+import { decodeLevelEntry, type Entry, findUnknownKind } from '../model/entry.ts';
 import { followCommitIndex } from './commit.ts';
 import { appendEntries, type Draft, reply, truncateLog } from './draft.ts';
 import { containsEntry } from './install-snapshot.ts';
@@ -125,8 +125,8 @@ function countExistingEntries(state: CoreState, entries: readonly Entry[]): numb
  */
 function checkEntriesSupported(draft: Draft, entries: readonly Entry[]): boolean {
   for (const entry of entries) {
-    const kindByte = unknownKindIn(entry.command);
-    const level = levelIn(entry.command) ?? 0;
+    const kindByte = findUnknownKind(entry.command);
+    const level = decodeLevelEntry(entry.command) ?? 0;
     const { levelMax } = draft.state.options;
     if (kindByte === undefined && level <= levelMax) continue;
     const what =

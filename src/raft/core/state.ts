@@ -2,7 +2,7 @@
 
 import { nextInteger, type Prng } from '../../lib/prng.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../model/brands.ts';
-import { type Configuration, type Member, membersOf, type VoterGroups } from '../model/configuration.ts';
+import { type Configuration, listAllMembers, type Member, type VoterGroups } from '../model/configuration.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { MembershipChange } from './change-state.ts';
 import { containsId, type LoggedConfiguration } from './configuration.ts';
@@ -289,14 +289,14 @@ export interface CoreState {
 
 /** Lists the ids of the other voters and learners, sorted. */
 export function listOtherMemberIds(state: CoreState): readonly NodeId[] {
-  return membersOf(state.configuration)
+  return listAllMembers(state.configuration)
     .map(({ id }) => id)
     .filter((id) => id !== state.options.id);
 }
 
 /** Whether this node, with its current data, is a member of a configuration. */
 export function isMember(state: CoreState, configuration: Configuration): boolean {
-  return membersOf(configuration).some((member) => isSelf(state, member));
+  return listAllMembers(configuration).some((member) => isSelf(state, member));
 }
 
 /**
@@ -304,7 +304,7 @@ export function isMember(state: CoreState, configuration: Configuration): boolea
  * never match.
  */
 export function hasOwnIncarnation({ options }: CoreState, configuration: Configuration): boolean {
-  return membersOf(configuration).some(
+  return listAllMembers(configuration).some(
     ({ id, incarnation }) => id === options.id && incarnation === options.incarnation,
   );
 }

@@ -7,13 +7,13 @@ import type { MachineHost } from '../built-in-machine.ts';
 import { containsId, getVoterIds, isQuorum } from '../core/configuration.ts';
 import { hasRecentContact } from '../core/peers.ts';
 import type { NodeId } from '../model/brands.ts';
-import { membersOf } from '../model/configuration.ts';
+import { listAllMembers } from '../model/configuration.ts';
 import type { LockHolder } from '../model/lock.ts';
 import {
+  formatReservationName,
+  parseReservationName,
   RESERVATION_PREFIX,
   type ReservedNode,
-  reservationName,
-  reservedBy,
   UNKNOWN_START_COUNT,
 } from '../model/reservation.ts';
 import { rejection } from '../runtime/refusals.ts';
@@ -69,7 +69,7 @@ export class Reservations {
   async reserve(request: ReservationRequest, options: RequestOptions): Promise<ReservationResult> {
     const { core, clock, requireLevel } = this.#parts;
     if (core.role !== 'leader') throw rejection('not-leader');
-    if (!containsId(membersOf(core.configuration), request.id))
+    if (!containsId(listAllMembers(core.configuration), request.id))
       throw new RaftError('usage', `Node ${request.id} is not a member.`);
     await requireLevel(this.#buildLockCommand(request, UNKNOWN_START_COUNT), options);
     // A node that has just crashed still counts as recently heard from, so each must respond to a new request.
@@ -110,7 +110,7 @@ export class Reservations {
       const release = {
         op: 'release',
         lease: reservation.lease,
-        lock: reservationName(reservation),
+        lock: formatReservationName(reservation),
       } as const;
       // After a failure, the next periodic call tries again.
       if (isFulfilled) await propose(encodeKvRequest(release)).catch(() => {});
@@ -164,7 +164,7 @@ export class Reservations {
   }
 
   #buildLockCommand({ id, ttlMs, owner }: ReservationRequest, startCount: number): Uint8Array {
-    const lock = reservationName({ id, startCount });
+    const lock = formatReservationName({ id, startCount });
     // A shared reservation waits in the lock's queue, so there is no gap if the first reservation expires during the
     // stop.
     const command = encodeKvRequest({ op: 'lock', lock, owner, ttlMs, wait: true });
@@ -176,7 +176,7 @@ export class Reservations {
   #listReservations(): readonly Reservation[] {
     const { leaseTable } = this.#parts.machine;
     return leaseTable.locks(leaseTable.lockCount, RESERVATION_PREFIX).flatMap(({ name, holders }) => {
-      const node = reservedBy(name);
+      const node = parseReservationName(name);
       return node === undefined ? [] : holders.map((holder) => ({ ...node, ...holder }));
     });
   }
@@ -211,7 +211,7 @@ export class Reservations {
 
   /** Returns the id of the reserved node, or undefined if it is not a member. */
   #findMemberId({ id }: Reservation): NodeId | undefined {
-    return membersOf(this.#parts.core.configuration).find((member) => member.id === id)?.id;
+    return listAllMembers(this.#parts.core.configuration).find((member) => member.id === id)?.id;
   }
 
   /**

@@ -2,7 +2,7 @@ import { areBytesEqual, concatBytes, encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { createOtherVersionError } from '../../lib/other-version.ts';
 import { logIndex, term } from '../model/brands.ts';
-import { bytesOfSessionId, sessionIdOfBytes } from '../model/session-command.ts';
+import { decodeSessionId, encodeSessionId } from '../model/session-command.ts';
 import type { CachedResponse, SessionRecord, SessionTableState } from './session-table.ts';
 
 /**
@@ -30,7 +30,7 @@ export function encodeSessions(state: SessionTableState): Uint8Array {
   ];
   for (const session of state.sessions) {
     parts.push(
-      bytesOfSessionId(session.id),
+      encodeSessionId(session.id),
       encodeUint64(session.lastUsed),
       encodeUint64(session.acknowledgedBelow),
     );
@@ -69,7 +69,7 @@ export function decodeSessionSnapshot(bytes: Uint8Array): {
 
 function readSession(reader: SnapshotReader): SessionRecord {
   return {
-    id: sessionIdOfBytes(reader.readBytes(SESSION_ID_BYTES)),
+    id: decodeSessionId(reader.readBytes(SESSION_ID_BYTES)),
     lastUsed: logIndex(reader.readUint64()),
     acknowledgedBelow: reader.readUint64(),
     answers: reader.readList(() => readCachedResponse(reader)),

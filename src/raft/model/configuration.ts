@@ -1,3 +1,5 @@
+// A cluster's configuration (its voters and learners), and its encoding in log entries.
+
 import { encodeUtf8, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { isRecord, tryParseJson } from '../../lib/json.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
@@ -9,7 +11,7 @@ export interface PeerAddress {
   readonly url: string | undefined;
 }
 
-/** A member of a cluster, as in configuration entries. */
+/** A member of a cluster, as stored in configuration entries. */
 export interface Member {
   readonly id: NodeId;
   /** Base URL, without a trailing slash; null for a member in the same process. */
@@ -28,60 +30,67 @@ export interface Member {
 export interface Configuration {
   readonly voters: readonly Member[];
   readonly oldVoters: readonly Member[] | null;
-  /** Members that receive the log but do not vote (dissertation 4.2.1). In a joint configuration, those of C_new. */
+  /**
+   * Members that receive the log but do not vote (dissertation 4.2.1). In a joint configuration, the learners of
+   * C_new.
+   */
   readonly learners: readonly Member[];
 }
 
-/** The ids of the voters: one group, or two in a joint configuration. A quorum has a majority of each. */
+/** The ids of the voters: one group, or two in a joint configuration. A quorum needs a majority of each group. */
 export type VoterGroups = readonly (readonly NodeId[])[];
 
-export function voterGroupsOf({ voters, oldVoters }: Configuration): VoterGroups {
+export function getVoterGroups({ voters, oldVoters }: Configuration): VoterGroups {
   return (oldVoters === null ? [voters] : [voters, oldVoters]).map((group) => group.map(({ id }) => id));
 }
 
+/** Whether the nodes for which `includes` is true are a majority of every voter group. */
 export function hasMajorities(voters: VoterGroups, includes: (id: NodeId) => boolean): boolean {
-  return voters.every((group) => group.filter(includes).length >= quorumSize(group.length));
+  return voters.every((group) => group.filter(includes).length >= getQuorumSize(group.length));
 }
 
-/** Whether no other node has a vote. */
+/** Whether node `id` is a quorum by itself. */
 export function isSoleVoter(voters: VoterGroups, id: NodeId): boolean {
   return hasMajorities(voters, (each) => each === id);
 }
 
 /** Creates a configuration, with its members sorted by id. */
-export function configurationOf(members: {
+export function createConfiguration(members: {
   readonly voters: readonly Member[];
   readonly oldVoters?: readonly Member[] | null;
   readonly learners?: readonly Member[];
 }): Configuration {
   const { voters, oldVoters = null, learners = [] } = members;
   return {
-    voters: inOrder(voters),
-    oldVoters: oldVoters === null ? null : inOrder(oldVoters),
-    learners: inOrder(learners),
+    voters: sortById(voters),
+    oldVoters: oldVoters === null ? null : sortById(oldVoters),
+    learners: sortById(learners),
   };
 }
 
-/** All members, each id once, sorted by id. For a member of C_old and C_new, this is the entry of C_new. */
-export function membersOf(configuration: Configuration): readonly Member[] {
+/**
+ * Lists all voters and learners once each, sorted by id. If a member is in both C_old and C_new, the record from
+ * C_new wins.
+ */
+export function listAllMembers(configuration: Configuration): readonly Member[] {
   const { voters, oldVoters, learners } = configuration;
   const members = new Map<NodeId, Member>();
   for (const member of [...(oldVoters ?? []), ...learners, ...voters]) members.set(member.id, member);
-  return inOrder([...members.values()]);
+  return sortById([...members.values()]);
 }
 
-/** The content of a configuration entry: JSON that people can read, with the keys in this order. */
+/** Encodes the body of a configuration entry as human-readable JSON, with a fixed key order. */
 export function encodeConfiguration(configuration: Configuration): Uint8Array {
   const { voters, oldVoters, learners } = configuration;
   const json = {
-    voters: voters.map(memberJson),
-    oldVoters: oldVoters === null ? null : oldVoters.map(memberJson),
-    learners: learners.map(memberJson),
+    voters: voters.map(toMemberJson),
+    oldVoters: oldVoters === null ? null : oldVoters.map(toMemberJson),
+    learners: learners.map(toMemberJson),
   };
   return encodeUtf8(JSON.stringify(json));
 }
 
-/** Reads the output of `encodeConfiguration`; undefined for anything else. */
+/** Decodes the output of `encodeConfiguration`; undefined for anything else. */
 export function decodeConfiguration(bytes: Uint8Array): Configuration | undefined {
   const json = tryParseJson(tryDecodeUtf8(bytes));
   if (!isRecord(json) || Object.keys(json).length !== 3) return undefined;
@@ -92,15 +101,18 @@ export function decodeConfiguration(bytes: Uint8Array): Configuration | undefine
   return { voters, oldVoters, learners };
 }
 
-function memberJson({ id, url, incarnation }: Member): Member {
+function toMemberJson({ id, url, incarnation }: Member): Member {
   return { id, url, incarnation };
 }
 
-function inOrder(members: readonly Member[]): readonly Member[] {
+function sortById(members: readonly Member[]): readonly Member[] {
   return members.toSorted((a, b) => compareNodeIds(a.id, b.id));
 }
 
-/** Accepts only members sorted by id, each once, so that each configuration has a single encoding. */
+/**
+ * Parses a list of members. It must be sorted by id and free of duplicates, so that each configuration has a single
+ * encoding.
+ */
 function parseMembers(json: unknown): readonly Member[] | undefined {
   if (!Array.isArray(json) || json.length > MEMBERS_MAX) return undefined;
   const members: Member[] = [];
@@ -126,7 +138,7 @@ function isTextOrNull(value: unknown): value is string | null {
   return value === null || (typeof value === 'string' && value.length > 0);
 }
 
-/** The size of a majority. */
-export function quorumSize(voters: number): number {
-  return Math.floor(voters / 2) + 1;
+/** Returns the size of a majority. */
+export function getQuorumSize(voterCount: number): number {
+  return Math.floor(voterCount / 2) + 1;
 }

@@ -1,3 +1,5 @@
+// Log entries, and the binary encoding of their payloads: client commands, no-ops, configurations and level changes.
+
 import { assert } from '../../lib/assert.ts';
 import {
   allocateUnsafe,
@@ -20,27 +22,28 @@ import { decodeSessionBody, encodeSessionBody, type SessionPlace } from './sessi
 export interface Entry {
   readonly index: LogIndex;
   readonly term: Term;
-  /** The COMMAND bytes of the frame, at least one. `decodePayload` interprets them. */
+  /** The COMMAND field of the log frame: at least one byte. `decodePayload` decodes it. */
   readonly command: Uint8Array;
 }
 
 /**
- * The meaning of an entry. Entries of the protocol itself are commands that begin with `ENTRY_MARK` and a kind byte. A
- * user's command that happens to begin with the mark is wrapped in the same way, so every byte string is allowed.
+ * The decoded content of an entry. The protocol's own entries begin with `ENTRY_MARK` and a kind byte. A client
+ * command that happens to begin with the mark is wrapped in the same way, so every byte string is a valid command.
  *
- * `timeMs` is the wall clock of the leader that made the entry, in milliseconds since 1970. It is for people: it may go
- * back from one entry to the next, and no decision of a node depends on it. Entries of format 1 have none.
+ * `timeMs` is the wall clock of the leader that created the entry, as Unix time in milliseconds. It is informational:
+ * it may decrease from one entry to the next, and no decision of a node depends on it. Entries of data format 1 have
+ * no time.
  */
 export type Payload =
-  /** A client's command. Those of peterbourgon/raft have no time. */
+  /** A client's command. Commands written by peterbourgon/raft have no time. */
   | {
       readonly kind: 'command';
       readonly timeMs?: number;
       readonly command: Uint8Array;
     }
-  /** The first entry of each leader. */
+  /** The first entry of each leader's term. */
   | { readonly kind: 'noop'; readonly timeMs?: number }
-  /** A client's command with its place in the session. */
+  /** A client's command with its position in the client's session. */
   | {
       readonly kind: 'session';
       readonly place: SessionPlace;
@@ -48,9 +51,9 @@ export type Payload =
       readonly command: Uint8Array;
     }
   | Format1Session
-  /** §6: a node uses it as soon as the entry is in its log, committed or not. */
+  /** A new configuration. A node uses it as soon as the entry is in its log, committed or not (§6). */
   | { readonly kind: 'configuration'; readonly configuration: Configuration }
-  /** The level of all entries after this one: see `LEVEL_MAX`. */
+  /** Sets the cluster level for all later entries: see `LEVEL_MAX`. */
   | { readonly kind: 'level'; readonly timeMs: number; readonly level: number }
   | { readonly kind: 'unknown'; readonly kindByte: number; readonly body: Uint8Array };
 
@@ -58,8 +61,8 @@ export type Payload =
 export type PayloadKind = Payload['kind'];
 
 /**
- * 0x89 'R' 'A' 'F' 'T' CR LF SUB. No UTF-8 text begins with 0x89, so text and JSON are never mistaken for an entry of
- * the protocol.
+ * The prefix of the protocol's own entries: 0x89 'R' 'A' 'F' 'T' CR LF SUB. No UTF-8 text begins with 0x89, so text
+ * and JSON are never mistaken for such an entry.
  */
 export const ENTRY_MARK: Uint8Array = Uint8Array.of(0x89, 0x52, 0x41, 0x46, 0x54, 0x0d, 0x0a, 0x1a);
 
@@ -68,102 +71,111 @@ const KIND_NOOP = 1;
 const KIND_CONFIGURATION = 2;
 const KIND_SESSION = 3;
 
-/** The length of the caller's name in one byte, the name, and then the entry as it would be without it. */
-const KIND_CALLED = 4;
+/**
+ * An entry that records its sender. Body: the length of the client's name (1 byte), the name, and then the wrapped
+ * entry.
+ */
+const KIND_WITH_CALLER = 4;
 
-/** The time and the level (uint64 each). */
+/** A level change. Body: the time and the level (uint64 each). */
 const KIND_LEVEL = 5;
 const LEVEL_BYTES = 8;
 
-/** How many bytes longer a command becomes when it is wrapped. */
-const WRAPPING_BYTES: number = ENTRY_MARK.length + 1;
+/** The length of the header of a marked entry: `ENTRY_MARK` and the kind byte. */
+const MARK_AND_KIND_BYTES: number = ENTRY_MARK.length + 1;
 
-/** Where the content of an entry begins that has a time. */
-const TIMED_AT: number = WRAPPING_BYTES + TIME_BYTES;
+/** The offset of the content in an entry that has a time. */
+const TIMED_CONTENT_OFFSET: number = MARK_AND_KIND_BYTES + TIME_BYTES;
 
-/** Where the name of the client begins, after its length. */
-const CALLER_AT: number = WRAPPING_BYTES + 1;
+/** The offset of the client's name, after its length byte. */
+const CALLER_NAME_OFFSET: number = MARK_AND_KIND_BYTES + 1;
 
-/** What this version writes. */
-export type NewPayload = Exclude<Payload, Format1Session>;
+/** The payloads that this version writes. */
+export type WritablePayload = Exclude<Payload, Format1Session>;
 
-/** `caller` is the name of the client that sent a command, if its certificate or token has one. */
-export function encodePayload(payload: NewPayload, caller?: string): Uint8Array {
-  const entry = encodeUncalled(payload);
+/**
+ * Encodes a payload as the `command` of an entry. `caller` is the name of the client that sent it, if its certificate
+ * or token has one.
+ */
+export function encodePayload(payload: WritablePayload, caller?: string): Uint8Array {
+  const entry = encodeWithoutCaller(payload);
   if (caller === undefined) return entry;
   const name = encodeUtf8(caller);
   assert(name.length > 0 && name.length <= CALLER_NAME_BYTES_MAX, 'The name of a caller has a wrong length');
-  const bytes = allocateUnsafe(CALLER_AT + name.length + entry.length);
+  const bytes = allocateUnsafe(CALLER_NAME_OFFSET + name.length + entry.length);
   bytes.set(ENTRY_MARK);
-  bytes[ENTRY_MARK.length] = KIND_CALLED;
-  bytes[WRAPPING_BYTES] = name.length;
-  bytes.set(name, CALLER_AT);
-  bytes.set(entry, CALLER_AT + name.length);
+  bytes[ENTRY_MARK.length] = KIND_WITH_CALLER;
+  bytes[MARK_AND_KIND_BYTES] = name.length;
+  bytes.set(name, CALLER_NAME_OFFSET);
+  bytes.set(entry, CALLER_NAME_OFFSET + name.length);
   return bytes;
 }
 
-function encodeUncalled(payload: NewPayload): Uint8Array {
+function encodeWithoutCaller(payload: WritablePayload): Uint8Array {
   switch (payload.kind) {
     case 'command':
       return payload.timeMs === undefined && !startsWith(payload.command, ENTRY_MARK)
         ? payload.command
-        : timed(KIND_WRAPPED_COMMAND, payload.timeMs ?? 0, payload.command);
+        : encodeTimed(KIND_WRAPPED_COMMAND, payload.timeMs ?? 0, payload.command);
     case 'noop':
-      return payload.timeMs === undefined ? marked(KIND_NOOP) : timed(KIND_NOOP, payload.timeMs, EMPTY_BYTES);
+      return payload.timeMs === undefined
+        ? encodeMarked(KIND_NOOP)
+        : encodeTimed(KIND_NOOP, payload.timeMs, EMPTY_BYTES);
     case 'configuration':
-      return marked(KIND_CONFIGURATION, encodeConfiguration(payload.configuration));
+      return encodeMarked(KIND_CONFIGURATION, encodeConfiguration(payload.configuration));
     case 'session':
-      return marked(KIND_SESSION, encodeSessionBody(payload));
+      return encodeMarked(KIND_SESSION, encodeSessionBody(payload));
     case 'level': {
       const level = new Uint8Array(LEVEL_BYTES);
       setUint64(level, 0, payload.level);
-      return timed(KIND_LEVEL, payload.timeMs, level);
+      return encodeTimed(KIND_LEVEL, payload.timeMs, level);
     }
     case 'unknown':
-      return marked(payload.kindByte, payload.body);
+      return encodeMarked(payload.kindByte, payload.body);
   }
 }
 
 /**
- * Interprets COMMAND bytes. It never fails: if marked bytes have an unknown kind or an invalid body, the result is
+ * Decodes the `command` of an entry. Never throws: marked bytes with an unknown kind or an invalid body decode as
  * `unknown`, and all nodes stop at that entry.
  */
 export function decodePayload(command: Uint8Array): Payload {
-  const start = calledEnd(command);
-  if (start === 0) return decodeUncalled(command);
-  const payload = decodeUncalled(command.subarray(start));
+  const start = findCallerNameEnd(command);
+  if (start === 0) return decodeWithoutCaller(command);
+  const payload = decodeWithoutCaller(command.subarray(start));
   return 'command' in payload && payload.command.length > 0
     ? payload
-    : { kind: 'unknown', kindByte: KIND_CALLED, body: command.subarray(WRAPPING_BYTES) };
+    : { kind: 'unknown', kindByte: KIND_WITH_CALLER, body: command.subarray(MARK_AND_KIND_BYTES) };
 }
 
-/** The name of the client that sent a command; undefined if the entry does not have it. */
-export function callerNameIn(command: Uint8Array): string | undefined {
-  const end = calledEnd(command);
-  return end === 0 ? undefined : tryDecodeUtf8(command.subarray(CALLER_AT, end));
+/** Returns the name of the client that sent a command; undefined if the entry does not record it. */
+export function decodeCallerName(command: Uint8Array): string | undefined {
+  const end = findCallerNameEnd(command);
+  return end === 0 ? undefined : tryDecodeUtf8(command.subarray(CALLER_NAME_OFFSET, end));
 }
 
-/** Where the name of the client ends; 0 if there is none. */
-function calledEnd(command: Uint8Array): number {
-  const isCalled = command[ENTRY_MARK.length] === KIND_CALLED && isMarked(command);
-  return isCalled ? CALLER_AT + (command[WRAPPING_BYTES] ?? 0) : 0;
+/** Returns the offset after the client's name; 0 if the entry has no name. */
+function findCallerNameEnd(command: Uint8Array): number {
+  const hasCaller = command[ENTRY_MARK.length] === KIND_WITH_CALLER && isMarked(command);
+  return hasCaller ? CALLER_NAME_OFFSET + (command[MARK_AND_KIND_BYTES] ?? 0) : 0;
 }
 
-function decodeUncalled(command: Uint8Array): Payload {
+function decodeWithoutCaller(command: Uint8Array): Payload {
   if (!startsWith(command, ENTRY_MARK) || command.length === ENTRY_MARK.length) {
     return { kind: 'command', command };
   }
   const kindByte = command[ENTRY_MARK.length] ?? 0;
   if (kindByte === KIND_WRAPPED_COMMAND || kindByte === KIND_NOOP) {
-    const timeMs = getWallTime(command, WRAPPING_BYTES);
-    const isNoop = command.length === TIMED_AT;
+    const timeMs = getWallTime(command, MARK_AND_KIND_BYTES);
+    const isNoop = command.length === TIMED_CONTENT_OFFSET;
     if (timeMs !== undefined && isNoop === (kindByte === KIND_NOOP))
       return isNoop
         ? { kind: 'noop', timeMs }
-        : { kind: 'command', timeMs, command: command.subarray(TIMED_AT) };
+        : { kind: 'command', timeMs, command: command.subarray(TIMED_CONTENT_OFFSET) };
   }
-  const body = command.subarray(WRAPPING_BYTES);
-  // Format 1 wraps only commands that begin with the mark. As a time, the mark would be too late.
+  const body = command.subarray(MARK_AND_KIND_BYTES);
+  // Data format 1 has no times, and wraps only commands that begin with the mark. Read as a time, the mark is out of
+  // range, so the two formats cannot be confused.
   if (kindByte === KIND_NOOP && body.length === 0) return { kind: 'noop' };
   if (kindByte === KIND_WRAPPED_COMMAND && isMarked(body)) return { kind: 'command', command: body };
   if (kindByte === KIND_CONFIGURATION) {
@@ -173,8 +185,8 @@ function decodeUncalled(command: Uint8Array): Payload {
   if (kindByte === KIND_SESSION) {
     const decoded = decodeSessionBody(body);
     if (decoded !== undefined) return { kind: 'session', ...decoded };
-    const former = decodeFormat1Session(body);
-    if (former !== undefined) return former;
+    const format1Session = decodeFormat1Session(body);
+    if (format1Session !== undefined) return format1Session;
   }
   if (kindByte === KIND_LEVEL && body.length === TIME_BYTES + LEVEL_BYTES) {
     const timeMs = getWallTime(body, 0);
@@ -184,66 +196,74 @@ function decodeUncalled(command: Uint8Array): Payload {
   return { kind: 'unknown', kindByte, body };
 }
 
-/** The kind byte of an entry whose kind is `unknown`; undefined for all others. Fast for clients' commands. */
-export function unknownKindIn(command: Uint8Array): number | undefined {
+/**
+ * Returns the kind byte of an entry that decodes as `unknown`; undefined for all others. Has a fast path for client
+ * commands.
+ */
+export function findUnknownKind(command: Uint8Array): number | undefined {
   const isTimedCommand =
-    command[ENTRY_MARK.length] === KIND_WRAPPED_COMMAND && command.length > TIMED_AT && isMarked(command);
-  if (isTimedCommand && getWallTime(command, WRAPPING_BYTES) !== undefined) return undefined;
+    command[ENTRY_MARK.length] === KIND_WRAPPED_COMMAND &&
+    command.length > TIMED_CONTENT_OFFSET &&
+    isMarked(command);
+  if (isTimedCommand && getWallTime(command, MARK_AND_KIND_BYTES) !== undefined) return undefined;
   const payload = decodePayload(command);
   return payload.kind === 'unknown' ? payload.kindByte : undefined;
 }
 
-/** The time in an entry; undefined if it has none. */
-export function timeOf(payload: Payload): number | undefined {
+/** Returns the time of an entry; undefined if it has none. */
+export function getPayloadTime(payload: Payload): number | undefined {
   return 'timeMs' in payload ? payload.timeMs : undefined;
 }
 
 /**
- * The level of the rules by which an entry is applied: `current`, which earlier entries have raised. Entries of format 1
- * keep their own rules. They are recognized by their missing time.
+ * Returns the cluster level whose rules apply to an entry: `current`, the level set by earlier entries. Entries of
+ * data format 1, recognized by their missing time, keep their own rules.
  */
-export function levelOf(payload: Payload, current = 0): number {
-  return timeOf(payload) === undefined ? FORMAT_1_LEVEL : current;
+export function getPayloadLevel(payload: Payload, current = 0): number {
+  return getPayloadTime(payload) === undefined ? FORMAT_1_LEVEL : current;
 }
 
-/** The configuration in COMMAND bytes, if they are a configuration entry. Fast for all others. */
-export function configurationIn(command: Uint8Array): Configuration | undefined {
+/** Decodes a configuration entry. Returns undefined for any other entry, without decoding it. */
+export function decodeConfigurationEntry(command: Uint8Array): Configuration | undefined {
   if (command[ENTRY_MARK.length] !== KIND_CONFIGURATION || !isMarked(command)) return undefined;
   const payload = decodePayload(command);
   return payload.kind === 'configuration' ? payload.configuration : undefined;
 }
 
-/** The level in COMMAND bytes, if they raise it. Fast for all others. */
-export function levelIn(command: Uint8Array): number | undefined {
+/** Decodes the level that a `level` entry sets. Returns undefined for any other entry, without decoding it. */
+export function decodeLevelEntry(command: Uint8Array): number | undefined {
   if (command[ENTRY_MARK.length] !== KIND_LEVEL || !isMarked(command)) return undefined;
   const payload = decodePayload(command);
   return payload.kind === 'level' ? payload.level : undefined;
 }
 
-/** Whether this program knows an entry that is in a log. `levelMax` is the highest level that it knows. */
-export function isKnown(command: Uint8Array, levelMax: number): boolean {
+/**
+ * Whether this version supports an entry's kind and, for a level change, its level. `levelMax` is the highest
+ * supported level.
+ */
+export function isSupportedEntry(command: Uint8Array, levelMax: number): boolean {
   const kindByte = command[ENTRY_MARK.length] ?? 0;
-  // Damaged bodies are noticed when they are applied.
-  if (kindByte <= KIND_CALLED || !isMarked(command)) return true;
-  const level = levelIn(command);
+  // A known kind is enough here: a damaged body is detected when the entry is applied.
+  if (kindByte <= KIND_WITH_CALLER || !isMarked(command)) return true;
+  const level = decodeLevelEntry(command);
   return level !== undefined && level <= levelMax;
 }
 
-/** Whether an entry belongs to the protocol, or is a wrapped command. */
+/** Whether an entry begins with `ENTRY_MARK`: it is one of the protocol's own, or a wrapped command. */
 function isMarked(command: Uint8Array): boolean {
   return startsWith(command, ENTRY_MARK);
 }
 
-function marked(kindByte: number, ...body: readonly Uint8Array[]): Uint8Array {
+function encodeMarked(kindByte: number, ...body: readonly Uint8Array[]): Uint8Array {
   return concatBytes([ENTRY_MARK, Uint8Array.of(kindByte), ...body]);
 }
 
-/** The same as `marked`, with a time before the content. Every command is encoded here, so it must be fast. */
-function timed(kindByte: number, timeMs: number, content: Uint8Array): Uint8Array {
-  const bytes = allocateUnsafe(TIMED_AT + content.length);
+/** Like `encodeMarked`, with a time before the content. Every command is encoded here, so it must be fast. */
+function encodeTimed(kindByte: number, timeMs: number, content: Uint8Array): Uint8Array {
+  const bytes = allocateUnsafe(TIMED_CONTENT_OFFSET + content.length);
   bytes.set(ENTRY_MARK);
   bytes[ENTRY_MARK.length] = kindByte;
-  setWallTime(bytes, WRAPPING_BYTES, timeMs);
-  bytes.set(content, TIMED_AT);
+  setWallTime(bytes, MARK_AND_KIND_BYTES, timeMs);
+  bytes.set(content, TIMED_CONTENT_OFFSET);
   return bytes;
 }

@@ -1,49 +1,52 @@
-import { getUint64 } from '../../lib/bytes.ts';
-import { problemWithPlace, type SessionPlace, sessionIdOfBytes } from './session-command.ts';
+// Decodes the session entries of data format 1, which existing logs may still contain. They use "log time" instead of
+// a wall clock: the sum of the milliseconds that successive leaders have counted.
 
-/** The level of the rules for entries of format 1. Those of later entries have a level of at least 0. */
+import { getUint64 } from '../../lib/bytes.ts';
+import { decodeSessionId, type SessionPlace, validateSessionPlace } from './session-command.ts';
+
+/** The pseudo-level for entries of data format 1. All later entries have a level of at least 0. */
 export const FORMAT_1_LEVEL = -1;
 
-/**
- * A command's place in its session, in an entry of format 1. Log time is the sum of what the leaders have counted, in
- * milliseconds.
- */
+/** A command's position in its session, in data format 1. */
 export interface Format1Place extends Omit<SessionPlace, 'openedAt'> {
-  /** The log time when the leader took the command. */
+  /** The log time when the leader accepted the command. */
   readonly logTimeMs: number;
   /** The log time when the client opened the session. */
   readonly openedAtMs: number;
 }
 
-/** The content of a `session` entry of format 1. It has no wall clock. */
+/** The payload of a `session` entry in data format 1. It has no wall-clock time. */
 export interface Format1Session {
   readonly kind: 'session';
   readonly place: Format1Place;
   readonly command: Uint8Array;
 }
 
-/** Like the body of later entries (`session-command.ts`), with the two log times in place of `openedAt` and the time. */
+/**
+ * The body has the layout described in `session-command.ts`, but with two log times in place of `openedAt` and the
+ * wall-clock time.
+ */
 const VERSION = 1;
-const ID_AT = 1;
-const SEQUENCE_AT = 17;
-const ACKNOWLEDGED_BELOW_AT = 25;
-const LOG_TIME_AT = 33;
-const OPENED_AT = 41;
-const COMMAND_AT = 49;
+const SESSION_ID_OFFSET = 1;
+const SEQUENCE_OFFSET = 17;
+const ACKNOWLEDGED_BELOW_OFFSET = 25;
+const LOG_TIME_OFFSET = 33;
+const OPENED_AT_OFFSET = 41;
+const COMMAND_OFFSET = 49;
 
-/** Reads the body of a `session` entry; undefined if it is not one of format 1. */
+/** Decodes the body of a `session` entry; undefined if it is not valid in data format 1. */
 export function decodeFormat1Session(body: Uint8Array): Format1Session | undefined {
-  if (body.length <= COMMAND_AT || body[0] !== VERSION) return undefined;
+  if (body.length <= COMMAND_OFFSET || body[0] !== VERSION) return undefined;
   const place = {
-    session: sessionIdOfBytes(body.subarray(ID_AT, SEQUENCE_AT)),
-    sequence: getUint64(body, SEQUENCE_AT),
-    acknowledgedBelow: getUint64(body, ACKNOWLEDGED_BELOW_AT),
-    logTimeMs: getUint64(body, LOG_TIME_AT),
-    openedAtMs: getUint64(body, OPENED_AT),
+    session: decodeSessionId(body.subarray(SESSION_ID_OFFSET, SEQUENCE_OFFSET)),
+    sequence: getUint64(body, SEQUENCE_OFFSET),
+    acknowledgedBelow: getUint64(body, ACKNOWLEDGED_BELOW_OFFSET),
+    logTimeMs: getUint64(body, LOG_TIME_OFFSET),
+    openedAtMs: getUint64(body, OPENED_AT_OFFSET),
   };
-  // Log times have the same limits as indexes.
+  // Log times have the same range as indexes, so validate each as if it were `openedAt`.
   const isValid = [place.logTimeMs, place.openedAtMs].every(
-    (openedAt) => problemWithPlace({ ...place, openedAt }) === undefined,
+    (openedAt) => validateSessionPlace({ ...place, openedAt }) === undefined,
   );
-  return isValid ? { kind: 'session', place, command: body.subarray(COMMAND_AT) } : undefined;
+  return isValid ? { kind: 'session', place, command: body.subarray(COMMAND_OFFSET) } : undefined;
 }

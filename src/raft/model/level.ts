@@ -1,9 +1,9 @@
-/**
- * The highest level that this program knows. The rules of the replicated state have a level: how entries and snapshots are
- * written, and how each entry is applied. A release that changes them has a higher level than the one before. An entry in the
- * log raises the level of a cluster, and holds for all entries after it. docs/UPGRADE.md has the levels of the releases.
- */
+// The cluster level versions the rules of the replicated state: how entries and snapshots are encoded, and how each
+// entry is applied. A release that changes these rules has a higher level. A log entry raises the level of a cluster
+// for all later entries.
+
+/** The highest cluster level that this version supports. docs/UPGRADE.md lists the level of each release. */
 export const LEVEL_MAX = 2;
 
-/** From this level on, the key-value store has transactions, leases and locks. */
+/** The cluster level from which the key-value store supports transactions, leases and locks. */
 export const LEASE_LEVEL = 2;

@@ -1,49 +1,55 @@
-/** A lock of the key-value store. It exists as long as somebody holds it. */
+/** A lock in the key-value store. It exists as long as it has a holder. */
 export interface LockState {
   readonly name: string;
-  /** How many may hold it at once. */
+  /** The maximum number of simultaneous holders. */
   readonly slots: number;
   readonly holders: readonly LockHolder[];
-  /** How many wait for it. */
+  /** The number of waiters. */
   readonly waiting: number;
 }
 
 export interface LockHolder {
-  /** As the holder has named itself. */
+  /** The name that the holder chose for itself. */
   readonly owner: string;
-  /** The id of the lease with which it holds the lock. */
+  /** The id of the lease under which the lock is held. */
   readonly lease: number;
-  /** From 1 to the number of slots. */
+  /** The slot that the holder occupies, from 1 to `slots`. */
   readonly slot: number;
-  /** The fencing token: the index of the entry that gave it the lock. Each later holder has a higher one. */
+  /** The fencing token: the index of the entry that granted the lock. Each later holder has a higher token. */
   readonly token: number;
-  /** The time of that entry, in milliseconds since 1970. */
+  /** When the lock was granted: the time of the granting entry, as Unix time in milliseconds. */
   readonly sinceMs: number;
 }
 
 /**
- * What tells a lease from another one with the same id, in a cluster that was set up again or rolled back. Both are times of
- * entries, in milliseconds since 1970.
+ * Distinguishes a lease from another with the same id in a cluster that was recreated or rolled back. Both fields are
+ * times of log entries, as Unix time in milliseconds.
  */
 export interface LeaseTimes {
-  /** When it began. Undefined if the node has the lease from a snapshot, or runs 0.2.0. */
+  /** When the lease was granted. Undefined if the node restored the lease from a snapshot, or runs version 0.2.0. */
   readonly beganMs?: number | undefined;
-  /** When it got its lock. Undefined if it holds none. */
+  /** When the lease acquired its lock. Undefined if it holds none. */
   readonly sinceMs?: number | undefined;
 }
 
-/** The locks of a cluster, for its operator. */
+/** An overview of a cluster's locks, for operators. */
 export interface LockSummary {
   readonly count: number;
-  /** The first ones by name, at most `STATS_LOCKS_MAX`. */
+  /** The first locks in name order, at most `STATS_LOCKS_MAX`. */
   readonly first: readonly LockState[];
 }
 
-/** Of more holders, the rest is only counted. */
-const NAMED_HOLDERS_MAX = 3;
+/** `formatLockHolders` lists this many holders, and only counts the rest. */
+const LISTED_HOLDERS_MAX = 3;
 
-/** `held by a, b`. `describe` can add to the name of each holder. */
-export function heldWords({ holders }: LockState, describe = ({ owner }: LockHolder) => owner): string {
-  const more = holders.length - NAMED_HOLDERS_MAX;
-  return `held by ${holders.slice(0, NAMED_HOLDERS_MAX).map(describe).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+/**
+ * Formats the holders of a lock, as in `held by a, b`. `describe` formats each holder; by default it returns the
+ * owner.
+ */
+export function formatLockHolders(
+  { holders }: LockState,
+  describe = ({ owner }: LockHolder) => owner,
+): string {
+  const more = holders.length - LISTED_HOLDERS_MAX;
+  return `held by ${holders.slice(0, LISTED_HOLDERS_MAX).map(describe).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }

@@ -1,15 +1,21 @@
+// Encodes commands that belong to a client session. Sessions let the state machine apply a retried command exactly
+// once.
+
 import { assert } from '../../lib/assert.ts';
 import { concatBytes, getUint64, setUint64 } from '../../lib/bytes.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { getWallTime, setWallTime, TIME_BYTES } from '../../lib/wall-time.ts';
 import { parseSessionId, type SessionId } from './brands.ts';
 
-/** A command's place in its client's session (§8; dissertation 6.3). */
+/** A command's position in its client's session (§8; dissertation 6.3). */
 export interface SessionPlace {
   readonly session: SessionId;
-  /** The command's number in the session, from 1. Each number is applied once, however often the command is sent. */
+  /**
+   * The command's sequence number in the session, from 1. Each number is applied once, however often the command is
+   * sent.
+   */
   readonly sequence: number;
-  /** The client no longer needs the responses below this sequence. At most `sequence`. */
+  /** The client no longer needs the responses to commands below this sequence number. At most `sequence`. */
   readonly acknowledgedBelow: number;
   /** The highest applied index that a node had reported when the client opened the session. */
   readonly openedAt: number;
@@ -17,90 +23,94 @@ export interface SessionPlace {
 
 export interface SessionCommand {
   readonly place: SessionPlace;
-  /** What the client sent, at least one byte. */
+  /** The client's command, at least one byte. */
   readonly command: Uint8Array;
 }
 
 /** The content of a `session` entry. */
 export interface SessionBody extends SessionCommand {
-  /** See `Payload`. */
+  /** The leader's wall clock, as Unix time in milliseconds: see `Payload`. */
   readonly timeMs: number;
 }
 
 /**
- * The body, little-endian: version (1 byte), session id (16), sequence, acknowledgedBelow, openedAt, time (uint64, 8
- * each), then the command.
+ * The version of the body layout. The layout, little-endian: version (1 byte), session id (16), sequence,
+ * acknowledgedBelow, openedAt, time (uint64, 8 each), then the command.
  */
 const VERSION = 3;
-const ID_AT = 1;
-const SEQUENCE_AT = 17;
-const ACKNOWLEDGED_BELOW_AT = 25;
-const OPENED_AT = 33;
-const TIME_AT = 41;
-const COMMAND_AT = TIME_AT + TIME_BYTES;
+const SESSION_ID_OFFSET = 1;
+const SEQUENCE_OFFSET = 17;
+const ACKNOWLEDGED_BELOW_OFFSET = 25;
+const OPENED_AT_OFFSET = 33;
+const TIME_OFFSET = 41;
+const COMMAND_OFFSET = TIME_OFFSET + TIME_BYTES;
 
 const ID_BYTES = 16;
-const HEX = 16;
-const HEX_OF_BYTE: readonly string[] = Array.from({ length: 256 }, (_, byte) =>
-  byte.toString(HEX).padStart(2, '0'),
+const HEX_RADIX = 16;
+const BYTE_TO_HEX: readonly string[] = Array.from({ length: 256 }, (_, byte) =>
+  byte.toString(HEX_RADIX).padStart(2, '0'),
 );
 
 export function encodeSessionBody({ place, timeMs, command }: SessionBody): Uint8Array {
-  const problem = problemWithPlace(place);
+  const problem = validateSessionPlace(place);
   assert(problem === undefined, `Not a place in a session: ${problem}`);
   assert(command.length > 0, 'An empty command was put into a session');
-  const head = new Uint8Array(COMMAND_AT);
+  const head = new Uint8Array(COMMAND_OFFSET);
   head[0] = VERSION;
-  head.set(bytesOfSessionId(place.session), ID_AT);
-  setUint64(head, SEQUENCE_AT, place.sequence);
-  setUint64(head, ACKNOWLEDGED_BELOW_AT, place.acknowledgedBelow);
-  setUint64(head, OPENED_AT, place.openedAt);
-  setWallTime(head, TIME_AT, timeMs);
+  head.set(encodeSessionId(place.session), SESSION_ID_OFFSET);
+  setUint64(head, SEQUENCE_OFFSET, place.sequence);
+  setUint64(head, ACKNOWLEDGED_BELOW_OFFSET, place.acknowledgedBelow);
+  setUint64(head, OPENED_AT_OFFSET, place.openedAt);
+  setWallTime(head, TIME_OFFSET, timeMs);
   return concatBytes([head, command]);
 }
 
-/** Reads the body of a `session` entry; undefined if it is invalid. No leader of this version writes such an entry. */
+/**
+ * Decodes the body of a `session` entry; undefined if it is invalid. Leaders of this version never write an invalid
+ * one.
+ */
 export function decodeSessionBody(body: Uint8Array): SessionBody | undefined {
-  if (body.length <= COMMAND_AT || body[0] !== VERSION) return undefined;
+  if (body.length <= COMMAND_OFFSET || body[0] !== VERSION) return undefined;
   const place = {
-    session: sessionIdOfBytes(body.subarray(ID_AT, SEQUENCE_AT)),
-    sequence: getUint64(body, SEQUENCE_AT),
-    acknowledgedBelow: getUint64(body, ACKNOWLEDGED_BELOW_AT),
-    openedAt: getUint64(body, OPENED_AT),
+    session: decodeSessionId(body.subarray(SESSION_ID_OFFSET, SEQUENCE_OFFSET)),
+    sequence: getUint64(body, SEQUENCE_OFFSET),
+    acknowledgedBelow: getUint64(body, ACKNOWLEDGED_BELOW_OFFSET),
+    openedAt: getUint64(body, OPENED_AT_OFFSET),
   };
-  // Integers too large for a number are rounded, but stay far above these limits.
-  if (problemWithPlace(place) !== undefined) return undefined;
-  const timeMs = getWallTime(body, TIME_AT);
+  // A uint64 that is too large for a number is rounded, but stays far above the limits checked here.
+  if (validateSessionPlace(place) !== undefined) return undefined;
+  const timeMs = getWallTime(body, TIME_OFFSET);
   if (timeMs === undefined) return undefined;
-  return { place, timeMs, command: body.subarray(COMMAND_AT) };
+  return { place, timeMs, command: body.subarray(COMMAND_OFFSET) };
 }
 
-/** Why a place is invalid, as a clause; undefined if it is valid. */
-export function problemWithPlace(place: SessionPlace): string | undefined {
+/** Returns why a `SessionPlace` is invalid, as a clause for an error message; undefined if it is valid. */
+export function validateSessionPlace(place: SessionPlace): string | undefined {
   const { session, sequence, acknowledgedBelow, openedAt } = place;
   if (parseSessionId(session) === undefined) return 'its session is not 32 lower-case hexadecimal digits';
-  if (!isCount(sequence) || sequence < 1) return 'its sequence is not an integer from 1 to 2^52';
-  if (!isCount(acknowledgedBelow) || acknowledgedBelow < 1 || acknowledgedBelow > sequence)
+  if (!isInIndexRange(sequence) || sequence < 1) return 'its sequence is not an integer from 1 to 2^52';
+  if (!isInIndexRange(acknowledgedBelow) || acknowledgedBelow < 1 || acknowledgedBelow > sequence)
     return 'its acknowledged sequence is not an integer from 1 to its own';
-  if (!isCount(openedAt)) return 'the index at which its session was opened is not an integer from 0 to 2^52';
+  if (!isInIndexRange(openedAt))
+    return 'the index at which its session was opened is not an integer from 0 to 2^52';
   return undefined;
 }
 
-export function bytesOfSessionId(session: SessionId): Uint8Array {
+export function encodeSessionId(session: SessionId): Uint8Array {
   const bytes = new Uint8Array(ID_BYTES);
-  for (let i = 0; i < ID_BYTES; i++) bytes[i] = Number.parseInt(session.slice(2 * i, 2 * i + 2), HEX);
+  for (let i = 0; i < ID_BYTES; i++) bytes[i] = Number.parseInt(session.slice(2 * i, 2 * i + 2), HEX_RADIX);
   return bytes;
 }
 
-export function sessionIdOfBytes(bytes: Uint8Array): SessionId {
+export function decodeSessionId(bytes: Uint8Array): SessionId {
   assert(bytes.length === ID_BYTES, `A session id has ${ID_BYTES} bytes, not ${bytes.length}`);
   let digits = '';
-  for (const byte of bytes) digits += HEX_OF_BYTE[byte] ?? '';
+  for (const byte of bytes) digits += BYTE_TO_HEX[byte] ?? '';
   const session = parseSessionId(digits);
   assert(session !== undefined, `Not the bytes of a session id: ${digits}`);
   return session;
 }
 
-function isCount(value: number): boolean {
+function isInIndexRange(value: number): boolean {
   return Number.isSafeInteger(value) && value >= 0 && value <= INDEX_MAX;
 }

@@ -1,15 +1,18 @@
 import type { LogIndex, Term } from './brands.ts';
 import type { Configuration } from './configuration.ts';
 
-/** What a snapshot stands for (§7): the same on every node that takes one at this index. */
+/** The metadata of a snapshot (§7). It is identical on every node that takes a snapshot at this index. */
 export interface SnapshotInfo {
   readonly clusterId: string;
-  /** The last entry whose effect is in the state. */
+  /** The index of the last entry that the snapshot includes. */
   readonly index: LogIndex;
   readonly term: Term;
-  /** The latest time in the log up to `index`; null if there is none. The time may go back, so it can be an earlier entry's. */
+  /**
+   * The highest entry time up to `index`; null if no entry has a time. Clocks can go backwards, so it may belong to
+   * an earlier entry.
+   */
   readonly timeMs: number | null;
-  /** The level up to `index` (see `LEVEL_MAX`); 0 if it is missing. */
+  /** The cluster level at `index` (see `LEVEL_MAX`). Absent means 0. */
   readonly level?: number;
   /** The latest configuration up to `index`; index 0 means the initial one. */
   readonly configuration: { readonly index: LogIndex; readonly configuration: Configuration };
@@ -17,8 +20,8 @@ export interface SnapshotInfo {
 
 export interface Snapshot {
   readonly info: SnapshotInfo;
-  /** The state of the machine, with its sessions. */
+  /** The serialized state machine, including its sessions. */
   readonly state: Uint8Array;
-  /** Size of the file. */
+  /** The size of the snapshot file. */
   readonly bytes: number;
 }

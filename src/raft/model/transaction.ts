@@ -1,12 +1,12 @@
-/** Changes of several keys that take effect in one entry, or not at all. */
+/** Writes to several keys that are applied atomically, in one log entry. */
 export interface Transaction {
-  /** All of them must hold. */
+  /** The transaction is applied only if all of these conditions hold. */
   readonly conditions?: readonly Condition[];
-  /** At most one for each key. */
+  /** The writes, at most one for each key. */
   readonly changes: readonly Write[];
-  /** The keys that it puts are deleted after this time, in milliseconds. */
+  /** Deletes the keys written by this transaction after this many milliseconds. */
   readonly ttlMs?: number | undefined;
-  /** The keys that it puts are deleted when the lease with this id ends. */
+  /** Deletes the keys written by this transaction when the lease with this id expires or is revoked. */
   readonly lease?: number | undefined;
 }
 
@@ -22,8 +22,8 @@ export type Write =
   | { readonly op: 'put'; readonly key: string; readonly value: string }
   | { readonly op: 'delete'; readonly key: string };
 
-/** A condition as a clause. */
-export function conditionWords(condition: Condition): string {
+/** Describes a condition as a clause, such as `"a" does not exist`. */
+export function describeCondition(condition: Condition): string {
   if ('lock' in condition)
     return `lock ${JSON.stringify(condition.lock)} is held with token ${condition.token}`;
   const key = JSON.stringify(condition.key);

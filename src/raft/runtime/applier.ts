@@ -6,7 +6,7 @@ import type { Committed } from '../core/effects.ts';
 import type { ApplyResult, SessionMachine } from '../machine/sessions.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, TERM_ZERO } from '../model/brands.ts';
 import type { Configuration } from '../model/configuration.ts';
-import { decodePayload, type Entry, levelOf, timeOf } from '../model/entry.ts';
+import { decodePayload, type Entry, getPayloadLevel, getPayloadTime } from '../model/entry.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { Clock, LogStore, SnapshotStore } from '../ports.ts';
 import type { StateHashes } from './telemetry/state-hashes.ts';
@@ -191,8 +191,8 @@ export class Applier {
       entry.index,
     );
     const payload = decodePayload(entry.command);
-    const level = levelOf(payload, this.level);
-    const entryMs = timeOf(payload);
+    const level = getPayloadLevel(payload, this.level);
+    const entryMs = getPayloadTime(payload);
     let { configuration, level: next } = this.#position;
     switch (payload.kind) {
       case 'command':

@@ -4,7 +4,7 @@ import { throwIfWildcardUrl } from '../../lib/peer-url.ts';
 import { suggestLargerHeap } from '../../lib/state-limit.ts';
 import type { LogIndex, NodeId } from '../model/brands.ts';
 import type { PeerAddress } from '../model/configuration.ts';
-import { problemWithPlace, type SessionPlace } from '../model/session-command.ts';
+import { type SessionPlace, validateSessionPlace } from '../model/session-command.ts';
 
 /** Validates the initial members of a cluster, which must include node `id`. Throws a `RaftError` (`usage`). */
 export function checkMembers(id: NodeId, members: readonly PeerAddress[]): void {
@@ -35,7 +35,7 @@ export function checkCommand(command: Uint8Array, place: SessionPlace | undefine
       `A command has at most ${COMMAND_BYTES_MAX} bytes, not ${command.length}.`,
     );
   }
-  const problem = place === undefined ? undefined : problemWithPlace(place);
+  const problem = place === undefined ? undefined : validateSessionPlace(place);
   if (problem !== undefined)
     throw new RaftError('bad-request', `The session headers of the command are invalid: ${problem}.`);
 }

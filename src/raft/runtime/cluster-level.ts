@@ -4,7 +4,7 @@ import { isConfigurationCommitted } from '../core/configuration-log.ts';
 import { type CoreState, hasCommittedInTerm } from '../core/state.ts';
 import type { SessionMachine } from '../machine/sessions.ts';
 import type { LogIndex, NodeId } from '../model/brands.ts';
-import { type Member, membersOf } from '../model/configuration.ts';
+import { listAllMembers, type Member } from '../model/configuration.ts';
 import { encodePayload } from '../model/entry.ts';
 import type { Clock, Hello } from '../ports.ts';
 import type { RequestOptions, UpgradeResult } from '../service.ts';
@@ -155,7 +155,7 @@ export class ClusterLevel {
    */
   #whyNot(level: number, sinceMs = this.#parts.clock.nowMs() - SILENT_MS): RaftError | undefined {
     const { core } = this.#parts;
-    const others = membersOf(core.configuration).filter(({ id }) => id !== core.options.id);
+    const others = listAllMembers(core.configuration).filter(({ id }) => id !== core.options.id);
     const runs = ({ id }: Member) => (this.#programs.get(id)?.heardMs ?? Number.NEGATIVE_INFINITY) >= sinceMs;
     const knows = ({ id }: Member) => (this.#programs.get(id)?.levelMax ?? 0) >= level;
     const nameOf = ({ id, url }: Member) => this.#programs.get(id)?.name ?? url ?? id;

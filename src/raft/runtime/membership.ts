@@ -3,7 +3,7 @@ import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { throwIfWildcardUrl } from '../../lib/peer-url.ts';
 import { isReplaced } from '../core/abstention.ts';
 import type { CoreState } from '../core/state.ts';
-import { type Member, membersOf, type PeerAddress } from '../model/configuration.ts';
+import { listAllMembers, type Member, type PeerAddress } from '../model/configuration.ts';
 import type { Connection, LocalIdentity, PeerMemory } from '../ports.ts';
 import type { MembershipRequest } from '../service.ts';
 import type { ClusterLevel } from './cluster-level.ts';
@@ -46,7 +46,7 @@ export async function identifyMembers(
     readonly clusterLevel: Pick<ClusterLevel, 'current'>;
   },
 ): Promise<WantedMembers> {
-  const known = new Map(membersOf(context.core.configuration).map((member) => [member.id, member]));
+  const known = new Map(listAllMembers(context.core.configuration).map((member) => [member.id, member]));
   const identify = async (address: PeerAddress): Promise<Member> => {
     const url = address.url ?? null;
     const member = known.get(address.id);

@@ -7,7 +7,7 @@ import type { CoreState } from '../core/state.ts';
 import { ApplyError } from '../machine/apply-error.ts';
 import type { ApplyResult, SessionMachine } from '../machine/sessions.ts';
 import type { LogIndex } from '../model/brands.ts';
-import { membersOf } from '../model/configuration.ts';
+import { listAllMembers } from '../model/configuration.ts';
 import type { Entry } from '../model/entry.ts';
 import type { Clock, Connection, OpenedStore } from '../ports.ts';
 import type { LogPage, RequestOptions, ServiceStatus } from '../service.ts';
@@ -229,7 +229,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
         this.requests.leaderChanged();
         return;
       case 'configuration':
-        connection.setMembers({ inForce: membersOf(event.configuration), all: event.members });
+        connection.setMembers({ inForce: listAllMembers(event.configuration), all: event.members });
         return;
       case 'removed':
         ended(removed(event.index));

@@ -8,8 +8,8 @@ import { type ScanResult, type ScanVisitor, scanLog } from '../../logfmt/scan.ts
 import type { LoggedConfiguration } from '../core/configuration.ts';
 import type { TermRun } from '../core/log.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, TERM_ZERO, term } from '../model/brands.ts';
-import { type Member, membersOf } from '../model/configuration.ts';
-import { configurationIn, ENTRY_MARK, isKnown } from '../model/entry.ts';
+import { listAllMembers, type Member } from '../model/configuration.ts';
+import { decodeConfigurationEntry, ENTRY_MARK, isSupportedEntry } from '../model/entry.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { Disk, DiskFile } from './disk.ts';
 import { LOG_DIRECTORY, parseSegmentName, segmentPath } from './layout.ts';
@@ -125,9 +125,9 @@ async function scanSegment(disk: Disk, scan: SegmentScan): Promise<ScanResult> {
         const command = at + FRAME_HEADER_BYTES;
         if (bytes[command] !== ENTRY_MARK[0]) return;
         const content = bytes.subarray(command, command + size);
-        if (!isKnown(content, levelMax))
+        if (!isSupportedEntry(content, levelMax))
           throw createOtherVersionError(`Could not read entry ${index} in ${directory}/${segment.path}`);
-        const configuration = configurationIn(content);
+        const configuration = decodeConfigurationEntry(content);
         if (configuration !== undefined) configurations.push({ index: logIndex(index), configuration });
       },
     };
@@ -145,8 +145,8 @@ export async function readLastMembers(disk: Disk): Promise<readonly Member[]> {
   const visitor: ScanVisitor = {
     frame: (_offset, _index, _term, size, bytes, at) => {
       const start = at + FRAME_HEADER_BYTES;
-      const configuration = configurationIn(bytes.subarray(start, start + size));
-      if (configuration !== undefined) members = membersOf(configuration);
+      const configuration = decodeConfigurationEntry(bytes.subarray(start, start + size));
+      if (configuration !== undefined) members = listAllMembers(configuration);
     },
   };
   try {

@@ -5,7 +5,7 @@ import { NodeProbe } from '../../client/node-probe.ts';
 import { getHttpStatus, RaftError, toRaftError } from '../../lib/errors.ts';
 import { PATHS } from '../../net/http/paths.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
-import { quorumSize } from '../../raft/model/configuration.ts';
+import { getQuorumSize } from '../../raft/model/configuration.ts';
 import { LoadConnection } from './load-connection.ts';
 
 export interface BenchmarkOptions {
@@ -138,7 +138,7 @@ export async function measureOptimum(
   const nodesMs = [latencies.disk.recent.p50Ms, ...peers.map(({ roundTrip }) => roundTrip.p50Ms)]
     .map((durationMs) => durationMs ?? Number.POSITIVE_INFINITY)
     .sort((a, b) => a - b);
-  const majorityMs = nodesMs[quorumSize(nodesMs.length) - 1] ?? Number.POSITIVE_INFINITY;
+  const majorityMs = nodesMs[getQuorumSize(nodesMs.length) - 1] ?? Number.POSITIVE_INFINITY;
   if (!Number.isFinite(majorityMs)) return null;
   return { writesPerSecond: 1000 / (roundTripMs + majorityMs), roundTripMs, majorityMs };
 }

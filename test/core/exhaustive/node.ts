@@ -7,7 +7,7 @@ import { isRequest } from '../../../src/raft/core/messages.ts';
 import type { CoreState } from '../../../src/raft/core/state.ts';
 import { step } from '../../../src/raft/core/step.ts';
 import { INDEX_ZERO, logIndex, type NodeId, nodeId } from '../../../src/raft/model/brands.ts';
-import { configurationOf } from '../../../src/raft/model/configuration.ts';
+import { createConfiguration } from '../../../src/raft/model/configuration.ts';
 import { type Entry, encodePayload } from '../../../src/raft/model/entry.ts';
 import { describeEntries } from '../describe.ts';
 import { applyPersist, applyTorn, type DurableState, runsOf, type Torn } from '../disk.ts';
@@ -24,7 +24,7 @@ const OPTIONS = {
   seed: 0,
   firstRequestId: 1,
   configuration: Object.freeze(
-    configurationOf({ voters: IDS.map((id) => ({ id, url: null, incarnation: null })) }),
+    createConfiguration({ voters: IDS.map((id) => ({ id, url: null, incarnation: null })) }),
   ),
   electionTimeoutMsMin: 100,
   electionTimeoutMsMax: 100,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { voterSets } from '../../../src/client/protocol/leadership.ts';
 import type { MemberStatus } from '../../../src/client/protocol/schema.ts';
 import { type Candidate, mostFailures } from '../../../src/operate/health/tolerance.ts';
-import { quorumSize } from '../../../src/raft/model/configuration.ts';
+import { getQuorumSize } from '../../../src/raft/model/configuration.ts';
 import { member } from '../../commands/statuses.ts';
 import { Dice } from '../../support/fuzz-dice.ts';
 
@@ -31,7 +31,7 @@ function byTrial(candidates: readonly Candidate[], members: readonly MemberStatu
       voterSets(members).every(
         (voters) =>
           voters.filter((voter) => runs(voter.id) && followers.has(voter.id)).length >=
-          quorumSize(voters.length),
+          getQuorumSize(voters.length),
       );
     if (!candidates.some(leads)) fewest = Math.min(fewest, members.filter(({ id }) => !runs(id)).length);
   }

@@ -2,8 +2,8 @@ import { formatRecentTime } from '../../../lib/sys/time-text.ts';
 import { pluralize } from '../../../lib/text/counted.ts';
 import { nameOfId } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
-import { heldWords, type LockHolder } from '../../../raft/model/lock.ts';
-import { reservedBy } from '../../../raft/model/reservation.ts';
+import { formatLockHolders, type LockHolder } from '../../../raft/model/lock.ts';
+import { parseReservationName } from '../../../raft/model/reservation.ts';
 import { type Line, line, span } from '../screen/line.ts';
 
 /** Who holds which lock since when, in at most `rows` lines. */
@@ -12,7 +12,7 @@ export function lockLines({ locks, atMs, nodes }: ClusterOverview, rows: number)
   const holder = ({ owner, sinceMs, token }: LockHolder) =>
     `${owner} since ${formatRecentTime(sinceMs, atMs)} (token ${token})`;
   const titleOf = (name: string) => {
-    const reserved = reservedBy(name);
+    const reserved = parseReservationName(name);
     return reserved === undefined ? name : `to stop ${nameOfId({ nodes }, reserved.id)}`;
   };
   const lines = locks.first
@@ -20,7 +20,7 @@ export function lockLines({ locks, atMs, nodes }: ClusterOverview, rows: number)
     .map((lock) => [
       span('Lock '),
       span(titleOf(lock.name), 'bold'),
-      span(`: ${heldWords(lock, holder)}${lock.waiting === 0 ? '' : `, ${lock.waiting} waiting`}`),
+      span(`: ${formatLockHolders(lock, holder)}${lock.waiting === 0 ? '' : `, ${lock.waiting} waiting`}`),
     ]);
   const all = line(`${pluralize(locks.count, 'lock')} in all: raft lock --list`, 'dim');
   return lines.length === locks.count ? lines : [...lines, all];

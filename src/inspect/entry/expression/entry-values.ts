@@ -1,7 +1,7 @@
 import { formatUtcTime } from '../../../lib/sys/time-text.ts';
 import { parseKvCommandAtLevel } from '../../../raft/kv/format-1-command.ts';
 import type { KvCommand } from '../../../raft/kv/protocol.ts';
-import { levelOf } from '../../../raft/model/entry.ts';
+import { getPayloadLevel } from '../../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../../raft/model/level.ts';
 import type { KeyChange, LogEntry } from '../../systems/foreign-entry.ts';
 import { transactionChanges } from '../kv-changes.ts';
@@ -161,6 +161,6 @@ export class EntryValues {
 /** The key-value command in an entry; null if there is none. */
 export function kvCommandOf(payload: AnyPayload): KvCommand | null {
   if (!('command' in payload)) return null;
-  const parsed = parseKvCommandAtLevel(payload.command, levelOf(payload, LEVEL_MAX));
+  const parsed = parseKvCommandAtLevel(payload.command, getPayloadLevel(payload, LEVEL_MAX));
   return parsed.ok ? parsed.command : null;
 }

@@ -1,7 +1,7 @@
 import { voterSets } from '../../../client/protocol/leadership.ts';
 import type { MemberStatus, NodeReport } from '../../../client/protocol/schema.ts';
 import { MINUTE_MS } from '../../../lib/time.ts';
-import { quorumSize } from '../../../raft/model/configuration.ts';
+import { getQuorumSize } from '../../../raft/model/configuration.ts';
 import {
   describeFailure,
   describeMissing,
@@ -89,7 +89,7 @@ export function lostQuorum(
   const isOneWay = apart.every((from) => group.every((to) => reaches(from, to) === true));
   const [cutOff, others] = isOneWay ? [group, apart] : [apart, group];
   // Otherwise, those who are apart would be a majority.
-  const areInGroups = apart.length >= quorumSize(voters.length);
+  const areInGroups = apart.length >= getQuorumSize(voters.length);
   const howApart =
     group.length === 1 ? 'cannot reach each other' : `are cut into groups of at most ${group.length}`;
   // Nodes that have moved run, but the others do not look for them there.
@@ -106,7 +106,7 @@ export function lostQuorum(
             : `${names(cutOff)} cannot reach ${names(others)}`,
         ]),
   ];
-  const message = `Writes are not possible: ${reasons.join(', ')}, and ${quorumSize(voters.length)} of ${voters.length} voters are needed.`;
+  const message = `Writes are not possible: ${reasons.join(', ')}, and ${getQuorumSize(voters.length)} of ${voters.length} voters are needed.`;
   const isApart = absent.length === 0 && outdated.length === 0;
   // Nodes that have just stopped may bring back a majority as they are.
   const needsRepair = !isApart && absent.every(isDamaged);
@@ -131,7 +131,7 @@ function smallestSet(
   group: readonly ObservedNode[],
 ): readonly MemberStatus[] {
   const lacks = (voters: readonly MemberStatus[]): boolean =>
-    voters.filter(({ id }) => group.some((node) => node.id === id)).length < quorumSize(voters.length);
+    voters.filter(({ id }) => group.some((node) => node.id === id)).length < getQuorumSize(voters.length);
   return voterSets(members).find(lacks) ?? [];
 }
 

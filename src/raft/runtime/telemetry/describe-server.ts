@@ -11,7 +11,7 @@ import type { CoreEvent } from '../../core/effects.ts';
 import { hasRecentContact } from '../../core/peers.ts';
 import { type CoreState, getApplicableIndex } from '../../core/state.ts';
 import { type LogIndex, logIndex, type NodeId } from '../../model/brands.ts';
-import { type Configuration, type Member, membersOf } from '../../model/configuration.ts';
+import { type Configuration, listAllMembers, type Member } from '../../model/configuration.ts';
 import type { KnownMembers, LocalIdentity, NodeProgress, PeerMemory } from '../../ports.ts';
 import type {
   ConfigurationPhase,
@@ -53,7 +53,7 @@ export function describeServer(server: {
     ...(outdatedBy === undefined || outdatedBy === core.options.id ? {} : { outdatedBy }),
     level: applier.level,
     levelMax: core.options.levelMax,
-    members: membersOf(core.configuration).map((member) =>
+    members: listAllMembers(core.configuration).map((member) =>
       describeMember(core, member, knownIncarnation(member, server)),
     ),
     configuration: describeConfiguration(core),
@@ -63,7 +63,7 @@ export function describeServer(server: {
 /** The leader's id and URL, if this server knows them. */
 export function leaderHint(core: CoreState): LeaderHint | undefined {
   if (core.leaderId === null) return undefined;
-  const url = membersOf(core.configuration).find(({ id }) => id === core.leaderId)?.url ?? null;
+  const url = listAllMembers(core.configuration).find(({ id }) => id === core.leaderId)?.url ?? null;
   return { id: core.leaderId, ...(url === null ? {} : { url }) };
 }
 
@@ -129,7 +129,7 @@ export function progressOf(core: CoreState, stateHashes: NodeProgress['stateHash
 
 /** The members that this node must know: those in force, and those of later entries. */
 export function membersOfCore(core: CoreState): KnownMembers {
-  return { inForce: membersOf(core.configuration), all: listKnownMembers(core) };
+  return { inForce: listAllMembers(core.configuration), all: listKnownMembers(core) };
 }
 
 /** An event as a log line. */

@@ -3,8 +3,8 @@ import type { LoggedConfiguration } from '../../../raft/core/configuration.ts';
 import type { HardState } from '../../../raft/core/effects.ts';
 import type { TermRun } from '../../../raft/core/log.ts';
 import { INDEX_ZERO, type NodeId } from '../../../raft/model/brands.ts';
-import { type Configuration, configurationOf } from '../../../raft/model/configuration.ts';
-import { configurationIn, type Entry } from '../../../raft/model/entry.ts';
+import { type Configuration, createConfiguration } from '../../../raft/model/configuration.ts';
+import { decodeConfigurationEntry, type Entry } from '../../../raft/model/entry.ts';
 import type { OpenedStore } from '../../../raft/ports.ts';
 import type { Batch } from '../taps.ts';
 
@@ -30,7 +30,7 @@ export class DurableState {
     this.startTerm = recovered.hardState.currentTerm;
     this.lastIndex = recovered.lastIndex;
     this.configurations = [
-      { index: INDEX_ZERO, configuration: configurationOf({ voters }) },
+      { index: INDEX_ZERO, configuration: createConfiguration({ voters }) },
       ...recovered.configurations,
     ];
     this.#runs = [...recovered.termRuns];
@@ -77,7 +77,7 @@ export class DurableState {
 export function configurationsIn(entries: readonly Entry[]): readonly LoggedConfiguration[] {
   const found: LoggedConfiguration[] = [];
   for (const { index, command } of entries) {
-    const configuration = configurationIn(command);
+    const configuration = decodeConfigurationEntry(command);
     if (configuration !== undefined) found.push({ index, configuration });
   }
   return found;

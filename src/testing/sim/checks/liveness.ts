@@ -1,6 +1,6 @@
 import { nextUint32, type Prng } from '../../../lib/prng.ts';
 import type { NodeId } from '../../../raft/model/brands.ts';
-import { configurationOf, isSoleVoter, voterGroupsOf } from '../../../raft/model/configuration.ts';
+import { createConfiguration, getVoterGroups, isSoleVoter } from '../../../raft/model/configuration.ts';
 import type { Operator } from '../clients/operator.ts';
 import type { SimCluster } from '../cluster.ts';
 import { type SimNode, statusOf } from '../node.ts';
@@ -18,7 +18,7 @@ export function worstMajority({ operator, durableOf }: Situation, prng: Prng): r
   const { inUse, members, goals, impaired } = operator;
   const configurations = [
     ...[members, ...goals.slice(0, 1)].map(({ voters }) =>
-      configurationOf({ voters: voters.map(({ id }) => ({ id, url: null, incarnation: null })) }),
+      createConfiguration({ voters: voters.map(({ id }) => ({ id, url: null, incarnation: null })) }),
     ),
     ...inUse.flatMap((node) => durableOf(node)?.configuration.configuration ?? []),
   ].filter(({ voters }) => voters.length > 0);
@@ -54,7 +54,7 @@ export function needsRecovery({ operator, durableOf }: Situation, nodes: readonl
     const voter = states.get(id);
     if (voter === undefined || looksWiped(voter) || isBehind(last, voter.last)) return false;
     if (!hasCut(voter)) return true;
-    const starts = !isSoleVoter(voterGroupsOf(voter.configuration.configuration), id);
+    const starts = !isSoleVoter(getVoterGroups(voter.configuration.configuration), id);
     return starts && !isBehind(last, { index: voter.hardState.abstainThrough, term: voter.startTerm });
   };
   const canWin = ([own, state]: [NodeId, DurableState | undefined]): boolean => {
@@ -65,7 +65,7 @@ export function needsRecovery({ operator, durableOf }: Situation, nodes: readonl
       (other) =>
         other !== undefined &&
         (other === state || isBehind(other.last, state.last)) &&
-        voterGroupsOf(other.configuration.configuration).flat().includes(own),
+        getVoterGroups(other.configuration.configuration).flat().includes(own),
     );
     return mayCampaign && areMajorities(configuration, (id) => wouldVote(id, state));
   };

@@ -1,7 +1,7 @@
 import type { Finding } from '../../../raft/core/inputs.ts';
 import type { Request, Response } from '../../../raft/core/messages.ts';
 import type { NodeId } from '../../../raft/model/brands.ts';
-import { membersOf } from '../../../raft/model/configuration.ts';
+import { listAllMembers } from '../../../raft/model/configuration.ts';
 import type { ServiceStatus } from '../../../raft/service.ts';
 import type { SimNode } from '../node.ts';
 import type { Tap } from '../taps.ts';
@@ -41,7 +41,7 @@ export class LostDataCheck implements Tap {
     if (this.isTold || !hasLostData) return;
     // A stranger that has seen another disk may be left from a deleted cluster.
     const { configuration } = this.#disk.durable?.configuration ?? {};
-    const isMember = configuration !== undefined && membersOf(configuration).some(({ id }) => id === by);
+    const isMember = configuration !== undefined && listAllMembers(configuration).some(({ id }) => id === by);
     if (finding === 'outdated' || (finding === 'replaced' && isInitial && isMember))
       this.#told = { by, dataLosses, state: 'heard' };
   }

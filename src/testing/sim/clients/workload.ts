@@ -1,7 +1,7 @@
 import { assert, requirePresent } from '../../../lib/assert.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../lib/bytes.ts';
 import { nextInteger, type Prng } from '../../../lib/prng.ts';
-import { type SessionPlace, sessionIdOfBytes } from '../../../raft/model/session-command.ts';
+import { decodeSessionId, type SessionPlace } from '../../../raft/model/session-command.ts';
 import type { Server } from '../../../raft/server.ts';
 import type { CommandResult } from '../../../raft/service.ts';
 import type { Action, History, Outcome } from '../../check/history.ts';
@@ -181,7 +181,7 @@ export class SimClient {
   #nextPlace(acknowledgedBelow = this.#sequence + 1): SessionPlace | undefined {
     if (this.#number % 2 === 1) return undefined;
     return {
-      session: sessionIdOfBytes(new Uint8Array(16).fill(this.#number + 1)),
+      session: decodeSessionId(new Uint8Array(16).fill(this.#number + 1)),
       sequence: ++this.#sequence,
       acknowledgedBelow,
       openedAt: 0,
