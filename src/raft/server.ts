@@ -8,14 +8,18 @@ import { INDEX_ZERO, type LogIndex, type NodeId, TERM_ZERO, type Term } from './
 import { getVoterGroups, type PeerAddress } from './model/configuration.ts';
 import { LEVEL_MAX } from './model/level.ts';
 import type { Network, OpenedStore } from './ports.ts';
-import { checkMembers, notRunning } from './runtime/checks.ts';
+import { createServerNotRunningError, validateInitialMembers } from './runtime/checks.ts';
 import { restoreCore } from './runtime/restore-core.ts';
 import { RunningServer } from './runtime/running-server.ts';
 import type { ServerOptions } from './runtime/server-options.ts';
-import { membersOfCore, OUTDATED, progressOf } from './runtime/telemetry/describe-server.ts';
-import { Recorder } from './runtime/telemetry/recorder.ts';
+import {
+  buildNodeProgress,
+  getKnownMembers,
+  OUTDATED_DATA_WARNING,
+} from './runtime/telemetry/describe-server.ts';
+import { StatsRecorder } from './runtime/telemetry/recorder.ts';
 import { StateHashes } from './runtime/telemetry/state-hashes.ts';
-import { waitLimitsOf } from './runtime/waiting.ts';
+import { toWaitLimits } from './runtime/waiting.ts';
 import type {
   ClientCommand,
   CommandOptions,
@@ -56,7 +60,7 @@ export class Server implements RaftService {
   /** Resolves when the server has stopped: with null after `stop`, or with the reason if it stopped on its own. */
   readonly stopped: Promise<RaftError | null>;
   readonly #options: ServerOptions;
-  readonly #recorder: Recorder;
+  readonly #recorder: StatsRecorder;
   #members: readonly PeerAddress[] | undefined;
   #network: Network | undefined;
   #running: RunningServer | undefined;
@@ -69,7 +73,7 @@ export class Server implements RaftService {
   constructor(options: ServerOptions) {
     this.id = options.id;
     this.#options = { ...options, logger: createSafeLogger(options.logger) };
-    this.#recorder = new Recorder(options.clock, options.usage ?? (() => null));
+    this.#recorder = new StatsRecorder(options.clock, options.usage ?? (() => null));
     this.stopped = new Promise((resolve) => {
       this.#resolveStopped = resolve;
     });
@@ -86,7 +90,7 @@ export class Server implements RaftService {
         suggestions: ['To change the members of a running cluster, call changeConfiguration.'],
       });
     }
-    checkMembers(this.id, members);
+    validateInitialMembers(this.id, members);
     this.#members = [...members];
   }
 
@@ -131,7 +135,7 @@ export class Server implements RaftService {
 
   async #tryTransferLeadership(): Promise<void> {
     try {
-      await this.#running?.requests.handOver();
+      await this.#running?.requests.transferLeadershipIfLeader();
     } catch (error) {
       // Stop anyway: there is no other voter that can lead, or this node lost leadership in the meantime.
       this.#options.logger.info(`stopping without a leadership transfer: ${toRaftError(error).message}`);
@@ -141,7 +145,7 @@ export class Server implements RaftService {
   command(command: Uint8Array, options: CommandOptions = {}): Promise<CommandResult> {
     // Not async, to save memory for each command: see `ClientRequests.submitCommand`.
     try {
-      return this.#requireRunning().requests.command(command, options);
+      return this.#requireRunning().requests.submitCommand(command, options);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -151,7 +155,7 @@ export class Server implements RaftService {
     commands: readonly ClientCommand[],
     options: RequestOptions = {},
   ): AsyncGenerator<CommandResult, void> {
-    return this.#requireRunning().requests.commands(commands, options);
+    return this.#requireRunning().requests.submitCommands(commands, options);
   }
 
   async query(query: Uint8Array, consistency: Consistency, options: QueryOptions = {}): Promise<Uint8Array> {
@@ -163,11 +167,11 @@ export class Server implements RaftService {
   }
 
   async snapshot(options: RequestOptions = {}): Promise<StateSnapshot> {
-    return await this.#requireRunning().requests.snapshot(options);
+    return await this.#requireRunning().requests.takeSnapshot(options);
   }
 
   async ready(options: RequestOptions = {}): Promise<void> {
-    await this.#requireRunning().requests.ready(options);
+    await this.#requireRunning().requests.waitUntilReady(options);
   }
 
   async changeConfiguration(
@@ -182,7 +186,7 @@ export class Server implements RaftService {
   }
 
   async finishUpgrade(options: RequestOptions = {}): Promise<UpgradeResult> {
-    return await this.#requireRunning().clusterLevel.finish(waitLimitsOf(options));
+    return await this.#requireRunning().clusterLevel.finishUpgrade(toWaitLimits(options));
   }
 
   async readLog(from: LogIndex): Promise<LogPage> {
@@ -214,11 +218,11 @@ export class Server implements RaftService {
   }
 
   status(): ServiceStatus {
-    return this.#requireRunning().status();
+    return this.#requireRunning().getStatus();
   }
 
   stats(): ServiceStats {
-    return this.#requireRunning().stats();
+    return this.#requireRunning().getStats();
   }
 
   /** Tests an idle disk, so that `stats` can report whether it accepts writes. Takes about a second at most. */
@@ -239,11 +243,11 @@ export class Server implements RaftService {
   async #run(opened: OpenedStore, network: Network): Promise<void> {
     const { recovered, self, members, peerMemory } = opened;
     // A node that joins an existing cluster has no initial members.
-    if (members.length > 0) checkMembers(this.id, members);
+    if (members.length > 0) validateInitialMembers(this.id, members);
     for (const warning of recovered.warnings) this.#options.logger.warn(warning);
     const { levelMax = LEVEL_MAX } = this.#options;
     const core = restoreCore({ ...this.#options, levelMax }, recovered, self, members);
-    if (core.outdatedBy !== undefined) this.#options.logger.warn(OUTDATED);
+    if (core.outdatedBy !== undefined) this.#options.logger.warn(OUTDATED_DATA_WARNING);
     const machine = new SessionMachine(this.#options.machine);
     const { snapshot } = recovered;
     if (snapshot !== undefined) machine.restore(snapshot.state, snapshot.info.index);
@@ -255,10 +259,10 @@ export class Server implements RaftService {
       level: () => this.#running?.level ?? snapshot?.info.level ?? 0,
       memory: peerMemory,
       startCount: recovered.startCount,
-      members: membersOfCore(core),
+      members: getKnownMembers(core),
       isQuorum: (includes) => isQuorum(core.configuration, includes),
       voters: () => getVoterGroups(core.configuration),
-      progress: () => progressOf(core, stateHashes.sent),
+      progress: () => buildNodeProgress(core, stateHashes.recentHashes),
     });
     this.#running = new RunningServer({
       options: this.#options,
@@ -268,7 +272,7 @@ export class Server implements RaftService {
       opened,
       connection,
       stateHashes,
-      ended: (reason) => void this.#shutDownOnce(reason),
+      requestStop: (reason) => void this.#shutDownOnce(reason),
     });
     this.#running.start();
     void opened.lost?.then((reason) => this.#shutDownOnce(reason));
@@ -291,7 +295,7 @@ export class Server implements RaftService {
   }
 
   #requireRunning(): RunningServer {
-    if (this.#running === undefined) throw notRunning();
+    if (this.#running === undefined) throw createServerNotRunningError();
     return this.#running;
   }
 }

@@ -5,7 +5,7 @@ import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { type LogIndex, logIndex, term } from '../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import { type Entry, encodePayload } from '../../src/raft/model/entry.ts';
-import { Applier, emptyPosition } from '../../src/raft/runtime/applier.ts';
+import { Applier, createInitialPosition } from '../../src/raft/runtime/applier.ts';
 import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { UNUSED_SNAPSHOTS, UNUSED_STORE, unused } from '../support/unused-store.ts';
 
@@ -24,10 +24,15 @@ function slowApplier() {
       snapshots: UNUSED_SNAPSHOTS,
       machine: new SessionMachine(new EchoMachine()),
       clock,
-      stateHashes: { applied: () => {} },
-      start: emptyPosition(createConfiguration({ voters: [] })),
+      stateHashes: { onEntryApplied: () => {} },
+      start: createInitialPosition(createConfiguration({ voters: [] })),
     },
-    { applied: ({ index }) => applied.push(index), progressed: () => {}, replaced: unused, failed: unused },
+    {
+      onEntryApplied: ({ index }) => applied.push(index),
+      onBatchApplied: () => {},
+      onSnapshotRestored: unused,
+      onFailure: unused,
+    },
   );
   const giveEntries = async (...indexes: readonly number[]) => {
     give(entriesAt(...indexes));
@@ -35,7 +40,8 @@ function slowApplier() {
   };
   const commit = (from: number, through: number, entries: readonly Entry[] | null = null) =>
     applier.advance({ from: logIndex(from), through: logIndex(through), entries });
-  const wait = (index: number) => applier.applied(logIndex(index), { timeoutMs: 1_000, signal: undefined });
+  const wait = (index: number) =>
+    applier.waitUntilApplied(logIndex(index), { timeoutMs: 1_000, signal: undefined });
   return { clock, applier, applied, commit, giveEntries, wait };
 }
 

@@ -6,7 +6,7 @@ import { type Envelope, isRequest, type Request } from '../../src/raft/core/mess
 import type { CoreState } from '../../src/raft/core/state.ts';
 import { type NodeId, nodeId } from '../../src/raft/model/brands.ts';
 import { CoreDriver } from '../../src/raft/runtime/core-driver.ts';
-import { Recorder } from '../../src/raft/runtime/telemetry/recorder.ts';
+import { StatsRecorder } from '../../src/raft/runtime/telemetry/recorder.ts';
 import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { describeMessage, describePersist } from '../core/describe.ts';
 import { bareAnswer, messageOf, optionsOf } from '../core/parse.ts';
@@ -215,17 +215,23 @@ class SlowNode {
     };
     const clock = this.#clock;
     this.driver = new CoreDriver(
-      { core: this.#core, store, clock, recorder: new Recorder(clock, () => null), tickMs: HEARTBEAT_MS },
+      {
+        core: this.#core,
+        store,
+        clock,
+        recorder: new StatsRecorder(clock, () => null),
+        tickMs: HEARTBEAT_MS,
+      },
       {
         send: ({ to, requestId, message }) => {
           if (isRequest(message)) this.#requests.set(to, { requestId, message });
           this.#happened.push(`-> ${to} ${describeMessage(message)}`);
         },
-        committed: ({ through }) => this.#happened.push(`may apply through ${through}`),
-        outcome: () => {},
-        condition: () => ({ unapplied: 0, spareBytes: Number.POSITIVE_INFINITY }),
-        event: () => {},
-        failed: ({ code }) => this.#happened.push(`fails: ${code}`),
+        onCommitted: ({ through }) => this.#happened.push(`may apply through ${through}`),
+        onOutcome: () => {},
+        getBackpressure: () => ({ unapplied: 0, spareBytes: Number.POSITIVE_INFINITY }),
+        onEvent: () => {},
+        onFailure: ({ code }) => this.#happened.push(`fails: ${code}`),
       },
     );
   }

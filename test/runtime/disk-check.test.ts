@@ -11,7 +11,7 @@ it('a disk that hangs is noticed without a write of a client, and holds up only 
   const asked = check.run(IDLE_MS);
   await clock.run(clock.nowMs() + 2_000);
   await asked;
-  expect(check.forMs).toBe(2_000);
+  expect(check.elapsedMs).toBe(2_000);
   await check.run(IDLE_MS);
 });
 
@@ -28,7 +28,7 @@ it('a disk that refuses writes says why, until it takes them again', async () =>
     },
   });
   await check.run(IDLE_MS);
-  expect([check.failure, check.forMs]).toEqual(['Cannot write: read-only', 0]);
+  expect([check.failure, check.elapsedMs]).toEqual(['Cannot write: read-only', 0]);
   clock.after(5_000, () => {});
   await clock.run(clock.nowMs() + 5_000);
   await check.run(IDLE_MS);

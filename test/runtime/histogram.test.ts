@@ -6,7 +6,7 @@ function recorded(seconds: number, ...durationsMs: readonly number[]): Histogram
   const histogram = new Histogram();
   for (let second = 0; second < seconds; second++) {
     for (const durationMs of durationsMs) histogram.record(durationMs);
-    histogram.endSecond();
+    histogram.finishSecond();
   }
   return histogram;
 }
@@ -16,7 +16,7 @@ describe('a histogram', () => {
     const histogram = new Histogram();
     for (let i = 1; i <= 1000; i++) histogram.record(i / 10);
 
-    const { count, p50Ms, p99Ms, maxMs } = histogram.recent();
+    const { count, p50Ms, p99Ms, maxMs } = histogram.getRecentLatency();
 
     expect({ count, maxMs }).toEqual({ count: 1000, maxMs: 100 });
     expect(Math.abs((p50Ms ?? 0) / 50 - 1)).toBeLessThan(0.2);
@@ -25,18 +25,18 @@ describe('a histogram', () => {
 
   it('forgets what is not recent, but counts it in the total', () => {
     const histogram = recorded(1, 900);
-    for (let second = 0; second < RECENT_SECONDS + 1; second++) histogram.endSecond();
+    for (let second = 0; second < RECENT_SECONDS + 1; second++) histogram.finishSecond();
     histogram.record(2);
 
-    expect(histogram.recent()).toMatchObject({ count: 1, maxMs: 2 });
-    expect(histogram.latency()).toMatchObject({ count: 2, sumMs: 902 });
+    expect(histogram.getRecentLatency()).toMatchObject({ count: 1, maxMs: 2 });
+    expect(histogram.getLatency()).toMatchObject({ count: 2, sumMs: 902 });
   });
 
   it('has a percentile for each second of the last minute', () => {
     const histogram = recorded(2 * HISTORY_SECONDS, 3);
-    histogram.endSecond();
+    histogram.finishSecond();
 
-    const perSecond = histogram.p99Ms();
+    const perSecond = histogram.listP99PerSecond();
 
     expect(perSecond).toHaveLength(HISTORY_SECONDS);
     expect(perSecond.at(-2)).toBeCloseTo(3, 1);
@@ -44,6 +44,6 @@ describe('a histogram', () => {
   });
 
   it('says nothing of durations that were never recorded', () => {
-    expect(new Histogram().recent()).toEqual({ count: 0, p50Ms: null, p99Ms: null, maxMs: null });
+    expect(new Histogram().getRecentLatency()).toEqual({ count: 0, p50Ms: null, p99Ms: null, maxMs: null });
   });
 });

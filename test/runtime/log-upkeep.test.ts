@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { logIndex } from '../../src/raft/model/brands.ts';
-import { LogUpkeep } from '../../src/raft/runtime/maintenance/log-upkeep.ts';
+import { LogMaintenance } from '../../src/raft/runtime/maintenance/log-upkeep.ts';
 import { unused } from '../support/unused-store.ts';
 
 it('the commit index is noted each time that it has moved, also after a failure', async () => {
@@ -11,10 +11,10 @@ it('the commit index is noted each time that it has moved, also after a failure'
     if (index === 1) throw new Error('The disk is full');
   };
   const logger = { info: unused, warn: () => noted.push('warns') };
-  const upkeep = new LogUpkeep(core, { saveCommitHint }, logger);
+  const upkeep = new LogMaintenance(core, { saveCommitHint }, logger);
   for (const index of [1, 2, 2, 3]) {
     core.reportedCommitIndex = logIndex(index);
-    await upkeep.saveHintIfMoved();
+    await upkeep.saveCommitHintIfChanged();
   }
   expect(noted).toEqual(['saves 1', 'warns', 'saves 2', 'saves 3']);
 });

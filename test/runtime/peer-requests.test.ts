@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { SnapshotTransfer } from '../../src/raft/runtime/maintenance/snapshot-transfer.ts';
 import { PeerRequests } from '../../src/raft/runtime/peer-requests.ts';
-import { Recorder } from '../../src/raft/runtime/telemetry/recorder.ts';
+import { StatsRecorder } from '../../src/raft/runtime/telemetry/recorder.ts';
 import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { restoredCore } from '../support/restored-core.ts';
 import { UNUSED_SNAPSHOTS, unused } from '../support/unused-store.ts';
@@ -16,7 +16,7 @@ function afterMismatch(kind: 'foreign' | 'outnumbered' | 'twin', entries: number
     core,
     logger,
     stateHashes: { compare: unused },
-    clusterLevel: { heard: unused },
+    clusterLevel: { onHello: unused },
     snapshots: new SnapshotTransfer({
       core,
       logger,
@@ -24,10 +24,10 @@ function afterMismatch(kind: 'foreign' | 'outnumbered' | 'twin', entries: number
       clusterId: 'cluster',
       driver: { enqueue: unused },
     }),
-    recorder: new Recorder(new SimClock(), () => null),
+    recorder: new StatsRecorder(new SimClock(), () => null),
     driver: { enqueue: unused },
     transport: { start: unused, send: unused, stop: unused },
-    failed: ({ code }) => happened.push(`stops: ${code}`),
+    onFailure: ({ code }) => happened.push(`stops: ${code}`),
   });
   requests.mismatch(nodeId('2'), 'it does not fit', kind);
   if (happened[0] === 'warns') requests.mismatch(nodeId('2'), 'it does not fit', kind);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
-import { Recorder } from '../../src/raft/runtime/telemetry/recorder.ts';
+import { StatsRecorder } from '../../src/raft/runtime/telemetry/recorder.ts';
 import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { restoredCore } from '../support/restored-core.ts';
 
@@ -10,15 +10,15 @@ it('a node measures its disk, its peers and its own pauses, each in the time tha
     clock.after(ms, () => {});
     return clock.run(clock.nowMs() + ms);
   };
-  const recorder = new Recorder(clock, () => null);
-  recorder.writeBegan();
-  recorder.sent(7);
+  const recorder = new StatsRecorder(clock, () => null);
+  recorder.recordWriteStart();
+  recorder.recordRequestSent(7);
   await pass(120);
   const entry = { index: logIndex(1), term: term(1), command: new Uint8Array(700) };
-  recorder.writeEnded({ entries: [entry, entry] });
-  recorder.heard(nodeId('2'), 7);
+  recorder.recordWriteEnd({ entries: [entry, entry] });
+  recorder.recordPeerMessage(nodeId('2'), 7);
   await pass(2_000);
-  recorder.ticked(1_500, logIndex(9));
+  recorder.recordTick(1_500, logIndex(9));
 
   const { latencies, writes, peers, events } = recorder.report(
     restoredCore({ size: 1, entries: 0 }),
@@ -39,11 +39,11 @@ it('a node measures its disk, its peers and its own pauses, each in the time tha
 
 it('the three syncs of a vote count as one write of the disk', async () => {
   const clock = new SimClock();
-  const recorder = new Recorder(clock, () => null);
-  recorder.writeBegan();
+  const recorder = new StatsRecorder(clock, () => null);
+  recorder.recordWriteStart();
   clock.after(1_200, () => {});
   await clock.run(clock.nowMs() + 1_200);
-  recorder.writeEnded({
+  recorder.recordWriteEnd({
     entries: [],
     hardState: { currentTerm: term(2), votedFor: null, abstainThrough: logIndex(0) },
   });

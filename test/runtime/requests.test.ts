@@ -9,11 +9,11 @@ import { SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { logIndex, type NodeId, nodeId, term } from '../../src/raft/model/brands.ts';
 import type { SessionPlace } from '../../src/raft/model/session-command.ts';
 import type { Forwarder } from '../../src/raft/ports.ts';
-import { Applier, emptyPosition } from '../../src/raft/runtime/applier.ts';
+import { Applier, createInitialPosition } from '../../src/raft/runtime/applier.ts';
 import { CoreDriver } from '../../src/raft/runtime/core-driver.ts';
 import { PendingRequests } from '../../src/raft/runtime/pending-requests.ts';
-import { Requests } from '../../src/raft/runtime/requests.ts';
-import { Recorder } from '../../src/raft/runtime/telemetry/recorder.ts';
+import { ClientRequests } from '../../src/raft/runtime/requests.ts';
+import { StatsRecorder } from '../../src/raft/runtime/telemetry/recorder.ts';
 import type { CommandOptions } from '../../src/raft/service.ts';
 import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { sessionId } from '../machine/sessions.ts';
@@ -30,16 +30,21 @@ function follower(...answers: readonly LeaderAnswer[]) {
   const clock = new SimClock();
   const core = restoredCore({ size: 3, entries: 0 });
   core.leaderId = nodeId('2');
-  const recorder = new Recorder(clock, () => null);
+  const recorder = new StatsRecorder(clock, () => null);
   const machine = new SessionMachine(new EchoMachine());
-  const handlers = { applied: unused, progressed: unused, replaced: unused, failed: unused };
+  const handlers = {
+    onEntryApplied: unused,
+    onBatchApplied: unused,
+    onSnapshotRestored: unused,
+    failed: unused,
+  };
   const pending = new PendingRequests(clock, recorder);
   const effects = {
     send: unused,
-    committed: unused,
-    outcome: (outcome: Outcome) => pending.decide(outcome),
-    condition: () => ({ unapplied: 0, spareBytes: Number.POSITIVE_INFINITY }),
-    event: unused,
+    onCommitted: unused,
+    onOutcome: (outcome: Outcome) => pending.settle(outcome),
+    getBackpressure: () => ({ unapplied: 0, spareBytes: Number.POSITIVE_INFINITY }),
+    onEvent: unused,
     failed: unused,
   };
   const asked: LeaderAnswer[] = [];
@@ -65,7 +70,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
     transferLeadership: unused,
   };
   const transport = { start: unused, send: unused, stop: unused };
-  const requests = new Requests({
+  const requests = new ClientRequests({
     core,
     clock,
     machine,
@@ -76,8 +81,8 @@ function follower(...answers: readonly LeaderAnswer[]) {
         snapshots: UNUSED_SNAPSHOTS,
         machine,
         clock,
-        stateHashes: { applied: () => {} },
-        start: emptyPosition(core.options.configuration),
+        stateHashes: { onEntryApplied: () => {} },
+        start: createInitialPosition(core.options.configuration),
       },
       handlers,
     ),
@@ -85,7 +90,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
     self: { id: nodeId('1'), clusterId: 'cluster', incarnation: 'incarnation' },
     peerMemory: { recall: unused, remember: unused, retain: unused, save: unused },
     pending,
-    clusterLevel: { current: 0, suffices: () => true, require: async () => {} },
+    clusterLevel: { current: 0, supportsCommand: () => true, requireSupport: async () => {} },
     machineService: { needsScreening: () => false, screen: unused, listReservedIds: () => [] },
     stateBytesMax: 1,
   });
@@ -93,10 +98,10 @@ function follower(...answers: readonly LeaderAnswer[]) {
   const elect = (id: string) =>
     clock.after(100, () => {
       core.leaderId = nodeId(id);
-      requests.leaderChanged();
+      requests.onLeaderChange();
     });
   const ask = async (options: CommandOptions = {}) => {
-    const outcome = requests.command(new Uint8Array(1), options).then(
+    const outcome = requests.submitCommand(new Uint8Array(1), options).then(
       () => 'done',
       (error: RaftError) => error.code,
     );
@@ -108,7 +113,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
     const outcomes: string[] = [];
     const commands = Array.from({ length: count }, () => ({ command: new Uint8Array(1), place }));
     const sending = (async () => {
-      for await (const _ of requests.commands(commands, {})) outcomes.push('done');
+      for await (const _ of requests.submitCommands(commands, {})) outcomes.push('done');
     })().catch((error: RaftError) => outcomes.push(error.code));
     await clock.run(REQUEST_TIMEOUT_MS);
     await sending;
@@ -133,7 +138,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
       leaderCommit: logIndex(leaderCommit),
     } as const;
     step(core, { type: 'receive', from: nodeId('2'), requestId: 1, message: heartbeat });
-    const outcome = requests.ready({ timeoutMs: 100 }).then(
+    const outcome = requests.waitUntilReady({ timeoutMs: 100 }).then(
       () => true,
       (error: RaftError) => error.code,
     );

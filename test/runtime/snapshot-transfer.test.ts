@@ -42,7 +42,7 @@ function receiver() {
       lastIncludedIndex: logIndex(9),
       lastIncludedTerm: term(1),
     };
-    return (await transfer.store(message)).offset;
+    return (await transfer.storeChunk(message)).offset;
   };
   return { inputs, store, finishWrite: () => finishWrite() };
 }

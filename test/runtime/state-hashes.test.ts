@@ -6,7 +6,7 @@ import { helloOf } from '../transport/hellos.ts';
 /** A node whose state has the hash 7 at each interval, up to `intervals`. */
 function node(intervals: number): StateHashes {
   const hashes = new StateHashes({ hash: () => 7 }, { info: () => {}, warn: () => {} });
-  for (let index = 1; index <= intervals * 1_024; index++) hashes.applied(logIndex(index));
+  for (let index = 1; index <= intervals * 1_024; index++) hashes.onEntryApplied(logIndex(index));
   return hashes;
 }
 

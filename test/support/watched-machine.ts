@@ -22,7 +22,7 @@ export class WatchedMachine {
       clock: systemClock,
       core: this.core,
       applier: this.#applier,
-      leader: () => this.leader,
+      getLeader: () => this.leader,
       readIndex: async () => this.#applier.lastApplied,
     });
   }

@@ -1,7 +1,7 @@
 import type { MachineHost } from '../built-in-machine.ts';
 import type { CoreState } from '../core/state.ts';
 import type { LogIndex, Term } from '../model/brands.ts';
-import { rejection } from '../runtime/refusals.ts';
+import { createRejectionError } from '../runtime/refusals.ts';
 import type { LeaseRecord, LeaseStore } from './lease-table.ts';
 import { encodeKvRequest } from './protocol.ts';
 
@@ -68,7 +68,7 @@ export class LeaseExpiry {
   async renew(ids: readonly number[], term: Term): Promise<void> {
     this.syncWithLeadership();
     // An expiry that this node proposed in `term` may still be committed.
-    if (this.#timerWheel?.term !== term) throw rejection('not-leader');
+    if (this.#timerWheel?.term !== term) throw createRejectionError('not-leader');
     await this.#timerWheel.renew(ids);
   }
 

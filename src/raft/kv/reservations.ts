@@ -16,7 +16,7 @@ import {
   type ReservedNode,
   UNKNOWN_START_COUNT,
 } from '../model/reservation.ts';
-import { rejection } from '../runtime/refusals.ts';
+import { createRejectionError } from '../runtime/refusals.ts';
 import { pollUntil } from '../runtime/waiting.ts';
 import type { RequestOptions, ReservationRequest, ReservationResult } from '../service.ts';
 import { parseKvCommand } from './kv-command.ts';
@@ -68,7 +68,7 @@ export class Reservations {
   /** Implements `RaftService.reserveStop`. */
   async reserve(request: ReservationRequest, options: RequestOptions): Promise<ReservationResult> {
     const { core, clock, requireLevel } = this.#parts;
-    if (core.role !== 'leader') throw rejection('not-leader');
+    if (core.role !== 'leader') throw createRejectionError('not-leader');
     if (!containsId(listAllMembers(core.configuration), request.id))
       throw new RaftError('usage', `Node ${request.id} is not a member.`);
     await requireLevel(this.#buildLockCommand(request, UNKNOWN_START_COUNT), options);
@@ -124,10 +124,10 @@ export class Reservations {
   ): Promise<ReservationResult> {
     const { core, getStartCount, propose, waitUntilApplied } = this.#parts;
     const term = core.currentTerm;
-    if (core.role !== 'leader') throw rejection('not-leader');
+    if (core.role !== 'leader') throw createRejectionError('not-leader');
     // Apply the entire log first, to include reservations from earlier leaders and from clients that have given up.
     await waitUntilApplied(core.log.lastIndex, options);
-    if (core.role !== 'leader' || core.currentTerm !== term) throw rejection('not-leader');
+    if (core.role !== 'leader' || core.currentTerm !== term) throw createRejectionError('not-leader');
     const all = this.#listReservations();
     const reserved = all.map(({ id }) => id);
     const isRemainingVoter = (id: NodeId) => id !== request.id && !reserved.includes(id) && isReady(id);

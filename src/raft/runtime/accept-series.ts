@@ -2,17 +2,17 @@ import { type RaftError, toRaftError } from '../../lib/errors.ts';
 import type { MachineService } from '../built-in-machine.ts';
 import type { SessionMachine } from '../machine/sessions.ts';
 import type { ClientCommand, RequestOptions } from '../service.ts';
-import { checkCommand } from './checks.ts';
+import { validateClientCommand } from './checks.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 
 export interface AcceptedSeries {
   readonly accepted: readonly ClientCommand[];
-  /** Why the command after these cannot be applied; undefined if all can. */
+  /** Why the first command after `accepted` was rejected; undefined if all were accepted. */
   readonly refusal?: RaftError;
 }
 
-/** Checks commands that are to be applied in their order, up to the first that is refused. */
-export async function acceptSeries(
+/** Validates and normalizes a series of commands in order, stopping at the first one that is rejected. */
+export async function validateSeries(
   commands: readonly ClientCommand[],
   options: RequestOptions,
   {
@@ -21,16 +21,16 @@ export async function acceptSeries(
     machineService,
   }: {
     readonly machine: Pick<SessionMachine, 'correctCommand'>;
-    readonly clusterLevel: Pick<ClusterLevel, 'suffices' | 'require'>;
+    readonly clusterLevel: Pick<ClusterLevel, 'supportsCommand' | 'requireSupport'>;
     readonly machineService: Pick<MachineService, 'needsScreening' | 'screen'>;
   },
 ): Promise<AcceptedSeries> {
   const accepted: ClientCommand[] = [];
   try {
-    for (const { command: given, place } of commands) {
-      checkCommand(given, place);
-      let command = machine.correctCommand(given, options.forwarded !== true);
-      if (!clusterLevel.suffices(command)) await clusterLevel.require(command, options);
+    for (const { command: rawCommand, place } of commands) {
+      validateClientCommand(rawCommand, place);
+      let command = machine.correctCommand(rawCommand, options.forwarded !== true);
+      if (!clusterLevel.supportsCommand(command)) await clusterLevel.requireSupport(command, options);
       if (options.lacksAdmin === true && machineService.needsScreening(command))
         command = await machineService.screen(command, options);
       accepted.push({ command, place, caller: options.caller });

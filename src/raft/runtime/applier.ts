@@ -16,56 +16,56 @@ import { Waiters, type WaitLimits } from './waiting.ts';
 const APPLY_BYTES_MAX = 256 * 1024;
 const APPLY_ENTRIES_MAX = 512;
 
-/** What an entry takes in the log besides its command. */
-const ENTRY_BYTES = 24;
+/** The bytes that an entry takes in the log in addition to its command. */
+const ENTRY_OVERHEAD_BYTES = 24;
 
 export interface ApplierParts {
   readonly store: LogStore;
   readonly snapshots: SnapshotStore;
   readonly machine: SessionMachine;
   readonly clock: Clock;
-  readonly stateHashes: Pick<StateHashes, 'applied'>;
-  /** What the machine has applied. */
-  readonly start: Position;
+  readonly stateHashes: Pick<StateHashes, 'onEntryApplied'>;
+  /** The position of the state machine's initial state. */
+  readonly start: AppliedPosition;
 }
 
 export interface ApplierHandlers {
   /**
-   * Reports the machine's response to a committed command. Of the protocol's own entries, only a level has one, which is
-   * empty.
+   * Receives the state machine's response to a committed command. Also called for an entry that raises the feature
+   * level, with an empty response, but not for other internal entries.
    */
-  applied(entry: Entry, answer: ApplyResult): void;
-  /** More entries have been applied. */
-  progressed(): void;
-  /** The state was replaced by a leader's snapshot of this size. */
-  replaced(bytes: number): void;
-  failed(reason: RaftError): void;
+  onEntryApplied(entry: Entry, result: ApplyResult): void;
+  /** Called after each batch of entries is applied. */
+  onBatchApplied(): void;
+  /** Called after a leader's snapshot has replaced the state. `bytes` is the size of the snapshot. */
+  onSnapshotRestored(bytes: number): void;
+  onFailure(reason: RaftError): void;
 }
 
-/** The last applied entry, and the latest time and configuration up to it. */
-export type Position = Omit<SnapshotInfo, 'clusterId'>;
+/** The index and term of the last applied entry, and the latest timestamp and configuration up to that entry. */
+export type AppliedPosition = Omit<SnapshotInfo, 'clusterId'>;
 
-/** The position of a machine that has applied nothing. */
-export function emptyPosition(configuration: Configuration): Position {
+/** Returns the position of a state machine that has applied nothing. */
+export function createInitialPosition(configuration: Configuration): AppliedPosition {
   const initial = { index: INDEX_ZERO, configuration };
   return { index: INDEX_ZERO, term: TERM_ZERO, timeMs: null, configuration: initial };
 }
 
 /**
- * Applies committed entries to the machine, in order and each once (figure 2: lastApplied). The machine starts with the
- * state at `start`: empty, or restored from a snapshot.
+ * Applies committed entries to the state machine, in order and exactly once (figure 2: lastApplied). The state
+ * machine begins with the state at `start`: empty, or restored from a snapshot.
  */
 export class Applier {
   readonly #store: LogStore;
   readonly #snapshots: SnapshotStore;
   readonly #machine: SessionMachine;
   readonly #clock: Clock;
-  readonly #stateHashes: Pick<StateHashes, 'applied'>;
+  readonly #stateHashes: Pick<StateHashes, 'onEntryApplied'>;
   readonly #handlers: ApplierHandlers;
   readonly #reads: Waiters<void>;
-  /** For each waiting read, the index that must be applied first. */
-  readonly #wanted = new Map<number, LogIndex>();
-  #position: Position;
+  /** The index that each waiting read needs applied, by read id. */
+  readonly #awaitedIndexes = new Map<number, LogIndex>();
+  #position: AppliedPosition;
   #appliedBytes = 0;
   #commitIndex: LogIndex;
   #isRunning = false;
@@ -90,16 +90,16 @@ export class Applier {
     return this.#position.index;
   }
 
-  get position(): Position {
+  get position(): AppliedPosition {
     return this.#position;
   }
 
-  /** The level of the next entry: see `LEVEL_MAX`. */
+  /** The cluster feature level that applies to the next entry: see `LEVEL_MAX`. */
   get level(): number {
     return this.#position.level ?? 0;
   }
 
-  /** Bytes of log that were applied since the start. */
+  /** The bytes of log applied since this process started. */
   get appliedBytes(): number {
     return this.#appliedBytes;
   }
@@ -110,24 +110,24 @@ export class Applier {
   }
 
   /**
-   * Applies committed entries. An applier that is behind ignores `entries` and reads them from the log store later, to
-   * save memory.
+   * Advances the commit index and applies the newly committed entries. If the applier is still busy, it drops
+   * `entries` to save memory and reads them from the log store later.
    */
   advance({ through, entries }: Committed): void {
     assert(through >= this.#commitIndex, 'The commit index went back');
     this.#commitIndex = through;
     if (this.#isRunning || this.#isStopped) return;
-    this.#run(entries ?? []).catch((error: unknown) => this.#handlers.failed(toRaftError(error)));
+    this.#applyCommitted(entries ?? []).catch((error: unknown) =>
+      this.#handlers.onFailure(toRaftError(error)),
+    );
   }
 
-  /**
-   * Resolves when the entry at `index` is applied. Errors: `stopping`, `too-many`, `unreachable` (it takes too long).
-   */
-  async applied(index: LogIndex, limits: WaitLimits): Promise<void> {
+  /** Resolves when the entry at `index` is applied. Errors: `stopping`, `too-many`, `unreachable` (timeout). */
+  async waitUntilApplied(index: LogIndex, limits: WaitLimits): Promise<void> {
     if (index <= this.lastApplied) return;
-    if (this.#reads.size >= PENDING_READS_MAX) throw tooMany();
-    const giveUp = (why: string) => tooSlow(index, why);
-    await this.#reads.wait(limits, giveUp, (readId) => this.#wanted.set(readId, index));
+    if (this.#reads.size >= PENDING_READS_MAX) throw createTooManyReadsError();
+    const createTimeoutError = (why: string) => createApplyTimeoutError(index, why);
+    await this.#reads.wait(limits, createTimeoutError, (readId) => this.#awaitedIndexes.set(readId, index));
   }
 
   /** Rejects the waiting reads and stops applying entries. */
@@ -136,54 +136,57 @@ export class Applier {
     this.#reads.stop(new RaftError('stopping', 'The node stopped before the read was answered.'));
   }
 
-  /** Applies `held`, the entries that follow the last applied one, and then reads the rest from the log store. */
-  async #run(held: readonly Entry[]): Promise<void> {
+  /**
+   * Applies all committed entries: first `buffered`, which follow the last applied entry, then the rest from the log
+   * store.
+   */
+  async #applyCommitted(buffered: readonly Entry[]): Promise<void> {
     this.#isRunning = true;
-    let next = held;
+    let next = buffered;
     while (this.lastApplied < this.#commitIndex && !this.#isStopped) {
-      if (next.length === 0) next = await this.#read();
+      if (next.length === 0) next = await this.#readNextBatch();
       if (this.#isStopped) return;
-      if (next.length === 0) await this.#restore();
-      next = this.#applySome(next);
-      this.#wake();
+      if (next.length === 0) await this.#restoreSnapshot();
+      next = this.#applyBatch(next);
+      this.#resolveWaitingReads();
       // Yield between batches: a long backlog must not delay heartbeats.
-      if (this.lastApplied < this.#commitIndex) await this.#turn();
+      if (this.lastApplied < this.#commitIndex) await this.#yieldToEventLoop();
     }
     this.#isRunning = false;
   }
 
-  async #read(): Promise<readonly Entry[]> {
+  async #readNextBatch(): Promise<readonly Entry[]> {
     const entriesMax = Math.min(APPLY_ENTRIES_MAX, this.#commitIndex - this.lastApplied);
     return await this.#store.read(logIndex(this.lastApplied + 1), APPLY_BYTES_MAX, entriesMax);
   }
 
-  /** Continues with the state of a leader's snapshot, which has replaced the log (§7). */
-  async #restore(): Promise<void> {
+  /** Restores the state from a leader's snapshot, which has replaced the log (§7). */
+  async #restoreSnapshot(): Promise<void> {
     const snapshot = await this.#snapshots.newest();
     if (snapshot === undefined || snapshot.info.index <= this.lastApplied)
       throw new RaftError('damaged', `Neither the log nor a snapshot has entry ${this.lastApplied + 1}.`);
     this.#machine.restore(snapshot.state, snapshot.info.index);
     this.#position = snapshot.info;
-    this.#handlers.replaced(snapshot.bytes);
+    this.#handlers.onSnapshotRestored(snapshot.bytes);
     this.#commitIndex = logIndex(Math.max(this.#commitIndex, this.lastApplied));
   }
 
-  /** Applies at least one entry. Returns those left for the next turn. */
-  #applySome(entries: readonly Entry[]): readonly Entry[] {
+  /** Applies one batch of `entries` and returns the remaining ones. */
+  #applyBatch(entries: readonly Entry[]): readonly Entry[] {
     let bytes = 0;
     for (const [position, entry] of entries.entries()) {
       if (position === APPLY_ENTRIES_MAX || bytes > APPLY_BYTES_MAX) return entries.slice(position);
-      this.#apply(entry);
+      this.#applyEntry(entry);
       bytes += entry.command.length;
     }
     return [];
   }
 
-  #turn(): Promise<void> {
+  #yieldToEventLoop(): Promise<void> {
     return new Promise((resolve) => this.#clock.soon(resolve));
   }
 
-  #apply(entry: Entry): void {
+  #applyEntry(entry: Entry): void {
     assert(
       entry.index === this.lastApplied + 1,
       'An entry does not follow the last one (last index, its index):',
@@ -193,13 +196,13 @@ export class Applier {
     const payload = decodePayload(entry.command);
     const level = getPayloadLevel(payload, this.level);
     const entryMs = getPayloadTime(payload);
-    let { configuration, level: next } = this.#position;
+    let { configuration, level: nextLevel } = this.#position;
     switch (payload.kind) {
       case 'command':
-        this.#handlers.applied(entry, this.#answer(entry, payload.command, level, entryMs));
+        this.#handlers.onEntryApplied(entry, this.#applyCommand(entry, payload.command, level, entryMs));
         break;
       case 'session':
-        this.#handlers.applied(entry, this.#machine.applyInSession(entry, payload, level, entryMs));
+        this.#handlers.onEntryApplied(entry, this.#machine.applyInSession(entry, payload, level, entryMs));
         break;
       case 'configuration':
         configuration = { index: entry.index, configuration: payload.configuration };
@@ -208,9 +211,9 @@ export class Applier {
         this.#machine.beginTerm(entry.index, level);
         break;
       case 'level':
-        // Two leaders may have raised it.
-        next = Math.max(this.level, payload.level);
-        this.#handlers.applied(entry, {
+        // Two leaders may each have appended a level entry, and the level must never drop.
+        nextLevel = Math.max(this.level, payload.level);
+        this.#handlers.onEntryApplied(entry, {
           type: 'answered',
           index: entry.index,
           term: entry.term,
@@ -233,33 +236,33 @@ export class Applier {
       term: entry.term,
       timeMs,
       configuration,
-      ...(next === undefined ? {} : { level: next }),
+      ...(nextLevel === undefined ? {} : { level: nextLevel }),
     };
-    this.#appliedBytes += ENTRY_BYTES + entry.command.length;
-    this.#stateHashes.applied(entry.index);
+    this.#appliedBytes += ENTRY_OVERHEAD_BYTES + entry.command.length;
+    this.#stateHashes.onEntryApplied(entry.index);
   }
 
-  #answer({ index, term }: Entry, command: Uint8Array, level: number, timeMs?: number): ApplyResult {
+  #applyCommand({ index, term }: Entry, command: Uint8Array, level: number, timeMs?: number): ApplyResult {
     return { type: 'answered', index, term, response: this.#machine.apply(index, command, level, timeMs) };
   }
 
-  #wake(): void {
-    for (const [readId, index] of this.#wanted) {
+  #resolveWaitingReads(): void {
+    for (const [readId, index] of this.#awaitedIndexes) {
       if (index > this.lastApplied) continue;
-      this.#wanted.delete(readId);
+      this.#awaitedIndexes.delete(readId);
       this.#reads.resolve(readId);
     }
-    this.#handlers.progressed();
+    this.#handlers.onBatchApplied();
   }
 }
 
-function tooMany(): RaftError {
+function createTooManyReadsError(): RaftError {
   return new RaftError('too-many', 'This node has too many waiting reads. This one was refused.', {
     suggestions: ['Retry it later, and send fewer at a time.'],
   });
 }
 
-function tooSlow(index: LogIndex, why: string): RaftError {
+function createApplyTimeoutError(index: LogIndex, why: string): RaftError {
   return new RaftError('unreachable', `The entry at index ${index} was not applied ${why}.`, {
     suggestions: ['raft top   # shows which disk or machine is slow'],
   });

@@ -1,3 +1,6 @@
+// Validation of a server's initial members and of client commands, and the errors that several parts of the runtime
+// share.
+
 import { type LeaderHint, RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, MEMBERS_MAX } from '../../lib/limits.ts';
 import { throwIfWildcardUrl } from '../../lib/peer-url.ts';
@@ -7,7 +10,7 @@ import type { PeerAddress } from '../model/configuration.ts';
 import { type SessionPlace, validateSessionPlace } from '../model/session-command.ts';
 
 /** Validates the initial members of a cluster, which must include node `id`. Throws a `RaftError` (`usage`). */
-export function checkMembers(id: NodeId, members: readonly PeerAddress[]): void {
+export function validateInitialMembers(id: NodeId, members: readonly PeerAddress[]): void {
   if (members.length > MEMBERS_MAX) {
     throw new RaftError('usage', `A cluster has at most ${MEMBERS_MAX} members, not ${members.length}.`);
   }
@@ -24,8 +27,8 @@ export function checkMembers(id: NodeId, members: readonly PeerAddress[]): void 
   }
 }
 
-/** Validates a command and its place in a session. Throws a `RaftError`: `bad-request`, `too-large`. */
-export function checkCommand(command: Uint8Array, place: SessionPlace | undefined): void {
+/** Validates a command and its session position. Throws a `RaftError`: `bad-request`, `too-large`. */
+export function validateClientCommand(command: Uint8Array, place: SessionPlace | undefined): void {
   if (command.length === 0) {
     throw new RaftError('bad-request', 'A command must have at least one byte.');
   }
@@ -40,8 +43,8 @@ export function checkCommand(command: Uint8Array, place: SessionPlace | undefine
     throw new RaftError('bad-request', `The session headers of the command are invalid: ${problem}.`);
 }
 
-/** The error for a command that would add to a state which is too large. */
-export function stateFull(stateBytesMax: number): RaftError {
+/** Creates the error for a command that would grow a state that has reached its size limit. */
+export function createStateFullError(stateBytesMax: number): RaftError {
   const limit = `${Math.round(stateBytesMax / 2 ** 20)} MiB`;
   const heap = suggestLargerHeap(stateBytesMax);
   return new RaftError('state-full', `The state has reached its limit of ${limit}. Nothing was written.`, {
@@ -52,26 +55,29 @@ export function stateFull(stateBytesMax: number): RaftError {
   });
 }
 
-/** The error if there is no leader to send a request to. `hint` names the last known one. */
-export function noLeader(hint: LeaderHint | undefined): RaftError {
+/** Creates the error for a request that has no leader to go to. `hint` names the last known leader. */
+export function createNoKnownLeaderError(hint: LeaderHint | undefined): RaftError {
   return new RaftError('no-leader', 'There is no leader. The request was not processed.', {
     suggestions: ['raft status   # shows which nodes are down'],
     ...(hint === undefined ? {} : { leader: hint }),
   });
 }
 
-export function unsupportedSnapshot(): RaftError {
+export function createSnapshotUnsupportedError(): RaftError {
   return new RaftError('unsupported', 'The state machine of this cluster does not support snapshots.', {
     suggestions: ['Add snapshot() and restore() to it.'],
   });
 }
 
-export function notRunning(): RaftError {
+export function createServerNotRunningError(): RaftError {
   return new RaftError('stopping', 'This node is not running.');
 }
 
-/** The reason that a removed node stops with. The removal was requested, so this is not a failure. */
-export function removed(index: LogIndex): RaftError {
+/**
+ * Creates the stop reason of a node that was removed from the cluster. The removal was requested, so this is not a
+ * failure.
+ */
+export function createNodeRemovedError(index: LogIndex): RaftError {
   return new RaftError(
     'removed',
     `This node was removed from the cluster by the configuration at index ${index}.`,

@@ -11,54 +11,55 @@ import type { RequestOptions, UpgradeResult } from '../service.ts';
 import type { Applier } from './applier.ts';
 import type { CoreDriver } from './core-driver.ts';
 import type { PendingRequests } from './pending-requests.ts';
-import { rejection } from './refusals.ts';
-import { pollUntil, type WaitLimits, waitLimitsOf } from './waiting.ts';
+import { createRejectionError } from './refusals.ts';
+import { pollUntil, toWaitLimits, type WaitLimits } from './waiting.ts';
 
-/** How long a command that needs a higher level waits for a new cluster to get it, in milliseconds. */
+/** How long a command that needs a higher feature level waits for a new cluster to raise its level. */
 const NEW_CLUSTER_WAIT_MS = 1_000;
 
-/** Members greet each other every second. One that has not done so for this long is not running now. */
-const SILENT_MS = 3_000;
+/** Members exchange a `Hello` every second. A member that has sent none for this long counts as stopped. */
+const HELLO_TIMEOUT_MS = 3_000;
 
-/** The first entry of a new cluster is its first leader's. */
+/** The log index at which the term of a new cluster's first leader starts. */
 const FIRST_INDEX = 1;
 
 export interface ClusterLevelParts {
   readonly core: CoreState;
   readonly driver: Pick<CoreDriver, 'propose'>;
-  readonly pending: Pick<PendingRequests, 'command'>;
-  readonly applier: Pick<Applier, 'level' | 'applied'>;
+  readonly pending: Pick<PendingRequests, 'trackCommand'>;
+  readonly applier: Pick<Applier, 'level' | 'waitUntilApplied'>;
   readonly machine: Pick<SessionMachine, 'neededLevel'>;
   readonly clock: Clock;
   /** The display name of this node. */
   readonly name: string;
-  /** An index that covers everything that was committed before the call. */
+  /** Returns an index that covers everything committed before the call. */
   readIndex(options: RequestOptions): Promise<LogIndex>;
 }
 
-/** What a member has reported about its program. */
-interface Program {
+/** A member's highest supported level and display name, and when it last reported them. */
+interface PeerVersion {
   readonly levelMax: number;
   readonly name: string | undefined;
   readonly heardMs: number;
 }
 
 /**
- * The level of the cluster: see `LEVEL_MAX`. The leader raises it when every member, learners included, runs now and knows
- * the higher level: in a new cluster by itself, and after an upgrade on request. Until then, the upgrade can be undone.
+ * Tracks and raises the cluster's feature level (see `LEVEL_MAX`). The leader raises it only if every member,
+ * including learners, is running and supports the higher level. A new cluster raises it automatically; an upgraded
+ * cluster does so on request, and until then the upgrade can be rolled back.
  */
 export class ClusterLevel {
   readonly #parts: ClusterLevelParts;
-  readonly #programs = new Map<NodeId, Program>();
-  /** A member had an older program. This is therefore an upgrade, not a new cluster. */
-  #hasMetOlder = false;
+  readonly #peerVersions = new Map<NodeId, PeerVersion>();
+  /** Whether a member has reported an older version, which means that this is an upgrade and not a new cluster. */
+  #hasSeenOlderVersion = false;
   #isRaising = false;
 
   constructor(parts: ClusterLevelParts) {
     this.#parts = parts;
   }
 
-  /** The level of the entries that this node applies now. */
+  /** The cluster's feature level, as far as this node has applied the log. */
   get current(): number {
     return this.#parts.applier.level;
   }
@@ -67,36 +68,36 @@ export class ClusterLevel {
     return this.#parts.core.options.levelMax;
   }
 
-  /** A program of d840308 reports no level. */
-  heard({ id, levelMax = 0, name }: Hello): void {
-    this.#programs.set(id, { levelMax, name, heardMs: this.#parts.clock.nowMs() });
-    if (levelMax < this.#levelMax) this.#hasMetOlder = true;
-    void this.raiseIfNew();
+  /** Records the highest level that a member supports. Version 0.1.0 reports none, which means level 0. */
+  onHello({ id, levelMax = 0, name }: Hello): void {
+    this.#peerVersions.set(id, { levelMax, name, heardMs: this.#parts.clock.nowMs() });
+    if (levelMax < this.#levelMax) this.#hasSeenOlderVersion = true;
+    void this.raiseIfNewCluster();
   }
 
-  /** Whether the cluster is known to have the level that a command needs. */
-  suffices(command: Uint8Array): boolean {
+  /** Whether the cluster is known to have the feature level that `command` needs. */
+  supportsCommand(command: Uint8Array): boolean {
     return this.#parts.machine.neededLevel(command) <= this.current;
   }
 
   /**
-   * Resolves if the cluster has the level that a command needs. Otherwise throws `unsupported`, with the nodes to upgrade or
-   * to start, or with how to finish the upgrade.
+   * Resolves if the cluster has the feature level that `command` needs. Otherwise throws `unsupported`, naming the
+   * nodes to upgrade or start, or explaining how to finish the upgrade.
    */
-  async require(command: Uint8Array, options: RequestOptions): Promise<void> {
+  async requireSupport(command: Uint8Array, options: RequestOptions): Promise<void> {
     const { applier, machine, readIndex, clock } = this.#parts;
     const level = machine.neededLevel(command);
-    // A node that has just started may not have applied the entry that raised it.
-    await applier.applied(await readIndex(options), waitLimitsOf(options));
-    // In a new cluster, the leader is about to raise it.
+    // A node that has just started may not have applied the entry that raised the level.
+    await applier.waitUntilApplied(await readIndex(options), toWaitLimits(options));
+    // In a new cluster, the leader is about to raise the level.
     await pollUntil(
       clock,
-      () => this.current >= level || this.#whyNot(level) !== undefined,
+      () => this.current >= level || this.#findUpgradeBlocker(level) !== undefined,
       NEW_CLUSTER_WAIT_MS,
     );
     if (this.current >= level) return;
     throw (
-      this.#whyNot(level) ??
+      this.#findUpgradeBlocker(level) ??
       new RaftError(
         'unsupported',
         'This needs a feature that is still off in this cluster. Nothing was done.',
@@ -108,59 +109,73 @@ export class ClusterLevel {
   }
 
   /**
-   * Raises the level as far as this program knows. Errors: `not-leader`; `unsupported` if a member does not run, or has an
-   * older program than another one.
+   * Raises the feature level to the highest that this version supports. Errors: `not-leader`; `unsupported` if a
+   * member is not running, or runs an older version than another member.
    */
-  async finish(limits: WaitLimits): Promise<UpgradeResult> {
+  async finishUpgrade(limits: WaitLimits): Promise<UpgradeResult> {
     const { core, clock, name } = this.#parts;
     const level = this.#levelMax;
-    if (core.role !== 'leader') throw rejection('not-leader');
-    if ([...this.#programs.values()].some(({ levelMax }) => levelMax > level))
+    if (core.role !== 'leader') throw createRejectionError('not-leader');
+    if ([...this.#peerVersions.values()].some(({ levelMax }) => levelMax > level))
       throw createNotUpgradedError([name]);
     if (this.current >= level) return { level: this.current, isRaised: false };
-    // A member may have been stopped or replaced a moment ago, so each has to introduce itself again.
-    const beganMs = clock.nowMs();
-    await pollUntil(clock, () => this.#whyNot(level, beganMs) === undefined, SILENT_MS);
-    const why = this.#whyNot(level, beganMs);
-    if (why !== undefined) throw why;
+    // A member may have just been stopped or replaced, so wait for a fresh `Hello` from each.
+    const startedMs = clock.nowMs();
+    await pollUntil(clock, () => this.#findUpgradeBlocker(level, startedMs) === undefined, HELLO_TIMEOUT_MS);
+    const blocker = this.#findUpgradeBlocker(level, startedMs);
+    if (blocker !== undefined) throw blocker;
     await this.#raise(level, limits);
     return { level: this.current, isRaised: true };
   }
 
-  /** Called now and then: the first leader of a new cluster raises the level as soon as all members are there. */
-  async raiseIfNew(): Promise<void> {
+  /**
+   * On the first leader of a new cluster, raises the feature level once all members are running. Called periodically.
+   */
+  async raiseIfNewCluster(): Promise<void> {
     const { core } = this.#parts;
     const level = this.#levelMax;
-    const isNew = core.termStartIndex === FIRST_INDEX && !this.#hasMetOlder;
+    const isNew = core.termStartIndex === FIRST_INDEX && !this.#hasSeenOlderVersion;
     const isReady = core.role === 'leader' && hasCommittedInTerm(core) && isConfigurationCommitted(core);
-    if (!isNew || !isReady || this.#isRaising || this.current >= level || this.#whyNot(level) !== undefined)
+    if (
+      !isNew ||
+      !isReady ||
+      this.#isRaising ||
+      this.current >= level ||
+      this.#findUpgradeBlocker(level) !== undefined
+    )
       return;
     this.#isRaising = true;
-    // If it fails, the next check tries again.
+    // After a failure, the next periodic call tries again.
     const limits = { timeoutMs: core.options.electionTimeoutMsMax, signal: undefined };
     await this.#raise(level, limits).catch(() => {});
     this.#isRaising = false;
   }
 
-  /** Appends an entry that raises the level. Resolves when it is applied here. */
+  /** Proposes an entry that raises the level. Resolves when this node has applied it. */
   async #raise(level: number, limits: WaitLimits): Promise<void> {
     const { driver, pending, clock } = this.#parts;
     const command = encodePayload({ kind: 'level', timeMs: clock.wallMs(), level });
-    await pending.command(limits, (proposalId) => driver.propose({ proposalId, command }));
+    await pending.trackCommand(limits, (proposalId) => driver.propose({ proposalId, command }));
   }
 
   /**
-   * An error that names the members which prevent a level; undefined if there are none. A member that was not heard since
-   * `sinceMs` counts as stopped.
+   * Returns an error that names the members that block raising to `level`, or undefined if none does. A member not
+   * heard from since `sinceMs` counts as stopped.
    */
-  #whyNot(level: number, sinceMs = this.#parts.clock.nowMs() - SILENT_MS): RaftError | undefined {
+  #findUpgradeBlocker(
+    level: number,
+    sinceMs = this.#parts.clock.nowMs() - HELLO_TIMEOUT_MS,
+  ): RaftError | undefined {
     const { core } = this.#parts;
     const others = listAllMembers(core.configuration).filter(({ id }) => id !== core.options.id);
-    const runs = ({ id }: Member) => (this.#programs.get(id)?.heardMs ?? Number.NEGATIVE_INFINITY) >= sinceMs;
-    const knows = ({ id }: Member) => (this.#programs.get(id)?.levelMax ?? 0) >= level;
-    const nameOf = ({ id, url }: Member) => this.#programs.get(id)?.name ?? url ?? id;
-    const old = others.filter((member) => runs(member) && !knows(member)).map(nameOf);
-    const silent = others.filter((member) => !runs(member)).map(nameOf);
-    return old.length + silent.length === 0 ? undefined : createNotUpgradedError(old, silent);
+    const isRunning = ({ id }: Member) =>
+      (this.#peerVersions.get(id)?.heardMs ?? Number.NEGATIVE_INFINITY) >= sinceMs;
+    const supportsLevel = ({ id }: Member) => (this.#peerVersions.get(id)?.levelMax ?? 0) >= level;
+    const getName = ({ id, url }: Member) => this.#peerVersions.get(id)?.name ?? url ?? id;
+    const needUpgrade = others.filter((member) => isRunning(member) && !supportsLevel(member)).map(getName);
+    const unresponsive = others.filter((member) => !isRunning(member)).map(getName);
+    return needUpgrade.length + unresponsive.length === 0
+      ? undefined
+      : createNotUpgradedError(needUpgrade, unresponsive);
   }
 }

@@ -15,8 +15,8 @@ export interface LogPageParts {
   readonly store: Pick<LogStore, 'read' | 'firstIndex'>;
 }
 
-/** See `RaftService.readLog`. */
-export async function readCommitted(
+/** Reads one page of committed entries from the local log: see `RaftService.readLog`. */
+export async function readCommittedPage(
   { core, applier, machine, store }: LogPageParts,
   from: LogIndex,
 ): Promise<LogPage> {
@@ -25,14 +25,18 @@ export async function readCommitted(
   const commitIndex = core.leaderId === null ? null : logIndex(Math.max(core.commitIndex, core.leaderCommit));
   const entries: Entry[] = [];
   let next: number = from;
-  // Behind `durableIndex`, the disk may still have the entries of a former leader.
-  const left = () => Math.min(lastApplied, core.durableIndex) - next + 1;
-  for (let bytes = 0; left() > 0 && bytes < LOG_PAGE_BYTES_MAX; ) {
-    const read = await store.read(logIndex(next), APPEND_BYTES_MAX, Math.min(APPEND_ENTRIES_MAX, left()));
-    if (read.length === 0) break;
-    for (const entry of read) bytes += entry.command.length;
-    entries.push(...read);
-    next += read.length;
+  // Beyond `durableIndex`, the disk may still contain entries from a former leader.
+  const countRemaining = () => Math.min(lastApplied, core.durableIndex) - next + 1;
+  for (let bytes = 0; countRemaining() > 0 && bytes < LOG_PAGE_BYTES_MAX; ) {
+    const batch = await store.read(
+      logIndex(next),
+      APPEND_BYTES_MAX,
+      Math.min(APPEND_ENTRIES_MAX, countRemaining()),
+    );
+    if (batch.length === 0) break;
+    for (const entry of batch) bytes += entry.command.length;
+    entries.push(...batch);
+    next += batch.length;
   }
   if (entries.length === 0 && from < store.firstIndex())
     throw new RaftError(

@@ -4,48 +4,50 @@ import type { Input, LogRead, Proposal } from '../core/inputs.ts';
 import type { CoreState } from '../core/state.ts';
 import { step } from '../core/step.ts';
 import type { Clock, LogStore } from '../ports.ts';
-import { type Batch, emptyBatch, mergeEffects, mergePersist } from './merge-effects.ts';
+import { createEffectsBatch, type EffectsBatch, mergeEffects, mergePersist } from './merge-effects.ts';
 import { Rounds } from './rounds.ts';
-import type { Recorder } from './telemetry/recorder.ts';
+import type { StatsRecorder } from './telemetry/recorder.ts';
 
-/** Where the driver passes on effects that it does not handle itself. */
+/** Callbacks for the core's effects that the driver does not handle itself. */
 export interface DriverHandlers {
   send(outgoing: Outgoing): void;
-  /** These entries may be applied. Called after `outcomes` of the same pass. */
-  committed(committed: Committed): void;
-  outcome(outcome: Outcome): void;
-  /** What the core must know about the machine and the disk: see `Input`. */
-  condition(): { readonly unapplied: number; readonly spareBytes: number };
-  event(event: CoreEvent): void;
-  /** The node must stop: its disk failed, or it cannot safely continue. Called at most once. */
-  failed(reason: RaftError): void;
+  /** Receives entries that may be applied. Called after `onOutcome` for the outcomes of the same pass. */
+  onCommitted(committed: Committed): void;
+  onOutcome(outcome: Outcome): void;
+  /** Returns the apply backlog and the spare disk space, which the core receives with each tick: see `Input`. */
+  getBackpressure(): { readonly unapplied: number; readonly spareBytes: number };
+  onEvent(event: CoreEvent): void;
+  /** Reports that the node must stop: its disk failed, or it cannot safely continue. Called at most once. */
+  onFailure(reason: RaftError): void;
 }
 
 export interface DriverParts {
   readonly core: CoreState;
   readonly store: LogStore;
   readonly clock: Clock;
-  readonly recorder: Recorder;
+  readonly recorder: StatsRecorder;
   /** How often the core gets a `tick`, in milliseconds. */
   readonly tickMs: number;
 }
 
-/** Work that is collected while a write is in progress. */
+/**
+ * The data for the next disk write, and the messages that wait for it. Both accumulate while a write is in progress.
+ */
 interface NextWrite {
   persist: Persist | null;
   readonly afterPersist: Outgoing[];
 }
 
 /**
- * Runs the core: collects inputs, steps the core through them in one pass, merges the effects, and carries them out in
- * the order that `Effects` demands. Only one write runs at a time. Everything that arrives meanwhile shares the next
- * write and its fdatasync (group commit).
+ * Runs the pure Raft core. Each pass steps the core through the queued inputs, merges the effects, and executes them
+ * in the order that `Effects` requires. Only one disk write runs at a time. Everything that arrives meanwhile shares
+ * the next write and its fdatasync (group commit).
  */
 export class CoreDriver {
   readonly #core: CoreState;
   readonly #store: LogStore;
   readonly #clock: Clock;
-  readonly #recorder: Recorder;
+  readonly #recorder: StatsRecorder;
   readonly #handlers: DriverHandlers;
   readonly #tickMs: number;
   readonly #rounds: Rounds;
@@ -67,67 +69,69 @@ export class CoreDriver {
     this.#tickMs = parts.tickMs;
     this.#handlers = handlers;
     this.#lastPassMs = parts.clock.nowMs();
-    this.#rounds = new Rounds(parts.core, parts.clock, () => this.#schedule());
+    this.#rounds = new Rounds(parts.core, parts.clock, () => this.#schedulePass());
   }
 
   start(): void {
     this.#lastPassMs = this.#clock.nowMs();
-    this.#armTick();
+    this.#scheduleTick();
   }
 
-  /** Stops accepting input. Resolves when the current write has ended, or after `waitMs`, because a disk may hang. */
+  /**
+   * Stops accepting input. Resolves when the current write has finished, or after `waitMs`, because a disk may hang.
+   */
   async stop(waitMs: number): Promise<'ended' | 'timed out'> {
     this.#isStopped = true;
     this.#cancelTick();
     this.#nextWrite = null;
     if (this.#writing === null) return 'ended';
     let cancel = (): void => {};
-    const waited = new Promise<'timed out'>((resolve) => {
+    const timeout = new Promise<'timed out'>((resolve) => {
       cancel = this.#clock.after(waitMs, () => resolve('timed out'));
     });
-    const outcome = await Promise.race([this.#writing.then(() => 'ended' as const), waited]);
+    const outcome = await Promise.race([this.#writing.then(() => 'ended' as const), timeout]);
     cancel();
     return outcome;
   }
 
-  /** Ignored after `stop`. */
+  /** Queues an input for the next pass. Does nothing after `stop`. */
   enqueue(input: Input): void {
     if (this.#isStopped) return;
     this.#inputs.push(input);
-    this.#schedule();
+    this.#schedulePass();
   }
 
-  /** The proposal waits for the next round: see `Rounds`. But it does not wait beyond the next tick. */
+  /** Queues a proposal for the next round (see `Rounds`). It waits until the next tick at most. */
   propose(proposal: Proposal): void {
     this.#proposals.push(proposal);
-    if (this.#rounds.mayBegin(this.#proposals.length)) this.#schedule();
+    if (this.#rounds.mayStart(this.#proposals.length)) this.#schedulePass();
   }
 
-  readIndex(readId: number): void {
+  requestReadIndex(readId: number): void {
     this.#readIds.push(readId);
-    this.#schedule();
+    this.#schedulePass();
   }
 
-  #armTick(): void {
+  #scheduleTick(): void {
     const dueMs = this.#clock.nowMs() + this.#tickMs;
     this.#cancelTick = this.#clock.after(this.#tickMs, () => {
-      this.#recorder.ticked(this.#clock.nowMs() - dueMs, this.#core.log.lastIndex);
-      this.#pass({ isTick: true });
-      if (!this.#isStopped) this.#armTick();
+      this.#recorder.recordTick(this.#clock.nowMs() - dueMs, this.#core.log.lastIndex);
+      this.#runPass({ isTick: true });
+      if (!this.#isStopped) this.#scheduleTick();
     });
   }
 
-  #schedule(): void {
+  #schedulePass(): void {
     if (this.#isScheduled || this.#isStopped) return;
     this.#isScheduled = true;
     this.#clock.soon(() => {
       this.#isScheduled = false;
-      this.#pass();
+      this.#runPass();
     });
   }
 
-  /** A failed assertion stops the node cleanly, as a failed disk does. */
-  #pass({ isTick } = { isTick: false }): void {
+  /** Runs one pass. An exception, such as a failed assertion, stops the node cleanly, just like a disk failure. */
+  #runPass({ isTick } = { isTick: false }): void {
     if (this.#isStopped) return;
     try {
       this.#stepAll(isTick);
@@ -141,29 +145,29 @@ export class CoreDriver {
    * has passed before it handles messages.
    */
   #stepAll(isTick: boolean): void {
-    const batch = emptyBatch();
+    const batch = createEffectsBatch();
     const nowMs = this.#clock.nowMs();
     const elapsedMs = nowMs - this.#lastPassMs;
-    const condition = this.#handlers.condition();
+    const backpressure = this.#handlers.getBackpressure();
     const wallMs = this.#clock.wallMs();
-    mergeEffects(batch, step(this.#core, { type: 'tick', elapsedMs, wallMs, ...condition }));
+    mergeEffects(batch, step(this.#core, { type: 'tick', elapsedMs, wallMs, ...backpressure }));
     this.#lastPassMs = nowMs;
     for (const input of this.#takeInputs(isTick)) {
       mergeEffects(batch, step(this.#core, input));
       if (batch.halt !== null) break;
     }
-    this.#rounds.measure();
-    // Not now, because clients that get their response in this pass may have more.
-    const answered = batch.outcomes.filter(({ type }) => type === 'committed').length;
-    if (answered > 0) this.#rounds.answered(answered, this.#proposals.length);
-    if (this.#rounds.mayBegin(this.#proposals.length)) this.#schedule();
-    this.#carryOut(batch);
+    this.#rounds.updateEstimates();
+    // Start the next round in a later pass: clients that get their response in this pass may send more commands.
+    const committedCount = batch.outcomes.filter(({ type }) => type === 'committed').length;
+    if (committedCount > 0) this.#rounds.onClientsAnswered(committedCount, this.#proposals.length);
+    if (this.#rounds.mayStart(this.#proposals.length)) this.#schedulePass();
+    this.#executeEffects(batch);
   }
 
   #takeInputs(isTick: boolean): Input[] {
     const inputs = this.#inputs;
-    if (this.#proposals.length > 0 && (isTick || this.#rounds.mayBegin(this.#proposals.length))) {
-      this.#rounds.began(this.#proposals.length);
+    if (this.#proposals.length > 0 && (isTick || this.#rounds.mayStart(this.#proposals.length))) {
+      this.#rounds.onRoundStarted(this.#proposals.length);
       inputs.push({ type: 'propose', proposals: this.#proposals });
       this.#proposals = [];
     }
@@ -173,7 +177,7 @@ export class CoreDriver {
     return inputs;
   }
 
-  #carryOut(batch: Batch): void {
+  #executeEffects(batch: EffectsBatch): void {
     if (batch.halt !== null) {
       this.#fail(
         new RaftError('configuration', `${batch.halt.message}.`, {
@@ -182,36 +186,41 @@ export class CoreDriver {
       );
       return;
     }
-    const sendNow = this.#hold(batch);
-    // The disk, the peers and the machine work in parallel. On a busy machine, the system lets a local receiver run before it
-    // returns from a send. So the first peer gets its message before the write begins, and the others get theirs after it.
+    const sendNow = this.#queueWrite(batch);
+    // The disk, the peers and the state machine work in parallel. On a busy host, the OS may run a local receiver
+    // before a send returns. So the first peer gets its message before the write starts, and the others afterward.
     const [first, ...others] = sendNow;
     if (first !== undefined) this.#handlers.send(first);
-    this.#writeNext();
+    this.#startNextWrite();
     for (const outgoing of others) this.#handlers.send(outgoing);
-    for (const event of batch.events) this.#handlers.event(event);
-    for (const outcome of batch.outcomes) this.#handlers.outcome(outcome);
-    if (batch.committed !== null) this.#handlers.committed(batch.committed);
+    for (const event of batch.events) this.#handlers.onEvent(event);
+    for (const outcome of batch.outcomes) this.#handlers.onOutcome(outcome);
+    if (batch.committed !== null) this.#handlers.onCommitted(batch.committed);
     for (const read of batch.logReads) this.#readLog(read);
   }
 
-  /** If a batch changes hard state, nothing is sent before it is durable. Otherwise AppendEntries are sent at once. */
-  #hold(batch: Batch): readonly Outgoing[] {
-    const holdsAll =
+  /**
+   * Adds a batch's data, and the messages that must wait for it, to the next write. Returns the messages to send now.
+   * If the hard state changes, all messages wait until it is durable; otherwise AppendEntries are sent immediately.
+   */
+  #queueWrite(batch: EffectsBatch): readonly Outgoing[] {
+    const mustDeferAll =
       batch.persist?.hardState !== undefined || this.#nextWrite?.persist?.hardState !== undefined;
-    const sendNow = holdsAll ? [] : batch.sendBeforePersist;
-    const held = holdsAll ? [...batch.sendBeforePersist, ...batch.sendAfterPersist] : batch.sendAfterPersist;
+    const sendNow = mustDeferAll ? [] : batch.sendBeforePersist;
+    const deferred = mustDeferAll
+      ? [...batch.sendBeforePersist, ...batch.sendAfterPersist]
+      : batch.sendAfterPersist;
     const isIdle = this.#writing === null && this.#nextWrite === null;
-    if (isIdle && batch.persist === null) return [...sendNow, ...held];
-    if (held.length === 0 && batch.persist === null) return sendNow;
+    if (isIdle && batch.persist === null) return [...sendNow, ...deferred];
+    if (deferred.length === 0 && batch.persist === null) return sendNow;
     this.#nextWrite ??= { persist: null, afterPersist: [] };
-    this.#nextWrite.afterPersist.push(...held);
+    this.#nextWrite.afterPersist.push(...deferred);
     if (batch.persist !== null)
       this.#nextWrite.persist = mergePersist(this.#nextWrite.persist, batch.persist);
     return sendNow;
   }
 
-  #writeNext(): void {
+  #startNextWrite(): void {
     if (this.#writing !== null || this.#isStopped) return;
     const write = this.#nextWrite;
     this.#nextWrite = null;
@@ -219,7 +228,7 @@ export class CoreDriver {
     this.#writing = this.#write(write).then(
       () => {
         this.#writing = null;
-        this.#writeNext();
+        this.#startNextWrite();
       },
       (error: unknown) => {
         this.#writing = null;
@@ -230,9 +239,9 @@ export class CoreDriver {
 
   async #write(write: NextWrite): Promise<void> {
     if (write.persist !== null) {
-      this.#recorder.writeBegan();
+      this.#recorder.recordWriteStart();
       await this.#store.persist(write.persist);
-      this.#recorder.writeEnded(write.persist);
+      this.#recorder.recordWriteEnd(write.persist);
     }
     if (this.#isStopped) return;
     for (const outgoing of write.afterPersist) this.#handlers.send(outgoing);
@@ -250,6 +259,6 @@ export class CoreDriver {
     if (this.#isStopped) return;
     this.#isStopped = true;
     this.#cancelTick();
-    this.#handlers.failed(reason);
+    this.#handlers.onFailure(reason);
   }
 }

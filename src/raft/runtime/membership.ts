@@ -1,3 +1,5 @@
+// Validates a requested membership change, and verifies the identity of new members before the change is proposed.
+
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { throwIfWildcardUrl } from '../../lib/peer-url.ts';
@@ -8,14 +10,14 @@ import type { Connection, LocalIdentity, PeerMemory } from '../ports.ts';
 import type { MembershipRequest } from '../service.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 
-/** The requested members. New ones are identified by their data directory (`incarnation`). */
-export interface WantedMembers {
+/** The members after a requested change. New members are identified by their data directory (`incarnation`). */
+export interface TargetMembers {
   readonly voters: readonly Member[];
   readonly learners: readonly Member[];
 }
 
 /** Validates a requested membership. Throws a `RaftError` (`usage`). */
-export function checkMembership({ voters, learners }: MembershipRequest): void {
+export function validateMembershipRequest({ voters, learners }: MembershipRequest): void {
   const all = [...voters, ...learners];
   if (voters.length === 0) {
     throw new RaftError('usage', 'A cluster needs at least one voter.', {
@@ -24,17 +26,18 @@ export function checkMembership({ voters, learners }: MembershipRequest): void {
   }
   if (all.length > MEMBERS_MAX)
     throw new RaftError('usage', `A cluster has at most ${MEMBERS_MAX} members, not ${all.length}.`);
-  const twice = all.find(({ id }, position) => all.findIndex((other) => other.id === id) !== position);
-  if (twice !== undefined) {
-    throw new RaftError('usage', `Node ${twice.id} is listed twice.`, {
+  const duplicate = all.find(({ id }, position) => all.findIndex((other) => other.id === id) !== position);
+  if (duplicate !== undefined) {
+    throw new RaftError('usage', `Node ${duplicate.id} is listed twice.`, {
       suggestions: ['Name each node once, as a voter or as a learner.'],
     });
   }
 }
 
 /**
- * Asks every new node, and every node at a new address, for its identity before anything is written. Errors:
- * `unreachable`, `configuration`, `unsupported` (also for a program that is too old); nothing has been changed then.
+ * Queries every new node, and every node at a new address, for its identity before anything is written. Errors:
+ * `unreachable`, `configuration`, `unsupported` (also if a node's version is too old). After an error, nothing has
+ * changed.
  */
 export async function identifyMembers(
   request: MembershipRequest,
@@ -45,7 +48,7 @@ export async function identifyMembers(
     readonly peerMemory: PeerMemory;
     readonly clusterLevel: Pick<ClusterLevel, 'current'>;
   },
-): Promise<WantedMembers> {
+): Promise<TargetMembers> {
   const known = new Map(listAllMembers(context.core.configuration).map((member) => [member.id, member]));
   const identify = async (address: PeerAddress): Promise<Member> => {
     const url = address.url ?? null;
@@ -54,12 +57,13 @@ export async function identifyMembers(
     // Check new addresses only: one that is already stored must not block other changes.
     if (url !== null) throwIfWildcardUrl(url);
     const found = await context.connection.identify(address);
-    const incarnation = member === undefined ? null : knownIncarnation(member, context);
-    checkIdentity(address, found, context.self, incarnation);
+    const incarnation = member === undefined ? null : findKnownIncarnation(member, context);
+    verifyIdentity(address, found, context.self, incarnation);
     const dispute = context.connection.transport.findDispute?.(found);
-    // As a member, it would stop every node that it has known with another data directory.
-    if (dispute !== undefined && isReplaced(context.core, dispute.asOf)) throw leftOver(address);
-    if ((found.levelMax ?? 0) < context.clusterLevel.current) throw tooOld(address);
+    // As a member, this node would cause every peer to stop that it remembers with a different data directory.
+    if (dispute !== undefined && isReplaced(context.core, dispute.asOf))
+      throw createEarlierClusterDataError(address);
+    if ((found.levelMax ?? 0) < context.clusterLevel.current) throw createVersionTooOldError(address);
     return {
       id: address.id,
       url,
@@ -72,7 +76,7 @@ export async function identifyMembers(
   };
 }
 
-function leftOver({ id, url }: PeerAddress): RaftError {
+function createEarlierClusterDataError({ id, url }: PeerAddress): RaftError {
   return new RaftError(
     'configuration',
     `Node ${id} at ${url ?? 'this process'} has the data of an earlier cluster with the same flags. Nothing was changed.`,
@@ -84,7 +88,7 @@ function leftOver({ id, url }: PeerAddress): RaftError {
   );
 }
 
-function tooOld({ id, url }: PeerAddress): RaftError {
+function createVersionTooOldError({ id, url }: PeerAddress): RaftError {
   return new RaftError(
     'unsupported',
     `Node ${id} at ${url ?? 'this process'} runs a version of raft that is too old for this cluster. Nothing was changed.`,
@@ -93,10 +97,10 @@ function tooOld({ id, url }: PeerAddress): RaftError {
 }
 
 /**
- * The incarnation of a member's data directory: from the configuration, or as the member reported it. Null if this node
- * has never been in contact with it.
+ * Returns the incarnation of a member's data directory, from the configuration or as the member reported it. Returns
+ * null if this node has never been in contact with the member.
  */
-export function knownIncarnation(
+export function findKnownIncarnation(
   { id, incarnation }: Member,
   { self, peerMemory }: { readonly self: LocalIdentity; readonly peerMemory: PeerMemory },
 ): string | null {
@@ -105,25 +109,25 @@ export function knownIncarnation(
 }
 
 /**
- * Checks that the node at an address has the expected id, belongs to this cluster and still has its data. Throws a
- * `RaftError` (`configuration`). `known` is the expected incarnation, or null if it is not known.
+ * Verifies that the node at an address has the expected id, belongs to this cluster and still has its data. Throws a
+ * `RaftError` (`configuration`). `expectedIncarnation` is null if it is unknown.
  */
-function checkIdentity(
-  wanted: PeerAddress,
+function verifyIdentity(
+  expected: PeerAddress,
   found: LocalIdentity,
-  own: LocalIdentity,
-  known: string | null,
+  self: LocalIdentity,
+  expectedIncarnation: string | null,
 ): void {
-  const where = wanted.url ?? 'in this process';
-  if (found.id !== wanted.id) {
-    throw new RaftError('configuration', `The node at ${where} is ${found.id}, not ${wanted.id}.`, {
-      suggestions: [`Check the address, or use the right id: ${found.id}=${wanted.url ?? 'URL'}`],
+  const where = expected.url ?? 'in this process';
+  if (found.id !== expected.id) {
+    throw new RaftError('configuration', `The node at ${where} is ${found.id}, not ${expected.id}.`, {
+      suggestions: [`Check the address, or use the right id: ${found.id}=${expected.url ?? 'URL'}`],
     });
   }
-  if (found.clusterId !== own.clusterId) {
+  if (found.clusterId !== self.clusterId) {
     throw new RaftError(
       'configuration',
-      `Node ${found.id} at ${where} belongs to another cluster (${found.clusterId}, not ${own.clusterId}).`,
+      `Node ${found.id} at ${where} belongs to another cluster (${found.clusterId}, not ${self.clusterId}).`,
       {
         suggestions: [
           `Start it with an empty data directory: raft node run --id ${found.id} --data-dir DIR --listen HOST:PORT --join URL-OF-A-MEMBER`,
@@ -131,7 +135,7 @@ function checkIdentity(
       },
     );
   }
-  if (known !== null && known !== found.incarnation) {
+  if (expectedIncarnation !== null && expectedIncarnation !== found.incarnation) {
     throw new RaftError('configuration', `Node ${found.id} has lost its data, including its votes.`, {
       suggestions: [
         'Restore its data directory, if it was moved or not mounted.',

@@ -1,3 +1,5 @@
+// Merges the effects of consecutive steps of the Raft core, so that they share one disk write (group commit).
+
 import type {
   Committed,
   CoreEvent,
@@ -11,8 +13,8 @@ import type {
 import type { LogRead } from '../core/inputs.ts';
 import type { LogIndex } from '../model/brands.ts';
 
-/** The merged effects of all steps of one pass. */
-export interface Batch {
+/** The merged effects of all core steps in one pass of the driver. */
+export interface EffectsBatch {
   readonly sendBeforePersist: Outgoing[];
   persist: Persist | null;
   readonly sendAfterPersist: Outgoing[];
@@ -23,7 +25,7 @@ export interface Batch {
   halt: Halt | null;
 }
 
-export function emptyBatch(): Batch {
+export function createEffectsBatch(): EffectsBatch {
   return {
     sendBeforePersist: [],
     persist: null,
@@ -36,8 +38,8 @@ export function emptyBatch(): Batch {
   };
 }
 
-/** Adds the effects of a later step to those of the earlier ones. */
-export function mergeEffects(batch: Batch, effects: Effects): void {
+/** Adds the effects of a later step to `batch`. */
+export function mergeEffects(batch: EffectsBatch, effects: Effects): void {
   batch.sendBeforePersist.push(...effects.sendBeforePersist);
   if (effects.persist !== null) batch.persist = mergePersist(batch.persist, effects.persist);
   batch.sendAfterPersist.push(...effects.sendAfterPersist);
@@ -50,21 +52,23 @@ export function mergeEffects(batch: Batch, effects: Effects): void {
 
 function mergeCommitted(earlier: Committed | null, later: Committed | null): Committed | null {
   if (earlier === null || later === null) return later ?? earlier;
-  const isHeld = earlier.entries !== null && later.entries !== null;
+  const areInMemory = earlier.entries !== null && later.entries !== null;
   return {
     from: earlier.from,
     through: later.through,
-    entries: isHeld ? [...earlier.entries, ...later.entries] : null,
+    entries: areInMemory ? [...earlier.entries, ...later.entries] : null,
   };
 }
 
 /**
- * Merges two writes into one with the same result. A snapshot replaces all log before it. A truncation drops entries
- * that the earlier write would have appended. It reaches the disk only if it cuts below them.
+ * Merges two writes into one with the same result. A later snapshot replaces all log before it. A later truncation
+ * drops entries that the earlier write would have appended, and reaches the disk only if it starts below those
+ * entries.
  */
 export function mergePersist(earlier: Persist | null, later: Persist): Persist {
   if (earlier === null) return later;
-  if (later.snapshot !== undefined) return { ...later, ...hardStateOf(later.hardState ?? earlier.hardState) };
+  if (later.snapshot !== undefined)
+    return { ...later, ...toHardStateField(later.hardState ?? earlier.hardState) };
   const { truncateFrom } = later;
   const kept =
     truncateFrom === undefined ? earlier.entries : earlier.entries.filter((e) => e.index < truncateFrom);
@@ -73,21 +77,21 @@ export function mergePersist(earlier: Persist | null, later: Persist): Persist {
   return {
     sequence: later.sequence,
     entries: later.entries.length === 0 ? kept : [...kept, ...later.entries],
-    ...hardStateOf(later.hardState ?? earlier.hardState),
+    ...toHardStateField(later.hardState ?? earlier.hardState),
     ...(earlier.snapshot === undefined ? {} : { snapshot: earlier.snapshot }),
     ...(truncation === undefined ? {} : { truncateFrom: truncation }),
     ...(compactThrough === undefined ? {} : { compactThrough }),
   };
 }
 
-function hardStateOf(hardState: HardState | undefined): Pick<Persist, 'hardState'> {
+function toHardStateField(hardState: HardState | undefined): Pick<Persist, 'hardState'> {
   return hardState === undefined ? {} : { hardState };
 }
 
 function mergeTruncation(earlier: Persist, truncateFrom: LogIndex | undefined): LogIndex | undefined {
   if (truncateFrom === undefined) return earlier.truncateFrom;
   const firstAppended = earlier.entries[0]?.index;
-  // The truncation cuts only entries that were not written yet.
+  // The later truncation only drops entries that have not been written yet.
   if (firstAppended !== undefined && truncateFrom >= firstAppended) return earlier.truncateFrom;
   if (earlier.truncateFrom !== undefined && earlier.truncateFrom < truncateFrom) return earlier.truncateFrom;
   return truncateFrom;

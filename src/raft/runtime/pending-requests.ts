@@ -6,8 +6,12 @@ import { type ApplyResult, createSessionRefusalError } from '../machine/sessions
 import type { LogIndex } from '../model/brands.ts';
 import type { Clock } from '../ports.ts';
 import type { CommandResult, MembershipResult, TransferResult } from '../service.ts';
-import { changeRejection, rejection, transferRejection } from './refusals.ts';
-import type { Recorder } from './telemetry/recorder.ts';
+import {
+  createChangeRejectionError,
+  createRejectionError,
+  createTransferRejectionError,
+} from './refusals.ts';
+import type { StatsRecorder } from './telemetry/recorder.ts';
 import { Waiters, type WaitLimits } from './waiting.ts';
 
 interface CommittedCommand {
@@ -17,12 +21,12 @@ interface CommittedCommand {
 }
 
 /**
- * The clients that wait on this node: for commands to be applied, and for reads, membership changes and transfers to be
- * decided. Each gets a result, an error that means "definitely not done", or `outcome-unknown`.
+ * Tracks the client requests that wait on this node: commands, reads, membership changes and leadership transfers.
+ * Each gets a result, an error that means "definitely not done", or `outcome-unknown`.
  */
 export class PendingRequests {
   readonly #clock: Clock;
-  readonly #recorder: Recorder;
+  readonly #recorder: StatsRecorder;
   readonly #commands: Waiters<CommandResult>;
   readonly #reads: Waiters<LogIndex>;
   readonly #changes: Waiters<MembershipResult>;
@@ -30,7 +34,7 @@ export class PendingRequests {
   /** Commands that are committed but not yet applied, in log order. */
   readonly #committed: CommittedCommand[] = [];
 
-  constructor(clock: Clock, recorder: Recorder) {
+  constructor(clock: Clock, recorder: StatsRecorder) {
     this.#clock = clock;
     this.#recorder = recorder;
     this.#commands = new Waiters(clock);
@@ -39,24 +43,31 @@ export class PendingRequests {
     this.#transfers = new Waiters(clock);
   }
 
-  /** Resolves when the command is applied. */
-  command(limits: WaitLimits, propose: (proposalId: number) => void): Promise<CommandResult> {
-    return this.#commands.wait(limits, notCommitted, propose);
+  /** Calls `propose` with a new proposal id, and resolves when the command is applied. */
+  trackCommand(limits: WaitLimits, propose: (proposalId: number) => void): Promise<CommandResult> {
+    return this.#commands.wait(limits, createNotCommittedError, propose);
   }
 
-  /** Resolves when the read is confirmed, with the index that must be applied before the machine is queried. */
-  read(limits: WaitLimits, readIndex: (readId: number) => void): Promise<LogIndex> {
-    const giveUp = (why: string): RaftError =>
+  /**
+   * Calls `readIndex` with a new read id. Resolves when a majority has confirmed the read, with the index that must
+   * be applied before the state machine is queried.
+   */
+  trackRead(limits: WaitLimits, readIndex: (readId: number) => void): Promise<LogIndex> {
+    const createTimeoutError = (why: string): RaftError =>
       new RaftError('no-leader', `No majority confirmed the read ${why}.`, { suggestions: ['raft status'] });
-    return this.#reads.wait(limits, giveUp, readIndex);
+    return this.#reads.wait(limits, createTimeoutError, readIndex);
   }
 
-  change(limits: WaitLimits, begin: (changeId: number) => void): Promise<MembershipResult> {
-    return this.#changes.wait(limits, (why) => changeUnknown(`was not finished ${why}`), begin);
+  trackMembershipChange(limits: WaitLimits, submit: (changeId: number) => void): Promise<MembershipResult> {
+    return this.#changes.wait(
+      limits,
+      (why) => createChangeOutcomeUnknownError(`was not finished ${why}`),
+      submit,
+    );
   }
 
-  transfer(limits: WaitLimits, begin: (transferId: number) => void): Promise<TransferResult> {
-    const giveUp = (why: string): RaftError =>
+  trackTransfer(limits: WaitLimits, submit: (transferId: number) => void): Promise<TransferResult> {
+    const createTimeoutError = (why: string): RaftError =>
       new RaftError(
         'outcome-unknown',
         `Leadership was not transferred ${why}. It may be transferred later.`,
@@ -64,99 +75,107 @@ export class PendingRequests {
           suggestions: ['raft leader show   # shows the current leader'],
         },
       );
-    return this.#transfers.wait(limits, giveUp, begin);
+    return this.#transfers.wait(limits, createTimeoutError, submit);
   }
 
-  /** Settles the request that an outcome of the core belongs to. */
-  decide(outcome: Outcome): void {
-    if ('reason' in outcome && outcome.reason === 'too-many') this.#recorder.refused();
+  /**
+   * Settles the request for which the core has reported an outcome. A committed command still waits until it is
+   * applied.
+   */
+  settle(outcome: Outcome): void {
+    if ('reason' in outcome && outcome.reason === 'too-many') this.#recorder.recordOverloadRejection();
     switch (outcome.type) {
       case 'committed':
-        return this.#commit(outcome.proposalId, outcome.index);
+        return this.#onCommitted(outcome.proposalId, outcome.index);
       case 'rejected':
-        return this.#commands.reject(outcome.proposalId, rejection(outcome.reason));
+        return this.#commands.reject(outcome.proposalId, createRejectionError(outcome.reason));
       case 'unknown':
         return this.#commands.reject(
           outcome.proposalId,
-          commandUnknown('was not committed before the leader lost contact with a majority'),
+          createCommandOutcomeUnknownError(
+            'was not committed before the leader lost contact with a majority',
+          ),
         );
       case 'readReady':
         return this.#reads.resolve(outcome.readId, outcome.readIndex);
       case 'readRejected':
-        return this.#reads.reject(outcome.readId, rejection(outcome.reason));
+        return this.#reads.reject(outcome.readId, createRejectionError(outcome.reason));
       case 'changed':
         return this.#changes.resolve(outcome.changeId, { index: outcome.index });
       case 'changeRejected':
-        return this.#changes.reject(outcome.changeId, changeRejection(outcome));
+        return this.#changes.reject(outcome.changeId, createChangeRejectionError(outcome));
       case 'changeUnknown':
-        return this.#changes.reject(outcome.changeId, changeUnknown('was interrupted by a change of leader'));
+        return this.#changes.reject(
+          outcome.changeId,
+          createChangeOutcomeUnknownError('was interrupted by a change of leader'),
+        );
       case 'transferred':
         return this.#transfers.resolve(outcome.transferId, { leaderId: outcome.leaderId });
       case 'transferRejected':
-        return this.#transfers.reject(outcome.transferId, transferRejection(outcome.reason));
+        return this.#transfers.reject(outcome.transferId, createTransferRejectionError(outcome.reason));
       default:
         return assertNever(outcome, 'outcome');
     }
   }
 
   /**
-   * Settles the command at a log index with the machine's response. For a retried command, `answer` may be that of an
-   * earlier copy, with the index of that copy.
+   * Settles the command at `entryIndex` with the state machine's response. For a retried command, `result` may be
+   * that of an earlier copy, with that copy's index.
    */
-  applied(at: LogIndex, answer: ApplyResult): void {
-    // Entries that a leader's snapshot has replaced are never applied one by one.
-    while ((this.#committed[0]?.index ?? at) < at) this.#committed.shift();
+  onEntryApplied(entryIndex: LogIndex, result: ApplyResult): void {
+    // Skip entries that a leader's snapshot has replaced: they are never applied individually.
+    while ((this.#committed[0]?.index ?? entryIndex) < entryIndex) this.#committed.shift();
     const committed = this.#committed[0];
-    if (committed?.index !== at) return;
+    if (committed?.index !== entryIndex) return;
     this.#committed.shift();
     const { proposalId, sinceMs } = committed;
-    this.#recorder.answered(this.#clock.nowMs() - sinceMs);
-    if (answer.type === 'refused')
-      this.#commands.reject(proposalId, createSessionRefusalError(answer.refusal));
+    this.#recorder.recordApplyLatency(this.#clock.nowMs() - sinceMs);
+    if (result.type === 'refused')
+      this.#commands.reject(proposalId, createSessionRefusalError(result.refusal));
     else
       this.#commands.resolve(proposalId, {
-        index: answer.index,
-        term: answer.term,
-        response: answer.response,
+        index: result.index,
+        term: result.term,
+        response: result.response,
       });
   }
 
-  /** Rejects the command at which the machine failed, and those that wait behind it. */
-  applyFailed(reason: ApplyError): void {
+  /** Rejects the command at which the state machine failed, and all commands that wait behind it. */
+  onApplyFailure(reason: ApplyError): void {
     const committed = this.#committed.find(({ index }) => index === reason.index);
     if (committed !== undefined) this.#commands.reject(committed.proposalId, createApplyError(reason));
-    const how = `was not applied, because apply failed for the command at index ${reason.index}`;
-    this.#commands.stop(commandUnknown(how));
+    const problem = `was not applied, because apply failed for the command at index ${reason.index}`;
+    this.#commands.stop(createCommandOutcomeUnknownError(problem));
   }
 
   /** Rejects all waiting requests and all later ones. */
   stop(): void {
-    this.#commands.stop(commandUnknown('was not applied before the node stopped'));
+    this.#commands.stop(createCommandOutcomeUnknownError('was not applied before the node stopped'));
     this.#reads.stop(new RaftError('stopping', 'The node stopped before the read was confirmed.'));
-    this.#changes.stop(changeUnknown('was not finished before the node stopped'));
+    this.#changes.stop(createChangeOutcomeUnknownError('was not finished before the node stopped'));
     this.#transfers.stop(new RaftError('stopping', 'The node stopped before the new leader was known.'));
   }
 
-  #commit(proposalId: number, index: LogIndex): void {
+  #onCommitted(proposalId: number, index: LogIndex): void {
     const nowMs = this.#clock.nowMs();
     this.#committed.push({ index, proposalId, sinceMs: nowMs });
-    const waitingSinceMs = this.#commands.sinceMs(proposalId);
-    if (waitingSinceMs !== undefined) this.#recorder.committed(nowMs - waitingSinceMs);
+    const waitingSinceMs = this.#commands.getWaitStartMs(proposalId);
+    if (waitingSinceMs !== undefined) this.#recorder.recordCommitLatency(nowMs - waitingSinceMs);
   }
 }
 
-function notCommitted(why: string): RaftError {
-  return commandUnknown(`was not committed ${why}`);
+function createNotCommittedError(why: string): RaftError {
+  return createCommandOutcomeUnknownError(`was not committed ${why}`);
 }
 
-function commandUnknown(how: string): RaftError {
-  return new RaftError('outcome-unknown', `The command ${how}. It may be committed later.`, {
+function createCommandOutcomeUnknownError(problem: string): RaftError {
+  return new RaftError('outcome-unknown', `The command ${problem}. It may be committed later.`, {
     suggestions: ['Check whether it was applied before you repeat it.'],
   });
 }
 
-function changeUnknown(how: string): RaftError {
-  const message = `The membership change ${how}: the next leader completes or reverts it.`;
+function createChangeOutcomeUnknownError(problem: string): RaftError {
+  const message = `The membership change ${problem}: the next leader completes or reverts it.`;
   return new RaftError('outcome-unknown', message, {
     suggestions: ['raft config get   # shows the members, and the progress of a change'],
   });

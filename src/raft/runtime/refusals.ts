@@ -1,10 +1,12 @@
+// Converts the core's reasons for rejecting a request into errors for clients.
+
 import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 import type { ChangeRefusal, RejectReason, TransferRefusal } from '../core/effects.ts';
 import type { LogIndex } from '../model/brands.ts';
 
-/** The error for a request that was definitely not carried out. */
-export function rejection(reason: RejectReason): RaftError {
+/** Creates the error for a command or read that was definitely not executed. */
+export function createRejectionError(reason: RejectReason): RaftError {
   switch (reason) {
     case 'not-leader':
       return new RaftError('not-leader', 'This node is not the leader. The request was not processed.', {
@@ -36,11 +38,11 @@ export function rejection(reason: RejectReason): RaftError {
   }
 }
 
-/** The error for a membership change that was not made. */
-export function changeRejection(refusal: ChangeRefusal): RaftError {
+/** Creates the error for a membership change that was not made. */
+export function createChangeRejectionError(refusal: ChangeRefusal): RaftError {
   switch (refusal.reason) {
     case 'not-leader':
-      return rejection('not-leader');
+      return createRejectionError('not-leader');
     case 'change-in-progress':
       return new RaftError(
         'change-in-progress',
@@ -50,7 +52,7 @@ export function changeRejection(refusal: ChangeRefusal): RaftError {
         },
       );
     case 'expectation-failed':
-      return expectationFailed(refusal.index);
+      return createExpectationFailedError(refusal.index);
     case 'quorum-at-risk':
       return new RaftError(
         'quorum-at-risk',
@@ -64,7 +66,7 @@ export function changeRejection(refusal: ChangeRefusal): RaftError {
         },
       );
     case 'stop-reserved':
-      return stopReserved(refusal.reserved);
+      return createStopReservedError(refusal.reserved);
     case 'catch-up-failed':
       return new RaftError(
         'unreachable',
@@ -76,7 +78,7 @@ export function changeRejection(refusal: ChangeRefusal): RaftError {
   }
 }
 
-function expectationFailed(index: LogIndex): RaftError {
+function createExpectationFailedError(index: LogIndex): RaftError {
   return new RaftError(
     'answered-no',
     `The configuration has changed: its index is now ${index}. This change was not made.`,
@@ -84,11 +86,11 @@ function expectationFailed(index: LogIndex): RaftError {
   );
 }
 
-/** The error for a leadership transfer that did not happen. */
-export function transferRejection(reason: TransferRefusal): RaftError {
+/** Creates the error for a leadership transfer that did not happen. */
+export function createTransferRejectionError(reason: TransferRefusal): RaftError {
   switch (reason) {
     case 'not-leader':
-      return rejection('not-leader');
+      return createRejectionError('not-leader');
     case 'transfer-in-progress':
       return new RaftError('change-in-progress', 'A leadership transfer is already in progress.', {
         suggestions: ['raft leader show'],
@@ -108,7 +110,7 @@ export function transferRejection(reason: TransferRefusal): RaftError {
   }
 }
 
-function stopReserved(ids: readonly string[]): RaftError {
+function createStopReservedError(ids: readonly string[]): RaftError {
   const reasons = ids.map((id) => `node ${id} is reserved to stop`).join(', ');
   return new RaftError(
     'quorum-at-risk',

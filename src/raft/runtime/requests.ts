@@ -22,18 +22,23 @@ import type {
   StateSnapshot,
   TransferResult,
 } from '../service.ts';
-import { acceptSeries } from './accept-series.ts';
+import { validateSeries } from './accept-series.ts';
 import type { Applier } from './applier.ts';
-import { checkCommand, noLeader, stateFull, unsupportedSnapshot } from './checks.ts';
+import {
+  createNoKnownLeaderError,
+  createSnapshotUnsupportedError,
+  createStateFullError,
+  validateClientCommand,
+} from './checks.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 import type { CoreDriver } from './core-driver.ts';
-import { checkMembership, identifyMembers } from './membership.ts';
+import { identifyMembers, validateMembershipRequest } from './membership.ts';
 import type { PendingRequests } from './pending-requests.ts';
-import { changeRejection } from './refusals.ts';
-import { leaderHint } from './telemetry/describe-server.ts';
-import { type WaitLimits, waitLimitsOf, withDeadline } from './waiting.ts';
+import { createChangeRejectionError } from './refusals.ts';
+import { getLeaderHint } from './telemetry/describe-server.ts';
+import { toWaitLimits, type WaitLimits, withDeadline } from './waiting.ts';
 
-export interface ServingParts {
+export interface ClientRequestsParts {
   readonly core: CoreState;
   readonly driver: CoreDriver;
   readonly applier: Applier;
@@ -43,189 +48,207 @@ export interface ServingParts {
   readonly machine: SessionMachine;
   readonly pending: PendingRequests;
   readonly clock: Clock;
-  readonly clusterLevel: Pick<ClusterLevel, 'current' | 'suffices' | 'require'>;
+  readonly clusterLevel: Pick<ClusterLevel, 'current' | 'supportsCommand' | 'requireSupport'>;
   readonly machineService: Pick<MachineService, 'needsScreening' | 'screen' | 'listReservedIds'>;
   readonly stateBytesMax: number;
 }
 
 /** While leadership changes, a request waits for the next leader for at most this many election timeouts. */
-const HANDOVER_TIMEOUTS = 2;
+const LEADER_CHANGE_TIMEOUTS = 2;
 
-/** The changes of leader during one request. */
-interface Handover {
-  /** One may be in progress, so it is worth waiting for the next leader. */
-  readonly isLikely?: boolean;
-  /** Set if an earlier attempt may have been applied. */
-  doubt?: RaftError;
+/** The state that the attempts of one request share across leader changes. */
+interface RetryState {
+  /** Whether a leader change may be in progress, so that waiting for the next leader is worthwhile. */
+  readonly expectsLeaderChange?: boolean;
+  /** The error of an earlier attempt that may have been applied. It is reported instead of later errors. */
+  outcomeUnknownError?: RaftError;
 }
 
 /** Handles client requests. The leader processes them; every other node forwards them to the leader. */
-export class Requests {
-  readonly #parts: ServingParts;
-  readonly #wakeUps = new Set<() => void>();
+export class ClientRequests {
+  readonly #parts: ClientRequestsParts;
+  readonly #leaderChangeListeners = new Set<() => void>();
 
-  constructor(parts: ServingParts) {
+  constructor(parts: ClientRequestsParts) {
     this.#parts = parts;
   }
 
   /**
-   * Applies one command. Fast path: this node leads. Not `async`, which would cost 10 % more memory per command. So it can
-   * throw synchronously, which `Server.command` turns into a rejection.
+   * Applies one command, with a fast path on the leader. Not `async`, which would cost 10% more memory per command.
+   * It can therefore throw synchronously, which `Server.command` turns into a rejected promise.
    */
-  command(given: Uint8Array, options: CommandOptions): Promise<CommandResult> {
+  submitCommand(rawCommand: Uint8Array, options: CommandOptions): Promise<CommandResult> {
     const { place, caller, forwarded } = options;
-    checkCommand(given, place);
+    validateClientCommand(rawCommand, place);
     const { clusterLevel, machine, machineService } = this.#parts;
-    const command = machine.correctCommand(given, false);
-    if (!clusterLevel.suffices(command))
-      return clusterLevel.require(command, options).then(() => this.command(command, options));
+    const command = machine.correctCommand(rawCommand, false);
+    if (!clusterLevel.supportsCommand(command))
+      return clusterLevel.requireSupport(command, options).then(() => this.submitCommand(command, options));
     if (options.lacksAdmin === true && machineService.needsScreening(command))
       return machineService
         .screen(command, options)
-        .then((screened) => this.command(screened, { ...options, lacksAdmin: false }));
+        .then((screened) => this.submitCommand(screened, { ...options, lacksAdmin: false }));
     const request = { command, place, caller };
     if (this.#parts.core.role !== 'leader')
-      return this.#sendToLeader([request], options, {}).then(firstResult);
-    return this.#propose(request, waitLimitsOf(options)).catch((error: unknown) => {
+      return this.#sendToLeader([request], options, {}).then(getFirstResult);
+    return this.#propose(request, toWaitLimits(options)).catch((error: unknown) => {
       if (toRaftError(error).code !== 'not-leader' || forwarded === true) throw error;
-      return this.#sendToLeader([request], options, { isLikely: true }).then(firstResult);
+      return this.#sendToLeader([request], options, { expectsLeaderChange: true }).then(getFirstResult);
     });
   }
 
-  /** See `RaftService.commands`. */
-  async *commands(
+  /** Implements `RaftService.commands`. */
+  async *submitCommands(
     commands: readonly ClientCommand[],
     options: RequestOptions,
   ): AsyncGenerator<CommandResult, void> {
-    const { accepted, refusal } = await acceptSeries(commands, options, this.#parts);
+    const { accepted, refusal } = await validateSeries(commands, options, this.#parts);
     let rest = accepted;
-    // This may be one of many series in a request, which a leadership transfer must not end.
-    const handover: Handover = { isLikely: true };
+    // One request may consist of many series, and a leadership transfer between them must not make it fail.
+    const retryState: RetryState = { expectsLeaderChange: true };
     while (rest.length > 0) {
-      const { results, failure } = await this.#sendToLeader(rest, options, handover);
+      const { results, failure } = await this.#sendToLeader(rest, options, retryState);
       yield* results;
-      if (failure !== undefined && !isBetweenLeaders(failure)) throw handover.doubt ?? failure;
+      if (failure !== undefined && !isLeaderChangeError(failure))
+        throw retryState.outcomeUnknownError ?? failure;
       rest = rest.slice(results.length);
     }
     if (refusal !== undefined) throw refusal;
   }
 
-  /** Appends a command of the leader itself. Unlike a client's, it is never forwarded, and may use reserved space. */
-  async commandHere(command: Uint8Array): Promise<CommandResult> {
-    return await this.#propose({ command, place: undefined, isOwn: true }, waitLimitsOf({}));
+  /**
+   * Proposes a command that the leader itself issues. Unlike a client's command, it is never forwarded and may use
+   * reserved space.
+   */
+  async submitInternalCommand(command: Uint8Array): Promise<CommandResult> {
+    return await this.#propose({ command, place: undefined, isOwn: true }, toWaitLimits({}));
   }
 
-  /** A linearizable query. The leader calls `confirmed` before it asks the machine, with the term in which it was asked. */
-  async read(
+  /**
+   * Runs a linearizable query. Before the leader queries the state machine, it calls `onConfirmed` with the term in
+   * which it received the query.
+   */
+  async readLinearizable(
     query: Uint8Array,
     options: RequestOptions,
-    confirmed?: (term: Term) => Promise<void>,
+    onConfirmed?: (term: Term) => Promise<void>,
   ): Promise<Uint8Array> {
     const { machine, connection, core } = this.#parts;
-    return await this.#throughHandover(options, (limits) =>
-      this.#atLeader(
+    return await this.#retryAcrossLeaderChange(options, (limits) =>
+      this.#runOrForward(
         options,
         limits,
         async () => {
           const term = core.currentTerm;
-          await this.#parts.applier.applied(await this.#confirmedIndex(limits), limits);
-          await confirmed?.(term);
+          await this.#parts.applier.waitUntilApplied(await this.#confirmReadIndex(limits), limits);
+          await onConfirmed?.(term);
           return machine.query(query);
         },
         (leader, signal) =>
-          this.#whileLeading(leader, signal, (until) => connection.forward.query(leader, query, until)),
+          this.#forwardUntilLeaderChanges(leader, signal, (abortSignal) =>
+            connection.forward.query(leader, query, abortSignal),
+          ),
       ),
     );
   }
 
   /**
-   * See `RaftService.ready`. A follower must have applied what is committed, because it may become the leader at any
-   * time.
+   * Implements `RaftService.ready`. A follower must also have applied all committed entries, because it may become
+   * the leader at any time.
    */
-  async ready(options: RequestOptions): Promise<void> {
+  async waitUntilReady(options: RequestOptions): Promise<void> {
     const { core, applier } = this.#parts;
-    const limits = waitLimitsOf(options);
-    if (core.leaderId === null) throw noLeader(leaderHint(core));
+    const limits = toWaitLimits(options);
+    if (core.leaderId === null) throw createNoKnownLeaderError(getLeaderHint(core));
     const index =
       core.role === 'leader'
-        ? await this.#confirmedIndex(limits)
+        ? await this.#confirmReadIndex(limits)
         : logIndex(Math.max(core.commitIndex, core.leaderCommit));
-    await applier.applied(index, limits);
+    await applier.waitUntilApplied(index, limits);
   }
 
-  /** See `RaftService.readIndex`. */
+  /** Implements `RaftService.readIndex`. */
   async readIndex(options: RequestOptions): Promise<LogIndex> {
     const { forward } = this.#parts.connection;
-    return await this.#throughHandover(options, (limits) =>
-      this.#atLeader(
+    return await this.#retryAcrossLeaderChange(options, (limits) =>
+      this.#runOrForward(
         options,
         limits,
-        () => this.#confirmedIndex(limits),
-        (leader, signal) => this.#whileLeading(leader, signal, (until) => forward.readIndex(leader, until)),
+        () => this.#confirmReadIndex(limits),
+        (leader, signal) =>
+          this.#forwardUntilLeaderChanges(leader, signal, (abortSignal) =>
+            forward.readIndex(leader, abortSignal),
+          ),
       ),
     );
   }
 
-  /** See `RaftService.snapshot`. */
-  async snapshot(options: RequestOptions): Promise<StateSnapshot> {
+  /** Implements `RaftService.snapshot`. */
+  async takeSnapshot(options: RequestOptions): Promise<StateSnapshot> {
     const { applier, machine, self } = this.#parts;
-    await applier.applied(await this.readIndex(options), waitLimitsOf(options));
-    // Nothing is applied between these two lines, so the state is that of this position.
+    await applier.waitUntilApplied(await this.readIndex(options), toWaitLimits(options));
+    // Nothing is applied between the next two lines, so the state matches the position.
     const { position } = applier;
     const state = machine.snapshot();
-    if (state === undefined) throw unsupportedSnapshot();
+    if (state === undefined) throw createSnapshotUnsupportedError();
     return { info: { clusterId: self.clusterId, ...position }, state };
   }
 
-  /** Not retried after a change of leader: the next leader may be completing the same change. */
+  /**
+   * Changes the members. It is not retried after a leader change, because the next leader may be completing the same
+   * change.
+   */
   async changeConfiguration(request: MembershipRequest, options: RequestOptions): Promise<MembershipResult> {
-    checkMembership(request);
-    const limits = waitLimitsOf(options, CHANGE_WAIT_MS_MAX);
-    return await this.#atLeader(
+    validateMembershipRequest(request);
+    const limits = toWaitLimits(options, CHANGE_WAIT_MS_MAX);
+    return await this.#runOrForward(
       options,
       limits,
-      () => this.#change(request, limits),
+      () => this.#proposeMembershipChange(request, limits),
       (leader, signal) => this.#parts.connection.forward.changeConfiguration(leader, request, signal),
     );
   }
 
   async transferLeadership(target: NodeId | null, options: RequestOptions): Promise<TransferResult> {
     const { pending, driver, connection } = this.#parts;
-    const limits = waitLimitsOf(options);
-    return await this.#atLeader(
+    const limits = toWaitLimits(options);
+    return await this.#runOrForward(
       options,
       limits,
       () =>
-        pending.transfer(limits, (transferId) =>
+        pending.trackTransfer(limits, (transferId) =>
           driver.enqueue({ type: 'transferLeadership', transferId, target }),
         ),
       (leader, signal) => connection.forward.transferLeadership(leader, target, signal),
     );
   }
 
-  /** Called when this node learns of a new leader. */
-  leaderChanged(): void {
-    for (const wakeUp of [...this.#wakeUps]) wakeUp();
+  /** Wakes the requests that wait for a leader change. Called when this node learns of a new leader. */
+  onLeaderChange(): void {
+    for (const wakeUp of [...this.#leaderChangeListeners]) wakeUp();
   }
 
   /** Transfers leadership to another node if this one is the leader. Gives up after an election timeout. */
-  async handOver(): Promise<void> {
+  async transferLeadershipIfLeader(): Promise<void> {
     const { core } = this.#parts;
     const voters = getVoterIds(core.configuration);
     // There is no other voter to transfer to.
     if (core.role !== 'leader' || (voters.size === 1 && voters.has(core.options.id))) return;
     // Let a transfer that a client requested finish first.
-    if (core.transfer !== null) await this.#nextLeader(core.options.electionTimeoutMsMax);
+    if (core.transfer !== null) await this.#waitForLeaderChange(core.options.electionTimeoutMsMax);
     if (core.role === 'leader') await this.transferLeadership(null, {});
   }
 
-  /** The leader's commit index, after it has confirmed that it still leads. */
-  #confirmedIndex(limits: WaitLimits): Promise<LogIndex> {
+  /** Returns the commit index, after a majority has confirmed that this node is still the leader. */
+  #confirmReadIndex(limits: WaitLimits): Promise<LogIndex> {
     const { pending, driver } = this.#parts;
-    return pending.read(limits, (readId) => driver.readIndex(readId));
+    return pending.trackRead(limits, (readId) => driver.requestReadIndex(readId));
   }
 
-  /** Throws if the command is refused before it is proposed. See `Proposal.isChained`. */
+  /**
+   * Proposes a client's command. Throws synchronously if it is rejected before it is proposed. With `isChained`, the
+   * core rejects it if it rejects the preceding proposal.
+   */
   #propose(
     { command, place, caller, isOwn }: ClientCommand & { readonly isOwn?: true },
     limits: WaitLimits,
@@ -233,9 +256,9 @@ export class Requests {
   ): Promise<CommandResult> {
     const { pending, driver, clock, core, machine, stateBytesMax } = this.#parts;
     const isStateFull = (machine.stateBytes ?? 0) > stateBytesMax;
-    // Only then does it matter what the command does.
+    // Inspect the command only if the state is full or disk space is low.
     const needsSpace = !isOwn && (isStateFull || isAnyNodeLowOnSpace(core)) && machine.canGrow(command);
-    if (isStateFull && needsSpace) throw stateFull(stateBytesMax);
+    if (isStateFull && needsSpace) throw createStateFullError(stateBytesMax);
     const timeMs = clock.wallMs();
     const payload = encodePayload(
       place === undefined
@@ -243,7 +266,7 @@ export class Requests {
         : { kind: 'session', place, timeMs, command },
       caller,
     );
-    return pending.command(limits, (proposalId) =>
+    return pending.trackCommand(limits, (proposalId) =>
       driver.propose({ proposalId, command: payload, needsSpace, isChained }),
     );
   }
@@ -267,132 +290,144 @@ export class Requests {
     }
   }
 
-  async #change(request: MembershipRequest, limits: WaitLimits): Promise<MembershipResult> {
+  async #proposeMembershipChange(request: MembershipRequest, limits: WaitLimits): Promise<MembershipResult> {
     const { core, pending, driver, machineService } = this.#parts;
     const { expectIndex, isForced } = request;
     const members = await identifyMembers(request, this.#parts);
     const change = { ...members, expectIndex, isForced, reserved: machineService.listReservedIds() };
     if (request.isDryRun === true) {
       const refusal = previewChange(core, { changeId: 0, ...change });
-      if (refusal !== null) throw changeRejection(refusal);
+      if (refusal !== null) throw createChangeRejectionError(refusal);
       return { index: getLatestConfiguration(core).index };
     }
-    return await pending.change(limits, (changeId) =>
+    return await pending.trackMembershipChange(limits, (changeId) =>
       driver.enqueue({ type: 'changeConfiguration', request: { changeId, ...change } }),
     );
   }
 
   /**
-   * Sends commands to the leader, and to the next one if that has not accepted them. Rejects if the first fails. See
-   * `#throughHandover`.
+   * Sends commands to the leader, and retries with the next leader if they were not accepted: see
+   * `#retryAcrossLeaderChange`. Rejects if the first command fails.
    */
   #sendToLeader(
     commands: readonly ClientCommand[],
     options: RequestOptions,
-    handover: Handover,
+    retryState: RetryState,
   ): Promise<SeriesResult> {
     const first = requirePresent(commands[0], 'first command');
     const attempt = (limits: WaitLimits) =>
-      this.#atLeader<SeriesResult>(
+      this.#runOrForward<SeriesResult>(
         options,
         limits,
         () => this.#proposeSeries(commands, limits),
         (leader, signal) => {
-          const send = (until: AbortSignal) =>
-            this.#parts.connection.forward.commands(leader, commands, until);
-          // Outside a session, a retried command may be applied twice.
-          return first.place === undefined ? send(signal) : this.#whileLeading(leader, signal, send);
+          const send = (abortSignal: AbortSignal) =>
+            this.#parts.connection.forward.commands(leader, commands, abortSignal);
+          // Outside a session, a retried command may be applied twice, so do not abort it when the leader changes.
+          return first.place === undefined
+            ? send(signal)
+            : this.#forwardUntilLeaderChanges(leader, signal, send);
         },
       );
-    return this.#throughHandover(options, attempt, handover);
+    return this.#retryAcrossLeaderChange(options, attempt, retryState);
   }
 
-  #atLeader<T>(
+  #runOrForward<T>(
     options: RequestOptions,
     limits: WaitLimits,
-    here: () => Promise<T>,
-    there: (leader: NodeId, signal: AbortSignal) => Promise<T>,
+    runLocally: () => Promise<T>,
+    forwardToLeader: (leader: NodeId, signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     const { core, clock } = this.#parts;
-    if (core.role === 'leader') return here();
+    if (core.role === 'leader') return runLocally();
     const leader = core.leaderId;
     if (leader === null || leader === core.options.id || options.forwarded === true)
-      throw noLeader(leaderHint(core));
-    return withDeadline(clock, limits, (signal) => there(leader, signal));
+      throw createNoKnownLeaderError(getLeaderHint(core));
+    return withDeadline(clock, limits, (signal) => forwardToLeader(leader, signal));
   }
 
-  /** Forwards a request that is safe to retry. Rejects with `not-leader` as soon as another node leads. */
-  async #whileLeading<T>(
+  /** Forwards a request that is safe to retry. Rejects with `not-leader` as soon as another node becomes the leader. */
+  async #forwardUntilLeaderChanges<T>(
     leader: NodeId,
     signal: AbortSignal,
-    send: (until: AbortSignal) => Promise<T>,
+    send: (abortSignal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     const { core } = this.#parts;
     const replaced = new AbortController();
-    const look = (): void => {
+    const abortIfReplaced = (): void => {
       if (core.leaderId !== null && core.leaderId !== leader) replaced.abort();
     };
-    this.#wakeUps.add(look);
+    this.#leaderChangeListeners.add(abortIfReplaced);
     try {
       return await send(AbortSignal.any([signal, replaced.signal]));
     } catch (error) {
       if (!replaced.signal.aborted) throw error;
       throw new RaftError('not-leader', 'Another node is the leader now.', { cause: error });
     } finally {
-      this.#wakeUps.delete(look);
+      this.#leaderChangeListeners.delete(abortIfReplaced);
     }
   }
 
   /**
-   * Retries at the next leader if the last one lost leadership before it accepted the request, so that clients do not
-   * notice a leadership transfer. A request that was forwarded to this node is not retried here: the node that
-   * forwarded it does that.
+   * Retries with the next leader if the last one lost leadership before it accepted the request, so that clients do
+   * not notice a leadership transfer. A request that was forwarded to this node is not retried here, but by the node
+   * that forwarded it.
    */
-  async #throughHandover<T>(
+  async #retryAcrossLeaderChange<T>(
     options: RequestOptions,
     attempt: (limits: WaitLimits) => Promise<T>,
-    handover: Handover = {},
+    retryState: RetryState = {},
   ): Promise<T> {
     const { clock, core } = this.#parts;
-    const { timeoutMs, signal } = waitLimitsOf(options);
-    const beganMs = clock.nowMs();
-    const retryMs = HANDOVER_TIMEOUTS * core.options.electionTimeoutMsMax;
-    let handoverMs = handover.isLikely === true ? beganMs : undefined;
+    const { timeoutMs, signal } = toWaitLimits(options);
+    const startedMs = clock.nowMs();
+    const retryMs = LEADER_CHANGE_TIMEOUTS * core.options.electionTimeoutMsMax;
+    let leaderChangeSinceMs = retryState.expectsLeaderChange === true ? startedMs : undefined;
     for (;;) {
-      const leftMs = Math.max(1, beganMs + timeoutMs - clock.nowMs());
+      const remainingMs = Math.max(1, startedMs + timeoutMs - clock.nowMs());
       try {
-        return await attempt({ timeoutMs: leftMs, signal });
+        return await attempt({ timeoutMs: remainingMs, signal });
       } catch (error) {
         const failure = toRaftError(error);
         const { code, cause } = failure;
-        if (cause instanceof RaftError && cause.code === 'outcome-unknown') handover.doubt = cause;
-        if (code === 'not-leader') handoverMs ??= clock.nowMs();
-        const isOver = handoverMs === undefined || clock.nowMs() - handoverMs >= Math.min(retryMs, leftMs);
-        if (isOver || !isBetweenLeaders(failure) || options.forwarded === true) throw handover.doubt ?? error;
+        if (cause instanceof RaftError && cause.code === 'outcome-unknown')
+          retryState.outcomeUnknownError = cause;
+        if (code === 'not-leader') leaderChangeSinceMs ??= clock.nowMs();
+        const isOutOfTime =
+          leaderChangeSinceMs === undefined ||
+          clock.nowMs() - leaderChangeSinceMs >= Math.min(retryMs, remainingMs);
+        if (isOutOfTime || !isLeaderChangeError(failure) || options.forwarded === true)
+          throw retryState.outcomeUnknownError ?? error;
       }
-      await this.#nextLeader(core.options.heartbeatMs);
+      await this.#waitForLeaderChange(core.options.heartbeatMs);
     }
   }
 
-  /** Resolves when this node learns of a new leader, or after `waitMs`: it may have learned of one before this call. */
-  #nextLeader(waitMs: number): Promise<void> {
+  /**
+   * Resolves when this node learns of a new leader, or after `waitMs`, because the leader may have changed before
+   * this call.
+   */
+  #waitForLeaderChange(waitMs: number): Promise<void> {
     return new Promise((resolve) => {
       const wakeUp = (): void => {
-        this.#wakeUps.delete(wakeUp);
+        this.#leaderChangeListeners.delete(wakeUp);
         stopTimer();
         resolve();
       };
       const stopTimer = this.#parts.clock.after(waitMs, wakeUp);
-      this.#wakeUps.add(wakeUp);
+      this.#leaderChangeListeners.add(wakeUp);
     });
   }
 }
 
-function firstResult({ results }: SeriesResult): CommandResult {
+function getFirstResult({ results }: SeriesResult): CommandResult {
   return requirePresent(results[0], 'result');
 }
 
-/** Whether the next leader may accept the request: this one certainly has not. */
-function isBetweenLeaders({ code }: RaftError): boolean {
+/**
+ * Whether the request was definitely not accepted for lack of a leader, so that it can be retried with the next
+ * leader.
+ */
+function isLeaderChangeError({ code }: RaftError): boolean {
   return code === 'not-leader' || code === 'no-leader';
 }

@@ -12,53 +12,58 @@ import type { Entry } from '../model/entry.ts';
 import type { Clock, Connection, OpenedStore } from '../ports.ts';
 import type { LogPage, RequestOptions, ServiceStatus } from '../service.ts';
 import type { ServiceStats } from '../stats.ts';
-import { Applier, type ApplierHandlers, emptyPosition } from './applier.ts';
-import { removed } from './checks.ts';
+import { Applier, type ApplierHandlers, createInitialPosition } from './applier.ts';
+import { createNodeRemovedError } from './checks.ts';
 import { ClusterLevel } from './cluster-level.ts';
-import { readCommitted } from './committed-entries.ts';
+import { readCommittedPage } from './committed-entries.ts';
 import { CoreDriver, type DriverHandlers } from './core-driver.ts';
 import { createDefaultService } from './default-service.ts';
 import { DiskCheck } from './maintenance/disk-check.ts';
 import { FreeSpace } from './maintenance/free-space.ts';
-import { LogUpkeep } from './maintenance/log-upkeep.ts';
+import { LogMaintenance } from './maintenance/log-upkeep.ts';
 import { Scrubber } from './maintenance/scrubber.ts';
 import { SnapshotTransfer } from './maintenance/snapshot-transfer.ts';
 import { Snapshotter } from './maintenance/snapshotter.ts';
 import { PeerRequests } from './peer-requests.ts';
 import { PendingRequests } from './pending-requests.ts';
-import { Requests } from './requests.ts';
-import { type ServerOptions, stateBytesMaxIn } from './server-options.ts';
-import { describeEvent, describeServer, leaderHint, OUTDATED } from './telemetry/describe-server.ts';
-import type { Recorder } from './telemetry/recorder.ts';
+import { ClientRequests } from './requests.ts';
+import { getStateBytesMax, type ServerOptions } from './server-options.ts';
+import {
+  buildServerStatus,
+  describeCoreEvent,
+  getLeaderHint,
+  OUTDATED_DATA_WARNING,
+} from './telemetry/describe-server.ts';
+import type { StatsRecorder } from './telemetry/recorder.ts';
 import type { StateHashes } from './telemetry/state-hashes.ts';
-import { waitLimitsOf } from './waiting.ts';
+import { toWaitLimits } from './waiting.ts';
 import { Watches } from './watches.ts';
 
-/** How long `stop` waits for a disk write in progress, in milliseconds. */
+/** How long `stop` waits for a disk write in progress. */
 const WRITE_WAIT_MS = 2_000;
 
-/** How often the node looks after its disk and the level of its cluster, in milliseconds. */
+/** How often the node runs its periodic checks of the disk, the feature level and the reservations. */
 const CHECK_INTERVAL_MS = 1_000;
 
 export interface RunningServerParts {
   readonly options: ServerOptions;
   readonly machine: SessionMachine;
-  readonly recorder: Recorder;
+  readonly recorder: StatsRecorder;
   readonly core: CoreState;
   readonly opened: OpenedStore;
   readonly connection: Connection;
   readonly stateHashes: StateHashes;
-  /** The server must stop. */
-  ended(reason: RaftError): void;
+  /** Tells the owning `Server` that it must stop. */
+  requestStop(reason: RaftError): void;
 }
 
 /**
- * A server while it runs: its parts, and the connections between them. The driver and the applier report here what the other
- * parts must do (see `DriverHandlers` and `ApplierHandlers`).
+ * Creates the components of a running server and wires them together. It receives the callbacks of the driver and the
+ * applier (`DriverHandlers`, `ApplierHandlers`) and passes them on to the other components.
  */
 export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly core: CoreState;
-  readonly requests: Requests;
+  readonly requests: ClientRequests;
   readonly machineService: MachineService;
   readonly watches: Watches;
   readonly clusterLevel: ClusterLevel;
@@ -68,67 +73,76 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly #applier: Applier;
   readonly #snapshotter: Snapshotter;
   readonly #peerRequests: PeerRequests;
-  readonly #logUpkeep: LogUpkeep;
+  readonly #logMaintenance: LogMaintenance;
   readonly #diskCheck: DiskCheck;
   readonly #scrubber: Scrubber;
   #stopChecks: readonly (() => void)[] = [];
 
   constructor(parts: RunningServerParts) {
-    const { options, machine, recorder, core, opened, connection, stateHashes, ended: failed } = parts;
+    const {
+      options,
+      machine,
+      recorder,
+      core,
+      opened,
+      connection,
+      stateHashes,
+      requestStop: onFailure,
+    } = parts;
     const { clock, timing, logger } = options;
     const { store, snapshots, self, peerMemory, recovered } = opened;
     const { clusterId } = self;
-    const start = recovered.snapshot?.info ?? emptyPosition(core.options.configuration);
+    const start = recovered.snapshot?.info ?? createInitialPosition(core.options.configuration);
     const driver = new CoreDriver({ core, store, clock, recorder, tickMs: timing.heartbeatMs / 2 }, this);
     const applier = new Applier({ store, snapshots, machine, clock, stateHashes, start }, this);
     const pending = new PendingRequests(clock, recorder);
-    const common = { core, driver, applier, pending, machine, store, snapshots, clusterId, clock, logger };
+    const shared = { core, driver, applier, pending, machine, store, snapshots, clusterId, clock, logger };
     const readIndex = (request: RequestOptions) => this.requests.readIndex(request);
-    const clusterLevel = new ClusterLevel({ ...common, name: options.name, readIndex });
+    const clusterLevel = new ClusterLevel({ ...shared, name: options.name, readIndex });
     this.core = core;
     this.clusterLevel = clusterLevel;
     const host = this.#createHost(parts, applier);
     this.machineService = options.machine[ATTACH]?.(host) ?? createDefaultService(machine, host);
-    this.requests = new Requests({
-      ...common,
+    this.requests = new ClientRequests({
+      ...shared,
       connection,
       self,
       peerMemory,
       clusterLevel,
       machineService: this.machineService,
-      stateBytesMax: stateBytesMaxIn(options),
+      stateBytesMax: getStateBytesMax(options),
     });
     this.watches = new Watches({
-      ...common,
+      ...shared,
       machine: options.machine,
       readIndex,
-      leader: () => leaderHint(core),
+      getLeader: () => getLeaderHint(core),
     });
     this.#parts = parts;
     this.#driver = driver;
     this.#applier = applier;
     this.#pending = pending;
     this.#snapshotter = new Snapshotter({
-      ...common,
+      ...shared,
       freeSpace: new FreeSpace(opened, logger),
       logBytesMin: options.snapshotLogBytesMin ?? SNAPSHOT_LOG_BYTES_MIN,
       lastBytes: recovered.snapshot?.bytes ?? 0,
     });
     this.#peerRequests = new PeerRequests({
-      ...common,
+      ...shared,
       transport: connection.transport,
       recorder,
       stateHashes,
       clusterLevel,
-      snapshots: new SnapshotTransfer(common),
-      failed,
+      snapshots: new SnapshotTransfer(shared),
+      onFailure,
     });
-    this.#logUpkeep = new LogUpkeep(core, store, logger);
-    this.#diskCheck = new DiskCheck(common);
-    this.#scrubber = new Scrubber({ ...common, snapshotter: this.#snapshotter, failed });
+    this.#logMaintenance = new LogMaintenance(core, store, logger);
+    this.#diskCheck = new DiskCheck(shared);
+    this.#scrubber = new Scrubber({ ...shared, snapshotter: this.#snapshotter, onFailure });
   }
 
-  /** The level of the cluster, as far as this node has applied the log. */
+  /** The cluster's feature level, as far as this node has applied the log. */
   get level(): number {
     return this.#applier.level;
   }
@@ -138,17 +152,17 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     connection.transport.start(this.#peerRequests);
     this.#driver.start();
     const checks = [
-      () => this.#logUpkeep.saveHintIfMoved(),
+      () => this.#logMaintenance.saveCommitHintIfChanged(),
       () => this.#snapshotter.checkSpace(),
-      () => this.clusterLevel.raiseIfNew(),
-      () => this.#logUpkeep.checkFiles(),
+      () => this.clusterLevel.raiseIfNewCluster(),
+      () => this.#logMaintenance.checkFiles(),
       () => this.machineService.maintain(),
     ];
-    this.#stopChecks = checks.map((check) => repeat(options.clock, CHECK_INTERVAL_MS, check));
+    this.#stopChecks = checks.map((check) => runPeriodically(options.clock, CHECK_INTERVAL_MS, check));
     void this.#scrubber.start();
   }
 
-  /** Rejects the requests that still wait, and closes the store. `reason` is null if the server was asked to stop. */
+  /** Rejects the waiting requests and closes the store. `reason` is null if the stop was requested. */
   async stop(reason: RaftError | null): Promise<void> {
     const { connection, options } = this.#parts;
     for (const stop of this.#stopChecks) stop();
@@ -157,35 +171,38 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#applier.stop();
     this.watches.stop();
     this.machineService.stop();
-    const writes = await this.#driver.stop(WRITE_WAIT_MS);
+    const writeOutcome = await this.#driver.stop(WRITE_WAIT_MS);
     await connection.transport.stop();
-    // If a write hangs, the files and the lock stay open until the process ends.
-    if (writes === 'ended') await this.#closeStore(reason);
+    // If a write hangs, the files and the lock stay open until the process exits.
+    if (writeOutcome === 'ended') await this.#closeStore(reason);
     else options.logger.warn('A disk write did not finish. The log was not closed cleanly.');
   }
 
-  status(): ServiceStatus {
+  getStatus(): ServiceStatus {
     const { options, core, opened } = this.#parts;
     const { self, peerMemory } = opened;
-    return describeServer({ name: options.name, core, self, peerMemory, applier: this.#applier });
+    return buildServerStatus({ name: options.name, core, self, peerMemory, applier: this.#applier });
   }
 
   readLog(from: LogIndex): Promise<LogPage> {
-    return readCommitted({ ...this.#parts, store: this.#parts.opened.store, applier: this.#applier }, from);
+    return readCommittedPage(
+      { ...this.#parts, store: this.#parts.opened.store, applier: this.#applier },
+      from,
+    );
   }
 
-  /** Makes sure that `stats` knows whether the disk takes writes. */
+  /** Tests an idle disk, so that `getStats` can report whether it accepts writes. */
   async checkDisk(): Promise<void> {
     await this.#diskCheck.run(this.#parts.recorder.diskIdleForMs);
   }
 
-  stats(): ServiceStats {
+  getStats(): ServiceStats {
     const { options, machine, recorder, core, opened, connection, stateHashes } = this.#parts;
-    const { failure, forMs } = this.#diskCheck;
+    const { failure, elapsedMs } = this.#diskCheck;
     const disk = {
       logBytes: opened.store.logBytes(),
-      ...this.#snapshotter.space,
-      isLogLost: this.#logUpkeep.isLost,
+      ...this.#snapshotter.diskStats,
+      isLogLost: this.#logMaintenance.isLost,
       ...(failure === undefined ? {} : { failure }),
     };
     const links = connection.transport.links?.();
@@ -193,13 +210,13 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const report = recorder.report(core, this.#applier.lastApplied, disk);
     return {
       ...report,
-      writingForMs: Math.max(report.writingForMs, forMs),
+      writingForMs: Math.max(report.writingForMs, elapsedMs),
       electionTimeoutMs: core.options.electionTimeoutMsMin,
       differences: stateHashes.differences,
       watches: this.watches.count,
       ...this.machineService.getStats(),
       ...(links === undefined ? {} : { links }),
-      ...(bytes === undefined ? {} : { state: { bytes, bytesMax: stateBytesMaxIn(options) } }),
+      ...(bytes === undefined ? {} : { state: { bytes, bytesMax: getStateBytesMax(options) } }),
     };
   }
 
@@ -207,35 +224,35 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#peerRequests.send(outgoing);
   }
 
-  committed(committed: Committed): void {
+  onCommitted(committed: Committed): void {
     this.#applier.advance(committed);
   }
 
-  outcome(outcome: Outcome): void {
-    this.#pending.decide(outcome);
+  onOutcome(outcome: Outcome): void {
+    this.#pending.settle(outcome);
   }
 
-  condition(): { readonly unapplied: number; readonly spareBytes: number } {
+  getBackpressure(): { readonly unapplied: number; readonly spareBytes: number } {
     return { unapplied: this.#applier.unapplied, spareBytes: this.#snapshotter.spareBytes };
   }
 
   /** Logs and records an event of the core, and acts on it. */
-  event(event: CoreEvent): void {
-    const { options, recorder, connection, ended } = this.#parts;
-    options.logger.info(describeEvent(event));
-    recorder.happened(event);
+  onEvent(event: CoreEvent): void {
+    const { options, recorder, connection, requestStop } = this.#parts;
+    options.logger.info(describeCoreEvent(event));
+    recorder.recordCoreEvent(event);
     switch (event.type) {
       case 'leader':
-        this.requests.leaderChanged();
+        this.requests.onLeaderChange();
         return;
       case 'configuration':
         connection.setMembers({ inForce: listAllMembers(event.configuration), all: event.members });
         return;
       case 'removed':
-        ended(removed(event.index));
+        requestStop(createNodeRemovedError(event.index));
         return;
       case 'outdated':
-        options.logger.warn(OUTDATED);
+        options.logger.warn(OUTDATED_DATA_WARNING);
         return;
       case 'role':
       case 'caughtUp':
@@ -245,43 +262,43 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     }
   }
 
-  applied(entry: Entry, answer: ApplyResult): void {
-    this.#parts.recorder.applied(entry.command.length);
+  onEntryApplied(entry: Entry, result: ApplyResult): void {
+    this.#parts.recorder.recordAppliedEntry(entry.command.length);
     this.machineService.applied(entry.index);
-    this.#pending.applied(entry.index, answer);
+    this.#pending.onEntryApplied(entry.index, result);
   }
 
-  progressed(): void {
+  onBatchApplied(): void {
     this.watches.wake();
     this.machineService.progressed();
     this.#snapshotter.takeIfDue();
   }
 
-  replaced(bytes: number): void {
-    this.#snapshotter.replaced(bytes);
+  onSnapshotRestored(bytes: number): void {
+    this.#snapshotter.onSnapshotRestored(bytes);
     this.machineService.replaced();
   }
 
-  /** The disk or the machine has failed, or the core cannot continue safely. */
-  failed(reason: RaftError): void {
+  /** Stops the server because the disk or the state machine has failed, or the core cannot continue safely. */
+  onFailure(reason: RaftError): void {
     if (reason instanceof ApplyError) {
       this.#parts.options.logger.warn(reason.formatForLog());
-      this.#pending.applyFailed(reason);
+      this.#pending.onApplyFailure(reason);
     }
-    this.#parts.ended(reason);
+    this.#parts.requestStop(reason);
   }
 
-  /** Creates the host of the machine's service. It looks up `requests` late, because `Requests` needs the service. */
+  /** Creates the host of the machine's service. It looks up `requests` late, because `ClientRequests` needs the service. */
   #createHost({ core, options, opened, connection }: RunningServerParts, applier: Applier): MachineHost {
     return {
       core,
       clock: options.clock,
       getLastApplied: () => applier.lastApplied,
-      waitUntilApplied: (index, request) => applier.applied(index, waitLimitsOf(request)),
+      waitUntilApplied: (index, request) => applier.waitUntilApplied(index, toWaitLimits(request)),
       readIndex: (request) => this.requests.readIndex(request),
-      read: (query, request, onConfirmed) => this.requests.read(query, request, onConfirmed),
-      propose: (command) => this.requests.commandHere(command),
-      requireLevel: (command, request) => this.clusterLevel.require(command, request),
+      read: (query, request, onConfirmed) => this.requests.readLinearizable(query, request, onConfirmed),
+      propose: (command) => this.requests.submitInternalCommand(command),
+      requireLevel: (command, request) => this.clusterLevel.requireSupport(command, request),
       getStartCount: (id) =>
         id === core.options.id
           ? opened.recovered.startCount
@@ -290,10 +307,13 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     };
   }
 
-  /** After a clean stop, saves the commit hint and trims the log. After a failure, nothing more may be written. */
+  /**
+   * Closes the store. Saves the commit hint only after a clean stop, because nothing more may be written after a
+   * failure.
+   */
   async #closeStore(reason: RaftError | null): Promise<void> {
     const { opened, options } = this.#parts;
-    if (reason === null) await this.#logUpkeep.saveHint();
+    if (reason === null) await this.#logMaintenance.saveCommitHint();
     try {
       await opened.store.close();
     } catch (error) {
@@ -303,15 +323,15 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   }
 }
 
-/** Does something now, and again after each pause, until the returned function is called. */
-function repeat(clock: Clock, pauseMs: number, work: () => Promise<void>): () => void {
+/** Runs `work` now, and again `pauseMs` after each run, until the returned function is called. */
+function runPeriodically(clock: Clock, pauseMs: number, work: () => Promise<void>): () => void {
   let isStopped = false;
   let cancel = (): void => {};
-  const next = async (): Promise<void> => {
+  const runOnce = async (): Promise<void> => {
     await work();
-    if (!isStopped) cancel = clock.after(pauseMs, () => void next());
+    if (!isStopped) cancel = clock.after(pauseMs, () => void runOnce());
   };
-  void next();
+  void runOnce();
   return () => {
     isStopped = true;
     cancel();

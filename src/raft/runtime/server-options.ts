@@ -15,25 +15,25 @@ export interface ServerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly timing: Timing;
-  /** CPU and memory usage of the process; null in a simulation. */
+  /** Returns the CPU and memory usage of the process; null in a simulation. */
   readonly usage?: () => ProcessUsage | null;
-  /** The seed for the random choices of this run of the server. */
+  /** The seed for the server's random choices until it stops. */
   readonly seed: number;
-  /** `LEVEL_MAX` unless given. */
+  /** The highest feature level that the server supports. Default: `LEVEL_MAX`. */
   readonly levelMax?: number;
-  /** Bytes of log between two snapshots; `SNAPSHOT_LOG_BYTES_MIN` unless given. */
+  /** The bytes of log between two snapshots. Default: `SNAPSHOT_LOG_BYTES_MIN`. */
   readonly snapshotLogBytesMin?: number;
-  /** See `StateMachine.stateBytes`; `MACHINE_STATE_BYTES_MAX` unless given. */
+  /** The limit for `StateMachine.stateBytes`. Default: `MACHINE_STATE_BYTES_MAX`. */
   readonly stateBytesMax?: number;
-  /** Lower limits than those of production, for simulations. */
+  /** Overrides for the core's limits. Simulations use lower limits than production. */
   readonly coreLimits?: Partial<CoreLimits>;
   /**
-   * Opens the storage when the server starts. `members` are the initial members; undefined if the data directory has
-   * them or the node joins a cluster.
+   * Opens the storage when the server starts. `members` are the initial members; undefined if they are already stored
+   * in the data directory, or if the node joins an existing cluster.
    */
   openStore(members: readonly PeerAddress[] | undefined): Promise<OpenedStore>;
 }
 
-export function stateBytesMaxIn({ stateBytesMax = MACHINE_STATE_BYTES_MAX }: ServerOptions): number {
+export function getStateBytesMax({ stateBytesMax = MACHINE_STATE_BYTES_MAX }: ServerOptions): number {
   return stateBytesMax;
 }

@@ -1,3 +1,5 @@
+// Helpers for requests that wait: deadlines, polling, and a table of promises that time out.
+
 import { RaftError } from '../../lib/errors.ts';
 import { REQUEST_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleepOnClock } from '../../lib/time.ts';
@@ -10,7 +12,7 @@ export interface WaitLimits {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Aborts a request at its deadline, or when the client cancels it. */
+/** Runs `request` with a signal that aborts at the deadline, or when the client cancels. */
 export async function withDeadline<T>(
   clock: Clock,
   { timeoutMs, signal }: WaitLimits,
@@ -25,33 +27,33 @@ export async function withDeadline<T>(
   }
 }
 
-const POLL_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
-/** Waits for a condition, but not longer than this. */
+/** Polls until `isMet` returns true or `timeoutMs` has passed. A timeout is not an error. */
 export async function pollUntil(clock: Clock, isMet: () => boolean, timeoutMs: number): Promise<void> {
   const endMs = clock.nowMs() + timeoutMs;
-  while (!isMet() && clock.nowMs() < endMs) await sleepOnClock(clock, POLL_MS);
+  while (!isMet() && clock.nowMs() < endMs) await sleepOnClock(clock, POLL_INTERVAL_MS);
 }
 
-/** The limits of a client's request, by default `timeoutMs`. */
-export function waitLimitsOf(options: RequestOptions, timeoutMs: number = REQUEST_TIMEOUT_MS): WaitLimits {
+/** Returns the limits of a client's request. `timeoutMs` applies if the request has no timeout of its own. */
+export function toWaitLimits(options: RequestOptions, timeoutMs: number = REQUEST_TIMEOUT_MS): WaitLimits {
   return { timeoutMs: options.timeoutMs ?? timeoutMs, signal: options.signal };
 }
 
-/** How often to look for requests that timed out, in milliseconds. One timer for each request would cost more. */
+/** How often to check for requests that have timed out. A timer for each request would cost more. */
 const SWEEP_INTERVAL_MS = 50;
 
 interface Waiter<T> {
   readonly sinceMs: number;
   readonly timeoutMs: number;
-  readonly giveUp: (why: string) => RaftError;
+  readonly createError: (why: string) => RaftError;
   readonly resolve: (value: T) => void;
   readonly reject: (error: RaftError) => void;
-  /** Stops listening to the signal of the request, if it has one. */
+  /** Removes the listener from the request's abort signal. Undefined if the request has no signal. */
   readonly release: (() => void) | undefined;
 }
 
-/** Promises that wait for a decision, by id. Each is settled once. */
+/** A table of pending promises, by id, with timeouts and cancellation. Each promise is settled once. */
 export class Waiters<T> {
   readonly #clock: Clock;
   readonly #waiters = new Map<number, Waiter<T>>();
@@ -68,13 +70,14 @@ export class Waiters<T> {
   }
 
   /**
-   * Calls `begin` with a new id and waits until that id is resolved or rejected. On a timeout or a cancellation, it
-   * rejects with the error from `giveUp`. Errors: `stopping`, if `begin` was not called.
+   * Calls `submit` with a new id and waits until that id is resolved or rejected. On a timeout or cancellation,
+   * rejects with the error from `createError`, which receives a phrase such as "within 5000 ms". Rejects with
+   * `stopping` if `submit` was never called.
    */
   wait(
     { timeoutMs, signal }: WaitLimits,
-    giveUp: (why: string) => RaftError,
-    begin: (id: number) => void,
+    createError: (why: string) => RaftError,
+    submit: (id: number) => void,
   ): Promise<T> {
     if (this.#isStopped || signal?.aborted === true) {
       const message = 'The request was cancelled, or the node stopped, before anything was done.';
@@ -82,51 +85,58 @@ export class Waiters<T> {
     }
     const id = this.#nextId++;
     return new Promise<T>((resolve, reject) => {
-      const release = signal === undefined ? undefined : this.#cancelWith(signal, id, giveUp);
-      this.#waiters.set(id, { sinceMs: this.#clock.nowMs(), timeoutMs, giveUp, resolve, reject, release });
-      if (!this.#isSweeping) this.#sweepLater();
-      begin(id);
+      const release = signal === undefined ? undefined : this.#rejectOnAbort(signal, id, createError);
+      this.#waiters.set(id, {
+        sinceMs: this.#clock.nowMs(),
+        timeoutMs,
+        createError,
+        resolve,
+        reject,
+        release,
+      });
+      if (!this.#isSweeping) this.#scheduleSweep();
+      submit(id);
     });
   }
 
-  /** When this id began to wait; undefined if it is settled. */
-  sinceMs(id: number): number | undefined {
+  /** Returns when the wait with this id started, or undefined if it is settled. */
+  getWaitStartMs(id: number): number | undefined {
     return this.#waiters.get(id)?.sinceMs;
   }
 
   resolve(id: number, value: T): void {
-    this.#take(id)?.resolve(value);
+    this.#remove(id)?.resolve(value);
   }
 
   reject(id: number, error: RaftError): void {
-    this.#take(id)?.reject(error);
+    this.#remove(id)?.reject(error);
   }
 
-  #take(id: number): Waiter<T> | undefined {
+  #remove(id: number): Waiter<T> | undefined {
     const waiter = this.#waiters.get(id);
     this.#waiters.delete(id);
     waiter?.release?.();
     return waiter;
   }
 
-  #cancelWith(signal: AbortSignal, id: number, giveUp: Waiter<T>['giveUp']): () => void {
-    const cancel = (): void => this.reject(id, giveUp('before it was cancelled'));
+  #rejectOnAbort(signal: AbortSignal, id: number, createError: Waiter<T>['createError']): () => void {
+    const cancel = (): void => this.reject(id, createError('before it was cancelled'));
     signal.addEventListener('abort', cancel);
     return () => signal.removeEventListener('abort', cancel);
   }
 
-  #sweepLater(): void {
+  #scheduleSweep(): void {
     this.#isSweeping = this.#waiters.size > 0;
     if (!this.#isSweeping) return;
     this.#clock.after(SWEEP_INTERVAL_MS, () => {
       const nowMs = this.#clock.nowMs();
-      for (const [id, { sinceMs, timeoutMs, giveUp }] of [...this.#waiters])
-        if (nowMs - sinceMs >= timeoutMs) this.reject(id, giveUp(`within ${timeoutMs} ms`));
-      this.#sweepLater();
+      for (const [id, { sinceMs, timeoutMs, createError }] of [...this.#waiters])
+        if (nowMs - sinceMs >= timeoutMs) this.reject(id, createError(`within ${timeoutMs} ms`));
+      this.#scheduleSweep();
     });
   }
 
-  /** Rejects everything that waits with this error, and refuses later calls of `wait`. */
+  /** Rejects all pending waits with `error`. Later calls of `wait` are rejected too. */
   stop(error: RaftError): void {
     this.#isStopped = true;
     for (const id of [...this.#waiters.keys()]) this.reject(id, error);

@@ -7,62 +7,62 @@ import type { OpenWatchOptions, Watch, WatchNews } from '../service.ts';
 import type { Change, ChangeHistory, ChangePage, ChangeSelector, StateMachine } from '../state-machine.ts';
 import type { Applier } from './applier.ts';
 
-export interface WatchedServer {
+export interface WatchesParts {
   readonly machine: StateMachine;
   readonly clock: Clock;
   readonly core: Pick<CoreState, 'role'>;
   readonly applier: Pick<Applier, 'lastApplied'>;
-  /** The leader, if this server knows it. */
-  leader(): LeaderHint | undefined;
-  /** An index that covers every command acknowledged before the call (dissertation 6.4). */
+  /** Returns the leader, if this server knows it. */
+  getLeader(): LeaderHint | undefined;
+  /** Returns an index that covers every command acknowledged before the call (dissertation 6.4). */
   readIndex(options: OpenWatchOptions): Promise<LogIndex>;
 }
 
 /**
- * The watches of one server. Each is a position in the machine's history and reads its changes on demand, so a slow
- * reader uses no memory. A reader that falls behind the history gets `compacted`.
+ * The open watches of one server. Each is a position in the state machine's change history and reads its changes on
+ * demand, so a slow reader uses no memory. A reader that falls behind the retained history gets `compacted`.
  */
 export class Watches {
-  readonly #server: WatchedServer;
+  readonly #parts: WatchesParts;
   readonly #open = new Set<OpenWatch>();
-  /** Watches that count towards the limit while their start index is being determined. */
-  #opening = 0;
+  /** The number of watches that are still determining their start index. They count toward the limit. */
+  #openingCount = 0;
   #isStopped = false;
 
-  constructor(server: WatchedServer) {
-    this.#server = server;
+  constructor(parts: WatchesParts) {
+    this.#parts = parts;
   }
 
   get count(): number {
     return this.#open.size;
   }
 
-  /** Errors: see `RaftService.watch`. */
+  /** Opens a watch. Errors: see `RaftService.watch`. */
   async open(selector: ChangeSelector, options: OpenWatchOptions): Promise<Watch> {
-    const { machine, applier } = this.#server;
+    const { machine, applier } = this.#parts;
     const history = machine.changes;
-    if (history === undefined) throw unwatchable();
-    if (this.#open.size + this.#opening >= WATCHES_MAX) throw tooMany();
-    this.#opening++;
+    if (history === undefined) throw createWatchUnsupportedError();
+    if (this.#open.size + this.#openingCount >= WATCHES_MAX) throw createTooManyWatchesError();
+    this.#openingCount++;
     try {
       // Index 0 precedes the first entry, so a watch from 0 starts at 1.
-      const from = logIndex(Math.max(1, options.from ?? (await this.#afterNow(options))));
-      if (this.#isStopped) throw stopping();
+      const from = logIndex(Math.max(1, options.from ?? (await this.#readNextIndex(options))));
+      if (this.#isStopped) throw createStoppingError();
       if (from <= applier.lastApplied && from < history.oldestIndex)
-        throw compacted(from, history.oldestIndex);
-      const watch: OpenWatch = new OpenWatch(this.#server, history, selector, {
+        throw createCompactedError(from, history.oldestIndex);
+      const watch: OpenWatch = new OpenWatch(this.#parts, history, selector, {
         from,
         together: options.together === true,
-        whenClosed: () => this.#open.delete(watch),
+        onClose: () => this.#open.delete(watch),
       });
       this.#open.add(watch);
       return watch;
     } finally {
-      this.#opening--;
+      this.#openingCount--;
     }
   }
 
-  /** More entries have been applied. */
+  /** Wakes all watches. Call it after entries are applied. */
   wake(): void {
     for (const watch of this.#open) watch.wake();
   }
@@ -72,61 +72,64 @@ export class Watches {
     for (const watch of this.#open) watch.stop();
   }
 
-  /** The index after the last acknowledged command. Only the leader knows it: a follower may be behind. */
-  async #afterNow(options: OpenWatchOptions): Promise<LogIndex> {
-    if (this.#server.core.role !== 'leader') throw notLeader(this.#server.leader());
-    return logIndex((await this.#server.readIndex(options)) + 1);
+  /**
+   * Returns the index after the last acknowledged command. Only the leader knows it, because a follower may be
+   * behind.
+   */
+  async #readNextIndex(options: OpenWatchOptions): Promise<LogIndex> {
+    if (this.#parts.core.role !== 'leader') throw createWatchNeedsLeaderError(this.#parts.getLeader());
+    return logIndex((await this.#parts.readIndex(options)) + 1);
   }
 }
 
 class OpenWatch implements Watch {
-  readonly #server: WatchedServer;
+  readonly #parts: WatchesParts;
   readonly #history: ChangeHistory;
   readonly #selector: ChangeSelector;
-  readonly #together: boolean;
-  readonly #whenClosed: () => void;
+  readonly #allowsSharedIndex: boolean;
+  readonly #onClose: () => void;
   /** Changes before this index have been delivered. */
-  #next: LogIndex;
+  #nextIndex: LogIndex;
   #phase: 'new' | 'open' | 'closed' | 'stopped' = 'new';
   #wake: () => void = () => {};
 
   constructor(
-    server: WatchedServer,
+    parts: WatchesParts,
     history: ChangeHistory,
     selector: ChangeSelector,
     {
       from,
       together,
-      whenClosed,
-    }: { readonly from: LogIndex; readonly together: boolean; readonly whenClosed: () => void },
+      onClose,
+    }: { readonly from: LogIndex; readonly together: boolean; readonly onClose: () => void },
   ) {
-    this.#server = server;
+    this.#parts = parts;
     this.#history = history;
     this.#selector = selector;
-    this.#next = from;
-    this.#together = together;
-    this.#whenClosed = whenClosed;
+    this.#nextIndex = from;
+    this.#allowsSharedIndex = together;
+    this.#onClose = onClose;
   }
 
   async next(): Promise<WatchNews | undefined> {
-    const { clock } = this.#server;
+    const { clock } = this.#parts;
     const isFirst = this.#phase === 'new';
     if (isFirst) this.#phase = 'open';
-    const heartbeatMs = clock.nowMs() + (isFirst ? 0 : WATCH_HEARTBEAT_MS);
+    const heartbeatDueMs = clock.nowMs() + (isFirst ? 0 : WATCH_HEARTBEAT_MS);
     for (;;) {
-      if (this.#phase === 'stopped') throw stopping();
+      if (this.#phase === 'stopped') throw createStoppingError();
       if (this.#phase === 'closed') return undefined;
-      const { changes, isMore } = this.#read();
-      const leftMs = heartbeatMs - clock.nowMs();
-      if (changes.length > 0 || leftMs <= 0) return this.#news(changes);
-      await this.#pause(isMore ? 0 : leftMs);
+      const { changes, isMore } = this.#readPage();
+      const remainingMs = heartbeatDueMs - clock.nowMs();
+      if (changes.length > 0 || remainingMs <= 0) return this.#buildUpdate(changes);
+      await this.#waitForWake(isMore ? 0 : remainingMs);
     }
   }
 
   close(): void {
     if (this.#phase === 'closed') return;
     this.#phase = 'closed';
-    this.#whenClosed();
+    this.#onClose();
     this.#wake();
   }
 
@@ -140,26 +143,26 @@ class OpenWatch implements Watch {
   }
 
   /** Reads the next page of applied changes. */
-  #read(): { readonly changes: readonly Change[]; readonly isMore: boolean } {
-    const { lastApplied } = this.#server.applier;
-    if (this.#next > lastApplied) return { changes: [], isMore: false };
+  #readPage(): { readonly changes: readonly Change[]; readonly isMore: boolean } {
+    const { lastApplied } = this.#parts.applier;
+    if (this.#nextIndex > lastApplied) return { changes: [], isMore: false };
     const { oldestIndex } = this.#history;
-    if (this.#next < oldestIndex) throw compacted(this.#next, oldestIndex);
-    const page = this.#history.read(this.#next, this.#selector);
-    const { changes, next } = this.#together ? page : singleChanges(page);
-    this.#next = next ?? logIndex(lastApplied + 1);
+    if (this.#nextIndex < oldestIndex) throw createCompactedError(this.#nextIndex, oldestIndex);
+    const page = this.#history.read(this.#nextIndex, this.#selector);
+    const { changes, next } = this.#allowsSharedIndex ? page : truncateAtMultiKeyEntry(page);
+    this.#nextIndex = next ?? logIndex(lastApplied + 1);
     return { changes, isMore: next !== undefined };
   }
 
-  #news(changes: readonly Change[]): WatchNews {
-    const { applier, leader } = this.#server;
-    const index = logIndex(Math.min(this.#next - 1, applier.lastApplied));
-    return { changes, index, leader: leader() };
+  #buildUpdate(changes: readonly Change[]): WatchNews {
+    const { applier, getLeader } = this.#parts;
+    const index = logIndex(Math.min(this.#nextIndex - 1, applier.lastApplied));
+    return { changes, index, leader: getLeader() };
   }
 
-  /** Waits until `wake` is called, or for `ms`. With 0, only yields to other work. */
-  #pause(ms: number): Promise<void> {
-    const { clock } = this.#server;
+  /** Waits until `wake` is called, or for `ms`. With 0, only yields to the event loop. */
+  #waitForWake(ms: number): Promise<void> {
+    const { clock } = this.#parts;
     return new Promise((resolve) => {
       if (ms === 0) {
         clock.soon(resolve);
@@ -175,8 +178,11 @@ class OpenWatch implements Watch {
   }
 }
 
-/** The page up to the first entry with several changes. Throws `unsupported` if it begins with that entry. */
-function singleChanges(page: ChangePage): ChangePage {
+/**
+ * Truncates a page before the first entry that changes several keys. Throws `unsupported` if the page starts with
+ * such an entry.
+ */
+function truncateAtMultiKeyEntry(page: ChangePage): ChangePage {
   const { changes } = page;
   const end = changes.findIndex(({ index }, position) => index === changes[position + 1]?.index);
   if (end === -1) return page;
@@ -191,19 +197,19 @@ function singleChanges(page: ChangePage): ChangePage {
   );
 }
 
-function unwatchable(): RaftError {
+function createWatchUnsupportedError(): RaftError {
   return new RaftError('unsupported', 'The state machine of this cluster does not support watches.', {
     suggestions: ['Use the key-value store: raft node run --machine kv'],
   });
 }
 
-function tooMany(): RaftError {
+function createTooManyWatchesError(): RaftError {
   return new RaftError('too-many', `This node has reached its limit of ${WATCHES_MAX} watches.`, {
     suggestions: ['Use another node, or watch a prefix instead of many keys.'],
   });
 }
 
-function compacted(from: LogIndex, oldest: LogIndex): RaftError {
+function createCompactedError(from: LogIndex, oldest: LogIndex): RaftError {
   return new RaftError(
     'compacted',
     `Changes since index ${from} are no longer available. The oldest are from index ${oldest}.`,
@@ -216,7 +222,7 @@ function compacted(from: LogIndex, oldest: LogIndex): RaftError {
   );
 }
 
-function notLeader(leader: LeaderHint | undefined): RaftError {
+function createWatchNeedsLeaderError(leader: LeaderHint | undefined): RaftError {
   const message = 'Only the leader can start a watch without an index, and this node is not the leader.';
   return new RaftError(leader === undefined ? 'no-leader' : 'not-leader', message, {
     suggestions: ['Use the leader, or give a start index, which any node can serve.'],
@@ -224,7 +230,7 @@ function notLeader(leader: LeaderHint | undefined): RaftError {
   });
 }
 
-function stopping(): RaftError {
+function createStoppingError(): RaftError {
   return new RaftError('stopping', 'The node is stopping.', {
     suggestions: ['Continue on another node, from the index after the last change.'],
   });

@@ -1,18 +1,23 @@
 import { toRaftError } from '../../../lib/errors.ts';
 import type { Clock, LogStore } from '../../ports.ts';
 
-/** A disk that has written something within this time is not tested, in milliseconds. */
-const RECENT_MS = 3_000;
+/** A disk that has completed a write within this time is not tested. */
+const RECENT_WRITE_MS = 3_000;
 
-/** Health rules call a disk stuck before this time has passed, in milliseconds. */
-const WAIT_MS = 1_100;
+/**
+ * How long `run` waits for a test write. It is longer than the time after which the health rules report a stuck disk.
+ */
+const TEST_WAIT_MS = 1_100;
 
-/** Tests the disk of a node that has nothing to write. Otherwise, only the next write would show that it hangs or fails. */
+/**
+ * Tests the disk of an idle node with a write. Without the test, a hung or failing disk would go unnoticed until the
+ * next real write.
+ */
 export class DiskCheck {
   readonly #store: Pick<LogStore, 'writeAgain'>;
   readonly #clock: Clock;
-  #beganMs: number | null = null;
-  #endedMs = Number.NEGATIVE_INFINITY;
+  #startedMs: number | null = null;
+  #finishedMs = Number.NEGATIVE_INFINITY;
   #failure: string | undefined;
 
   constructor({ store, clock }: { readonly store: Pick<LogStore, 'writeAgain'>; readonly clock: Clock }) {
@@ -20,9 +25,9 @@ export class DiskCheck {
     this.#clock = clock;
   }
 
-  /** How long a test has taken so far; 0 if there is none. */
-  get forMs(): number {
-    return this.#beganMs === null ? 0 : this.#clock.nowMs() - this.#beganMs;
+  /** How long the running test has taken so far; 0 if none is running. */
+  get elapsedMs(): number {
+    return this.#startedMs === null ? 0 : this.#clock.nowMs() - this.#startedMs;
   }
 
   /** Why the last test failed, as a sentence without its full stop. */
@@ -30,30 +35,33 @@ export class DiskCheck {
     return this.#failure;
   }
 
-  /** Resolves when the disk has answered, or has had enough time. `idleForMs` is the time since its last write. */
+  /**
+   * Tests the disk unless it has written recently. Resolves when the test finishes, or after `TEST_WAIT_MS`.
+   * `idleForMs` is the time since the disk's last write.
+   */
   async run(idleForMs: number): Promise<void> {
     const nowMs = this.#clock.nowMs();
-    // The disk has written since the test.
-    if (idleForMs < nowMs - this.#endedMs) this.#failure = undefined;
-    if (this.#beganMs !== null || Math.min(idleForMs, nowMs - this.#endedMs) < RECENT_MS) return;
-    this.#beganMs = nowMs;
+    // A successful write since the last test clears that test's failure.
+    if (idleForMs < nowMs - this.#finishedMs) this.#failure = undefined;
+    if (this.#startedMs !== null || Math.min(idleForMs, nowMs - this.#finishedMs) < RECENT_WRITE_MS) return;
+    this.#startedMs = nowMs;
     await new Promise<void>((resolve) => {
-      const cancel = this.#clock.after(WAIT_MS, resolve);
-      void this.#write().finally(() => {
+      const cancel = this.#clock.after(TEST_WAIT_MS, resolve);
+      void this.#writeTestData().finally(() => {
         cancel();
         resolve();
       });
     });
   }
 
-  async #write(): Promise<void> {
+  async #writeTestData(): Promise<void> {
     try {
       await this.#store.writeAgain?.();
       this.#failure = undefined;
     } catch (error) {
       this.#failure = toRaftError(error).message.replace(/\.$/, '');
     }
-    this.#beganMs = null;
-    this.#endedMs = this.#clock.nowMs();
+    this.#startedMs = null;
+    this.#finishedMs = this.#clock.nowMs();
   }
 }

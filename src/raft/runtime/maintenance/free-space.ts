@@ -2,13 +2,13 @@ import { toRaftError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { OpenedStore } from '../../ports.ts';
 
-/** The free space of the node's disk: what was last measured, less what the log has grown since. */
+/** Estimates the free space on the node's disk: the last measurement, minus the growth of the log since then. */
 export class FreeSpace {
   readonly #opened: Pick<OpenedStore, 'store' | 'freeBytes'>;
   readonly #logger: Logger;
   #freeBytes = Number.POSITIVE_INFINITY;
   /** The size of the log at the last measurement. */
-  #logBytes = 0;
+  #measuredLogBytes = 0;
   #hasFailed = false;
 
   constructor(opened: Pick<OpenedStore, 'store' | 'freeBytes'>, logger: Logger) {
@@ -16,18 +16,18 @@ export class FreeSpace {
     this.#logger = logger;
   }
 
-  /** Infinite before the first measurement. */
+  /** The estimated free space; infinite before the first measurement. */
   get bytes(): number {
-    return this.#freeBytes - (this.#opened.store.logBytes() - this.#logBytes);
+    return this.#freeBytes - (this.#opened.store.logBytes() - this.#measuredLogBytes);
   }
 
   async measure(): Promise<void> {
     const logBytes = this.#opened.store.logBytes();
     try {
       this.#freeBytes = await this.#opened.freeBytes();
-      this.#logBytes = logBytes;
+      this.#measuredLogBytes = logBytes;
     } catch (error) {
-      // Some file systems do not report it. The node then works until a write fails.
+      // Some file systems do not report free space. The node then runs until a write fails.
       if (!this.#hasFailed) this.#logger.warn(toRaftError(error).message);
       this.#hasFailed = true;
     }

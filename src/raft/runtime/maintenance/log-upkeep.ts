@@ -4,8 +4,11 @@ import type { CoreState } from '../../core/state.ts';
 import { INDEX_ZERO, type LogIndex } from '../../model/brands.ts';
 import type { LogStore } from '../../ports.ts';
 
-/** What a running node does for its log from time to time. Neither may fail in a way that stops the node. */
-export class LogUpkeep {
+/**
+ * Periodic tasks for the log: saves the commit hint, and checks that the log files still exist. A failure of either
+ * task must not stop the node.
+ */
+export class LogMaintenance {
   readonly #core: Pick<CoreState, 'reportedCommitIndex'>;
   readonly #store: Pick<LogStore, 'saveCommitHint' | 'isFindable'>;
   readonly #logger: Logger;
@@ -22,17 +25,20 @@ export class LogUpkeep {
     this.#logger = logger;
   }
 
-  /** Whether the files of the log were deleted or replaced while the node runs. */
+  /** Whether the log files were deleted or replaced while the node was running. */
   get isLost(): boolean {
     return this.#isLost;
   }
 
-  async saveHintIfMoved(): Promise<void> {
-    if (this.#core.reportedCommitIndex !== this.#savedIndex) await this.saveHint();
+  async saveCommitHintIfChanged(): Promise<void> {
+    if (this.#core.reportedCommitIndex !== this.#savedIndex) await this.saveCommitHint();
   }
 
-  /** Saves the commit index. If it is lost, the next start only waits until a leader reports it. */
-  async saveHint(): Promise<void> {
+  /**
+   * Saves the commit index as a hint. Losing it is safe: the next start just waits for a leader to report the commit
+   * index.
+   */
+  async saveCommitHint(): Promise<void> {
     this.#savedIndex = this.#core.reportedCommitIndex;
     try {
       await this.#store.saveCommitHint(this.#savedIndex);
@@ -41,13 +47,16 @@ export class LogUpkeep {
     }
   }
 
-  /** Only reports that the files are lost: the node keeps them open, so its state may be the last copy. */
+  /**
+   * Warns if the log files were deleted or replaced. The node does not stop: it has the files open, and may hold the
+   * last copy of the state.
+   */
   async checkFiles(): Promise<void> {
     const wasLost = this.#isLost;
     try {
       this.#isLost = (await this.#store.isFindable?.()) === false;
     } catch {
-      // Nothing is known, for example because too many files are open.
+      // The check is inconclusive, for example because too many files are open.
     }
     if (this.#isLost && !wasLost)
       this.#logger.warn(

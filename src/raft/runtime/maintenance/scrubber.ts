@@ -4,80 +4,80 @@ import { type LogIndex, logIndex } from '../../model/brands.ts';
 import type { Clock, LogStore, SnapshotStore } from '../../ports.ts';
 import type { Snapshotter } from './snapshotter.ts';
 
-const PART_BYTES_MAX = 256 * 1024;
-const PART_ENTRIES_MAX = 4_096;
+const CHUNK_BYTES_MAX = 256 * 1024;
+const CHUNK_ENTRIES_MAX = 4_096;
 
-/** The pause after each part. It limits the load to about 1 MiB per second. */
-const PAUSE_MS = 250;
-/** The pause after a complete pass. */
-const REST_MS = 10_000;
+/** The pause after each chunk. It limits the read rate to about 1 MiB per second. */
+const CHUNK_PAUSE_MS = 250;
+/** The pause between two complete passes. */
+const PASS_PAUSE_MS = 10_000;
 
 export interface ScrubberParts {
   readonly store: Pick<LogStore, 'firstIndex' | 'read'>;
   readonly snapshots: Pick<SnapshotStore, 'scrub'>;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly snapshotter: Pick<Snapshotter, 'renew'>;
-  /** The log is damaged. */
-  failed(reason: RaftError): void;
+  readonly snapshotter: Pick<Snapshotter, 'replaceDamaged'>;
+  /** Reports that the log is damaged. */
+  onFailure(reason: RaftError): void;
 }
 
 /**
- * Rereads the log and the newest snapshot again and again, so that damage is found while the other copies are good. Disks
- * can lose data that is not read for years.
+ * Continuously rereads the log and the newest snapshot, so that corruption is found while the other nodes' copies are
+ * still intact. Disks can lose data that is not read for years.
  */
 export class Scrubber {
   readonly #parts: ScrubberParts;
   #isStopped = false;
-  #endPause = (): void => {};
+  #abortPause = (): void => {};
 
   constructor(parts: ScrubberParts) {
     this.#parts = parts;
   }
 
-  /** Resolves after `stop`, or when the log is damaged. */
+  /** Scrubs in a loop. Resolves after `stop`, or when the log turns out to be damaged. */
   async start(): Promise<void> {
-    const { snapshots, logger, snapshotter, failed } = this.#parts;
+    const { snapshots, logger, snapshotter, onFailure } = this.#parts;
     try {
       for (;;) {
-        await this.#pause(REST_MS);
-        await this.#readLog();
-        if (await snapshots.scrub(() => this.#pause(PAUSE_MS))) continue;
+        await this.#pause(PASS_PAUSE_MS);
+        await this.#scrubLog();
+        if (await snapshots.scrub(() => this.#pause(CHUNK_PAUSE_MS))) continue;
         logger.warn('The newest snapshot is damaged. The node saves another one.');
-        snapshotter.renew();
+        snapshotter.replaceDamaged();
       }
     } catch (error) {
-      if (!this.#isStopped) failed(toRaftError(error));
+      if (!this.#isStopped) onFailure(toRaftError(error));
     }
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#endPause();
+    this.#abortPause();
   }
 
-  async #readLog(): Promise<void> {
+  async #scrubLog(): Promise<void> {
     const { store } = this.#parts;
     let next: LogIndex = store.firstIndex();
     for (;;) {
-      // Snapshots delete the beginning of the log.
+      // Compaction may have deleted the start of the log in the meantime.
       next = logIndex(Math.max(next, store.firstIndex()));
-      const entries = await store.read(next, PART_BYTES_MAX, PART_ENTRIES_MAX);
+      const entries = await store.read(next, CHUNK_BYTES_MAX, CHUNK_ENTRIES_MAX);
       const last = entries.at(-1);
       if (last === undefined) return;
       next = logIndex(last.index + 1);
-      await this.#pause(PAUSE_MS);
+      await this.#pause(CHUNK_PAUSE_MS);
     }
   }
 
   #pause(durationMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      const stopped = (): void => reject(new RaftError('stopping', 'The node has stopped.'));
-      if (this.#isStopped) return stopped();
+      const rejectAsStopped = (): void => reject(new RaftError('stopping', 'The node has stopped.'));
+      if (this.#isStopped) return rejectAsStopped();
       const cancel = this.#parts.clock.after(durationMs, resolve);
-      this.#endPause = () => {
+      this.#abortPause = () => {
         cancel();
-        stopped();
+        rejectAsStopped();
       };
     });
   }

@@ -18,11 +18,14 @@ export interface SnapshotTransferParts {
   readonly logger: Logger;
 }
 
-/** Moves the data of a snapshot from the leader's disk to the follower's. The core decides which part is next. */
+/** Reads snapshot chunks on the leader and writes them on the follower. The core decides which chunk is next. */
 export class SnapshotTransfer {
   readonly #parts: SnapshotTransferParts;
-  /** The snapshot that this node is receiving. Another leader's file may differ, so it begins again. */
-  #source = '';
+  /**
+   * The leader, term and index of the snapshot being received. If they change, the transfer restarts, because another
+   * leader's file may differ.
+   */
+  #transferKey = '';
   #receivedBytes = 0;
   #isWriting = false;
 
@@ -30,32 +33,36 @@ export class SnapshotTransfer {
     this.#parts = parts;
   }
 
-  /** Adds the data to a message that this node sends. */
-  async load(message: InstallSnapshot, bytesMax = SNAPSHOT_PART_BYTES): Promise<InstallSnapshot> {
+  /** Fills an outgoing InstallSnapshot with its chunk of the snapshot file. */
+  async loadChunk(message: InstallSnapshot, bytesMax = SNAPSHOT_PART_BYTES): Promise<InstallSnapshot> {
     const { lastIncludedIndex: index, offset } = message;
     const data = await this.#parts.snapshots.read(index, offset, bytesMax);
     if (data.length === 0 && offset === 0) throw new RaftError('damaged', `snapshot ${index} is missing`);
     return { ...message, data };
   }
 
-  /** Stores the data of a message that has arrived. In the result, `offset` is where the next part has to begin. */
-  async store(message: InstallSnapshot): Promise<InstallSnapshot> {
+  /**
+   * Writes the chunk of an incoming InstallSnapshot. Returns the message without its data, with `offset` set to where
+   * the next chunk must start.
+   */
+  async storeChunk(message: InstallSnapshot): Promise<InstallSnapshot> {
     const { core } = this.#parts;
     const { term, leaderId, lastIncludedIndex: index, lastIncludedTerm, offset } = message;
     if (term < core.currentTerm || containsEntry(core, index, lastIncludedTerm))
       return { ...message, data: NO_DATA };
-    // The leader repeats this part.
+    // Drop the chunk while another is being written. The leader will resend it.
     if (this.#isWriting) return { ...message, data: NO_DATA };
-    const source = `${leaderId}/${term}/${index}`;
-    if (this.#source !== source) this.#receivedBytes = 0;
-    this.#source = source;
+    const transferKey = `${leaderId}/${term}/${index}`;
+    if (this.#transferKey !== transferKey) this.#receivedBytes = 0;
+    this.#transferKey = transferKey;
     // A message may arrive twice, or late.
     if (offset === this.#receivedBytes) {
       this.#isWriting = true;
-      // After an error, the file begins anew: a second sync can succeed although the first one has dropped the data.
+      // After an error, restart the file from offset 0: a second sync can succeed even though the first one dropped
+      // the data.
       this.#receivedBytes = 0;
       try {
-        this.#receivedBytes = await this.#write(message);
+        this.#receivedBytes = await this.#writeChunk(message);
       } finally {
         this.#isWriting = false;
       }
@@ -63,8 +70,8 @@ export class SnapshotTransfer {
     return { ...message, offset: this.#receivedBytes, data: NO_DATA };
   }
 
-  /** Returns how much of the file is there. */
-  async #write({ lastIncludedIndex: index, offset, data }: InstallSnapshot): Promise<number> {
+  /** Writes a chunk, or completes the file if the chunk is empty. Returns the number of bytes received so far. */
+  async #writeChunk({ lastIncludedIndex: index, offset, data }: InstallSnapshot): Promise<number> {
     const { core, snapshots, clusterId, logger, driver } = this.#parts;
     if (data.length > 0) {
       await snapshots.receive(index, offset, data);

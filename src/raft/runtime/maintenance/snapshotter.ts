@@ -11,10 +11,10 @@ import type { Applier } from '../applier.ts';
 import type { CoreDriver } from '../core-driver.ts';
 import type { FreeSpace } from './free-space.ts';
 
-/** If the newest snapshot is damaged, the one before it is used. */
-const KEPT_SNAPSHOTS = 2;
+/** Two snapshots are retained, so that the older one can be used if the newest is damaged. */
+const RETAINED_SNAPSHOTS = 2;
 
-/** While a snapshot is saved, the node pauses for this many times as long as it works on it. */
+/** While it saves a snapshot, the node pauses this many times as long as it has worked on it. */
 const PAUSE_RATIO = 3;
 const PAUSE_MS_MAX = 50;
 
@@ -28,90 +28,94 @@ export interface SnapshotterParts {
   readonly clusterId: string;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Bytes of log between two snapshots; more if the snapshots are larger: see `usualLogBytes`. */
+  /** The minimum bytes of log between two snapshots. A large state needs more: see `computeSnapshotIntervalBytes`. */
   readonly logBytesMin: number;
   /** Size of the last snapshot. */
   readonly lastBytes: number;
 }
 
 /**
- * Takes a snapshot of the machine now and then, so that old log can be deleted and a start is fast (§7).
+ * Takes periodic snapshots of the state machine, so that old log entries can be deleted and a restart is fast (§7).
  *
- * On a small or almost full disk, it takes them more often and keeps only one. The space for the next snapshot and some
- * log is reserved: a disk without it could never be freed again.
+ * On a small or almost full disk, it takes snapshots more often and retains only one. Space for the next snapshot and
+ * some log is reserved, because without a snapshot no disk space could ever be freed.
  */
 export class Snapshotter {
   readonly #parts: SnapshotterParts;
-  #lastBytes: number;
-  /** `appliedBytes` when the last snapshot was taken. */
-  #takenAtBytes = 0;
+  #lastSnapshotBytes: number;
+  #appliedBytesAtSnapshot = 0;
   #isSaving = false;
-  /** The last attempt failed. The next measurement of the free space allows another. */
+  /** Whether the last attempt failed. The next measurement of the free space allows a retry. */
   #hasFailed = false;
 
   constructor(parts: SnapshotterParts) {
     this.#parts = parts;
-    this.#lastBytes = parts.lastBytes;
+    this.#lastSnapshotBytes = parts.lastBytes;
   }
 
   /**
-   * The free disk space that is not reserved, infinite if it is not known. Negative while the reserve is in use, and
-   * negative infinity if little is left of it.
+   * The free disk space beyond the reserve; infinite if unknown. Negative while the reserve is in use, and negative
+   * infinity if the reserve is nearly exhausted.
    */
   get spareBytes(): number {
     if (this.#parts.freeSpace.bytes < DISK_RESERVE_BYTES / 4) return Number.NEGATIVE_INFINITY;
     const { freeSpace, machine } = this.#parts;
     if (!machine.hasSnapshots) return freeSpace.bytes - DISK_RESERVE_BYTES;
-    const sinceBytes = this.#bytesSinceLast();
-    const nextBytes = Math.min(this.#lastBytes + sinceBytes, machine.stateBytes ?? Number.POSITIVE_INFINITY);
-    return freeSpace.bytes - nextBytes - DISK_RESERVE_BYTES;
+    const logBytes = this.#getLogBytesSinceSnapshot();
+    const nextSnapshotBytes = Math.min(
+      this.#lastSnapshotBytes + logBytes,
+      machine.stateBytes ?? Number.POSITIVE_INFINITY,
+    );
+    return freeSpace.bytes - nextSnapshotBytes - DISK_RESERVE_BYTES;
   }
 
-  /** For the operator of the node. */
-  get space(): Omit<DiskStats, 'logBytes'> {
+  /** The free space, as reported in the node's statistics. */
+  get diskStats(): Omit<DiskStats, 'logBytes'> {
     const { bytes } = this.#parts.freeSpace;
     return { freeBytes: Number.isFinite(bytes) ? bytes : null, isAlmostFull: this.spareBytes < 0 };
   }
 
-  /** A leader's snapshot of this size has replaced the state. */
-  replaced(bytes: number): void {
-    this.#lastBytes = bytes;
-    this.#takenAtBytes = this.#parts.applier.appliedBytes;
+  /** Records that a leader's snapshot of size `bytes` has replaced the state. */
+  onSnapshotRestored(bytes: number): void {
+    this.#lastSnapshotBytes = bytes;
+    this.#appliedBytesAtSnapshot = this.#parts.applier.appliedBytes;
   }
 
-  /** Measures the free space. On a disk that is almost full, a snapshot may be due because of it. */
+  /** Measures the free space, and takes a snapshot if low space has made one due. */
   async checkSpace(): Promise<void> {
     await this.#parts.freeSpace.measure();
     this.#hasFailed = false;
     this.takeIfDue();
   }
 
-  /** Takes a snapshot if one is due. The machine is between two commands. */
+  /** Takes a snapshot if one is due. Call it only between two commands. */
   takeIfDue(): void {
     const { core, applier, machine, logBytesMin } = this.#parts;
-    const logBytes = this.#bytesSinceLast();
+    const logBytes = this.#getLogBytesSinceSnapshot();
     if (this.#isSaving || this.#hasFailed || logBytes === 0 || !machine.hasSnapshots) return;
-    const usualBytes = usualLogBytes(machine.stateBytes ?? this.#lastBytes, logBytesMin);
-    const halfOfRestBytes = this.spareBytes / 2;
-    if (logBytes < Math.min(usualBytes, halfOfRestBytes)) return;
-    // A node that joins a cluster does not know the members before it has applied a configuration.
+    const intervalBytes = computeSnapshotIntervalBytes(
+      machine.stateBytes ?? this.#lastSnapshotBytes,
+      logBytesMin,
+    );
+    const halfSpareBytes = this.spareBytes / 2;
+    if (logBytes < Math.min(intervalBytes, halfSpareBytes)) return;
+    // A joining node does not know the members until it has applied a configuration.
     const hasMembers = applier.position.configuration.configuration.voters.length > 0;
     if (!hasMembers || isSendingSnapshot(core)) return;
-    void this.#take(halfOfRestBytes < usualBytes);
+    void this.#takeSnapshot(halfSpareBytes < intervalBytes);
   }
 
-  /** Replaces a damaged snapshot. */
-  renew(): void {
-    if (!this.#isSaving && !isSendingSnapshot(this.#parts.core)) void this.#take(false);
+  /** Takes a new snapshot to replace a damaged one. */
+  replaceDamaged(): void {
+    if (!this.#isSaving && !isSendingSnapshot(this.#parts.core)) void this.#takeSnapshot(false);
   }
 
-  /** Bytes of log that were applied since the last snapshot. */
-  #bytesSinceLast(): number {
-    return this.#parts.applier.appliedBytes - this.#takenAtBytes;
+  #getLogBytesSinceSnapshot(): number {
+    return this.#parts.applier.appliedBytes - this.#appliedBytesAtSnapshot;
   }
 
-  /** The state is fixed before this function waits for the first time. */
-  async #take(isScarce: boolean): Promise<void> {
+  /** Saves a snapshot. The state is captured synchronously, before the first `await`. */
+  async #takeSnapshot(isLowOnSpace: boolean): Promise<void> {
     const { core, applier, machine, clusterId, snapshots, freeSpace, clock, logger, driver } = this.#parts;
     const { position, appliedBytes } = applier;
     this.#isSaving = true;
@@ -120,17 +124,17 @@ export class Snapshotter {
       if (chunks === undefined) return;
       const snapshot = { clusterId, ...position };
       const { bytes, coveredThrough } = await snapshots.save(snapshot, chunks, {
-        // A peer may have begun to receive the last one meanwhile.
-        kept: () => (isScarce && !isSendingSnapshot(core) ? 1 : KEPT_SNAPSHOTS),
-        pause: pacer(clock),
+        // A peer may have started to receive the previous snapshot in the meantime.
+        kept: () => (isLowOnSpace && !isSendingSnapshot(core) ? 1 : RETAINED_SNAPSHOTS),
+        pause: createPacer(clock),
       });
-      this.#lastBytes = bytes;
-      this.#takenAtBytes = appliedBytes;
+      this.#lastSnapshotBytes = bytes;
+      this.#appliedBytesAtSnapshot = appliedBytes;
       await freeSpace.measure();
       logger.info(`saved a snapshot of the state after entry ${position.index}: ${bytes} bytes`);
       driver.enqueue({ type: 'snapshotSaved', snapshot, coveredThrough });
     } catch (error) {
-      // The log still has everything.
+      // This is not fatal: the log still contains all entries.
       this.#hasFailed = true;
       const { code, message } = toRaftError(error);
       if (code !== 'stopping')
@@ -142,15 +146,18 @@ export class Snapshotter {
 }
 
 /**
- * The bytes of log between two snapshots. A snapshot of a large state takes long, so it waits for four times as much log,
- * unless the next start would then have to apply very much.
+ * Returns the bytes of log between two snapshots. A snapshot of a large state is slow, so the interval is four times
+ * the state's size, capped so that the next start does not have to replay too much.
  */
-function usualLogBytes(stateBytes: number, logBytesMin: number): number {
+function computeSnapshotIntervalBytes(stateBytes: number, logBytesMin: number): number {
   return Math.max(logBytesMin, stateBytes, Math.min(4 * stateBytes, 4 * logBytesMin));
 }
 
-/** All nodes take their snapshots at about the same time. Without pauses, they would delay every write meanwhile. */
-function pacer(clock: Clock): () => Promise<void> {
+/**
+ * Returns a function that pauses in proportion to the work done since its last call. All nodes take their snapshots
+ * at about the same time, so without pauses they would delay every write.
+ */
+function createPacer(clock: Clock): () => Promise<void> {
   let resumedMs = clock.nowMs();
   return async () => {
     const pauseMs = Math.min(PAUSE_RATIO * (clock.nowMs() - resumedMs), PAUSE_MS_MAX);

@@ -1,3 +1,6 @@
+// Turns the state of the Raft core into reports: the status for clients, the progress for peers, and log lines for
+// events.
+
 import type { LeaderHint } from '../../../lib/errors.ts';
 import { findMembershipIndex, isProven } from '../../core/abstention.ts';
 import { listBlockingVoters } from '../../core/change.ts';
@@ -21,14 +24,14 @@ import type {
   ServiceStatus,
 } from '../../service.ts';
 import type { Applier } from '../applier.ts';
-import { knownIncarnation } from '../membership.ts';
+import { findKnownIncarnation } from '../membership.ts';
 
-/** The warning of a node that learns that it is outdated, and at each later start. */
-export const OUTDATED =
+/** Logged when a node learns that it runs on lost or older data, and again at each later start. */
+export const OUTDATED_DATA_WARNING =
   'The data directory of this node was lost or restored from an older copy: the other nodes have seen votes or entries ' +
   'that it no longer has. The node does not vote until it rejoins: raft node rejoin --data-dir DIR';
 
-export function describeServer(server: {
+export function buildServerStatus(server: {
   readonly name: string;
   readonly core: CoreState;
   readonly self: LocalIdentity;
@@ -44,7 +47,7 @@ export function describeServer(server: {
     term: core.currentTerm,
     votedFor: core.votedFor,
     leaderId: core.leaderId,
-    leaderUrl: leaderHint(core)?.url ?? null,
+    leaderUrl: getLeaderHint(core)?.url ?? null,
     lastIndex: core.log.lastIndex,
     commitIndex: core.commitIndex,
     lastApplied: applier.lastApplied,
@@ -54,45 +57,45 @@ export function describeServer(server: {
     level: applier.level,
     levelMax: core.options.levelMax,
     members: listAllMembers(core.configuration).map((member) =>
-      describeMember(core, member, knownIncarnation(member, server)),
+      buildMemberStatus(core, member, findKnownIncarnation(member, server)),
     ),
-    configuration: describeConfiguration(core),
+    configuration: buildConfigurationStatus(core),
   };
 }
 
-/** The leader's id and URL, if this server knows them. */
-export function leaderHint(core: CoreState): LeaderHint | undefined {
+/** Returns the leader's id and URL, if this server knows them. */
+export function getLeaderHint(core: CoreState): LeaderHint | undefined {
   if (core.leaderId === null) return undefined;
   const url = listAllMembers(core.configuration).find(({ id }) => id === core.leaderId)?.url ?? null;
   return { id: core.leaderId, ...(url === null ? {} : { url }) };
 }
 
-function describeMember(core: CoreState, { id, url }: Member, incarnation: string | null): ServiceMember {
+function buildMemberStatus(core: CoreState, { id, url }: Member, incarnation: string | null): ServiceMember {
   return {
     id,
     url,
-    part: partOf(core.configuration, id),
+    part: classifyMember(core.configuration, id),
     isHeard: core.role === 'leader' ? hasRecentContact(core, id) : null,
-    matchIndex: matchIndexOf(core, id),
+    matchIndex: getMatchIndex(core, id),
     incarnation,
     dialect: 'extended',
     mayBeOriginal: false,
   };
 }
 
-function partOf({ voters, oldVoters, learners }: Configuration, id: NodeId): MemberPart {
+function classifyMember({ voters, oldVoters, learners }: Configuration, id: NodeId): MemberPart {
   if (oldVoters === null) return containsId(learners, id) ? 'learner' : 'voter';
   if (containsId(voters, id)) return containsId(oldVoters, id) ? 'voter' : 'joining';
   return containsId(oldVoters, id) ? 'leaving' : 'learner';
 }
 
-function matchIndexOf(core: CoreState, id: NodeId): LogIndex | null {
+function getMatchIndex(core: CoreState, id: NodeId): LogIndex | null {
   if (core.role !== 'leader') return null;
   return id === core.options.id ? core.durableIndex : (core.peers.get(id)?.matchIndex ?? null);
 }
 
-function describeConfiguration(core: CoreState): ServiceConfiguration {
-  const phase = phaseOf(core);
+function buildConfigurationStatus(core: CoreState): ServiceConfiguration {
+  const phase = getConfigurationPhase(core);
   const behind = [...(core.change?.catchUps.keys() ?? [])];
   return {
     index: getLatestConfiguration(core).index,
@@ -101,23 +104,24 @@ function describeConfiguration(core: CoreState): ServiceConfiguration {
   };
 }
 
-function phaseOf(core: CoreState): ConfigurationPhase {
+function getConfigurationPhase(core: CoreState): ConfigurationPhase {
   const { configuration, configurations, change } = core;
   if (configuration.oldVoters !== null) return 'joint';
   if (isConfigurationCommitted(core)) return change === null ? 'stable' : 'catching-up';
-  const before = configurations.at(-2)?.configuration;
-  return before?.oldVoters === null ? 'adjusting' : 'new';
+  const previous = configurations.at(-2)?.configuration;
+  return previous?.oldVoters === null ? 'adjusting' : 'new';
 }
 
 /**
- * The progress that the node reports to its peers. Lost entries count as present, because the node votes as if
+ * Builds the progress that the node reports to its peers. Lost entries count as present, because the node votes as if
  * it had them.
  */
-export function progressOf(core: CoreState, stateHashes: NodeProgress['stateHashes']): NodeProgress {
+export function buildNodeProgress(core: CoreState, stateHashes: NodeProgress['stateHashes']): NodeProgress {
   const { durableTerm, durableIndex, abstainThrough, snapshot } = core;
   return {
     term: durableTerm,
-    // While a leader's snapshot replaces the log, durableIndex falls to the commit index, which can be old after a start.
+    // While a leader's snapshot replaces the log, `durableIndex` drops to the commit index, which can be stale after
+    // a start.
     lastIndex: logIndex(Math.max(durableIndex, abstainThrough, snapshot?.index ?? 0)),
     commitIndex: getApplicableIndex(core),
     stateHashes,
@@ -127,13 +131,13 @@ export function progressOf(core: CoreState, stateHashes: NodeProgress['stateHash
   };
 }
 
-/** The members that this node must know: those in force, and those of later entries. */
-export function membersOfCore(core: CoreState): KnownMembers {
+/** Returns the members of the current configuration, and all members that this node must exchange messages with. */
+export function getKnownMembers(core: CoreState): KnownMembers {
   return { inForce: listAllMembers(core.configuration), all: listKnownMembers(core) };
 }
 
-/** An event as a log line. */
-export function describeEvent(event: CoreEvent): string {
+/** Describes an event of the core as a log line. */
+export function describeCoreEvent(event: CoreEvent): string {
   switch (event.type) {
     case 'role':
       return `${event.role} in term ${event.term}: ${event.reason}`;
@@ -144,18 +148,21 @@ export function describeEvent(event: CoreEvent): string {
     case 'outdated':
       return `node ${event.by} has seen newer data from this node: this node does not vote`;
     case 'configuration':
-      return `using the configuration at index ${event.index}: ${configurationWords(event.configuration)}`;
+      return `using the configuration at index ${event.index}: ${formatConfiguration(event.configuration)}`;
     case 'removed':
       return `removed from the cluster by the configuration at index ${event.index}`;
   }
 }
 
-function configurationWords({ voters, oldVoters, learners }: Configuration): string {
-  const parts = [oldVoters === null ? '' : `voters ${ids(oldVoters)} and`, `voters ${ids(voters)}`];
-  if (learners.length > 0) parts.push(`and learners ${ids(learners)}`);
+function formatConfiguration({ voters, oldVoters, learners }: Configuration): string {
+  const parts = [
+    oldVoters === null ? '' : `voters ${formatIds(oldVoters)} and`,
+    `voters ${formatIds(voters)}`,
+  ];
+  if (learners.length > 0) parts.push(`and learners ${formatIds(learners)}`);
   return parts.filter((part) => part !== '').join(' ');
 }
 
-function ids(members: readonly Member[]): string {
+function formatIds(members: readonly Member[]): string {
   return members.map(({ id }) => id).join(', ');
 }

@@ -6,31 +6,31 @@ import type { ServiceEvent } from '../../stats.ts';
 const EVENTS_MAX = 300;
 
 /**
- * A disk write or a pause of the process is an event if it takes this long. At most one event of each kind is recorded
- * in ten seconds.
+ * A disk write or a process pause that takes this long is recorded as an event, at most once per
+ * `SLOW_EVENT_INTERVAL_MS` for each kind.
  */
-const SLOW_MS = 500;
-const SLOW_INTERVAL_MS = 10_000;
+const SLOW_EVENT_MS = 500;
+const SLOW_EVENT_INTERVAL_MS = 10_000;
 
-type Happened<E> = E extends unknown ? Omit<E, 'atMs'> : never;
+type WithoutTimestamp<E> = E extends unknown ? Omit<E, 'atMs'> : never;
 
 /** The most recent events of a node, for display. */
 export class EventHistory {
   readonly #clock: Clock;
   readonly #events: ServiceEvent[] = [];
-  readonly #slowMs = { disk: Number.NEGATIVE_INFINITY, process: Number.NEGATIVE_INFINITY };
+  readonly #lastSlowEventMs = { disk: Number.NEGATIVE_INFINITY, process: Number.NEGATIVE_INFINITY };
 
   constructor(clock: Clock) {
     this.#clock = clock;
     this.#add({ type: 'started' });
   }
 
-  /** Oldest first. */
+  /** Returns the events, oldest first. */
   list(): readonly ServiceEvent[] {
     return [...this.#events];
   }
 
-  happened(event: CoreEvent): void {
+  recordCoreEvent(event: CoreEvent): void {
     if (event.type !== 'configuration') {
       this.#add(event);
       return;
@@ -39,25 +39,25 @@ export class EventHistory {
     this.#add({
       type: 'configuration',
       index: event.index,
-      voters: voters.map(idOf),
-      oldVoters: oldVoters?.map(idOf) ?? null,
-      learners: learners.map(idOf),
+      voters: voters.map(getMemberId),
+      oldVoters: oldVoters?.map(getMemberId) ?? null,
+      learners: learners.map(getMemberId),
     });
   }
 
-  took(what: 'disk' | 'process', tookMs: number): void {
+  recordIfSlow(what: 'disk' | 'process', tookMs: number): void {
     const nowMs = this.#clock.nowMs();
-    if (tookMs < SLOW_MS || nowMs - this.#slowMs[what] < SLOW_INTERVAL_MS) return;
-    this.#slowMs[what] = nowMs;
+    if (tookMs < SLOW_EVENT_MS || nowMs - this.#lastSlowEventMs[what] < SLOW_EVENT_INTERVAL_MS) return;
+    this.#lastSlowEventMs[what] = nowMs;
     this.#add({ type: 'slow', what, tookMs });
   }
 
-  #add(event: Happened<ServiceEvent>): void {
+  #add(event: WithoutTimestamp<ServiceEvent>): void {
     this.#events.push({ atMs: this.#clock.wallMs(), ...event });
     if (this.#events.length > EVENTS_MAX) this.#events.shift();
   }
 }
 
-function idOf({ id }: Member): Member['id'] {
+function getMemberId({ id }: Member): Member['id'] {
   return id;
 }

@@ -1,49 +1,48 @@
 import type { Hello } from '../../ports.ts';
 import type { Restarts } from '../../stats.ts';
 
-/** How far back restarts count, in milliseconds. */
-const COUNTED_MS = 300_000;
+/** Only restarts within this window are reported. */
+const RESTART_WINDOW_MS = 300_000;
 
-/** Restarts that this node noticed, at most. */
+/** The maximum number of restarts retained for one peer. */
 const RESTARTS_MAX = 256;
 
-/** A new process of the peer. */
-interface SeenRestart {
+/** A new process of the peer, first heard from at `atMs`. */
+interface ObservedRestart {
   readonly atMs: number;
-  /** When the process before it was last heard. */
+  /** When the previous process was last heard from. */
   readonly sinceMs: number;
-  /** More than 1 if this node has missed some: processes that end at once do not greet the others. */
+  /** The number of restarts. Above 1 if this node missed some: a process that exits immediately sends no `Hello`. */
   readonly count: number;
 }
 
-/** Counts how often one peer comes back as a new process. */
-export class PeerStarts {
-  #last: Pick<Hello, 'run' | 'incarnation' | 'startCount'>;
-  #lastMs: number;
-  /** Oldest first. */
-  readonly #restarts: SeenRestart[] = [];
+/** Counts the restarts of one peer, which it detects from the peer's `Hello` headers. */
+export class PeerRestarts {
+  #currentProcess: Pick<Hello, 'run' | 'incarnation' | 'startCount'>;
+  #lastHeardMs: number;
+  readonly #restarts: ObservedRestart[] = [];
 
   constructor(first: Hello, nowMs: number) {
-    this.#last = first;
-    this.#lastMs = nowMs;
+    this.#currentProcess = first;
+    this.#lastHeardMs = nowMs;
   }
 
-  heard(hello: Hello, nowMs: number): void {
-    if (hello.run !== this.#last.run) {
-      const isSameData = hello.incarnation === this.#last.incarnation;
-      const count = isSameData ? hello.startCount - this.#last.startCount : 1;
-      this.#restarts.push({ atMs: nowMs, sinceMs: this.#lastMs, count });
+  onHello(hello: Hello, nowMs: number): void {
+    if (hello.run !== this.#currentProcess.run) {
+      const isSameDataDirectory = hello.incarnation === this.#currentProcess.incarnation;
+      const count = isSameDataDirectory ? hello.startCount - this.#currentProcess.startCount : 1;
+      this.#restarts.push({ atMs: nowMs, sinceMs: this.#lastHeardMs, count });
       if (this.#restarts.length > RESTARTS_MAX) this.#restarts.shift();
-      this.#last = hello;
+      this.#currentProcess = hello;
     }
-    this.#lastMs = nowMs;
+    this.#lastHeardMs = nowMs;
   }
 
   report(nowMs: number): Restarts {
-    const counted = this.#restarts.filter(({ sinceMs }) => nowMs - sinceMs <= COUNTED_MS);
-    const [first, last] = [counted[0], counted.at(-1)];
+    const recent = this.#restarts.filter(({ sinceMs }) => nowMs - sinceMs <= RESTART_WINDOW_MS);
+    const [first, last] = [recent[0], recent.at(-1)];
     return {
-      count: counted.reduce((sum, { count }) => sum + count, 0),
+      count: recent.reduce((sum, { count }) => sum + count, 0),
       withinMs: first === undefined ? null : nowMs - first.sinceMs,
       lastMs: last === undefined ? null : nowMs - last.atMs,
       ...(last === undefined ? {} : { lastAwayMs: last.atMs - last.sinceMs }),
