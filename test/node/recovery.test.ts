@@ -14,7 +14,7 @@ import { beginCluster } from '../../src/operate/recovery/begin-cluster.ts';
 import { planRecovery, type RecoveryPlan } from '../../src/operate/recovery/survivors.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { createConfiguration, type Member } from '../../src/raft/model/configuration.ts';
-import { snapshotPath } from '../../src/raft/storage/layout.ts';
+import { getSnapshotPath } from '../../src/raft/storage/layout.ts';
 import { eventually } from '../support/eventually.ts';
 import { seeds } from '../support/scale.ts';
 import { createLog } from '../support/survivor-log.ts';
@@ -351,7 +351,7 @@ describe('a directory is read as its node would find it', () => {
       const info = { clusterId: 'any', index: logIndex(61), term: term(3), timeMs: null, configuration };
       mkdirSync(join(directory, 'snapshots'), { recursive: true });
       writeFileSync(
-        join(directory, snapshotPath(info.index)),
+        join(directory, getSnapshotPath(info.index)),
         concatBytes([...encodeSnapshot(info, [encodeUtf8('state')])]),
       );
     });

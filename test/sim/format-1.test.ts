@@ -5,7 +5,7 @@ import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 import { type Entry, encodePayload } from '../../src/raft/model/entry.ts';
-import { parseSnapshotName, SNAPSHOT_DIRECTORY, segmentPath } from '../../src/raft/storage/layout.ts';
+import { getSegmentPath, parseSnapshotName, SNAPSHOT_DIRECTORY } from '../../src/raft/storage/layout.ts';
 import { SimCluster } from '../../src/testing/sim/cluster.ts';
 import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';
 import { sessionId } from '../machine/sessions.ts';
@@ -35,7 +35,7 @@ async function giveFormerData(cluster: SimCluster, node: SimNode): Promise<void>
   cluster.start(node);
   await runUntil(cluster, 10_000, () => statusOf(node) !== undefined);
   const files = inFormat1(node.disk.files());
-  cluster.replaceDisk(node, files.set(segmentPath(logIndex(1)), encodeFrames(ENTRIES)));
+  cluster.replaceDisk(node, files.set(getSegmentPath(logIndex(1)), encodeFrames(ENTRIES)));
 }
 
 for (const seed of seeds(5, 300))

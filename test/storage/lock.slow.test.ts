@@ -28,7 +28,7 @@ import {
   createSystemProcessTable,
 } from '../../src/raft/processes.ts';
 import { acquireLock, type HeldLock, readLiveLock, readLock } from '../../src/raft/storage/lock.ts';
-import { type DirectoryInode, hasHeartbeat } from '../../src/raft/storage/lock-holder.ts';
+import { type DirectoryInode, waitForHeartbeat } from '../../src/raft/storage/lock-holder.ts';
 import { eventually } from '../support/eventually.ts';
 
 const TOKEN = '0123456789abcdef';
@@ -297,7 +297,7 @@ describe('a lock', () => {
   it('that changes while its heartbeat is awaited says nothing about the old one', async () => {
     const path = join(directory, 'lock');
     await writeFile(path, 'old');
-    const result = hasHeartbeat(path, Buffer.from('old'));
+    const result = waitForHeartbeat(path, Buffer.from('old'));
     await writeFile(path, 'new');
     expect(await result).toBe(false);
   });

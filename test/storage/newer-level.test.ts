@@ -6,7 +6,7 @@ import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import { encodePayload } from '../../src/raft/model/entry.ts';
 import type { SnapshotInfo } from '../../src/raft/model/snapshot.ts';
 import type { Disk } from '../../src/raft/storage/disk.ts';
-import { installingPath, receivedPath } from '../../src/raft/storage/layout.ts';
+import { getInstallingSnapshotPath, getReceivedSnapshotPath } from '../../src/raft/storage/layout.ts';
 import { type OpenedStorage, openStorage } from '../../src/raft/storage/open-storage.ts';
 import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
 import { entriesOf, hardStateOf, STORAGE_OPTIONS } from './workload.ts';
@@ -47,7 +47,7 @@ const CASES: readonly { readonly what: string; write(opened: OpenedStorage, disk
     write: async (opened, disk) => {
       await receive(opened);
       await opened.snapshots.received(INFO.index);
-      await disk.rename(receivedPath(INFO.index), installingPath(INFO.index));
+      await disk.rename(getReceivedSnapshotPath(INFO.index), getInstallingSnapshotPath(INFO.index));
     },
   },
 ];

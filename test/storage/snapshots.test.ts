@@ -4,7 +4,7 @@ import { BLOCK_BYTES_MAX } from '../../src/logfmt/snapshot.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import type { SnapshotInfo } from '../../src/raft/model/snapshot.ts';
-import { snapshotPath } from '../../src/raft/storage/layout.ts';
+import { getSnapshotPath } from '../../src/raft/storage/layout.ts';
 import { SnapshotFiles } from '../../src/raft/storage/snapshots.ts';
 import { FakeDisk } from '../../src/testing/sim/world/disk.ts';
 
@@ -41,8 +41,8 @@ describe('a saved snapshot', () => {
     const files = new SnapshotFiles(disk.mount());
     for (const index of [7, 8, 9])
       await files.save(infoAt(index), [encodeUtf8(`state ${index}`)], { kept: () => 2 });
-    expect([...disk.files().keys()]).toEqual([snapshotPath(logIndex(8)), snapshotPath(logIndex(9))]);
-    const newest = await disk.mount().open(snapshotPath(logIndex(9)), { create: false });
+    expect([...disk.files().keys()]).toEqual([getSnapshotPath(logIndex(8)), getSnapshotPath(logIndex(9))]);
+    const newest = await disk.mount().open(getSnapshotPath(logIndex(9)), { create: false });
     const size = (await newest?.size()) ?? 0;
     for (let at = 0; at < size; at++) {
       const byte = (await newest?.pread(at, 1))?.[0] ?? 0;
@@ -68,7 +68,7 @@ describe('a saved snapshot', () => {
     expect((await newestOn(disk)).snapshot?.info.index).toBe(7);
     disk.limitSpace(Number.POSITIVE_INFINITY);
     await files.save(infoAt(9), [encodeUtf8('state 9')], { kept: () => 2 });
-    expect([...disk.files().keys()]).toEqual([snapshotPath(logIndex(7)), snapshotPath(logIndex(9))]);
+    expect([...disk.files().keys()]).toEqual([getSnapshotPath(logIndex(7)), getSnapshotPath(logIndex(9))]);
   });
 
   it('is synced every few megabytes, so that the log does not wait long for the disk', async () => {

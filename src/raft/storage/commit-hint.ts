@@ -7,21 +7,21 @@ import { COMMIT_FILE } from './layout.ts';
 import { readSmallFile } from './small-file.ts';
 
 /**
- * How far the log is known to be committed. The hint is written in place, and is 0 if it was lost or torn. It must
- * never be too high, so callers pass only indexes that are durable here. The file stays open, so that it can be written
- * even if the process runs out of file descriptors.
+ * The `commit` file: a lower bound on the commit index. It is overwritten in place, and reads as 0 if it was lost or
+ * torn. It must never be too high, so callers pass only indexes that are durable on this node. The file stays open,
+ * so that it can be written even if the process runs out of file descriptors.
  */
 export class CommitHint {
   readonly #disk: Disk;
   #file: DiskFile | undefined;
-  #index: LogIndex;
-  #wanted: LogIndex;
+  #durableIndex: LogIndex;
+  #targetIndex: LogIndex;
   #writing: Promise<void> | undefined;
 
   private constructor(disk: Disk, index: LogIndex) {
     this.#disk = disk;
-    this.#index = index;
-    this.#wanted = index;
+    this.#durableIndex = index;
+    this.#targetIndex = index;
   }
 
   /** Reads the hint, without changing the disk. */
@@ -33,31 +33,31 @@ export class CommitHint {
 
   /** The highest index passed to `save`, which may not be durable yet. */
   get index(): LogIndex {
-    return this.#wanted;
+    return this.#targetIndex;
   }
 
   /** Creates the file if it is missing, and keeps it open. Call it before `save`. */
   async prepare(): Promise<void> {
-    // The name is durable before anything is committed: a change of the hard state syncs the directory.
+    // No directory sync is needed here: a hard state change syncs the directory before anything is committed.
     this.#file = requirePresent(await this.#disk.open(COMMIT_FILE, { create: true }), COMMIT_FILE);
   }
 
   /**
-   * Makes the hint durable if it has increased. Calls during a write share the next one. After a failure, the next call
-   * tries again.
+   * Makes the hint durable if it has increased. Calls made during a write share the next write. After a failure, the
+   * next call retries.
    */
   async save(index: LogIndex): Promise<void> {
     assert(this.#file !== undefined, 'The commit hint is not open');
-    if (index > this.#wanted) this.#wanted = index;
-    if (this.#index === this.#wanted) return;
-    this.#writing ??= this.#writeAll(this.#file);
+    if (index > this.#targetIndex) this.#targetIndex = index;
+    if (this.#durableIndex === this.#targetIndex) return;
+    this.#writing ??= this.#writeUntilCurrent(this.#file);
     await this.#writing;
   }
 
-  /** Writes the hint as it is, to see whether the disk takes writes. */
-  async writeAgain(): Promise<void> {
+  /** Rewrites the current hint, to test whether the disk accepts writes. */
+  async rewrite(): Promise<void> {
     assert(this.#file !== undefined, 'The commit hint is not open');
-    this.#writing ??= this.#writeAll(this.#file);
+    this.#writing ??= this.#writeUntilCurrent(this.#file);
     await this.#writing;
   }
 
@@ -67,16 +67,16 @@ export class CommitHint {
     await this.#file?.close();
   }
 
-  async #writeAll(file: DiskFile): Promise<void> {
+  async #writeUntilCurrent(file: DiskFile): Promise<void> {
     try {
       do {
-        const next = this.#wanted;
+        const next = this.#targetIndex;
         await file.pwrite(0, encodeCommitHint(next));
         await file.fdatasync();
-        this.#index = next;
-      } while (this.#index < this.#wanted);
+        this.#durableIndex = next;
+      } while (this.#durableIndex < this.#targetIndex);
     } finally {
-      // Reset in the same turn as the last check of the loop, so that no caller waits for a loop that has ended.
+      // Reset in the same tick as the loop's last check, so that no caller waits on a loop that has exited.
       this.#writing = undefined;
     }
   }

@@ -8,10 +8,10 @@ import {
 } from '../../lib/fs-errors.ts';
 
 /**
- * Describes a failure of the operating system to `verb` the file at `path`. The code is `disk-full`, `not-permitted`,
- * `damaged` or `disk-failed`.
+ * Wraps an operating system error from an attempt to `verb` the file at `path`. The code is `disk-full`,
+ * `not-permitted`, `damaged` or `disk-failed`.
  */
-export function diskError(verb: string, path: string, cause: unknown): RaftError {
+export function createDiskError(verb: string, path: string, cause: unknown): RaftError {
   const reason = describeSystemError(cause);
   if (classifyDiskError(cause) === 'disk-full') {
     return new RaftError('disk-full', `Cannot ${verb} ${path}: no space left (${reason}).`, {
@@ -31,15 +31,15 @@ export function diskError(verb: string, path: string, cause: unknown): RaftError
       ],
     });
   }
-  // A sector that cannot be read is as lost as one with a wrong checksum.
-  const isLost = verb === 'read' && getSystemErrorCode(cause) === 'EIO';
-  return new RaftError(isLost ? 'damaged' : 'disk-failed', `Cannot ${verb} ${path}: ${reason}.`, {
+  // An unreadable sector is data loss, just like a checksum mismatch.
+  const isUnreadable = verb === 'read' && getSystemErrorCode(cause) === 'EIO';
+  return new RaftError(isUnreadable ? 'damaged' : 'disk-failed', `Cannot ${verb} ${path}: ${reason}.`, {
     cause,
-    suggestions: [suggestionFor(getSystemErrorCode(cause), path), 'Then start the node again.'],
+    suggestions: [suggestDiskFix(getSystemErrorCode(cause), path), 'Then start the node again.'],
   });
 }
 
-function suggestionFor(systemCode: string | undefined, path: string): string {
+function suggestDiskFix(systemCode: string | undefined, path: string): string {
   switch (systemCode) {
     case 'EROFS':
       return `Mount the file system of ${path} as writable.`;

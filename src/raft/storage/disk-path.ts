@@ -4,10 +4,10 @@ import { assert } from '../../lib/assert.ts';
 export const ROOT_DIRECTORY = '.';
 
 /**
- * Splits `path` into its names; empty for the root. Storage builds all paths from constants and numbers, so a path that
- * could leave the root is a bug.
+ * Splits `path` into its components; empty for the root. Storage builds all paths from constants and numbers, so a
+ * path that could escape the root is a bug.
  */
-export function pathNames(path: string): readonly string[] {
+export function splitDiskPath(path: string): readonly string[] {
   if (path === ROOT_DIRECTORY) return [];
   const names = path.split('/');
   for (const name of names) {
@@ -16,8 +16,8 @@ export function pathNames(path: string): readonly string[] {
   return names;
 }
 
-export function directoryOf(path: string): string {
-  const names = pathNames(path);
+export function getParentDirectory(path: string): string {
+  const names = splitDiskPath(path);
   assert(names.length > 0, 'The root has no parent directory');
   return names.length === 1 ? ROOT_DIRECTORY : names.slice(0, -1).join('/');
 }
@@ -27,5 +27,8 @@ export function directoryOf(path: string): string {
  * leave both names or neither.
  */
 export function assertSameDirectory(from: string, to: string): void {
-  assert(directoryOf(from) === directoryOf(to), `A rename from ${from} to ${to} leaves its directory`);
+  assert(
+    getParentDirectory(from) === getParentDirectory(to),
+    `A rename from ${from} to ${to} leaves its directory`,
+  );
 }

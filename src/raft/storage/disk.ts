@@ -1,7 +1,7 @@
 /**
- * File access for the storage. Paths are relative to the node's data directory and use `/`. A change is durable only
- * after the matching sync: `fdatasync` for file content, `fsyncDir` for created, renamed or removed names. Errors are
- * `RaftError`s (`disk-full`, `not-permitted`, `disk-failed`) and are never retried here.
+ * The file system interface of the storage layer. Paths are relative to the node's data directory and use `/`. A
+ * change is durable only after the matching sync: `fdatasync` for file content, `fsyncDir` for created, renamed or
+ * removed names. Errors are `RaftError`s (`disk-full`, `not-permitted`, `disk-failed`) and are never retried here.
  */
 export interface Disk {
   /** Opens a file for reading and writing. If it is missing, `create` creates it; otherwise the result is undefined. */
@@ -9,13 +9,13 @@ export interface Disk {
   /** Renames `from` to `to` atomically, replacing `to`. */
   rename(from: string, to: string): Promise<void>;
   unlink(path: string): Promise<void>;
-  /** The names in a directory, sorted; empty if the directory does not exist. */
+  /** Lists the names in a directory, sorted; empty if the directory does not exist. */
   list(directory: string): Promise<readonly string[]>;
   /** Creates a directory unless it exists. */
   mkdir(directory: string): Promise<void>;
   /** Makes the names in a directory durable. */
   fsyncDir(directory: string): Promise<void>;
-  /** The free space of the file system, in bytes. */
+  /** Returns the free space of the file system, in bytes. */
   freeBytes(): Promise<number>;
 }
 
@@ -26,12 +26,12 @@ export interface DiskFile {
   pread(position: number, length: number): Promise<Uint8Array>;
   /** Writes all of `bytes` at `position`. */
   pwrite(position: number, bytes: Uint8Array): Promise<void>;
-  /** The same as `pwrite` and `fdatasync`, in one call to the system if possible. */
+  /** Like `pwrite` followed by `fdatasync`, in one system call if possible. */
   pwriteDurably(position: number, bytes: Uint8Array): Promise<void>;
   /** Makes the file's content and size durable. A failure is final, because the kernel may have dropped the data. */
   fdatasync(): Promise<void>;
   truncate(size: number): Promise<void>;
-  /** Whether its path still leads to this file: it was not deleted, moved or replaced. */
-  isNamed(): Promise<boolean>;
+  /** Whether the path that was opened still refers to this file: it was not deleted, moved or replaced. */
+  isStillAtPath(): Promise<boolean>;
   close(): Promise<void>;
 }

@@ -24,13 +24,13 @@ export interface DurableStoreParts {
   readonly peerMemory: DiskPeerMemory;
   readonly outdatedMark: OutdatedMark;
   readonly snapshots: SnapshotFiles;
-  /** The lock of the directory, which `close` releases. */
+  /** The lock on the data directory, which `close` releases. */
   readonly lock: HeldLock | undefined;
 }
 
 /**
- * A `LogStore` on a `Disk`. After the first failure of the log or hard state it refuses all operations, because the
- * content of the disk is no longer known.
+ * A `LogStore` on a `Disk`. After the first failure of the log or the hard state, it rejects all operations, because
+ * the content of the disk is no longer known.
  */
 export class DurableStore implements LogStore {
   readonly #parts: DurableStoreParts;
@@ -53,12 +53,12 @@ export class DurableStore implements LogStore {
   }
 
   isFindable(): Promise<boolean> {
-    return this.#parts.log.isFindable();
+    return this.#parts.log.hasAllFiles();
   }
 
   async persist(batch: Batch): Promise<void> {
     assert(this.#persisting === undefined, 'persist was called before the previous call had finished');
-    this.#persisting = this.#orFail(() => this.#persistInOrder(batch));
+    this.#persisting = this.#runOrMarkFailed(() => this.#persistInOrder(batch));
     try {
       await this.#persisting;
     } finally {
@@ -67,26 +67,26 @@ export class DurableStore implements LogStore {
   }
 
   async read(from: LogIndex, bytesMax: number, entriesMax: number): Promise<readonly Entry[]> {
-    return await this.#orFail(() => this.#parts.log.read(from, bytesMax, entriesMax));
+    return await this.#runOrMarkFailed(() => this.#parts.log.read(from, bytesMax, entriesMax));
   }
 
   async saveCommitHint(index: LogIndex): Promise<void> {
-    this.#refuseAfterEnd();
+    this.#throwIfUnusable();
     const durable = logIndex(Math.min(index, this.#parts.log.lastIndex));
-    // Not wrapped in `#orFail`: if the hint cannot be written, the log is still intact.
+    // A failed hint write is not fatal to the store: the log is still intact.
     if (durable > INDEX_ZERO) await this.#parts.hint.save(durable);
   }
 
   async writeAgain(): Promise<void> {
-    this.#refuseAfterEnd();
-    await this.#parts.hint.writeAgain();
+    this.#throwIfUnusable();
+    await this.#parts.hint.rewrite();
   }
 
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
     try {
-      // Without the lock, another process may use the files.
+      // If the lock was lost, another process may be using the files, so leave them alone.
       if ((await this.#parts.lock?.isHeld()) !== false) await this.#closeFiles();
     } finally {
       await this.#parts.lock?.release();
@@ -105,12 +105,16 @@ export class DurableStore implements LogStore {
     }
   }
 
-  /** Each of the steps is durable before the next one starts. See `Effects` for why this order is safe. */
+  /**
+   * Writes the parts of a batch in order, each durable before the next starts. See `Effects` for why this order is
+   * safe.
+   */
   async #persistInOrder(batch: Batch): Promise<void> {
-    // No `await` while the lock is trusted: it would delay the write until the caller has done all its other work.
+    // Avoid an `await` if the lock was verified recently: it would delay the write until the caller has done all its
+    // other work.
     if (this.#parts.lock?.isTrusted === false) await this.#parts.lock.require();
     if (batch.hardState !== undefined) {
-      assertFollows(this.#state, batch.hardState);
+      assertValidTransition(this.#state, batch.hardState);
       const next = { ...this.#state, ...batch.hardState };
       if (next.outdatedBy !== undefined && this.#state.outdatedBy === undefined)
         await this.#parts.outdatedMark.save(next.outdatedBy);
@@ -131,8 +135,8 @@ export class DurableStore implements LogStore {
     if (batch.compactThrough !== undefined) await this.#parts.log.compactThrough(batch.compactThrough);
   }
 
-  async #orFail<T>(action: () => Promise<T>): Promise<T> {
-    this.#refuseAfterEnd();
+  async #runOrMarkFailed<T>(action: () => Promise<T>): Promise<T> {
+    this.#throwIfUnusable();
     try {
       return await action();
     } catch (error) {
@@ -141,14 +145,14 @@ export class DurableStore implements LogStore {
     }
   }
 
-  #refuseAfterEnd(): void {
+  #throwIfUnusable(): void {
     assert(!this.#isClosed, 'The store is closed');
-    if (this.#failure !== undefined) throw refusal(this.#failure);
+    if (this.#failure !== undefined) throw createStoppedError(this.#failure);
   }
 }
 
-/** The term never decreases, and a vote never changes within a term (§5.2). */
-function assertFollows(before: HardState, after: HardState): void {
+/** Asserts that the term never decreases, and that a vote never changes within a term (§5.2). */
+function assertValidTransition(before: HardState, after: HardState): void {
   assert(
     after.currentTerm >= before.currentTerm,
     `currentTerm goes back from ${before.currentTerm} to ${after.currentTerm}`,
@@ -160,7 +164,7 @@ function assertFollows(before: HardState, after: HardState): void {
   );
 }
 
-function refusal(failure: RaftError): RaftError {
+function createStoppedError(failure: RaftError): RaftError {
   const message = `The storage has stopped after an earlier failure: ${failure.message}`;
   return new RaftError(failure.code, message, { cause: failure, suggestions: failure.suggestions });
 }

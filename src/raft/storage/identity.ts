@@ -1,3 +1,5 @@
+// Reads and creates `node.json`, which records the node and cluster that a data directory belongs to.
+
 import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { createOtherVersionError } from '../../lib/other-version.ts';
@@ -16,7 +18,7 @@ import { LOG_DIRECTORY, NODE_FILE, parseSegmentName, STATE_FILE } from './layout
 import { readSmallFile, replaceFile } from './small-file.ts';
 
 /** The identity that the caller expects. Omitted fields are taken from the data directory. */
-interface WantedIdentity {
+interface ExpectedIdentity {
   readonly id: NodeId;
   readonly name?: string;
   /** Required if the directory is empty. */
@@ -26,9 +28,9 @@ interface WantedIdentity {
    * cluster.
    */
   readonly peers?: readonly IdentityPeer[] | undefined;
-  /** Initializes an empty directory for a node that joins an existing cluster, without any members. */
+  /** Whether to initialize an empty directory without any members, for a node that joins an existing cluster. */
   readonly joins?: boolean;
-  /** Random. Used only to initialize an empty directory. */
+  /** A random id for the data directory. Used only to initialize an empty directory. */
   readonly incarnation: string;
 }
 
@@ -39,25 +41,25 @@ const INITIAL_STATE: StateRecord = {
   startCount: 0,
 };
 
-/** `directory` is the name of the data directory in messages. */
+/** How to open a data directory. `directory` is its name in messages. */
 export interface DirectoryOptions {
   readonly directory: string;
-  readonly identity: WantedIdentity;
+  readonly identity: ExpectedIdentity;
   /**
-   * `refuse` if the caller knows that this node was already a member of its cluster. Its votes and entries are then
-   * lost, and it could vote and acknowledge a second time under its old id.
+   * What to do with an empty directory. Use `refuse` if this node is known to have been a member of its cluster: its
+   * votes and entries are then lost, and it could vote and acknowledge a second time under its old id.
    */
   readonly blankDirectory: 'initialize' | 'refuse';
 }
 
 /**
- * Reads the identity of a data directory, and initializes an empty one with the caller's identity, durably. Errors:
- * `configuration` if the two disagree; `damaged` if the directory is incomplete, or is empty and must not be;
- * `unsupported` if another version wrote it.
+ * Reads the identity of a data directory, or durably initializes an empty directory with the expected identity.
+ * Errors: `configuration` if the stored and expected identities differ; `damaged` if the directory is incomplete, or
+ * is empty and must not be; `unsupported` if another version wrote it.
  */
-export async function establishIdentity(disk: Disk, options: DirectoryOptions): Promise<NodeIdentity> {
+export async function loadOrCreateIdentity(disk: Disk, options: DirectoryOptions): Promise<NodeIdentity> {
   const bytes = await readSmallFile(disk, NODE_FILE, SMALL_BODY_BYTES_MAX);
-  if (bytes === undefined) return await initialize(disk, options);
+  if (bytes === undefined) return await initializeDirectory(disk, options);
   const decoded = decodeIdentity(bytes);
   if (decoded.type === 'unknown')
     throw createOtherVersionError(`Could not read ${options.directory}/${NODE_FILE} (${decoded.detail})`);
@@ -65,11 +67,11 @@ export async function establishIdentity(disk: Disk, options: DirectoryOptions): 
     throw new RaftError('damaged', `${options.directory}/${NODE_FILE} is damaged: ${decoded.detail}.`, {
       suggestions: [
         'Restore the file from a backup, or correct it with a text editor.',
-        rejoin(options.directory),
+        suggestRejoin(options.directory),
       ],
     });
   }
-  await refuseDisagreement(disk, decoded.value, options);
+  await requireMatchingIdentity(disk, decoded.value, options);
   return decoded.value;
 }
 
@@ -77,29 +79,29 @@ export async function establishIdentity(disk: Disk, options: DirectoryOptions): 
  * Initializes an empty directory. `node.json` is written last: after a power loss in between, the directory still
  * counts as empty.
  */
-async function initialize(disk: Disk, options: DirectoryOptions): Promise<NodeIdentity> {
-  const { directory, identity: wanted } = options;
-  await refuseUnlessBlank(disk, options);
-  const peers = wanted.joins === true ? [] : wanted.peers;
-  if (wanted.clusterId === undefined || peers === undefined) {
+async function initializeDirectory(disk: Disk, options: DirectoryOptions): Promise<NodeIdentity> {
+  const { directory, identity: expected } = options;
+  await requireBlankDirectory(disk, options);
+  const peers = expected.joins === true ? [] : expected.peers;
+  if (expected.clusterId === undefined || peers === undefined) {
     throw new RaftError(
       'configuration',
-      `${directory} is empty. Node ${wanted.id} needs to know its cluster.`,
+      `${directory} is empty. Node ${expected.id} needs to know its cluster.`,
       {
         suggestions: [
-          `raft node run --id ${wanted.id} --data-dir ${quoteShellArg(directory)} --peers ID=URL,ID=URL,…`,
-          `raft node run --id ${wanted.id} --data-dir ${quoteShellArg(directory)} --join URL-OF-A-MEMBER`,
+          `raft node run --id ${expected.id} --data-dir ${quoteShellArg(directory)} --peers ID=URL,ID=URL,…`,
+          `raft node run --id ${expected.id} --data-dir ${quoteShellArg(directory)} --join URL-OF-A-MEMBER`,
         ],
       },
     );
   }
   const identity: NodeIdentity = {
     formatVersion: IDENTITY_FORMAT_VERSION,
-    clusterId: wanted.clusterId,
-    id: wanted.id,
-    name: wanted.name ?? wanted.id,
-    incarnation: wanted.incarnation,
-    peers: inOrder(peers),
+    clusterId: expected.clusterId,
+    id: expected.id,
+    name: expected.name ?? expected.id,
+    incarnation: expected.incarnation,
+    peers: sortById(peers),
   };
   await disk.mkdir(LOG_DIRECTORY);
   await replaceFile(disk, STATE_FILE, encodeState(INITIAL_STATE));
@@ -108,8 +110,9 @@ async function initialize(disk: Disk, options: DirectoryOptions): Promise<NodeId
 }
 
 /**
- * Ends the conversion of data from format 1, when everything else in the directory is durable. After a crash before that,
- * the next start converts it again. Returns a message for the operator; undefined if the data had this format already.
+ * Completes the conversion from data format 1. Call it when everything else in the directory is durable: after an
+ * earlier crash, the next start repeats the conversion. Returns a message for the operator; undefined if the data was
+ * already in the current format.
  */
 export async function convertIdentity(
   disk: Disk,
@@ -124,7 +127,7 @@ export async function convertIdentity(
   );
 }
 
-async function refuseUnlessBlank(disk: Disk, options: DirectoryOptions): Promise<void> {
+async function requireBlankDirectory(disk: Disk, options: DirectoryOptions): Promise<void> {
   const { directory, identity } = options;
   if ((await disk.list(LOG_DIRECTORY)).some((name) => parseSegmentName(name) !== undefined)) {
     throw new RaftError('damaged', `${directory} contains a log, but no ${NODE_FILE} that names its node.`, {
@@ -139,70 +142,77 @@ async function refuseUnlessBlank(disk: Disk, options: DirectoryOptions): Promise
     'damaged',
     `${directory} is empty, but node ${identity.id} was a member of its cluster: its votes and entries are lost.`,
     {
-      suggestions: ['Restore the data directory, if it was moved or not mounted.', rejoin(directory)],
+      suggestions: ['Restore the data directory, if it was moved or not mounted.', suggestRejoin(directory)],
     },
   );
 }
 
-async function refuseDisagreement(disk: Disk, found: NodeIdentity, options: DirectoryOptions): Promise<void> {
-  const { directory, identity: wanted } = options;
-  if (found.id !== wanted.id) {
+async function requireMatchingIdentity(
+  disk: Disk,
+  found: NodeIdentity,
+  options: DirectoryOptions,
+): Promise<void> {
+  const { directory, identity: expected } = options;
+  if (found.id !== expected.id) {
     throw new RaftError(
       'configuration',
-      `${directory} belongs to node ${found.id}, not to node ${wanted.id}.`,
+      `${directory} belongs to node ${found.id}, not to node ${expected.id}.`,
       {
-        suggestions: [`Use --id ${found.id}, or another --data-dir for node ${wanted.id}.`],
+        suggestions: [`Use --id ${found.id}, or another --data-dir for node ${expected.id}.`],
       },
     );
   }
-  // A node that has joined knows its members from its log.
+  // A node that joined an existing cluster has no initial peers: it learns the members from its log.
   const hasJoined = found.peers.length === 0;
-  if (wanted.peers !== undefined && !hasJoined && !haveSameAddresses(wanted.peers, found.peers)) {
+  if (expected.peers !== undefined && !hasJoined && !haveSameAddresses(expected.peers, found.peers)) {
     const message =
-      `${directory} was created with --peers ${peersText(found.peers)}, ` +
-      `not with --peers ${peersText(wanted.peers)}.`;
+      `${directory} was created with --peers ${formatPeers(found.peers)}, ` +
+      `not with --peers ${formatPeers(expected.peers)}.`;
     throw new RaftError('configuration', message, {
       suggestions: [
-        (await hasTakenPart(disk))
+        (await mayHaveParticipated(disk))
           ? 'Omit --peers: the data directory already contains them.'
           : `rm -r ${quoteShellArg(directory)}   # if the first --peers were wrong: it has no votes or entries yet`,
       ],
     });
   }
-  if (wanted.clusterId !== undefined && found.clusterId !== wanted.clusterId) {
-    const message = `${directory} belongs to cluster ${found.clusterId}, not to cluster ${wanted.clusterId}.`;
+  if (expected.clusterId !== undefined && found.clusterId !== expected.clusterId) {
+    const message = `${directory} belongs to cluster ${found.clusterId}, not to cluster ${expected.clusterId}.`;
     throw new RaftError('configuration', message, {
       suggestions: ['Use the right --data-dir, or an empty one to join this cluster as a new node.'],
     });
   }
 }
 
-/** Whether a node may have voted or written an entry. Both need a term. */
-async function hasTakenPart(disk: Disk): Promise<boolean> {
+/** Whether the node may have voted or written an entry. Both require a term above 0. */
+async function mayHaveParticipated(disk: Disk): Promise<boolean> {
   const bytes = await readSmallFile(disk, STATE_FILE, SMALL_BODY_BYTES_MAX);
   const state = bytes && decodeState(bytes);
   return state?.type !== 'value' || state.value.currentTerm !== TERM_ZERO;
 }
 
-/** The suggestion for a node that has lost its data. */
-export function rejoin(directory: string): string {
+/** Returns the suggestion for a node that has lost its data. */
+export function suggestRejoin(directory: string): string {
   return `Or copy everything from the other nodes: raft node rejoin --data-dir ${quoteShellArg(directory)}`;
 }
 
-/** Whether peers have the same ids, hosts and ports. The cluster may have moved to TLS since its first start. */
+/**
+ * Whether two peer lists have the same ids, hosts and ports. The scheme is ignored, because the cluster may have
+ * moved to TLS since its first start.
+ */
 function haveSameAddresses(some: readonly IdentityPeer[], others: readonly IdentityPeer[]): boolean {
-  const addressesOf = (peers: readonly IdentityPeer[]) =>
-    peersText(peers).replaceAll('=https://', '=http://');
-  return addressesOf(some) === addressesOf(others);
+  const formatAddresses = (peers: readonly IdentityPeer[]) =>
+    formatPeers(peers).replaceAll('=https://', '=http://');
+  return formatAddresses(some) === formatAddresses(others);
 }
 
 /** Formats peers like the value of `--peers`, sorted by id. */
-function peersText(peers: readonly IdentityPeer[]): string {
-  return inOrder(peers)
+function formatPeers(peers: readonly IdentityPeer[]): string {
+  return sortById(peers)
     .map((peer) => `${peer.id}=${peer.url}`)
     .join(',');
 }
 
-function inOrder(peers: readonly IdentityPeer[]): readonly IdentityPeer[] {
+function sortById(peers: readonly IdentityPeer[]): readonly IdentityPeer[] {
   return peers.toSorted((a, b) => compareNodeIds(a.id, b.id));
 }

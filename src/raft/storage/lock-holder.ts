@@ -1,3 +1,6 @@
+// Determines whether the process that holds a data directory's lock is alive. It tries the process table, then the
+// holder's Unix socket, and last the holder's heartbeat: the modification time of the lock file.
+
 import { once } from 'node:events';
 import { type FileHandle, open, readFile, stat } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
@@ -10,7 +13,7 @@ import { LOCK_FILE } from './layout.ts';
 
 const POLL_MS = 100;
 
-/** Some systems silently truncate longer socket paths, in bytes. */
+/** The length limit for socket paths. Some systems silently truncate longer ones. */
 const SOCKET_PATH_BYTES_MAX = 100;
 
 /** Identifies a directory, so that a lock that was copied with its directory is ignored. */
@@ -22,47 +25,51 @@ export interface DirectoryInode {
 }
 
 export interface LockHolder extends ProcessIdentity, DirectoryInode {
-  /** Random for each acquisition. It is also part of the name of the holder's socket. */
+  /** A random value for each acquisition of the lock. It is also part of the name of the holder's socket. */
   readonly token: string;
 }
 
 /**
- * Whether the holder of a lock is alive, according to this kernel. `unknown` for a holder on another machine, from
- * before a reboot, or on a file system without sockets. Then only the holder's heartbeat shows it: the modification
- * time of its lock file.
+ * Whether the holder of a lock is alive, according to this host's kernel. `unknown` for a holder on another host,
+ * from before a reboot, or on a file system without sockets. In those cases, only its heartbeat can tell.
  */
-type Verdict = 'alive' | 'dead' | 'unknown';
+type Liveness = 'alive' | 'dead' | 'unknown';
 
 /**
- * Listens on a socket, so that other processes can see that the holder of this token is alive, even from another pid or
- * network namespace. Call the returned function to stop. On a file system without sockets, only the heartbeat shows it.
+ * Listens on a Unix socket, so that other processes can see that the holder of `token` is alive, even from another
+ * pid or network namespace. Returns a function that stops listening. On a file system without sockets, others rely on
+ * the heartbeat.
  */
 export async function listenAsHolder(directory: string, token: string): Promise<() => Promise<void>> {
-  const folder = await open(directory);
+  const directoryHandle = await open(directory);
   const server = createServer((connection) => connection.destroy()).unref();
   try {
-    // Any user may connect. Otherwise, the lock of a dead process of another user would seem to be in use.
-    server.listen({ path: socketPath(directory, folder, token), exclusive: true, writableAll: true });
+    // Let any user connect. Otherwise, a lock left by another user's dead process would seem to be in use.
+    server.listen({
+      path: getSocketPath(directory, directoryHandle, token),
+      exclusive: true,
+      writableAll: true,
+    });
     await once(server, 'listening');
   } catch {
-    // Without a socket, other processes wait for the heartbeat.
+    // Without a socket, other processes fall back to the heartbeat.
   }
-  // Ignore errors when accepting: the other process already knows that this one is alive.
+  // Ignore accept errors: the connecting process already knows that this one is alive.
   server.on('error', () => {});
   return async () => {
     // Closing the server deletes the socket by its path, which needs the open directory.
     server.close();
-    await folder.close();
+    await directoryHandle.close();
   };
 }
 
-export async function judgeHolder(
+export async function checkHolderLiveness(
   holder: LockHolder,
   { directory, inode, processes }: { directory: string; inode: DirectoryInode; processes: ProcessTable },
-): Promise<Verdict> {
+): Promise<Liveness> {
   if (holder.bootId !== processes.self().bootId || holder.dev !== inode.dev) return 'unknown';
   if (holder.ino !== inode.ino) return 'dead';
-  return isRunning(holder, processes) ? 'alive' : await askSocket(directory, holder.token);
+  return isRunning(holder, processes) ? 'alive' : await probeSocket(directory, holder.token);
 }
 
 /** Whether the process is alive and visible in this pid namespace. */
@@ -75,9 +82,10 @@ export function isRunning(
 }
 
 /**
- * Waits for a heartbeat in a lock file with this content. False if there is none, or if the file is changed or deleted.
+ * Waits for a heartbeat on the lock file with this content. Returns false if none comes within `LOCK_SILENCE_MS`, or
+ * if the file is changed or deleted.
  */
-export async function hasHeartbeat(path: string, content: Buffer): Promise<boolean> {
+export async function waitForHeartbeat(path: string, content: Buffer): Promise<boolean> {
   const deadlineMs = performance.now() + LOCK_SILENCE_MS;
   try {
     const { mtimeMs } = await stat(path);
@@ -94,10 +102,10 @@ export async function hasHeartbeat(path: string, content: Buffer): Promise<boole
   }
 }
 
-async function askSocket(directory: string, token: string): Promise<Verdict> {
-  const folder = await open(directory);
+async function probeSocket(directory: string, token: string): Promise<Liveness> {
+  const directoryHandle = await open(directory);
   try {
-    const socket = connect(socketPath(directory, folder, token));
+    const socket = connect(getSocketPath(directory, directoryHandle, token));
     await once(socket, 'connect').finally(() => socket.destroy());
     return 'alive';
   } catch (error) {
@@ -106,16 +114,16 @@ async function askSocket(directory: string, token: string): Promise<Verdict> {
     // The connection queue is full, so the process exists but is paused.
     return code === 'EAGAIN' ? 'alive' : 'unknown';
   } finally {
-    await folder.close();
+    await directoryHandle.close();
   }
 }
 
 /**
- * Throws if the path is too long. On Linux this cannot happen, because the path starts with the descriptor of the
- * directory.
+ * Returns the path of a holder's socket. Throws if it is too long, which cannot happen on Linux, where the path goes
+ * through the directory's file descriptor.
  */
-function socketPath(directory: string, folder: FileHandle, token: string): string {
-  const base = process.platform === 'linux' ? `/proc/self/fd/${folder.fd}` : directory;
+function getSocketPath(directory: string, directoryHandle: FileHandle, token: string): string {
+  const base = process.platform === 'linux' ? `/proc/self/fd/${directoryHandle.fd}` : directory;
   const path = join(base, `${LOCK_FILE}.${token}.socket`);
   if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX) throw new Error(`${path} is too long for a socket`);
   return path;

@@ -1,3 +1,5 @@
+// The exclusive lock on a data directory, which keeps two processes from running on the same data.
+
 import { createHash, randomBytes } from 'node:crypto';
 import { link, open, readdir, readFile, rename, stat, unlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,15 +10,15 @@ import { LOCK_HEARTBEAT_MS, LOCK_SILENCE_MS, LOCK_TRUST_MS } from '../../lib/lim
 import { createFileForOwner } from '../../lib/sys/owner.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { ProcessTable } from '../ports.ts';
-import { diskError } from './disk-error.ts';
+import { createDiskError } from './disk-error.ts';
 import { LOCK_FILE } from './layout.ts';
 import {
+  checkHolderLiveness,
   type DirectoryInode,
-  hasHeartbeat,
   isRunning,
-  judgeHolder,
   type LockHolder,
   listenAsHolder,
+  waitForHeartbeat,
 } from './lock-holder.ts';
 
 const ATTEMPTS_MAX = 20;
@@ -28,22 +30,22 @@ export interface LockDetails {
   readonly id: string;
   /** The node's base URL, once it is listening. */
   readonly url?: string;
-  /** Why it does not listen yet, if that may take a while: a clause about the node. */
+  /** Why the node is not listening yet, if that may take a while. `raft status` shows this text. */
   readonly waits?: string;
 }
 
-/** The content of a `lock` file: JSON. */
+/** The JSON content of a `lock` file. */
 export interface LockContent extends LockDetails, LockHolder {}
 
 /**
- * Locks an existing data directory for this process. A lock is valid only while its holder is alive (`judgeHolder`).
- * Otherwise it is stale and is taken over, after a wait of `LOCK_SILENCE_MS` if it is from another machine or from
- * before a reboot. Errors: `already-running` (73); `not-permitted`, `disk-full`, `disk-failed`.
+ * Locks an existing data directory for this process. A lock is valid only while its holder is alive
+ * (`checkHolderLiveness`). Otherwise it is stale and is taken over, after a wait of `LOCK_SILENCE_MS` if it is from
+ * another host or from before a reboot. Errors: `already-running` (73); `not-permitted`, `disk-full`, `disk-failed`.
  *
  * If two processes find the same stale lock, only one may take it over. So a stale lock is never deleted by name,
  * because that name may already be the new lock of the other process. Instead, a process creates a claim file that is
- * named after the content of the stale lock, which only one process can do. It then checks that the stale lock is still
- * there, and renames its own lock over it.
+ * named after the content of the stale lock, which only one process can do. It then checks that the stale lock is
+ * still there, and renames its own lock over it.
  */
 export async function acquireLock(
   directory: string,
@@ -51,15 +53,15 @@ export async function acquireLock(
   details: LockDetails,
 ): Promise<HeldLock> {
   try {
-    const inode = await inodeOf(directory);
-    for (let round = 0; round < ATTEMPTS_MAX; round++) {
+    const inode = await readInode(directory);
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const token = randomBytes(TOKEN_BYTES).toString('hex');
       const content = { ...processes.self(), ...details, ...inode, token };
-      const lock = await takeOnce({ directory, processes, inode }, content);
+      const lock = await tryAcquire({ directory, processes, inode }, content);
       if (lock !== undefined) return lock;
     }
   } catch (error) {
-    throw error instanceof RaftError ? error : diskError('lock', directory, error);
+    throw error instanceof RaftError ? error : createDiskError('lock', directory, error);
   }
   throw new RaftError(
     'already-running',
@@ -73,25 +75,29 @@ export async function acquireLock(
  * copied from another directory.
  */
 export async function readLock(directory: string): Promise<LockContent | undefined> {
-  const content = parseLock(await readIfThere(join(directory, LOCK_FILE)));
+  const content = parseLock(await readIfExists(join(directory, LOCK_FILE)));
   if (content === undefined) return undefined;
-  const { dev, ino } = await inodeOf(directory);
+  const { dev, ino } = await readInode(directory);
   return content.dev === dev && content.ino === ino ? content : undefined;
 }
 
 /**
- * Reads a directory's lock if its holder is alive, else undefined. Never waits: a holder on another machine counts as
- * alive if its last heartbeat is recent by this machine's clock.
+ * Reads a directory's lock; undefined unless its holder is alive. Never waits: a holder on another host counts as
+ * alive if its last heartbeat is recent by this host's clock.
  */
 export async function readLiveLock(
   directory: string,
   processes: ProcessTable,
 ): Promise<LockContent | undefined> {
   const path = join(directory, LOCK_FILE);
-  const content = parseLock(await readIfThere(path));
+  const content = parseLock(await readIfExists(path));
   if (content === undefined) return undefined;
-  const verdict = await judgeHolder(content, { directory, inode: await inodeOf(directory), processes });
-  if (verdict !== 'unknown') return verdict === 'alive' ? content : undefined;
+  const liveness = await checkHolderLiveness(content, {
+    directory,
+    inode: await readInode(directory),
+    processes,
+  });
+  if (liveness !== 'unknown') return liveness === 'alive' ? content : undefined;
   const { mtimeMs } = await stat(path);
   return Date.now() - mtimeMs < LOCK_SILENCE_MS ? content : undefined;
 }
@@ -104,33 +110,33 @@ export class HeldLock {
   readonly #stopListening: () => Promise<void>;
   readonly #heartbeat: NodeJS.Timeout;
   #content: LockContent;
-  /** When the lock was last seen intact. Uses the wall clock, which continues while the machine is suspended. */
-  #seenMs = Date.now();
+  /** When the lock was last verified. Uses the wall clock, which keeps running while the host is suspended. */
+  #verifiedMs = Date.now();
   #isLost = false;
-  #lose: (reason: RaftError) => void = () => {};
+  #resolveLost: (reason: RaftError) => void = () => {};
 
   constructor(directory: string, content: LockContent, stopListening: () => Promise<void>) {
     this.#path = join(directory, LOCK_FILE);
     this.#content = content;
     this.#stopListening = stopListening;
     this.lost = new Promise((resolve) => {
-      this.#lose = resolve;
+      this.#resolveLost = resolve;
     });
-    this.#heartbeat = setInterval(() => void this.#beat(), LOCK_HEARTBEAT_MS).unref();
+    this.#heartbeat = setInterval(() => void this.#sendHeartbeat(), LOCK_HEARTBEAT_MS).unref();
   }
 
   get content(): LockContent {
     return this.#content;
   }
 
-  /** Whether the lock was seen intact within the last `LOCK_TRUST_MS`, and not lost since. */
+  /** Whether the lock was verified within the last `LOCK_TRUST_MS`, and has not been lost since. */
   get isTrusted(): boolean {
-    return !this.#isLost && Math.abs(Date.now() - this.#seenMs) < LOCK_TRUST_MS;
+    return !this.#isLost && Math.abs(Date.now() - this.#verifiedMs) < LOCK_TRUST_MS;
   }
 
-  /** Whether this process still holds the lock. Reads its file unless it `isTrusted`. */
+  /** Whether this process still holds the lock. Reads the lock file unless `isTrusted` is true. */
   async isHeld(): Promise<boolean> {
-    return this.isTrusted || (await this.#beat());
+    return this.isTrusted || (await this.#sendHeartbeat());
   }
 
   /** Throws `already-running` if another process may have taken the directory. */
@@ -148,129 +154,130 @@ export class HeldLock {
     const temporary = `${this.#path}.${this.#content.token}`;
     try {
       await createFileForOwner(temporary);
-      await writeFile(temporary, textOf(this.#content));
+      await writeFile(temporary, serializeLock(this.#content));
       await rename(temporary, this.#path);
     } catch (error) {
-      throw diskError('write', this.#path, error);
+      throw createDiskError('write', this.#path, error);
     }
   }
 
-  /** Releases the directory. If another process has taken the lock in the meantime, it is left alone. */
+  /** Releases the lock. If another process has taken it in the meantime, its lock file is left alone. */
   async release(): Promise<void> {
     clearInterval(this.#heartbeat);
-    if (await this.#isOwn()) await discard(this.#path);
+    if (await this.#hasOwnToken()) await tryUnlink(this.#path);
     await this.#stopListening();
   }
 
-  /** Sends a heartbeat by touching the lock file. False if the lock is lost. */
-  async #beat(): Promise<boolean> {
+  /** Verifies the lock and touches its file. Returns false if the lock is lost. */
+  async #sendHeartbeat(): Promise<boolean> {
     try {
-      if (!(await this.#isOwn())) {
+      if (!(await this.#hasOwnToken())) {
         this.#isLost = true;
-        this.#lose(lostLock(this.#path));
+        this.#resolveLost(createLockLostError(this.#path));
         return false;
       }
       await touch(this.#path);
-      this.#seenMs = Date.now();
+      this.#verifiedMs = Date.now();
     } catch {
-      // A file that cannot be read or written at the moment may still be this process's lock.
+      // A temporary I/O error does not mean that the lock is lost.
     }
     return !this.#isLost;
   }
 
-  async #isOwn(): Promise<boolean> {
-    return parseLock(await readIfThere(this.#path))?.token === this.#content.token;
+  async #hasOwnToken(): Promise<boolean> {
+    return parseLock(await readIfExists(this.#path))?.token === this.#content.token;
   }
 }
 
-interface Attempt {
+interface LockAttempt {
   readonly directory: string;
   readonly processes: ProcessTable;
   readonly inode: DirectoryInode;
 }
 
-async function takeOnce(attempt: Attempt, content: LockContent): Promise<HeldLock | undefined> {
+async function tryAcquire(attempt: LockAttempt, content: LockContent): Promise<HeldLock | undefined> {
   const { directory } = attempt;
   const stopListening = await listenAsHolder(directory, content.token);
   // The lock is created by a link or rename of this file, so that no process ever sees it half written.
-  const own = join(directory, `${LOCK_FILE}.${content.token}`);
+  const ownPath = join(directory, `${LOCK_FILE}.${content.token}`);
   let isTaken = false;
   try {
-    await createFileForOwner(own);
-    await writeFile(own, textOf(content));
-    isTaken = (await linkUnlessThere(own, join(directory, LOCK_FILE))) || (await takeOver(attempt, own));
+    await createFileForOwner(ownPath);
+    await writeFile(ownPath, serializeLock(content));
+    isTaken =
+      (await tryLink(ownPath, join(directory, LOCK_FILE))) || (await takeOverStaleLock(attempt, ownPath));
   } finally {
-    await discard(own);
+    await tryUnlink(ownPath);
     if (!isTaken) await stopListening();
   }
   if (!isTaken) return undefined;
-  await removeLeftovers(directory, content.token);
+  await removeStaleFiles(directory, content.token);
   return new HeldLock(directory, content, stopListening);
 }
 
 /**
- * Replaces a stale lock with `own`. False if another process changed the lock in the meantime; the caller then tries
- * again.
+ * Replaces a stale lock with the file at `ownPath`. Returns false if another process changed the lock in the
+ * meantime; the caller then retries.
  */
-async function takeOver(attempt: Attempt, own: string): Promise<boolean> {
+async function takeOverStaleLock(attempt: LockAttempt, ownPath: string): Promise<boolean> {
   const lock = join(attempt.directory, LOCK_FILE);
-  const leftover = await readIfThere(lock);
-  if (leftover === undefined) return false;
-  await refuseIfAlive(lock, leftover, attempt);
-  if (!(await claimLeftover(leftover, attempt, own))) return false;
+  const staleLock = await readIfExists(lock);
+  if (staleLock === undefined) return false;
+  await throwIfHolderAlive(lock, staleLock, attempt);
+  if (!(await claimStaleLock(staleLock, attempt, ownPath))) return false;
   // If the claim came too late, another process has already taken over and cleaned up, so the lock is different or
   // missing.
-  if ((await readIfThere(lock))?.equals(leftover) !== true) return false;
-  await rename(own, lock);
+  if ((await readIfExists(lock))?.equals(staleLock) !== true) return false;
+  await rename(ownPath, lock);
   return true;
 }
 
 /**
- * Creates the only claim on a stale lock. False if another process was faster and has finished. A claim whose process
- * died first is stale too, and is claimed in the same way.
+ * Creates the exclusive claim on a stale lock. Returns false if another process has already completed the takeover. A
+ * claim whose process has died is stale too, and is claimed in the same way.
  */
-async function claimLeftover(leftover: Buffer, attempt: Attempt, own: string): Promise<boolean> {
-  const digest = createHash('sha256').update(leftover).digest('hex').slice(0, CLAIM_DIGITS);
+async function claimStaleLock(staleLock: Buffer, attempt: LockAttempt, ownPath: string): Promise<boolean> {
+  const digest = createHash('sha256').update(staleLock).digest('hex').slice(0, CLAIM_DIGITS);
   const claim = join(attempt.directory, `${LOCK_FILE}.after-${digest}`);
-  if (await linkUnlessThere(own, claim)) return true;
-  const rival = await readIfThere(claim);
-  if (rival === undefined) return false;
-  await refuseIfAlive(claim, rival, attempt);
-  return await claimLeftover(rival, attempt, own);
+  if (await tryLink(ownPath, claim)) return true;
+  const otherClaim = await readIfExists(claim);
+  if (otherClaim === undefined) return false;
+  await throwIfHolderAlive(claim, otherClaim, attempt);
+  return await claimStaleLock(otherClaim, attempt, ownPath);
 }
 
 /**
- * Deletes the claims on earlier locks, and the files of processes that died while they held or took the lock. This
- * includes files of live processes that are trying to take it, which create new ones for each attempt.
+ * Deletes the claims on earlier locks, and the files of processes that died while holding or acquiring the lock. It
+ * also deletes the files of live contenders, which is safe because they create new ones for each attempt.
  */
-async function removeLeftovers(directory: string, token: string): Promise<void> {
+async function removeStaleFiles(directory: string, token: string): Promise<void> {
   for (const name of await readdir(directory).catch(() => []))
-    if (name.startsWith(`${LOCK_FILE}.`) && !name.includes(token)) await discard(join(directory, name));
+    if (name.startsWith(`${LOCK_FILE}.`) && !name.includes(token)) await tryUnlink(join(directory, name));
 }
 
-async function refuseIfAlive(path: string, bytes: Buffer, attempt: Attempt): Promise<void> {
+async function throwIfHolderAlive(path: string, bytes: Buffer, attempt: LockAttempt): Promise<void> {
   const { directory, processes } = attempt;
   const holder = parseLock(bytes);
-  // An invalid lock was left by a power loss: a live holder's lock is always complete.
+  // An invalid lock file can only come from a power loss: a live holder's file is always complete.
   if (holder === undefined) return;
-  const verdict = await judgeHolder(holder, attempt);
-  if (verdict === 'dead' || (verdict === 'unknown' && !(await hasHeartbeat(path, bytes)))) return;
-  const isHere = isRunning(holder, processes);
+  const liveness = await checkHolderLiveness(holder, attempt);
+  if (liveness === 'dead' || (liveness === 'unknown' && !(await waitForHeartbeat(path, bytes)))) return;
+  const isLocal = isRunning(holder, processes);
   const address = holder.url === undefined ? '' : ` at ${holder.url}`;
-  const where = isHere ? `as process ${holder.pid}` : 'in another container or on another machine';
+  const where = isLocal ? `as process ${holder.pid}` : 'in another container or on another machine';
   throw new RaftError(
     'already-running',
     `Node ${holder.id} is already running on ${directory}${address}, ${where}.`,
     {
       suggestions: [
-        isHere ? `kill ${holder.pid}   # stops it cleanly` : 'Stop it there first.',
+        isLocal ? `kill ${holder.pid}   # stops it cleanly` : 'Stop it there first.',
         'Or use another data directory.',
       ],
     },
   );
 }
 
-function lostLock(path: string): RaftError {
+function createLockLostError(path: string): RaftError {
   return new RaftError(
     'already-running',
     `${path} was deleted or replaced, so another process may use this data directory.`,
@@ -278,16 +285,16 @@ function lostLock(path: string): RaftError {
   );
 }
 
-async function inodeOf(directory: string): Promise<DirectoryInode> {
+async function readInode(directory: string): Promise<DirectoryInode> {
   try {
     const { dev, ino } = await stat(directory, { bigint: true });
     return { dev: String(dev), ino: String(ino) };
   } catch (error) {
-    throw diskError('read', directory, error);
+    throw createDiskError('read', directory, error);
   }
 }
 
-function textOf(content: LockContent): string {
+function serializeLock(content: LockContent): string {
   return `${JSON.stringify(content, null, 2)}\n`;
 }
 
@@ -304,7 +311,7 @@ async function touch(path: string): Promise<void> {
   }
 }
 
-/** Undefined if the lock is missing or invalid. */
+/** Parses a lock file; undefined if it is missing or invalid. */
 function parseLock(bytes: Buffer | undefined): LockContent | undefined {
   const value = tryParseJson(bytes?.toString('utf8'));
   return isLockContent(value) ? value : undefined;
@@ -316,8 +323,11 @@ function isLockContent(value: unknown): value is LockContent {
   return Number.isSafeInteger(pid) && required.every((name) => typeof texts[name] === 'string');
 }
 
-/** Creates a hard link to `existing`. False if `path` exists, or if the new holder of the lock deleted `existing`. */
-async function linkUnlessThere(existing: string, path: string): Promise<boolean> {
+/**
+ * Creates a hard link to `existing`. Returns false if `path` exists, or if the new holder of the lock deleted
+ * `existing`.
+ */
+async function tryLink(existing: string, path: string): Promise<boolean> {
   try {
     await link(existing, path);
     return true;
@@ -327,16 +337,16 @@ async function linkUnlessThere(existing: string, path: string): Promise<boolean>
   }
 }
 
-async function readIfThere(path: string): Promise<Buffer | undefined> {
+async function readIfExists(path: string): Promise<Buffer | undefined> {
   try {
     return await readFile(path);
   } catch (error) {
     if (getSystemErrorCode(error) === 'ENOENT') return undefined;
-    throw diskError('read', path, error);
+    throw createDiskError('read', path, error);
   }
 }
 
-/** Deletes a file if possible. One that remains is harmless, and is deleted when the lock is next taken. */
-async function discard(path: string): Promise<void> {
+/** Deletes a file, ignoring errors. A file that remains does no harm, and is deleted when the lock is next acquired. */
+async function tryUnlink(path: string): Promise<void> {
   await unlink(path).catch(() => {});
 }

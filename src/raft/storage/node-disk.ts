@@ -5,88 +5,91 @@ import { RaftError } from '../../lib/errors.ts';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { createFileForOwner, makeDirectories, needsOwnerChange } from '../../lib/sys/owner.ts';
 import type { Disk, DiskFile } from './disk.ts';
-import { diskError } from './disk-error.ts';
-import { assertSameDirectory, pathNames } from './disk-path.ts';
+import { createDiskError } from './disk-error.ts';
+import { assertSameDirectory, splitDiskPath } from './disk-path.ts';
 
 /**
- * The real `Disk`: files in one directory. It uses the callback functions of `node:fs`, because the overhead of
+ * The `Disk` implementation on the real file system. It uses the callback API of `node:fs`, because the overhead of
  * `node:fs/promises` exceeds the cost of writing a small batch.
  */
 export class NodeDisk implements Disk {
   readonly #root: string;
-  /** Whether root writes into the directory of another user, who must be able to read the files later. */
-  readonly #isForeign: boolean;
+  /**
+   * Whether this process runs as root in another user's directory. That user must be able to read the new files
+   * later.
+   */
+  readonly #hasOtherOwner: boolean;
 
-  private constructor(root: string, foreign: boolean) {
+  private constructor(root: string, hasOtherOwner: boolean) {
     this.#root = root;
-    this.#isForeign = foreign;
+    this.#hasOtherOwner = hasOtherOwner;
   }
 
   /** Opens the directory `root`, and creates it durably if it is missing. Errors: `disk-full`, `disk-failed`. */
   static async create(root: string): Promise<NodeDisk> {
     const absolute = resolve(root);
-    const firstMade = await createDirectories(absolute);
-    if (firstMade !== undefined) await syncParents(absolute, firstMade);
+    const firstCreated = await createDirectories(absolute);
+    if (firstCreated !== undefined) await syncParents(absolute, firstCreated);
     return new NodeDisk(absolute, await needsOwnerChange(absolute));
   }
 
   async open(path: string, options: { readonly create: boolean }): Promise<DiskFile | undefined> {
-    const absolute = this.#absolute(path);
+    const absolute = this.#resolvePath(path);
     const flags = fs.constants.O_RDWR | (options.create ? fs.constants.O_CREAT : 0);
-    if (options.create && this.#isForeign) await createFileForOwner(absolute);
+    if (options.create && this.#hasOtherOwner) await createFileForOwner(absolute);
     const open = (): Promise<number> =>
-      call<number>('open', absolute, (done) => fs.open(absolute, flags, 0o644, done));
-    const fd = options.create ? await open() : await missingAsUndefined(open);
+      callFs<number>('open', absolute, (done) => fs.open(absolute, flags, 0o644, done));
+    const fd = options.create ? await open() : await ignoreMissing(open);
     return fd === undefined ? undefined : new NodeDiskFile(fd, absolute);
   }
 
   async rename(from: string, to: string): Promise<void> {
     assertSameDirectory(from, to);
-    const absolute = this.#absolute(from);
-    await perform('rename', absolute, (done) => fs.rename(absolute, this.#absolute(to), done));
+    const absolute = this.#resolvePath(from);
+    await callFsVoid('rename', absolute, (done) => fs.rename(absolute, this.#resolvePath(to), done));
   }
 
   async unlink(path: string): Promise<void> {
-    const absolute = this.#absolute(path);
-    await perform('remove', absolute, (done) => fs.unlink(absolute, done));
+    const absolute = this.#resolvePath(path);
+    await callFsVoid('remove', absolute, (done) => fs.unlink(absolute, done));
   }
 
   async list(directory: string): Promise<readonly string[]> {
-    const absolute = this.#absolute(directory);
-    const names = await missingAsUndefined(() =>
-      call<string[]>('list', absolute, (done) => fs.readdir(absolute, done)),
+    const absolute = this.#resolvePath(directory);
+    const names = await ignoreMissing(() =>
+      callFs<string[]>('list', absolute, (done) => fs.readdir(absolute, done)),
     );
     return (names ?? []).sort();
   }
 
   async mkdir(directory: string): Promise<void> {
-    await createDirectories(this.#absolute(directory));
+    await createDirectories(this.#resolvePath(directory));
   }
 
   async fsyncDir(directory: string): Promise<void> {
-    await syncDirectory(this.#absolute(directory));
+    await syncDirectory(this.#resolvePath(directory));
   }
 
   async freeBytes(): Promise<number> {
-    const { bavail, bsize } = await call<fs.StatsFs>('get the free space of', this.#root, (done) =>
+    const { bavail, bsize } = await callFs<fs.StatsFs>('get the free space of', this.#root, (done) =>
       fs.statfs(this.#root, done),
     );
     return bavail * bsize;
   }
 
-  #absolute(path: string): string {
-    return join(this.#root, ...pathNames(path));
+  #resolvePath(path: string): string {
+    return join(this.#root, ...splitDiskPath(path));
   }
 }
 
 class NodeDiskFile implements DiskFile {
   readonly #fd: number;
-  /** The same file, opened so that a write returns when it is durable. */
+  /** A second descriptor of the file, opened with `O_DSYNC`, so that a write returns when it is durable. */
   #durableFd: number | undefined;
   readonly #path: string;
   #isClosed = false;
-  #underWay = 0;
-  #whenIdle: (() => void) | undefined;
+  #pendingOperations = 0;
+  #onIdle: (() => void) | undefined;
 
   constructor(fd: number, path: string) {
     this.#fd = fd;
@@ -94,7 +97,7 @@ class NodeDiskFile implements DiskFile {
   }
 
   async size(): Promise<number> {
-    const stats = await this.#call<fs.Stats>('get the size of', (done) => fs.fstat(this.#fd, done));
+    const stats = await this.#callFs<fs.Stats>('get the size of', (done) => fs.fstat(this.#fd, done));
     return stats.size;
   }
 
@@ -102,7 +105,7 @@ class NodeDiskFile implements DiskFile {
     const buffer = new Uint8Array(length);
     let filled = 0;
     while (filled < length) {
-      const count = await this.#call<number>('read', (done) =>
+      const count = await this.#callFs<number>('read', (done) =>
         fs.read(this.#fd, buffer, filled, length - filled, position + filled, done),
       );
       if (count === 0) break;
@@ -115,40 +118,45 @@ class NodeDiskFile implements DiskFile {
     await this.#write(this.#fd, position, bytes);
   }
 
-  /** Each call takes a thread of its pool and a turn of the event loop, so one is better than two. */
+  /**
+   * Uses one `O_DSYNC` write instead of a write and a sync, because each call costs a thread-pool job and a turn of
+   * the event loop.
+   */
   async pwriteDurably(position: number, bytes: Uint8Array): Promise<void> {
     const flags = fs.constants.O_WRONLY | fs.constants.O_DSYNC;
-    this.#durableFd ??= await this.#call<number>('open', (done) => fs.open(this.#path, flags, done));
+    this.#durableFd ??= await this.#callFs<number>('open', (done) => fs.open(this.#path, flags, done));
     await this.#write(this.#durableFd, position, bytes);
   }
 
   async #write(fd: number, position: number, bytes: Uint8Array): Promise<void> {
     let written = 0;
     while (written < bytes.length) {
-      // The kernel may write only a part, so continue with the rest. No progress at all is a failure.
-      const count = await this.#call<number>('write', (done) =>
+      // The kernel may write only part of the data, so continue with the rest. No progress at all is a failure.
+      const count = await this.#callFs<number>('write', (done) =>
         fs.write(fd, bytes, written, bytes.length - written, position + written, done),
       );
-      if (count === 0) throw diskError('write', this.#path, new Error('The system wrote no data.'));
+      if (count === 0) throw createDiskError('write', this.#path, new Error('The system wrote no data.'));
       written += count;
     }
   }
 
   async fdatasync(): Promise<void> {
-    await this.#guard(() => perform('sync', this.#path, (done) => fs.fdatasync(this.#fd, done)));
+    await this.#trackOperation(() => callFsVoid('sync', this.#path, (done) => fs.fdatasync(this.#fd, done)));
   }
 
   async truncate(size: number): Promise<void> {
-    await this.#guard(() => perform('truncate', this.#path, (done) => fs.ftruncate(this.#fd, size, done)));
+    await this.#trackOperation(() =>
+      callFsVoid('truncate', this.#path, (done) => fs.ftruncate(this.#fd, size, done)),
+    );
   }
 
-  async isNamed(): Promise<boolean> {
-    return await this.#guard(async () => {
-      const stat = (): Promise<fs.Stats> =>
-        call<fs.Stats>('find', this.#path, (done) => fs.stat(this.#path, done));
-      const named = await missingAsUndefined(stat);
-      const own = await call<fs.Stats>('find', this.#path, (done) => fs.fstat(this.#fd, done));
-      return named !== undefined && named.ino === own.ino && named.dev === own.dev;
+  async isStillAtPath(): Promise<boolean> {
+    return await this.#trackOperation(async () => {
+      const statPath = (): Promise<fs.Stats> =>
+        callFs<fs.Stats>('find', this.#path, (done) => fs.stat(this.#path, done));
+      const atPath = await ignoreMissing(statPath);
+      const opened = await callFs<fs.Stats>('find', this.#path, (done) => fs.fstat(this.#fd, done));
+      return atPath !== undefined && atPath.ino === opened.ino && atPath.dev === opened.dev;
     });
   }
 
@@ -157,49 +165,50 @@ class NodeDiskFile implements DiskFile {
     this.#isClosed = true;
     // Wait for running operations: the kernel may reuse the descriptor for another file, and a pending read would then
     // read that file.
-    if (this.#underWay > 0) {
+    if (this.#pendingOperations > 0) {
       await new Promise<void>((idle) => {
-        this.#whenIdle = idle;
+        this.#onIdle = idle;
       });
     }
     for (const fd of [this.#fd, this.#durableFd])
-      if (fd !== undefined) await perform('close', this.#path, (done) => fs.close(fd, done));
+      if (fd !== undefined) await callFsVoid('close', this.#path, (done) => fs.close(fd, done));
   }
 
-  #call<T>(verb: string, start: (done: Callback<T>) => void): Promise<T> {
-    return this.#guard(() => call(verb, this.#path, start));
+  #callFs<T>(verb: string, start: (done: Callback<T>) => void): Promise<T> {
+    return this.#trackOperation(() => callFs(verb, this.#path, start));
   }
 
-  async #guard<T>(action: () => Promise<T>): Promise<T> {
+  async #trackOperation<T>(action: () => Promise<T>): Promise<T> {
     assert(!this.#isClosed, `${this.#path} is closed`);
-    this.#underWay++;
+    this.#pendingOperations++;
     try {
       return await action();
     } finally {
-      this.#underWay--;
-      if (this.#underWay === 0) this.#whenIdle?.();
+      this.#pendingOperations--;
+      if (this.#pendingOperations === 0) this.#onIdle?.();
     }
   }
 }
 
 type Callback<T> = (error: NodeJS.ErrnoException | null, value: T) => void;
 
-/** Calls a `node:fs` function with a result, and turns its error into a `RaftError`. */
-function call<T>(verb: string, path: string, start: (done: Callback<T>) => void): Promise<T> {
+/** Calls a `node:fs` function that has a result, and converts its error to a `RaftError`. */
+function callFs<T>(verb: string, path: string, start: (done: Callback<T>) => void): Promise<T> {
   return new Promise<T>((done, fail) => {
     start((error, value) => {
-      if (error) fail(diskError(verb, path, error));
+      if (error) fail(createDiskError(verb, path, error));
       else done(value);
     });
   });
 }
 
-/** Calls a `node:fs` function without a result. */
-function perform(verb: string, path: string, start: (done: fs.NoParamCallback) => void): Promise<void> {
-  return call<void>(verb, path, (done) => start((error) => done(error)));
+/** Like `callFs`, for a `node:fs` function without a result. */
+function callFsVoid(verb: string, path: string, start: (done: fs.NoParamCallback) => void): Promise<void> {
+  return callFs<void>(verb, path, (done) => start((error) => done(error)));
 }
 
-async function missingAsUndefined<T>(action: () => Promise<T>): Promise<T | undefined> {
+/** Runs `action`, and returns undefined if it fails because a file does not exist. */
+async function ignoreMissing<T>(action: () => Promise<T>): Promise<T | undefined> {
   try {
     return await action();
   } catch (error) {
@@ -208,27 +217,28 @@ async function missingAsUndefined<T>(action: () => Promise<T>): Promise<T | unde
   }
 }
 
+/** Creates a directory and its missing parents. Returns the first directory created, if any. */
 async function createDirectories(absolute: string): Promise<string | undefined> {
   try {
     return await makeDirectories(absolute);
   } catch (error) {
-    throw diskError('create the directory', absolute, error);
+    throw createDiskError('create the directory', absolute, error);
   }
 }
 
-/** Syncs the parents of all new directories, from `absolute` up to `firstMade`. */
-async function syncParents(absolute: string, firstMade: string): Promise<void> {
+/** Syncs the parent of each new directory, from `absolute` up to `firstCreated`. */
+async function syncParents(absolute: string, firstCreated: string): Promise<void> {
   for (let made = absolute; ; made = dirname(made)) {
     await syncDirectory(dirname(made));
-    if (made === resolve(firstMade)) return;
+    if (made === resolve(firstCreated)) return;
   }
 }
 
 async function syncDirectory(absolute: string): Promise<void> {
-  const fd = await call<number>('open the directory', absolute, (done) => fs.open(absolute, 'r', done));
+  const fd = await callFs<number>('open the directory', absolute, (done) => fs.open(absolute, 'r', done));
   try {
-    await perform('sync the directory', absolute, (done) => fs.fsync(fd, done));
+    await callFsVoid('sync the directory', absolute, (done) => fs.fsync(fd, done));
   } finally {
-    await perform('close the directory', absolute, (done) => fs.close(fd, done));
+    await callFsVoid('close the directory', absolute, (done) => fs.close(fd, done));
   }
 }

@@ -14,8 +14,8 @@ export interface SegmentLimits {
 }
 
 /**
- * The last segment of the log, which is open for writing. It is preallocated with zeros: overwriting allocated and
- * synced space takes little more than half the time of growing a file.
+ * The last segment of the log, which is open for writing. It is preallocated with zeros: overwriting allocated,
+ * synced space takes little more than half as long as growing a file.
  */
 export class OpenSegment {
   readonly segment: Segment;
@@ -43,20 +43,20 @@ export class OpenSegment {
     return new OpenSegment(segment, file, await file.size(), limits);
   }
 
-  /** Whether the next start will find it. */
-  isNamed(): Promise<boolean> {
-    return this.#file.isNamed();
+  /** Whether the segment's file is still at its path, where the next start looks for it. */
+  isStillAtPath(): Promise<boolean> {
+    return this.#file.isStillAtPath();
   }
 
-  /** The number of `entries`, from position `start` on, that fit into one write of `bytesMax` and into this segment. */
-  countThatFits(entries: readonly Entry[], start: number, bytesMax: number): number {
-    const room = this.#limits.segmentBytesMax - this.segment.endBytes;
+  /** Counts the `entries`, from position `start` on, that fit into both one write of `bytesMax` and this segment. */
+  countFittingEntries(entries: readonly Entry[], start: number, bytesMax: number): number {
+    const freeBytes = this.#limits.segmentBytesMax - this.segment.endBytes;
     let bytes = 0;
     let position = start;
     for (let entry = entries[position]; entry !== undefined; entry = entries[++position]) {
       bytes += getFrameBytes(entry);
       const isFirst = position === start;
-      if (bytes > room && !(isFirst && this.segment.endBytes === 0)) break;
+      if (bytes > freeBytes && !(isFirst && this.segment.endBytes === 0)) break;
       if (bytes > bytesMax && !isFirst) break;
     }
     return position - start;
@@ -64,39 +64,39 @@ export class OpenSegment {
 
   /** Appends entries durably, with one write and one sync. The same write preallocates more space if needed. */
   async append(entries: readonly Entry[]): Promise<void> {
-    const bytes = this.#padded(encodeFramesCached(entries));
+    const bytes = this.#addPreallocation(encodeFramesCached(entries));
     await this.#file.pwriteDurably(this.segment.endBytes, bytes);
     this.#fileBytes = Math.max(this.#fileBytes, this.segment.endBytes + bytes.length);
     for (const entry of entries) this.segment.append(getFrameBytes(entry));
   }
 
   /**
-   * Removes the entries from `index` on, durably. Otherwise, valid old frames after a shorter new entry could be taken
-   * for current entries. When this resolves, only zeros can follow the next entry.
+   * Durably removes the entries from `index` on. Otherwise, valid old frames after a shorter new entry could be
+   * mistaken for current entries. When this resolves, only zeros can follow the next entry.
    *
-   * It cuts from the end, at most `bytesMax` at a time. After a power loss, the file may have its old size, with zeros
-   * where the cut began, because file systems clear the rest of a block before they record the new size. Near the end
-   * of the log, the next start recognizes this as an unfinished write. Further away, it would have to treat it as
-   * damage.
+   * It truncates from the end, at most `bytesMax` at a time. After a power loss, the file may have its old size, with
+   * zeros at the truncation point, because file systems clear the rest of a block before they record the new size.
+   * Near the end of the log, the next start recognizes this as a torn write. Further from the end, it would have to
+   * treat it as damage.
    */
   async truncateFrom(index: LogIndex, bytesMax: number): Promise<void> {
     while (this.segment.lastIndex >= index) {
-      const reach = this.segment.firstIndexWithin(bytesMax);
-      this.segment.truncateFrom(reach > index ? reach : index);
-      await this.cutToEnd();
+      const stepIndex = this.segment.findTailStart(bytesMax);
+      this.segment.truncateFrom(stepIndex > index ? stepIndex : index);
+      await this.trimDurably();
     }
   }
 
   /** Removes everything after the last frame, durably. */
-  async cutToEnd(): Promise<void> {
-    await this.#cut();
+  async trimDurably(): Promise<void> {
+    await this.#trim();
     await this.#file.fdatasync();
   }
 
   /**
-   * Writes the last `bytesMax` bytes of frames again and syncs them. If a sync failed in an earlier process, the page
-   * cache may contain frames that the disk has lost, marked as clean, and only a new write stores them (fsyncgate). It
-   * also makes durable what a killed process wrote without a sync.
+   * Rewrites and syncs the last `bytesMax` bytes of frames. If a sync failed in an earlier process, the page cache
+   * may hold frames that are marked clean but never reached the disk, and only a new write stores them (fsyncgate).
+   * This also makes durable what a killed process wrote without a sync.
    */
   async rewriteTail(bytesMax: number): Promise<void> {
     const length = Math.min(bytesMax, this.segment.endBytes);
@@ -118,21 +118,21 @@ export class OpenSegment {
   }
 
   /**
-   * Trims preallocated space and closes the file after a clean stop. This is not synced: if the zeros return after a
-   * power loss, they do no harm.
+   * Trims preallocated space and closes the file after a clean stop. The trim is not synced: zeros that reappear
+   * after a power loss do no harm.
    */
   async closeCleanly(): Promise<void> {
-    await this.#cut();
+    await this.#trim();
     await this.#file.close();
   }
 
-  async #cut(): Promise<void> {
+  async #trim(): Promise<void> {
     await this.#file.truncate(this.segment.endBytes);
     this.#fileBytes = this.segment.endBytes;
   }
 
   /** Adds zeros up to the next preallocation step if the frames exceed the preallocated space. */
-  #padded(frames: Uint8Array): Uint8Array {
+  #addPreallocation(frames: Uint8Array): Uint8Array {
     const endBytes = this.segment.endBytes + frames.length;
     if (endBytes <= this.#fileBytes) return frames;
     const { segmentBytesMax, segmentFillBytes } = this.#limits;

@@ -8,8 +8,8 @@ import type { OpenedStore, RecoveredState } from '../ports.ts';
 import { CommitHint } from './commit-hint.ts';
 import type { Disk } from './disk.ts';
 import { DurableStore } from './durable-store.ts';
-import { convertIdentity, type DirectoryOptions, establishIdentity } from './identity.ts';
-import { finishInstallation } from './install-snapshot.ts';
+import { convertIdentity, type DirectoryOptions, loadOrCreateIdentity } from './identity.ts';
+import { resumeSnapshotInstall } from './install-snapshot.ts';
 import type { HeldLock } from './lock.ts';
 import { OutdatedMark } from './outdated-mark.ts';
 import { DiskPeerMemory } from './peer-memory.ts';
@@ -20,9 +20,9 @@ import { SnapshotFiles } from './snapshots.ts';
 export interface StorageOptions extends DirectoryOptions {
   /** Overrides the limits of `lib/limits.ts` in tests and simulations. */
   readonly limits?: Partial<LogLimits>;
-  /** The highest level that the program knows; that of this one by default. */
+  /** The highest supported cluster level; `LEVEL_MAX` by default. */
   readonly levelMax?: number;
-  /** The lock of the directory, which the store releases when it is closed. Simulated disks need none. */
+  /** The lock on the data directory, which the store releases when it is closed. Simulated disks need none. */
   readonly lock?: HeldLock | undefined;
 }
 
@@ -30,7 +30,10 @@ export interface OpenedStorage extends Omit<OpenedStore, 'self' | 'members'> {
   readonly identity: NodeIdentity;
 }
 
-/** Small disks get shorter segments, because only whole ones are deleted: so many fit into the free space. */
+/**
+ * Segments are sized so that at least this many fit into the free space. Compaction deletes only entire segments, so
+ * a small disk needs short ones.
+ */
 const SEGMENTS_ON_DISK_MIN = 16;
 
 /**
@@ -42,20 +45,20 @@ const SEGMENTS_ON_DISK_MIN = 16;
  */
 export async function openStorage(disk: Disk, options: StorageOptions): Promise<OpenedStorage> {
   const { levelMax = LEVEL_MAX, lock } = options;
-  const identity = await establishIdentity(disk, options);
-  const limits = { ...defaultLimits(await disk.freeBytes()), ...options.limits };
+  const identity = await loadOrCreateIdentity(disk, options);
+  const limits = { ...computeDefaultLimits(await disk.freeBytes()), ...options.limits };
   const hint = await CommitHint.open(disk);
   const peerMemory = await DiskPeerMemory.open(disk);
   const snapshots = new SnapshotFiles(disk, lock);
-  const refuseNewer = (info: SnapshotInfo | undefined) => {
+  const requireSupportedLevel = (info: SnapshotInfo | undefined) => {
     if ((info?.level ?? 0) > levelMax)
       throw createOtherVersionError(`Could not read the state in ${options.directory}`);
   };
-  refuseNewer(await snapshots.installing());
-  await finishInstallation(disk, limits);
+  requireSupportedLevel(await snapshots.findInterruptedInstall());
+  await resumeSnapshotInstall(disk, limits);
   const warnings = peerMemory.warning === undefined ? [] : [peerMemory.warning];
   const snapshot = await snapshots.newest(warnings);
-  refuseNewer(snapshot?.info);
+  requireSupportedLevel(snapshot?.info);
   const committed = logIndex(Math.max(hint.index, snapshot?.info.index ?? 0));
   const { log, configurations, ...found } = await recoverLog(disk, {
     directory: options.directory,
@@ -70,7 +73,7 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
   if (converted !== undefined) warnings.push(converted);
   const outdatedMark = new OutdatedMark(disk, identity, peerMemory);
   const outdatedBy = await outdatedMark.read();
-  // An earlier release may have written only its own form of the mark, and `peers` may have been lost.
+  // Save the mark in both places again: an earlier release wrote it only to `peers`, and `peers` may have been lost.
   if (outdatedBy !== undefined) await outdatedMark.save(outdatedBy);
   const state = { ...found.state, ...(outdatedBy === undefined ? {} : { outdatedBy }) };
   const { startCount, ...hardState } = state;
@@ -78,7 +81,7 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
     hardState,
     startCount,
     lastIndex: log.lastIndex,
-    termRuns: log.termRuns(),
+    termRuns: log.listTermRuns(),
     configurations,
     commitHint: committed,
     snapshot,
@@ -89,7 +92,7 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
   return { store, recovered, identity, peerMemory, snapshots, freeBytes, lost: lock?.lost };
 }
 
-function defaultLimits(freeBytes: number): LogLimits {
+function computeDefaultLimits(freeBytes: number): LogLimits {
   const scale = Math.min(1, Math.max(freeBytes / SEGMENTS_ON_DISK_MIN / SEGMENT_BYTES_MAX, 1 / 32));
   return {
     segmentBytesMax: Math.round(scale * SEGMENT_BYTES_MAX),

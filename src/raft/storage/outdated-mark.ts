@@ -7,8 +7,9 @@ import { OUTDATED_FILE } from './layout.ts';
 import { readSmallFile, replaceFile } from './small-file.ts';
 
 /**
- * Keeps `HardState.outdatedBy`, for which the fixed format of `state` has no room. It must be as durable as a vote: after a
- * restart, peers may be unable to detect the loss again, because each start raises the start count of the copy.
+ * The `outdated` file, which stores `HardState.outdatedBy` because the fixed format of the `state` file has no room
+ * for it. It must be as durable as a vote: peers may be unable to detect the data loss again after a restart, because
+ * each start raises the old copy's start count.
  */
 export class OutdatedMark {
   readonly #disk: Disk;
@@ -28,7 +29,7 @@ export class OutdatedMark {
 
   async save(by: NodeId): Promise<void> {
     const { id, incarnation } = this.#self;
-    // After a rollback, 0.2.0 and 0.1.0 look only for this entry.
+    // Versions 0.1.0 and 0.2.0 look only for this record in `peers`, so write it too in case of a downgrade.
     const ownRecord = { incarnation, startCount: 0, run: '', term: TERM_ZERO, commitIndex: INDEX_ZERO };
     this.#peerMemory.remember(id, ownRecord);
     this.#peerMemory.save();

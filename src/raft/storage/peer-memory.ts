@@ -7,20 +7,21 @@ import type { Disk } from './disk.ts';
 import { PEERS_FILE } from './layout.ts';
 import { readSmallFile, replaceFile } from './small-file.ts';
 
-/** How many nodes are remembered besides the members. */
+/** How many former members are remembered in addition to the current ones. */
 const FORMER_MEMBERS_MAX = 32;
 
 /**
- * The `peers` file: what each peer had on its disk. A peer that returns with less is recognized even after this node
- * was restarted. If the file cannot be read or written, its content is learned again.
+ * The `peers` file: the last known start count, term and commit index of each peer. It lets this node detect a peer
+ * that returns with older data, even after this node restarts. If the file cannot be read or written, its content is
+ * learned again from the peers.
  */
 export class DiskPeerMemory implements PeerMemory {
   readonly #disk: Disk;
   readonly #known: Map<NodeId, RememberedPeer>;
   #saving: Promise<void> | undefined;
-  #isChanged = false;
+  #isDirty = false;
   #isClosed = false;
-  /** A message about a problem with the file. */
+  /** The latest problem with reading or writing the file, as a message for the operator. */
   warning: string | undefined;
 
   private constructor(disk: Disk, known: ReadonlyMap<NodeId, RememberedPeer>) {
@@ -46,18 +47,18 @@ export class DiskPeerMemory implements PeerMemory {
     const isKnown = known?.run === run && known.term === term && known.commitIndex === commitIndex;
     if (isKnown || (known === undefined && this.#known.size >= MEMBERS_MAX + FORMER_MEMBERS_MAX)) return;
     this.#known.set(peer, { incarnation, startCount, run, term, commitIndex });
-    this.#isChanged = true;
+    this.#isDirty = true;
   }
 
   retain(peers: ReadonlySet<NodeId>): void {
     const former = [...this.#known].filter(([peer]) => !peers.has(peer));
     former.sort(([, a], [, b]) => b.commitIndex - a.commitIndex);
-    for (const [peer] of former.slice(FORMER_MEMBERS_MAX)) this.#isChanged = this.#known.delete(peer);
+    for (const [peer] of former.slice(FORMER_MEMBERS_MAX)) this.#isDirty = this.#known.delete(peer);
     this.save();
   }
 
   save(): void {
-    if (this.#isChanged && !this.#isClosed) this.#saving ??= this.#saveAll();
+    if (this.#isDirty && !this.#isClosed) this.#saving ??= this.#saveUntilClean();
   }
 
   /** Resolves when everything has been saved, or saving has failed. */
@@ -67,14 +68,14 @@ export class DiskPeerMemory implements PeerMemory {
     await this.#saving;
   }
 
-  async #saveAll(): Promise<void> {
+  async #saveUntilClean(): Promise<void> {
     try {
-      while (this.#isChanged) {
-        this.#isChanged = false;
+      while (this.#isDirty) {
+        this.#isDirty = false;
         await replaceFile(this.#disk, PEERS_FILE, encodePeers(this.#known));
       }
     } catch (error) {
-      this.#isChanged = true;
+      this.#isDirty = true;
       this.warning = `Could not write the file ${PEERS_FILE}: ${toRaftError(error).message}`;
     } finally {
       this.#saving = undefined;

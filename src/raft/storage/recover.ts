@@ -8,11 +8,11 @@ import { INDEX_ZERO, type LogIndex, logIndex } from '../model/brands.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { CommitHint } from './commit-hint.ts';
 import type { Disk, DiskFile } from './disk.ts';
-import { rejoin } from './identity.ts';
+import { suggestRejoin } from './identity.ts';
 import { deleteUnfinishedSnapshots } from './install-snapshot.ts';
 import { LOG_DIRECTORY, STATE_FILE } from './layout.ts';
 import { OpenSegment } from './open-segment.ts';
-import { damagedLog, type ScannedLog, scanSegments } from './scan-log.ts';
+import { createDamagedLogError, type ScannedLog, scanSegments } from './scan-log.ts';
 import { type LogLimits, SegmentedLog } from './segmented-log.ts';
 import { readSmallFile, replaceFile } from './small-file.ts';
 
@@ -32,29 +32,29 @@ export async function recoverLog(
   options: {
     readonly directory: string;
     readonly hint: CommitHint;
-    /** Entries up to here are known to be committed. */
+    /** Entries up to this index are known to be committed. */
     readonly committed: LogIndex;
     readonly snapshot: SnapshotInfo | undefined;
     readonly limits: LogLimits;
     readonly levelMax: number;
-    /** Messages about repairs are added here. */
+    /** Receives a message for each repair. */
     readonly warnings: string[];
   },
 ): Promise<RecoveredLog> {
   const { directory, hint, committed, snapshot, limits, levelMax, warnings } = options;
   const { batchBytesMax } = limits;
-  const found = await readState(disk, directory);
+  const found = await readStateFile(disk, directory);
   const scanned = await scanSegments(disk, directory, { batchBytesMax, levelMax }, snapshot);
-  refuseLoss(scanned, committed, directory);
+  requireCommittedEntries(scanned, committed, directory);
   const state = repairState(found, scanned, warnings);
   await deleteUnfinishedSnapshots(disk);
   await replaceFile(disk, STATE_FILE, encodeState(state));
-  const open = await openLast(disk, scanned, limits);
+  const open = await openLastSegment(disk, scanned, limits);
   if (scanned.last?.tornTail !== undefined) {
-    const kept = await cutTail(disk, open);
+    const saved = await quarantineTail(disk, open);
     warnings.push(
       `${directory}/${open.segment.path} had an incomplete write at offset ${open.segment.endBytes}, probably from a crash: ` +
-        `${kept.bytes} bytes were moved to ${directory}/${kept.path}.`,
+        `${saved.bytes} bytes were moved to ${directory}/${saved.path}.`,
     );
   }
   await open.rewriteTail(batchBytesMax);
@@ -64,12 +64,15 @@ export async function recoverLog(
   return {
     log: new SegmentedLog(disk, { directory, closed, open, terms: scanned.terms }, limits),
     state,
-    configurations: configurationsOf(scanned, snapshot),
+    configurations: collectConfigurations(scanned, snapshot),
   };
 }
 
-/** The configurations in the log, after the one that it began with. */
-function configurationsOf(
+/**
+ * Returns the configurations in the log, preceded by the snapshot's configuration if its entry is no longer in the
+ * log.
+ */
+function collectConfigurations(
   { configurations, firstIndex }: ScannedLog,
   snapshot: SnapshotInfo | undefined,
 ): readonly LoggedConfiguration[] {
@@ -77,51 +80,52 @@ function configurationsOf(
   return isBefore ? [snapshot.configuration, ...configurations] : configurations;
 }
 
-async function openLast(disk: Disk, scanned: ScannedLog, limits: LogLimits): Promise<OpenSegment> {
+async function openLastSegment(disk: Disk, scanned: ScannedLog, limits: LogLimits): Promise<OpenSegment> {
   const last = scanned.segments.at(-1);
   if (last === undefined) return await OpenSegment.create(disk, logIndex(1), limits);
   return await OpenSegment.open(disk, last, limits);
 }
 
-async function readState(disk: Disk, directory: string): Promise<StateRecord> {
+async function readStateFile(disk: Disk, directory: string): Promise<StateRecord> {
   const bytes = await readSmallFile(disk, STATE_FILE, SMALL_BODY_BYTES_MAX);
   const decoded = bytes === undefined ? undefined : decodeState(bytes);
   if (decoded?.type === 'value') return decoded.value;
   if (decoded?.type === 'unknown')
     throw createOtherVersionError(`Could not read ${directory}/${STATE_FILE} (${decoded.detail})`);
-  const what = decoded === undefined ? 'is missing' : `is damaged: ${decoded.detail}`;
+  const problem = decoded === undefined ? 'is missing' : `is damaged: ${decoded.detail}`;
   throw new RaftError(
     'damaged',
-    `${directory}/${STATE_FILE} ${what}. The node no longer knows its term and vote.`,
+    `${directory}/${STATE_FILE} ${problem}. The node no longer knows its term and vote.`,
     {
       suggestions: [
         `Restore ${STATE_FILE} from a backup, but only if the node has not run since the backup: otherwise it could vote twice.`,
-        rejoin(directory),
+        suggestRejoin(directory),
       ],
     },
   );
 }
 
-/** Refuses to start if committed entries are missing: the node would vote with a log that is too short. */
-function refuseLoss(scanned: ScannedLog, committed: LogIndex, directory: string): void {
+/** Throws `damaged` if committed entries are missing: the node would vote with a log that is too short. */
+function requireCommittedEntries(scanned: ScannedLog, committed: LogIndex, directory: string): void {
   const lastIndex = scanned.segments.at(-1)?.lastIndex ?? INDEX_ZERO;
   if (lastIndex >= committed) return;
   const torn = scanned.last?.tornTail;
   const path = scanned.segments.at(-1)?.path ?? LOG_DIRECTORY;
-  const how =
+  const description =
     torn === undefined
       ? `The log in ${directory} ends with entry ${lastIndex}`
       : `${directory}/${path} is torn at offset ${torn.offset} (torn-tail), after entry ${lastIndex}`;
-  throw damagedLog(
+  throw createDamagedLogError(
     directory,
-    `${how}, but entries up to ${committed} are known to be committed and must not be lost.`,
+    `${description}, but entries up to ${committed} are known to be committed and must not be lost.`,
   );
 }
 
 /**
- * The state that the node starts with. If the log has a later term than the state file, the file was replaced by an
- * older copy, because hard state is durable before entries of its term. The node then continues in the later term. If a
- * complete frame was cut, the node may have acknowledged it, so it notes its index: see `HardState`.
+ * Returns the state that the node starts with. Hard state is durable before the entries of its term, so a log with a
+ * later term means that the state file was replaced by an older copy; the node continues in the later term. If a
+ * complete frame is truncated, the node may have acknowledged it, so its index is recorded in
+ * `HardState.abstainThrough`.
  */
 function repairState(found: StateRecord, scanned: ScannedLog, warnings: string[]): StateRecord {
   let state = { ...found, startCount: found.startCount + 1 };
@@ -135,45 +139,45 @@ function repairState(found: StateRecord, scanned: ScannedLog, warnings: string[]
   }
   const torn = scanned.last?.tornTail;
   if (torn?.maybeAcknowledged === true) {
-    const lastCut = lastIndexCut(scanned);
+    const lastTruncated = getLastTruncatedIndex(scanned);
     warnings.push(
-      `Entry ${lastCut} had an invalid checksum and was removed, but may have been acknowledged. The node does not ` +
+      `Entry ${lastTruncated} had an invalid checksum and was removed, but may have been acknowledged. The node does not ` +
         'lead, and votes only for nodes that are as far, until it has received this entry again.',
     );
-    if (lastCut > state.abstainThrough) state = { ...state, abstainThrough: lastCut };
+    if (lastTruncated > state.abstainThrough) state = { ...state, abstainThrough: lastTruncated };
   }
   return state;
 }
 
-/** The highest index that was cut, if known; at least the first one that was cut. */
-function lastIndexCut(scanned: ScannedLog): LogIndex {
-  const firstCut = (scanned.segments.at(-1)?.lastIndex ?? INDEX_ZERO) + 1;
-  return logIndex(Math.max(firstCut, Number(scanned.last?.tornTail?.lastIndex ?? 0n)));
+/** Returns the highest index in the torn tail or, if that is unknown, the first index after the intact log. */
+function getLastTruncatedIndex(scanned: ScannedLog): LogIndex {
+  const firstTruncated = (scanned.segments.at(-1)?.lastIndex ?? INDEX_ZERO) + 1;
+  return logIndex(Math.max(firstTruncated, Number(scanned.last?.tornTail?.lastIndex ?? 0n)));
 }
 
-const COPY_BYTES = 1024 * 1024;
+const COPY_CHUNK_BYTES = 1024 * 1024;
 
-export interface KeptTail {
+export interface SavedTail {
   readonly path: string;
-  /** The number of bytes, without trailing zeros. */
+  /** The size of the saved tail, without trailing zeros. */
   readonly bytes: number;
 }
 
 /**
  * Moves everything after the last valid frame to a file next to the log, so that nothing is lost. The copy is durable
- * before the log is cut.
+ * before the log is truncated.
  */
-async function cutTail(disk: Disk, open: OpenSegment): Promise<KeptTail> {
-  const kept = await copyTail(disk, open);
-  await open.cutToEnd();
-  return kept;
+async function quarantineTail(disk: Disk, open: OpenSegment): Promise<SavedTail> {
+  const saved = await copyTail(disk, open);
+  await open.trimDurably();
+  return saved;
 }
 
-async function copyTail(disk: Disk, open: OpenSegment): Promise<KeptTail> {
-  const path = await unusedName(disk, open.segment.path);
+async function copyTail(disk: Disk, open: OpenSegment): Promise<SavedTail> {
+  const path = await findUnusedTailPath(disk, open.segment.path);
   const copy = requirePresent(await disk.open(path, { create: true }), path);
   try {
-    const bytes = await copyNonZeros(open, copy);
+    const bytes = await copyTailBytes(open, copy);
     await copy.fdatasync();
     await disk.fsyncDir(LOG_DIRECTORY);
     return { path, bytes };
@@ -183,22 +187,22 @@ async function copyTail(disk: Disk, open: OpenSegment): Promise<KeptTail> {
 }
 
 /** Copies everything after the last frame, without trailing zeros. Returns the number of bytes. */
-async function copyNonZeros(open: OpenSegment, copy: DiskFile): Promise<number> {
+async function copyTailBytes(open: OpenSegment, copy: DiskFile): Promise<number> {
   const start = open.segment.endBytes;
   let copiedBytes = 0;
-  for (let offset = 0; ; offset += COPY_BYTES) {
-    const chunk = await open.pread(start + offset, COPY_BYTES);
+  for (let offset = 0; ; offset += COPY_CHUNK_BYTES) {
+    const chunk = await open.pread(start + offset, COPY_CHUNK_BYTES);
     const end = chunk.findLastIndex((byte) => byte !== 0) + 1;
     if (end > 0) {
       await copy.pwrite(offset, chunk.subarray(0, end));
       copiedBytes = offset + end;
     }
-    if (chunk.length < COPY_BYTES) return copiedBytes;
+    if (chunk.length < COPY_CHUNK_BYTES) return copiedBytes;
   }
 }
 
-/** `<segment>.cut-<n>`, with the first unused n. */
-async function unusedName(disk: Disk, segmentPath: string): Promise<string> {
+/** Returns `<segment>.cut-<n>`, with the first unused n. */
+async function findUnusedTailPath(disk: Disk, segmentPath: string): Promise<string> {
   const names = new Set(await disk.list(LOG_DIRECTORY));
   for (let number = 1; ; number++) {
     const path = `${segmentPath}.cut-${number}`;

@@ -1,3 +1,5 @@
+// Scans and verifies the log segments at startup, without changing them.
+
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
@@ -12,7 +14,7 @@ import { listAllMembers, type Member } from '../model/configuration.ts';
 import { decodeConfigurationEntry, ENTRY_MARK, isSupportedEntry } from '../model/entry.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { Disk, DiskFile } from './disk.ts';
-import { LOG_DIRECTORY, parseSegmentName, segmentPath } from './layout.ts';
+import { getSegmentPath, LOG_DIRECTORY, parseSegmentName } from './layout.ts';
 import { Segment } from './segment.ts';
 import { TermRuns } from './term-runs.ts';
 
@@ -21,19 +23,19 @@ export interface ScannedLog {
   readonly segments: readonly Segment[];
   /** The index of the first entry, or of the next one if the log is empty. */
   readonly firstIndex: LogIndex;
-  /** The terms of all entries that are kept. */
+  /** The terms of all valid entries. */
   readonly terms: TermRuns;
-  /** The configurations among the entries that are kept, in log order. */
+  /** The configurations among the valid entries, in log order. */
   readonly configurations: readonly LoggedConfiguration[];
   /** The result of scanning the last segment; undefined without segments. */
   readonly last: ScanResult | undefined;
 }
 
 /**
- * Scans all segments and records where their entries are. The log may begin anywhere before the end of `snapshot`.
- * Throws `damaged` for any damage except a torn or zero-filled tail of the last segment. The error has the file, the
- * offset, the kind of damage and the next commands to run. Throws `unsupported` for an entry that this program does not
- * know: it must not vote with a log that it cannot apply.
+ * Scans all segments and records the offsets of their entries. The log may begin anywhere before the end of
+ * `snapshot`. Throws `damaged` for any damage except a torn or zero-filled tail of the last segment; the error names
+ * the file, the offset, the kind of damage and the commands to run next. Throws `unsupported` for an entry that this
+ * version does not support: a node must not vote with a log that it cannot apply.
  */
 export async function scanSegments(
   disk: Disk,
@@ -44,14 +46,15 @@ export async function scanSegments(
   const firstIndexes = await listSegments(disk);
   const firstIndex = firstIndexes[0] ?? logIndex(1);
   const before = logIndex(firstIndex - 1);
-  if (before > (snapshot?.index ?? 0)) throw damagedLog(directory, lacksBeginning(directory, firstIndex));
+  if (before > (snapshot?.index ?? 0))
+    throw createDamagedLogError(directory, describeMissingPrefix(directory, firstIndex));
   const segments: Segment[] = [];
-  const terms = new TermRuns(baseOf(before, snapshot));
+  const terms = new TermRuns(findBaseRun(before, snapshot));
   const configurations: LoggedConfiguration[] = [];
   let last: ScanResult | undefined;
   for (const [position, index] of firstIndexes.entries()) {
     const segment = new Segment(index);
-    refuseHole(segments.at(-1)?.lastIndex ?? before, segment, directory);
+    throwIfGap(segments.at(-1)?.lastIndex ?? before, segment, directory);
     const kind = position === firstIndexes.length - 1 ? 'last' : 'earlier';
     last = await scanSegment(disk, {
       segment,
@@ -67,18 +70,18 @@ export async function scanSegments(
   return { segments, firstIndex, terms, configurations, last };
 }
 
-/** The last index before the log, and its term if that is known. */
-function baseOf(index: LogIndex, snapshot: SnapshotInfo | undefined): TermRun | undefined {
+/** Returns the term run for `index`, the last index before the log; undefined if its term is not known. */
+function findBaseRun(index: LogIndex, snapshot: SnapshotInfo | undefined): TermRun | undefined {
   if (index === INDEX_ZERO) return { firstIndex: INDEX_ZERO, term: TERM_ZERO };
   return snapshot?.index === index ? { firstIndex: index, term: snapshot.term } : undefined;
 }
 
-function lacksBeginning(directory: string, firstIndex: LogIndex): string {
+function describeMissingPrefix(directory: string, firstIndex: LogIndex): string {
   return `The log in ${directory} begins with entry ${firstIndex}, and no intact snapshot has the entries before it.`;
 }
 
-/** The error for a log that a node refuses to start with. */
-export function damagedLog(directory: string, message: string): RaftError {
+/** Creates the error for a log that is too damaged to start a node with. */
+export function createDamagedLogError(directory: string, message: string): RaftError {
   return new RaftError('damaged', message, {
     suggestions: [
       `raft log verify ${quoteShellArg(directory)}   # lists all damage`,
@@ -91,7 +94,7 @@ export function damagedLog(directory: string, message: string): RaftError {
 
 export interface ScanOptions {
   readonly batchBytesMax: number;
-  /** The highest level that this program knows: see `LEVEL_MAX`. */
+  /** The highest cluster level that this version supports: see `LEVEL_MAX`. */
   readonly levelMax: number;
 }
 
@@ -116,7 +119,7 @@ async function scanSegment(disk: Disk, scan: SegmentScan): Promise<ScanResult> {
     };
     const visitor: ScanVisitor = {
       frame: (offset, index, frameTerm, size, bytes, at) => {
-        // Skip valid frames after a damaged one: either they are cut with it, or the node does not start.
+        // Skip valid frames after a damaged one: either they are truncated with it, or the node does not start.
         if (offset !== segment.endBytes || index !== segment.lastIndex + 1 || frameTerm < terms.lastTerm)
           return;
         if (index > INDEX_MAX || !Number.isSafeInteger(frameTerm)) return;
@@ -132,7 +135,7 @@ async function scanSegment(disk: Disk, scan: SegmentScan): Promise<ScanResult> {
       },
     };
     const result = await runScan(scanLog(options, visitor), file);
-    refuseDamage(result, scan);
+    throwIfDamaged(result, scan);
     return result;
   } finally {
     await file.close();
@@ -152,7 +155,7 @@ export async function readLastMembers(disk: Disk): Promise<readonly Member[]> {
   try {
     const firstIndexes = await listSegments(disk);
     for (const index of firstIndexes) {
-      const file = requirePresent(await disk.open(segmentPath(index), { create: false }), 'the segment');
+      const file = requirePresent(await disk.open(getSegmentPath(index), { create: false }), 'the segment');
       try {
         const segment = index === firstIndexes.at(-1) ? 'last' : 'earlier';
         const options = { fileBytes: await file.size(), segment, firstIndex: BigInt(index) } as const;
@@ -178,23 +181,23 @@ async function runScan(scan: ReturnType<typeof scanLog>, file: DiskFile): Promis
   return step.value;
 }
 
-function refuseDamage(result: ScanResult, scan: SegmentScan): void {
+function throwIfDamaged(result: ScanResult, scan: SegmentScan): void {
   const { segment, directory } = scan;
-  const worst = result.problems.find((problem) => problem.fatal);
-  if (worst !== undefined) {
-    const where = `${directory}/${segment.path} is damaged at offset ${worst.offset}`;
-    throw damagedLog(directory, `${where} (${worst.kind}): ${worst.detail}.`);
+  const fatalProblem = result.problems.find((problem) => problem.fatal);
+  if (fatalProblem !== undefined) {
+    const where = `${directory}/${segment.path} is damaged at offset ${fatalProblem.offset}`;
+    throw createDamagedLogError(directory, `${where} (${fatalProblem.kind}): ${fatalProblem.detail}.`);
   }
-  // The scanner accepts terms and indexes that are too large for this node.
+  // The scanner accepts terms and indexes that are too large for this node, so also check that no frame was skipped.
   if (!result.fatal && segment.endBytes === result.keptBytes) return;
   const message = `${directory}/${segment.path} is damaged at offset ${segment.endBytes}: the next entry has an invalid index or term.`;
-  throw damagedLog(directory, message);
+  throw createDamagedLogError(directory, message);
 }
 
-function refuseHole(previousIndex: LogIndex, segment: Segment, directory: string): void {
+function throwIfGap(previousIndex: LogIndex, segment: Segment, directory: string): void {
   if (segment.firstIndex === previousIndex + 1) return;
   const message =
     `The log in ${directory} has entries up to ${previousIndex}, ` +
     `but its next file, ${segment.path}, starts with ${segment.firstIndex} (index-gap at offset 0).`;
-  throw damagedLog(directory, message);
+  throw createDamagedLogError(directory, message);
 }

@@ -1,23 +1,23 @@
 import { assert, requirePresent } from '../../lib/assert.ts';
 import { type LogIndex, logIndex } from '../model/brands.ts';
-import { segmentPath } from './layout.ts';
+import { getSegmentPath } from './layout.ts';
 
-const OFFSETS_INITIAL = 64;
+const INITIAL_CAPACITY = 64;
 
 /**
- * The offsets of the entries in one segment, with 4 bytes of memory for each. The size limit of a segment is far below
- * 4 GiB, so offsets fit.
+ * The in-memory index of one log file (segment): the offset of each entry, in 4 bytes. A segment's size limit is far
+ * below 4 GiB, so the offsets fit.
  */
 export class Segment {
   readonly firstIndex: LogIndex;
   readonly path: string;
-  #offsets = new Uint32Array(OFFSETS_INITIAL);
+  #offsets = new Uint32Array(INITIAL_CAPACITY);
   #count = 0;
   #endBytes = 0;
 
   constructor(firstIndex: LogIndex) {
     this.firstIndex = firstIndex;
-    this.path = segmentPath(firstIndex);
+    this.path = getSegmentPath(firstIndex);
   }
 
   /** The index of the last entry; `firstIndex - 1` if the segment is empty. */
@@ -44,21 +44,24 @@ export class Segment {
   }
 
   truncateFrom(index: LogIndex): void {
-    this.#endBytes = this.offsetOf(index);
+    this.#endBytes = this.getOffset(index);
     this.#count = index - this.firstIndex;
   }
 
-  /** The first of the last entries that together take at most `bytesMax`; at least the last entry itself. */
-  firstIndexWithin(bytesMax: number): LogIndex {
+  /**
+   * Returns the first index of the longest tail that occupies at most `bytesMax`. The tail always includes the last
+   * entry.
+   */
+  findTailStart(bytesMax: number): LogIndex {
     let index = this.lastIndex;
-    while (index > this.firstIndex && this.#endBytes - this.offsetOf(logIndex(index - 1)) <= bytesMax) {
+    while (index > this.firstIndex && this.#endBytes - this.getOffset(logIndex(index - 1)) <= bytesMax) {
       index = logIndex(index - 1);
     }
     return index;
   }
 
-  /** The offset of entry `index`. For the index after the last entry, the end of the last frame. */
-  offsetOf(index: LogIndex): number {
+  /** Returns the offset of entry `index` or, for the index after the last entry, the end of the last frame. */
+  getOffset(index: LogIndex): number {
     const position = index - this.firstIndex;
     assert(position >= 0 && position <= this.#count, `Entry ${index} is not in ${this.path}`);
     return position === this.#count ? this.#endBytes : requirePresent(this.#offsets[position], 'offset');

@@ -7,14 +7,14 @@ import { type LogIndex, logIndex, type Term } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { Disk } from './disk.ts';
-import { installSnapshot } from './install-snapshot.ts';
+import { installReceivedSnapshot } from './install-snapshot.ts';
 import { LOG_DIRECTORY, parseSegmentName } from './layout.ts';
 import { OpenSegment, type SegmentLimits } from './open-segment.ts';
 import type { Segment } from './segment.ts';
 import { TermRuns } from './term-runs.ts';
 
 export interface LogLimits extends SegmentLimits {
-  /** The maximum size of one write, and so of the data that is not synced. */
+  /** The maximum size of one write, which also bounds the amount of unsynced data. */
   readonly batchBytesMax: number;
 }
 
@@ -40,10 +40,10 @@ export class SegmentedLog {
   #terms: TermRuns;
   #open: OpenSegment;
   #lastIndex: LogIndex;
-  /** Set while a snapshot replaces the files. */
+  /** Pending while a snapshot installation replaces the segment files. */
   #installing: Promise<OpenSegment> | undefined;
-  /** How often entries were removed. */
-  #removals = 0;
+  /** Incremented whenever entries are removed, so that a concurrent read can detect the removal. */
+  #removalCount = 0;
 
   constructor(disk: Disk, parts: LogParts, limits: LogLimits) {
     this.#disk = disk;
@@ -75,18 +75,18 @@ export class SegmentedLog {
     return this.#terms.lastTerm;
   }
 
-  termRuns(): readonly TermRun[] {
+  listTermRuns(): readonly TermRun[] {
     return this.#terms.list();
   }
 
   /** Makes entries durable. This takes one write and one sync, unless the batch is too large or the segment is full. */
   async append(entries: readonly Entry[]): Promise<void> {
-    this.#assertFollows(entries);
+    this.#assertContiguous(entries);
     let position = 0;
     for (let next = entries[position]; next !== undefined; next = entries[position]) {
-      const count = this.#open.countThatFits(entries, position, this.#limits.batchBytesMax);
+      const count = this.#open.countFittingEntries(entries, position, this.#limits.batchBytesMax);
       if (count === 0) {
-        await this.#roll(next.index);
+        await this.#rollSegment(next.index);
         continue;
       }
       const batch = entries.slice(position, position + count);
@@ -106,37 +106,38 @@ export class SegmentedLog {
       index >= 1 && index <= this.lastIndex + 1,
       `Cannot cut from ${index}: the log ends at ${this.lastIndex}`,
     );
-    // Reads see the shorter log from here on. Reads in progress check `#removals` and try again.
-    this.#removals++;
+    // Reads see the shorter log from here on. Reads in progress check `#removalCount` and retry.
+    this.#removalCount++;
     this.#lastIndex = logIndex(index - 1);
     this.#terms.truncateFrom(index);
-    while (this.#open.segment.firstIndex > index) await this.#dropOpen();
+    while (this.#open.segment.firstIndex > index) await this.#dropOpenSegment();
     await this.#open.truncateFrom(index, this.#limits.batchBytesMax);
   }
 
   /**
-   * Deletes the files that have no entry after `index` (§7). The first one goes first, with a sync after each, so that
-   * a crash leaves no gap. If the open file begins before, it is closed, so that it can be deleted now or next time.
+   * Deletes the segments that have no entry after `index` (§7), oldest first and with a sync after each, so that a
+   * crash leaves no gap. If the open segment starts at or before `index`, it is closed first, so that this or the
+   * next compaction can delete it.
    */
   async compactThrough(index: LogIndex): Promise<void> {
-    if (this.#open.segment.firstIndex <= index) await this.#roll(logIndex(this.lastIndex + 1));
+    if (this.#open.segment.firstIndex <= index) await this.#rollSegment(logIndex(this.lastIndex + 1));
     for (
       let first = this.#closed[0];
       first !== undefined && first.lastIndex <= index;
       first = this.#closed[0]
     ) {
-      this.#removals++;
+      this.#removalCount++;
       this.#closed.shift();
       await this.#disk.unlink(first.path);
       await this.#disk.fsyncDir(LOG_DIRECTORY);
     }
   }
 
-  /** Replaces the whole log by the received snapshot that ends with the entry at `index` (§7). */
+  /** Replaces the entire log with the received snapshot that ends at `index` (§7). */
   async install({ index, term }: SnapshotInfo): Promise<void> {
     const replaced = this.#open;
-    this.#removals++;
-    this.#installing = installSnapshot(this.#disk, index, this.#limits);
+    this.#removalCount++;
+    this.#installing = installReceivedSnapshot(this.#disk, index, this.#limits);
     this.#open = await this.#installing;
     this.#installing = undefined;
     this.#closed = [];
@@ -154,25 +155,25 @@ export class SegmentedLog {
     for (;;) {
       await this.#installing;
       if (from < this.firstIndex || from > this.#lastIndex) return [];
-      const removals = this.#removals;
+      const removals = this.#removalCount;
       const read = await this.#readSegment(from, bytesMax, entriesMax);
-      // If entries were removed during the read, that is not damage, so read again.
-      if (removals !== this.#removals) continue;
+      // Entries were removed during the read. That is not damage, so read again.
+      if (removals !== this.#removalCount) continue;
       if (read.length > 0) return read;
     }
   }
 
-  /** Whether the files of the log are where the next start looks for them. */
-  async isFindable(): Promise<boolean> {
+  /** Whether all segment files are still at their paths, where the next start looks for them. */
+  async hasAllFiles(): Promise<boolean> {
     for (;;) {
-      const [open, removals] = [this.#open, this.#removals];
+      const [open, removals] = [this.#open, this.#removalCount];
       await this.#installing;
       const closed = [...this.#closed];
       const found = new Set((await this.#disk.list(LOG_DIRECTORY)).map(parseSegmentName));
-      if (closed.every(({ firstIndex }) => found.has(firstIndex)) && (await this.#open.isNamed()))
+      if (closed.every(({ firstIndex }) => found.has(firstIndex)) && (await this.#open.isStillAtPath()))
         return true;
-      // If the log has deleted files itself during the check, that is not a loss, so check again.
-      if (open === this.#open && removals === this.#removals) return false;
+      // Check again if this log changed its own files during the check, because that is not a loss.
+      if (open === this.#open && removals === this.#removalCount) return false;
     }
   }
 
@@ -183,17 +184,17 @@ export class SegmentedLog {
   }
 
   /** Finishes the open segment and creates the next one, which starts at `firstIndex`. */
-  async #roll(firstIndex: LogIndex): Promise<void> {
-    const ended = this.#open;
-    await ended.cutToEnd();
+  async #rollSegment(firstIndex: LogIndex): Promise<void> {
+    const previous = this.#open;
+    await previous.trimDurably();
     const next = await OpenSegment.create(this.#disk, firstIndex, this.#limits);
-    this.#closed.push(ended.segment);
+    this.#closed.push(previous.segment);
     this.#open = next;
-    await ended.close();
+    await previous.close();
   }
 
   /** Deletes the open segment durably, and opens the one before it. */
-  async #dropOpen(): Promise<void> {
+  async #dropOpenSegment(): Promise<void> {
     const dropped = this.#open;
     this.#open = await OpenSegment.open(
       this.#disk,
@@ -207,24 +208,25 @@ export class SegmentedLog {
   }
 
   async #readSegment(from: LogIndex, bytesMax: number, entriesMax: number): Promise<readonly Entry[]> {
-    const segment = this.#segmentOf(from);
-    const start = segment.offsetOf(from);
+    const segment = this.#findSegment(from);
+    const start = segment.getOffset(from);
     const available = Math.min(segment.lastIndex, this.#lastIndex) - from + 1;
-    const lengthOf = (entryCount: number): number => segment.offsetOf(logIndex(from + entryCount)) - start;
+    const getByteLength = (entryCount: number): number =>
+      segment.getOffset(logIndex(from + entryCount)) - start;
     const fits = (entryCount: number): boolean =>
-      lengthOf(entryCount) - entryCount * FRAME_HEADER_BYTES <=
+      getByteLength(entryCount) - entryCount * FRAME_HEADER_BYTES <=
       Math.min(bytesMax, this.#limits.batchBytesMax);
     let count = 1;
     while (count < Math.min(available, entriesMax) && fits(count + 1)) count++;
-    const length = lengthOf(count);
-    const removals = this.#removals;
+    const length = getByteLength(count);
+    const removals = this.#removalCount;
     const bytes = await this.#preadSegment(segment, start, length);
-    if (removals !== this.#removals) return [];
+    if (removals !== this.#removalCount) return [];
     const { entries, bytes: goodBytes } = decodeEntries(bytes);
     const isExpected = (entry: Entry, position: number): boolean =>
-      entry.index === from + position && entry.term === this.#terms.termAt(entry.index);
+      entry.index === from + position && entry.term === this.#terms.getTermAt(entry.index);
     if (entries.length === count && entries.every(isExpected)) return entries;
-    throw damagedInUse(this.#directory, segment.path, start + goodBytes);
+    throw createDamagedWhileRunningError(this.#directory, segment.path, start + goodBytes);
   }
 
   async #preadSegment(segment: Segment, position: number, length: number): Promise<Uint8Array> {
@@ -239,13 +241,13 @@ export class SegmentedLog {
     }
   }
 
-  #segmentOf(index: LogIndex): Segment {
+  #findSegment(index: LogIndex): Segment {
     if (index >= this.#open.segment.firstIndex) return this.#open.segment;
     const segment = this.#closed.findLast((candidate) => candidate.firstIndex <= index);
     return requirePresent(segment, `segment of entry ${index}`);
   }
 
-  #assertFollows(entries: readonly Entry[]): void {
+  #assertContiguous(entries: readonly Entry[]): void {
     let index = this.lastIndex;
     let term = this.lastTerm;
     for (const entry of entries) {
@@ -268,7 +270,7 @@ export class SegmentedLog {
   }
 }
 
-function damagedInUse(directory: string, path: string, offset: number): RaftError {
+function createDamagedWhileRunningError(directory: string, path: string, offset: number): RaftError {
   const message = `${directory}/${path} is damaged at offset ${offset}. It was intact when the node started.`;
   return new RaftError('damaged', message, {
     suggestions: [

@@ -1,25 +1,25 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import type { Disk } from './disk.ts';
-import { directoryOf } from './disk-path.ts';
+import { getParentDirectory } from './disk-path.ts';
 
 /**
- * Replaces a file durably and atomically: after a power loss, the file has either the old or the new content. The new
- * content is synced before the rename, and the rename before this resolves.
+ * Replaces a file durably and atomically: after a power loss, the file has either the old or the new content. Syncs
+ * the new content before the rename, and syncs the rename before it resolves.
  */
 export async function replaceFile(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
   const temporary = `${path}.new`;
   const file = requirePresent(await disk.open(temporary, { create: true }), temporary);
   try {
     await file.pwrite(0, bytes);
-    // An earlier process may have died here and left a longer file.
+    // An earlier process may have crashed here and left a longer temporary file.
     if ((await file.size()) > bytes.length) await file.truncate(bytes.length);
     await file.fdatasync();
   } finally {
     await file.close();
   }
   await disk.rename(temporary, path);
-  await disk.fsyncDir(directoryOf(path));
+  await disk.fsyncDir(getParentDirectory(path));
 }
 
 /** Reads a file; undefined if it does not exist. Throws `damaged` if it is longer than `bytesMax`. */

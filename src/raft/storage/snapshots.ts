@@ -7,24 +7,27 @@ import type { SavedSnapshot, SaveOptions, SnapshotStore } from '../ports.ts';
 import type { Disk, DiskFile } from './disk.ts';
 import { ROOT_DIRECTORY } from './disk-path.ts';
 import {
-  incomingPath,
-  installingPath,
-  isIncoming,
+  getIncomingSnapshotPath,
+  getInstallingSnapshotPath,
+  getReceivedSnapshotPath,
+  getSnapshotPath,
+  isIncomingSnapshot,
   parseInstallingName,
   parseSnapshotName,
-  receivedPath,
   SNAPSHOT_DIRECTORY,
-  snapshotPath,
 } from './layout.ts';
 import type { HeldLock } from './lock.ts';
 
-/** This much is written between two syncs, so that the syncs of the log do not have to wait for more. */
-const SYNC_BYTES = 4 * 1024 * 1024;
+/**
+ * A snapshot is synced after each interval of this size, so that a sync of the log never waits for more snapshot data
+ * than that.
+ */
+const SYNC_INTERVAL_BYTES = 4 * 1024 * 1024;
 
-/** This much is reread between two pauses. */
-const SCRUB_BYTES = 256 * 1024;
+/** How much a scrub reads between two pauses. */
+const SCRUB_STEP_BYTES = 256 * 1024;
 
-/** The snapshots in a data directory. A file has its final name only when it is whole and durable. */
+/** The snapshots in a data directory. A file gets its final name only when it is complete and durable. */
 export class SnapshotFiles implements SnapshotStore {
   readonly #disk: Disk;
   readonly #lock: HeldLock | undefined;
@@ -36,76 +39,78 @@ export class SnapshotFiles implements SnapshotStore {
     this.#lock = lock;
   }
 
-  /** `warnings` gets a sentence for each snapshot that is damaged. */
+  /** Reads the newest intact snapshot. Adds a message to `warnings` for each damaged one that it skips. */
   async newest(warnings: string[] = []): Promise<Snapshot | undefined> {
-    for (const index of (await this.#indexes()).reverse()) {
-      const path = snapshotPath(index);
-      const snapshot = await this.#read(path, readSnapshot);
+    for (const index of (await this.#listIndexes()).reverse()) {
+      const path = getSnapshotPath(index);
+      const snapshot = await this.#readFile(path, readSnapshot);
       if (snapshot?.info.index === index) return snapshot;
       warnings.push(`${path} is damaged. The node continues without it.`);
     }
     return undefined;
   }
 
-  /** The leader's snapshot that is replacing the log, if a crash interrupted that. */
-  async installing(): Promise<SnapshotInfo | undefined> {
+  /** Returns the metadata of a leader's snapshot whose installation was interrupted by a crash, if there is one. */
+  async findInterruptedInstall(): Promise<SnapshotInfo | undefined> {
     const names = await this.#disk.list(SNAPSHOT_DIRECTORY);
     const index = names.map(parseInstallingName).find((each) => each !== undefined);
-    return index === undefined ? undefined : await this.#read(installingPath(index), checkSnapshot);
+    return index === undefined
+      ? undefined
+      : await this.#readFile(getInstallingSnapshotPath(index), checkSnapshot);
   }
 
   async scrub(pause: () => Promise<void>): Promise<boolean> {
-    const index = (await this.#indexes()).at(-1);
+    const index = (await this.#listIndexes()).at(-1);
     if (index === undefined) return true;
     let pausedAt = 0;
-    const info = await this.#read(snapshotPath(index), (read) =>
+    const info = await this.#readFile(getSnapshotPath(index), (read) =>
       checkSnapshot(async (position, length) => {
-        if (position >= pausedAt + SCRUB_BYTES) {
+        if (position >= pausedAt + SCRUB_STEP_BYTES) {
           await pause();
           pausedAt = position;
         }
         return await read(position, length);
       }),
     );
-    // A newer snapshot may have replaced it meanwhile.
-    if (info !== undefined || !(await this.#indexes()).includes(index)) return true;
+    // A missing file is not damage: a newer snapshot may have replaced it during the scrub.
+    if (info !== undefined || !(await this.#listIndexes()).includes(index)) return true;
     await this.#lock?.require();
-    await this.#disk.unlink(snapshotPath(index));
+    await this.#disk.unlink(getSnapshotPath(index));
     return false;
   }
 
   async read(index: LogIndex, offset: number, length: number): Promise<Uint8Array> {
-    const bytes = await this.#read(snapshotPath(index), (read) => read(offset, length));
+    const bytes = await this.#readFile(getSnapshotPath(index), (read) => read(offset, length));
     return bytes ?? new Uint8Array(0);
   }
 
   async save(info: SnapshotInfo, chunks: Iterable<Uint8Array>, options: SaveOptions): Promise<SavedSnapshot> {
     const { pause } = options;
-    return await this.#write(async () => {
-      const temporary = `${snapshotPath(info.index)}.new`;
+    return await this.#trackWrite(async () => {
+      const temporary = `${getSnapshotPath(info.index)}.new`;
       let bytes: number;
       try {
-        bytes = await this.#writeNew(temporary, encodeSnapshot(info, chunks), pause);
+        bytes = await this.#writeAndVerify(temporary, encodeSnapshot(info, chunks), pause);
       } catch (error) {
-        // It may have filled the disk.
+        // Delete the partial file, which may have filled the disk.
         await this.#disk.unlink(temporary).catch(() => {});
         throw error;
       }
-      await this.#disk.rename(temporary, snapshotPath(info.index));
+      await this.#disk.rename(temporary, getSnapshotPath(info.index));
       await this.#disk.fsyncDir(SNAPSHOT_DIRECTORY);
-      const indexes = await this.#indexes();
+      const indexes = await this.#listIndexes();
       const kept = options.kept();
-      for (const old of indexes.slice(0, -kept)) await this.#disk.unlink(snapshotPath(old));
+      for (const old of indexes.slice(0, -kept)) await this.#disk.unlink(getSnapshotPath(old));
       return { bytes, coveredThrough: indexes.at(-kept) ?? INDEX_ZERO };
     });
   }
 
   async receive(index: LogIndex, offset: number, data: Uint8Array): Promise<void> {
-    await this.#write(async () => {
+    await this.#trackWrite(async () => {
       if (offset === 0) await this.#prepareIncoming();
-      const file = await this.#create(incomingPath(index));
+      const file = await this.#openOrCreate(getIncomingSnapshotPath(index));
       try {
-        await writePart(file, offset, data);
+        await writeChunk(file, offset, data);
       } finally {
         await file.close();
       }
@@ -113,18 +118,19 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   async received(index: LogIndex): Promise<SnapshotInfo | undefined> {
-    return await this.#write(async () => {
-      const path = incomingPath(index);
-      const file = await this.#create(path);
+    return await this.#trackWrite(async () => {
+      const path = getIncomingSnapshotPath(index);
+      const file = await this.#openOrCreate(path);
       try {
         await file.fdatasync();
       } finally {
         await file.close();
       }
-      const info = await this.#read(path, checkSnapshot);
+      const info = await this.#readFile(path, checkSnapshot);
       if (info?.index === index) {
-        // The next leader's snapshot must not touch it before it is installed.
-        await this.#disk.rename(path, receivedPath(index));
+        // Rename the file, so that a transfer from the next leader cannot overwrite or delete it before it is
+        // installed.
+        await this.#disk.rename(path, getReceivedSnapshotPath(index));
         return info;
       }
       await this.#disk.unlink(path);
@@ -132,22 +138,26 @@ export class SnapshotFiles implements SnapshotStore {
     });
   }
 
-  /** A snapshot that is being written is given up. */
+  /** Aborts a snapshot that is being written, and waits for pending writes to settle. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.allSettled(this.#writes);
   }
 
-  /** Returns the size of the file. */
-  async #writeNew(path: string, parts: Iterable<Uint8Array>, pause: SaveOptions['pause']): Promise<number> {
+  /** Writes and syncs a snapshot file, then reads it back to verify it. Returns its size. */
+  async #writeAndVerify(
+    path: string,
+    parts: Iterable<Uint8Array>,
+    pause: SaveOptions['pause'],
+  ): Promise<number> {
     await this.#createDirectory();
-    const file = await this.#create(path);
+    const file = await this.#openOrCreate(path);
     let size = 0;
     try {
       await file.truncate(0);
       for (const bytes of parts) {
-        this.#refuseAfterClose();
-        await writePart(file, size, bytes);
+        this.#throwIfClosed();
+        await writeChunk(file, size, bytes);
         size += bytes.length;
         await pause?.();
       }
@@ -155,15 +165,15 @@ export class SnapshotFiles implements SnapshotStore {
     } finally {
       await file.close();
     }
-    // Log will be deleted because of this file.
-    if ((await this.#read(path, checkSnapshot)) === undefined)
+    // Verify the file, because log entries will be deleted in reliance on it.
+    if ((await this.#readFile(path, checkSnapshot)) === undefined)
       throw new RaftError('disk-failed', `${path} does not contain what was written.`);
     return size;
   }
 
-  async #write<T>(action: () => Promise<T>): Promise<T> {
+  async #trackWrite<T>(action: () => Promise<T>): Promise<T> {
     await this.#lock?.require();
-    this.#refuseAfterClose();
+    this.#throwIfClosed();
     const write = action();
     this.#writes.add(write);
     try {
@@ -173,8 +183,11 @@ export class SnapshotFiles implements SnapshotStore {
     }
   }
 
-  /** Undefined if there is no such file, or a part of it cannot be read. */
-  async #read<T>(
+  /**
+   * Calls `action` with a function that reads the file. Returns undefined if the file is missing or partly
+   * unreadable.
+   */
+  async #readFile<T>(
     path: string,
     action: (read: (position: number, length: number) => Promise<Uint8Array>) => Promise<T>,
   ): Promise<T | undefined> {
@@ -190,11 +203,11 @@ export class SnapshotFiles implements SnapshotStore {
     }
   }
 
-  /** Deletes what an earlier leader has sent, which may have filled the disk. */
+  /** Deletes partial snapshots from earlier transfers, which may have filled the disk. */
   async #prepareIncoming(): Promise<void> {
     await this.#createDirectory();
     for (const name of await this.#disk.list(SNAPSHOT_DIRECTORY))
-      if (isIncoming(name)) await this.#disk.unlink(`${SNAPSHOT_DIRECTORY}/${name}`);
+      if (isIncomingSnapshot(name)) await this.#disk.unlink(`${SNAPSHOT_DIRECTORY}/${name}`);
   }
 
   async #createDirectory(): Promise<void> {
@@ -202,22 +215,23 @@ export class SnapshotFiles implements SnapshotStore {
     await this.#disk.fsyncDir(ROOT_DIRECTORY);
   }
 
-  async #create(path: string): Promise<DiskFile> {
+  async #openOrCreate(path: string): Promise<DiskFile> {
     return requirePresent(await this.#disk.open(path, { create: true }), path);
   }
 
-  async #indexes(): Promise<LogIndex[]> {
+  async #listIndexes(): Promise<LogIndex[]> {
     const names = await this.#disk.list(SNAPSHOT_DIRECTORY);
     return names.map(parseSnapshotName).filter((index) => index !== undefined);
   }
 
-  #refuseAfterClose(): void {
+  #throwIfClosed(): void {
     if (this.#isClosed) throw new RaftError('stopping', 'The node stopped before the snapshot was whole.');
   }
 }
 
-async function writePart(file: DiskFile, offset: number, bytes: Uint8Array): Promise<void> {
+async function writeChunk(file: DiskFile, offset: number, bytes: Uint8Array): Promise<void> {
   await file.pwrite(offset, bytes);
   const end = offset + bytes.length;
-  if (Math.floor(offset / SYNC_BYTES) !== Math.floor(end / SYNC_BYTES)) await file.fdatasync();
+  if (Math.floor(offset / SYNC_INTERVAL_BYTES) !== Math.floor(end / SYNC_INTERVAL_BYTES))
+    await file.fdatasync();
 }

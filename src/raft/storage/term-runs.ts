@@ -6,7 +6,7 @@ import { type LogIndex, TERM_ZERO, type Term } from '../model/brands.ts';
 export class TermRuns {
   readonly #runs: TermRun[];
 
-  /** `base` is the last index before the log, and its term; undefined if the term is not known. */
+  /** `base` is the last index before the log, with its term; undefined if that term is not known. */
   constructor(base: TermRun | undefined) {
     this.#runs = base === undefined ? [] : [base];
   }
@@ -27,7 +27,7 @@ export class TermRuns {
     while ((this.#runs.at(-1)?.firstIndex ?? 0) >= index) this.#runs.pop();
   }
 
-  termAt(index: LogIndex): Term {
+  getTermAt(index: LogIndex): Term {
     let low = 0;
     let high = this.#runs.length;
     while (low < high) {
@@ -38,7 +38,7 @@ export class TermRuns {
     return requirePresent(this.#runs[low - 1], `term of entry ${index}`).term;
   }
 
-  /** Returns a copy. */
+  /** Returns a copy of the runs, in log order. */
   list(): readonly TermRun[] {
     return [...this.#runs];
   }

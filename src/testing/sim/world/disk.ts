@@ -2,7 +2,7 @@ import { assert, assertNever, requirePresent } from '../../../lib/assert.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { createPrng, nextChance, type Prng } from '../../../lib/prng.ts';
 import type { Disk } from '../../../raft/storage/disk.ts';
-import { pathNames } from '../../../raft/storage/disk-path.ts';
+import { splitDiskPath } from '../../../raft/storage/disk-path.ts';
 import { FakeDirectory, type FakeNode } from './disk-directory.ts';
 import { FakeFileContent } from './disk-file.ts';
 import type { DiskOperation, DiskOperationKind, Medium, OperationSteps } from './disk-operation.ts';
@@ -136,7 +136,7 @@ export class FakeDisk implements Medium {
 
   find(path: string): FakeNode | undefined {
     let node: FakeNode | undefined = this.#root;
-    for (const name of pathNames(path)) node = node instanceof FakeDirectory ? node.get(name) : undefined;
+    for (const name of splitDiskPath(path)) node = node instanceof FakeDirectory ? node.get(name) : undefined;
     return node;
   }
 
@@ -151,7 +151,7 @@ export class FakeDisk implements Medium {
 
   #put(path: string, bytes: Uint8Array): void {
     let directory = this.#root;
-    const names = [...pathNames(path)];
+    const names = [...splitDiskPath(path)];
     const last = requirePresent(names.pop(), 'a name');
     for (const name of names) {
       const known = directory.get(name);

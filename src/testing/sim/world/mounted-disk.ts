@@ -2,7 +2,7 @@ import { assert } from '../../../lib/assert.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { nextInteger } from '../../../lib/prng.ts';
 import type { Disk, DiskFile } from '../../../raft/storage/disk.ts';
-import { assertSameDirectory, pathNames, ROOT_DIRECTORY } from '../../../raft/storage/disk-path.ts';
+import { assertSameDirectory, ROOT_DIRECTORY, splitDiskPath } from '../../../raft/storage/disk-path.ts';
 import { FakeDirectory, type FakeNode } from './disk-directory.ts';
 import { FakeFileContent, SECTOR_BYTES } from './disk-file.ts';
 import type { DiskOperationKind, Medium, OperationSteps } from './disk-operation.ts';
@@ -32,7 +32,7 @@ export class MountedDisk implements Disk {
     assertSameDirectory(from, to);
     const effect = (): void => {
       const { directory, name, node } = this.#existing('rename', from);
-      directory.rename(name, pathNames(to).at(-1) ?? '', node);
+      directory.rename(name, splitDiskPath(to).at(-1) ?? '', node);
     };
     await this.#operate('rename', from, { effect });
   }
@@ -89,7 +89,7 @@ export class MountedDisk implements Disk {
     kind: DiskOperationKind,
     path: string,
   ): { readonly parent: FakeDirectory; readonly name: string } {
-    const names = pathNames(path);
+    const names = splitDiskPath(path);
     const parent = this.#medium.find(names.slice(0, -1).join('/') || ROOT_DIRECTORY);
     if (!(parent instanceof FakeDirectory)) throw missing(kind, path);
     return { parent, name: names.at(-1) ?? '' };
@@ -165,7 +165,7 @@ class MountedFile implements DiskFile {
     await this.#operate('truncate', 0, { effect: () => this.#content.truncate(size) });
   }
 
-  async isNamed(): Promise<boolean> {
+  async isStillAtPath(): Promise<boolean> {
     return this.#medium.find(this.#path) === this.#content;
   }
 
