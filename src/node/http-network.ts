@@ -18,10 +18,15 @@ import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { Connection, IdentifiedNode, LocalIdentity, Network, NetworkNode } from '../raft/ports.ts';
 import type { Server } from '../raft/server.ts';
 import type { FaultyLinks } from '../raft/transport/faulty-links.ts';
-import { refuseFirstRelease } from '../raft/transport/first-release.ts';
-import { HttpWire, idRoute, peerRoutes, type Receive } from '../raft/transport/http-wire.ts';
+import { createFormat1PeerGuard } from '../raft/transport/first-release.ts';
+import {
+  createIdRoute,
+  createPeerRoutes,
+  HttpWire,
+  type WireMessageHandler,
+} from '../raft/transport/http-wire.ts';
 import { PeerTransport, type PeerTransportOptions } from '../raft/transport/peer-transport.ts';
-import { socketDial, socketStream } from '../raft/transport/socket-stream.ts';
+import { createSocketDialer, wrapSocket } from '../raft/transport/socket-stream.ts';
 import { StreamWire, serveStream } from '../raft/transport/stream-wire.ts';
 import { withDescription } from './routes/openapi/document.ts';
 import { liveRoute, userRoutes } from './routes/routes.ts';
@@ -73,7 +78,7 @@ export class HttpNetwork implements Network {
     this.#server = server;
     this.#options = options;
     this.#http = new HttpServer({
-      routes: [idRoute(server.id), liveRoute()],
+      routes: [createIdRoute(server.id), liveRoute()],
       headers: {},
       logger: options.logger,
       tls: options.tls,
@@ -96,13 +101,13 @@ export class HttpNetwork implements Network {
       throw new RaftError('unsupported', 'TLS needs streams between nodes, not the protocol "http".');
     const warnings = new RateLimitedLog(logger);
     const refused = new Set<string>();
-    const sockets = socketDial(tls, (url, problem, cause) => {
+    const sockets = createSocketDialer(tls, (url, problem, cause) => {
       // Unknown senders name their own addresses.
       if (refused.size >= MEMBERS_MAX) refused.clear();
       if (isCertificateProblem(cause)) refused.add(url);
       warnings.warn(`Could not connect to ${url}: ${problem}.`);
     });
-    const dial = links === undefined ? sockets : links.dial(sockets, () => this.#listensAt ?? '');
+    const dial = links === undefined ? sockets : links.wrapDial(sockets, () => this.#listensAt ?? '');
     const wire = protocol === 'http' ? new HttpWire() : new StreamWire({ dial, clock: systemClock });
     const transport = new PeerTransport({
       ...node,
@@ -118,21 +123,21 @@ export class HttpNetwork implements Network {
       listensAt: () => this.#listensAt,
       isRefused: (url) => refused.has(url),
     });
-    this.#urlOf = (id) => transport.urlOf(id);
+    this.#urlOf = (id) => transport.findMemberUrl(id);
     const { clusterId, incarnation } = self;
     const forward = new HttpForward({
       clusterId,
       credentials,
-      urlOf: (id) => this.#reachable(transport.urlOf(id)),
+      urlOf: (id) => this.#reachable(transport.findMemberUrl(id)),
     });
     this.#forward = forward;
-    const receive: Receive = (parcel, reply) => transport.receive(parcel, reply);
-    const refuse = refuseFirstRelease(
+    const receive: WireMessageHandler = (parcel, reply) => transport.receive(parcel, reply);
+    const refuse = createFormat1PeerGuard(
       self,
-      (id) => transport.urlOf(id),
+      (id) => transport.findMemberUrl(id),
       (sentence) => warnings.warn(sentence),
     );
-    const peers = peerRoutes(self.id, receive, refuse);
+    const peers = createPeerRoutes(self.id, receive, refuse);
     this.#http.serve(
       withDescription([...peers, ...this.#userRoutes(self)], this.#options.version),
       {
@@ -142,9 +147,9 @@ export class HttpNetwork implements Network {
         [HEADERS.levelMax]: String(node.levelMax),
       },
       ({ socket, head, caller, markAsPeer }) =>
-        serveStream(socketStream(socket, head, caller?.name), receive, {
-          admitted: markAsPeer,
-          failed: (error) => logger.warn(`A stream failed unexpectedly: ${toRaftError(error).message}`),
+        serveStream(wrapSocket(socket, head, caller?.name), receive, {
+          onAdmitted: markAsPeer,
+          onError: (error) => logger.warn(`A stream failed unexpectedly: ${toRaftError(error).message}`),
         }),
     );
     await this.listen();
@@ -170,7 +175,7 @@ export class HttpNetwork implements Network {
   #reachable(url: string | null | undefined): string | undefined {
     const { links, tls } = this.#options;
     const isCut =
-      links?.isCut(this.#listensAt ?? '', url ?? '') === true || isPlaintextForbidden(url ?? '', tls);
+      links?.isBlocked(this.#listensAt ?? '', url ?? '') === true || isPlaintextForbidden(url ?? '', tls);
     return isCut ? undefined : (url ?? undefined);
   }
 

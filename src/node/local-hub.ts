@@ -25,7 +25,7 @@ export class LocalHub {
         const transport = new PeerTransport({
           ...node,
           clock: systemClock,
-          wire: this.#network.wire(id),
+          wire: this.#network.createWire(id),
           format: IDENTITY_FORMAT_VERSION,
           machine: null,
           run: randomUUID(),

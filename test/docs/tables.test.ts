@@ -8,7 +8,7 @@ import { ROLES } from '../../src/net/tls/roles.ts';
 import { withDescription } from '../../src/node/routes/openapi/document.ts';
 import { userRoutes } from '../../src/node/routes/routes.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
-import { peerRoutes } from '../../src/raft/transport/http-wire.ts';
+import { createPeerRoutes } from '../../src/raft/transport/http-wire.ts';
 import { MAY_IMPORT, ROOMS, type Room } from '../support/rooms.ts';
 import { fakeService } from '../transport/nodes.ts';
 import { codeIn, ROOT, readDocument, tableIn, tableUnder } from './markdown.ts';
@@ -73,7 +73,7 @@ describe('the limits of docs/REFERENCE.md', () => {
 function requestsByRole(): ReadonlyMap<string, readonly string[]> {
   const node = { clusterId: '', incarnation: '', version: '', pid: 0, machine: 'kv' };
   const users = userRoutes({ service: fakeService({}), node });
-  const served = withDescription([...peerRoutes(nodeId('1'), () => {}), ...users], '');
+  const served = withDescription([...createPeerRoutes(nodeId('1'), () => {}), ...users], '');
   const routes = [...served, STREAM_ROUTE];
   const roles = new Map<string, string[]>();
   for (const { method, path, role } of routes) {

@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { describe, expect, it, onTestFailed } from 'vitest';
 import { requirePresent } from '../../src/lib/assert.ts';
 import type { Hello } from '../../src/raft/ports.ts';
-import { encodeHello, helloIn } from '../../src/raft/transport/hello-header.ts';
+import { encodeHello, parseHelloHeader } from '../../src/raft/transport/hello-header.ts';
 import { exchangeRaw } from '../support/fuzz-connection.ts';
 import { Dice } from '../support/fuzz-dice.ts';
 import { HTTP_MAKERS } from '../support/fuzz-http.ts';
@@ -114,7 +114,7 @@ async function introduce({ id, url }: RealNode): Promise<readonly [string, Hello
     method: 'POST',
     headers: { 'raft-hello': encodeHello(helloOf('1')) },
   });
-  return [id, requirePresent(helloIn(Object.fromEntries(headers)), `the hello of ${id}`)];
+  return [id, requirePresent(parseHelloHeader(Object.fromEntries(headers)), `the hello of ${id}`)];
 }
 
 /** The process ids of the nodes that run. */

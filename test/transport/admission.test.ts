@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
-import { admit, type View } from '../../src/raft/transport/admission.ts';
+import { type AdmissionContext, decideAdmission } from '../../src/raft/transport/admission.ts';
 import { helloOf } from './hellos.ts';
 
 const OWN = helloOf('1');
 
 /** What node 1 thinks of node 2, a member of the initial configuration that it has met before. */
-function verdict(change: Parameters<typeof helloOf>[1], view: Partial<View> = {}): string {
-  const admission = admit(helloOf('2', change), {
+function verdict(change: Parameters<typeof helloOf>[1], view: Partial<AdmissionContext> = {}): string {
+  const admission = decideAdmission(helloOf('2', change), {
     own: OWN,
     level: 0,
     member: { id: nodeId('2'), url: 'http://two', incarnation: null },

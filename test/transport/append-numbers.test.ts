@@ -4,10 +4,10 @@ import { INDEX_MAX } from '../../src/lib/limits.ts';
 import type { AppendEntries } from '../../src/raft/core/messages.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import {
-  decodeAppendNumbers,
-  decodeSuccess,
-  encodeAppendNumbers,
-  encodeSuccess,
+  decodeAppendHeader,
+  decodeAppendSuccess,
+  encodeAppendHeader,
+  encodeAppendSuccess,
 } from '../../src/raft/transport/append-numbers.ts';
 
 const LEADER = nodeId('18446744073709551615');
@@ -23,17 +23,17 @@ const LARGEST: AppendEntries = {
 };
 
 it('AppendEntries and its response keep their largest numbers', () => {
-  expect(decodeAppendNumbers(encodeAppendNumbers(LARGEST), LEADER, [])).toEqual(LARGEST);
+  expect(decodeAppendHeader(encodeAppendHeader(LARGEST), LEADER, [])).toEqual(LARGEST);
   const response = { type: 'appendEntriesResponse', term: LARGEST.term, success: true } as const;
-  expect(decodeSuccess(encodeSuccess(response))).toEqual(response);
+  expect(decodeAppendSuccess(encodeAppendSuccess(response))).toEqual(response);
 });
 
 it('numbers that are too large, and bytes of another length, are refused', () => {
   for (const at of [0, 8, 16, 24]) {
-    const bytes = encodeAppendNumbers(LARGEST);
+    const bytes = encodeAppendHeader(LARGEST);
     setUint64(bytes, at, 2 ** 53);
-    expect(decodeAppendNumbers(bytes, LEADER, [])).toBeUndefined();
+    expect(decodeAppendHeader(bytes, LEADER, [])).toBeUndefined();
   }
-  expect(decodeAppendNumbers(new Uint8Array(33), LEADER, [])).toBeUndefined();
-  expect(decodeSuccess(new Uint8Array(7))).toBeUndefined();
+  expect(decodeAppendHeader(new Uint8Array(33), LEADER, [])).toBeUndefined();
+  expect(decodeAppendSuccess(new Uint8Array(7))).toBeUndefined();
 });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { RouteRequest } from '../../src/net/http/route.ts';
-import { refuseFirstRelease } from '../../src/raft/transport/first-release.ts';
+import { createFormat1PeerGuard } from '../../src/raft/transport/first-release.ts';
 import { identity } from './nodes.ts';
 
 const HEADERS = { 'raft-cluster-id': 'cluster-a', 'raft-node-id': '2', 'raft-incarnation': 'incarnation-2' };
@@ -8,7 +8,7 @@ const HEADERS = { 'raft-cluster-id': 'cluster-a', 'raft-node-id': '2', 'raft-inc
 it('a member that runs the first release is refused, and both operators learn what to do', () => {
   const warnings: string[] = [];
   const urlOf = (id: string) => (id === '2' ? 'http://two' : undefined);
-  const refuse = refuseFirstRelease(identity('1'), urlOf, (sentence) => warnings.push(sentence));
+  const refuse = createFormat1PeerGuard(identity('1'), urlOf, (sentence) => warnings.push(sentence));
   const answerTo = (headers: object) => refuse({ headers } as RouteRequest);
 
   expect(answerTo({ ...HEADERS, 'raft-hello': '{}' })).toBeUndefined();

@@ -5,9 +5,9 @@ import { INDEX_MAX } from '../../src/lib/limits.ts';
 import type { AppendEntries, Request, Response } from '../../src/raft/core/messages.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import {
+  createEmptyResponse,
   decodeRequest,
   decodeResponse,
-  emptyResponse,
   encodeRequest,
   encodeResponse,
   type RequestType,
@@ -273,10 +273,14 @@ describe('a response on the wire', () => {
   });
 
   it('is all zero for a request that is malformed', () => {
-    expect(decodeUtf8(encodeResponse(emptyResponse('requestVote')))).toBe(
+    expect(decodeUtf8(encodeResponse(createEmptyResponse('requestVote')))).toBe(
       '{"term":0,"vote_granted":false}\n',
     );
-    expect(decodeUtf8(encodeResponse(emptyResponse('preVote')))).toBe('{"term":0,"vote_granted":false}\n');
-    expect(decodeUtf8(encodeResponse(emptyResponse('appendEntries')))).toBe('{"term":0,"success":false}\n');
+    expect(decodeUtf8(encodeResponse(createEmptyResponse('preVote')))).toBe(
+      '{"term":0,"vote_granted":false}\n',
+    );
+    expect(decodeUtf8(encodeResponse(createEmptyResponse('appendEntries')))).toBe(
+      '{"term":0,"success":false}\n',
+    );
   });
 });

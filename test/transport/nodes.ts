@@ -5,10 +5,10 @@ import type { Request, Response } from '../../src/raft/core/messages.ts';
 import { INDEX_ZERO, nodeId, TERM_ZERO } from '../../src/raft/model/brands.ts';
 import type { LocalIdentity } from '../../src/raft/ports.ts';
 import type { RaftService, ServiceStatus } from '../../src/raft/service.ts';
-import { peerRoutes, type Receive } from '../../src/raft/transport/http-wire.ts';
-import { socketStream } from '../../src/raft/transport/socket-stream.ts';
+import { createPeerRoutes, type WireMessageHandler } from '../../src/raft/transport/http-wire.ts';
+import { wrapSocket } from '../../src/raft/transport/socket-stream.ts';
 import { serveStream } from '../../src/raft/transport/stream-wire.ts';
-import type { Reply } from '../../src/raft/transport/wire.ts';
+import type { WireReply } from '../../src/raft/transport/wire.ts';
 import { helloOf } from './hellos.ts';
 
 export function identity(
@@ -35,7 +35,7 @@ export interface TestNodeOptions {
   /** The answer to a request; none where that is undefined. */
   answer?(message: Request): Response | undefined;
   /** The answer to everything. */
-  readonly reply?: Reply;
+  readonly reply?: WireReply;
   readonly service?: RaftService;
 }
 
@@ -49,7 +49,7 @@ export async function startNode({
   const hello = helloOf(identity.id, identity);
   const received: Request[] = [];
   const server = new HttpServer({ routes: [], headers: {}, headersTimeoutMs: 1_000, bodyTimeoutMs: 1_000 });
-  const receive: Receive = ({ message }, reply) => {
+  const receive: WireMessageHandler = ({ message }, reply) => {
     if (message !== null) received.push(message);
     const response = message === null ? null : answer?.(message);
     if (fixed !== undefined) reply(fixed);
@@ -62,9 +62,9 @@ export async function startNode({
     pid: 1,
     machine: 'kv',
   };
-  const routes = [...peerRoutes(hello.id, receive), ...userRoutes({ service, node })];
+  const routes = [...createPeerRoutes(hello.id, receive), ...userRoutes({ service, node })];
   server.serve(routes, { 'raft-cluster-id': hello.clusterId }, ({ socket, head }) =>
-    serveStream(socketStream(socket, head, undefined), receive),
+    serveStream(wrapSocket(socket, head, undefined), receive),
   );
   const { port } = await server.listen({ port: wanted });
   return { identity, port, url: `http://127.0.0.1:${port}`, received, stop: () => server.close(0) };

@@ -52,7 +52,7 @@ class World {
       isQuorum: (includes) => members.filter(({ id }) => includes(id)).length > 1,
       voters: () => [members.map(({ id }) => id)],
       clock: this.clock,
-      wire: this.#network.wire(address),
+      wire: this.#network.createWire(address),
       listensAt: () => address,
       logger: { info: () => {}, warn: (text) => void heard.push(text) },
       progress: () => hello,

@@ -12,7 +12,7 @@ async function secondsUntilLost(bytes: number): Promise<number> {
     waitingBytes: 0,
     certifiedId: undefined,
     write: () => {},
-    close: () => events.closed(),
+    close: () => events.onClose(),
   });
   const entry = { index: logIndex(1), term: term(1), command: new Uint8Array(bytes) };
   const message = {

@@ -6,9 +6,9 @@ import { systemClock } from '../../src/raft/clock.ts';
 import type { AppendEntries, PreVote, Request, RequestVote, Response } from '../../src/raft/core/messages.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { HttpWire } from '../../src/raft/transport/http-wire.ts';
-import { socketDial } from '../../src/raft/transport/socket-stream.ts';
+import { createSocketDialer } from '../../src/raft/transport/socket-stream.ts';
 import { StreamWire } from '../../src/raft/transport/stream-wire.ts';
-import type { Reply, Wire } from '../../src/raft/transport/wire.ts';
+import type { Wire, WireReply } from '../../src/raft/transport/wire.ts';
 import { helloOf } from './hellos.ts';
 import { closeAfterEach, identity, startNode, type TestNode, type TestNodeOptions } from './nodes.ts';
 
@@ -46,13 +46,17 @@ const WIRES: readonly { readonly name: string; readonly createWire: () => Wire }
   { name: 'over HTTP', createWire: () => new HttpWire() },
   {
     name: 'over streams',
-    createWire: () => new StreamWire({ dial: socketDial(undefined), clock: systemClock }),
+    createWire: () => new StreamWire({ dial: createSocketDialer(undefined), clock: systemClock }),
   },
 ];
 
 describe.each(WIRES)('$name', ({ createWire }) => {
   /** What comes back to node ONE from an address. */
-  const send = (url: string | undefined, message: Request | null, wire = createWire()): Promise<Reply> => {
+  const send = (
+    url: string | undefined,
+    message: Request | null,
+    wire = createWire(),
+  ): Promise<WireReply> => {
     closing.push(() => wire.stop());
     return new Promise((resolve) =>
       wire.send({ id: nodeId(TWO), url }, { hello: helloOf(ONE), message }, resolve),

@@ -24,7 +24,7 @@ import { getQuorumSize } from '../../raft/model/configuration.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Hello } from '../../raft/ports.ts';
 import type { HeldLock } from '../../raft/storage/lock.ts';
-import type { Problem } from '../../raft/transport/admission.ts';
+import type { AdmissionProblem } from '../../raft/transport/admission.ts';
 import { encodeHello } from '../../raft/transport/hello-header.ts';
 import type { JoinOptions } from '../join-cluster.ts';
 import type { Startup } from '../startup.ts';
@@ -193,7 +193,7 @@ export interface ReturningNode {
 }
 
 /** The problem that a leader reports for a node that it will never admit. The other problems end when the node joins again. */
-const FINAL: Problem = 'foreign';
+const FINAL: AdmissionProblem = 'foreign';
 
 /**
  * Asks the leader whether it would admit a node that joined again with this program and no data. Call it before the node

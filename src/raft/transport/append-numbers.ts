@@ -4,35 +4,38 @@ import type { AppendEntries, AppendEntriesResponse, Response } from '../core/mes
 import { logIndex, type NodeId, term } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 
-/*
- * Each round of writes needs an AppendEntries and a response for every follower. On a stream, their numbers are binary
- * (uint64, little-endian), because JSON took a tenth of the processor time of a write over one connection.
+/**
+ * Each batch of writes needs an AppendEntries and a response per follower. On a stream, their numeric fields are
+ * binary (uint64, little-endian), because JSON took a tenth of the CPU time of a write over a single connection.
  */
 
-const NUMBER_BYTES = 8;
+const UINT64_BYTES = 8;
 
-/** The message without its entries and without the leader, which is the sender. */
-export function encodeAppendNumbers(message: AppendEntries): Uint8Array {
-  const bytes = allocateUnsafe(4 * NUMBER_BYTES);
+/**
+ * Encodes the numeric fields of an AppendEntries. The entries are sent separately, and the leader is implied by the
+ * sender.
+ */
+export function encodeAppendHeader(message: AppendEntries): Uint8Array {
+  const bytes = allocateUnsafe(4 * UINT64_BYTES);
   setUint64(bytes, 0, message.term);
-  setUint64(bytes, NUMBER_BYTES, message.prevLogIndex);
-  setUint64(bytes, 2 * NUMBER_BYTES, message.prevLogTerm);
-  setUint64(bytes, 3 * NUMBER_BYTES, message.leaderCommit);
+  setUint64(bytes, UINT64_BYTES, message.prevLogIndex);
+  setUint64(bytes, 2 * UINT64_BYTES, message.prevLogTerm);
+  setUint64(bytes, 3 * UINT64_BYTES, message.leaderCommit);
   return bytes;
 }
 
-/** Undefined if the bytes are malformed. */
-export function decodeAppendNumbers(
+/** Rebuilds an AppendEntries from its encoded header and its entries. Returns undefined if the bytes are malformed. */
+export function decodeAppendHeader(
   bytes: Uint8Array,
   leaderId: NodeId,
   entries: readonly Entry[],
 ): AppendEntries | undefined {
   const messageTerm = getUint64(bytes, 0);
-  const prevLogIndex = getUint64(bytes, NUMBER_BYTES);
-  const prevLogTerm = getUint64(bytes, 2 * NUMBER_BYTES);
-  const leaderCommit = getUint64(bytes, 3 * NUMBER_BYTES);
+  const prevLogIndex = getUint64(bytes, UINT64_BYTES);
+  const prevLogTerm = getUint64(bytes, 2 * UINT64_BYTES);
+  const leaderCommit = getUint64(bytes, 3 * UINT64_BYTES);
   const isValid =
-    bytes.length === 4 * NUMBER_BYTES &&
+    bytes.length === 4 * UINT64_BYTES &&
     Math.max(messageTerm, prevLogTerm) <= Number.MAX_SAFE_INTEGER &&
     Math.max(prevLogIndex, leaderCommit) <= INDEX_MAX;
   if (!isValid) return undefined;
@@ -47,7 +50,10 @@ export function decodeAppendNumbers(
   };
 }
 
-/** Whether a follower has the entries and nothing else to say. Then the term is enough. */
+/**
+ * Whether a response is a successful AppendEntries response without optional fields, so that only its term must be
+ * sent.
+ */
 export function isPlainSuccess(response: Response | null): response is AppendEntriesResponse {
   return (
     response?.type === 'appendEntriesResponse' &&
@@ -57,15 +63,15 @@ export function isPlainSuccess(response: Response | null): response is AppendEnt
   );
 }
 
-export function encodeSuccess(response: AppendEntriesResponse): Uint8Array {
-  const bytes = allocateUnsafe(NUMBER_BYTES);
+export function encodeAppendSuccess(response: AppendEntriesResponse): Uint8Array {
+  const bytes = allocateUnsafe(UINT64_BYTES);
   setUint64(bytes, 0, response.term);
   return bytes;
 }
 
-/** Undefined if the bytes are malformed. */
-export function decodeSuccess(bytes: Uint8Array): AppendEntriesResponse | undefined {
+/** Decodes a successful AppendEntries response. Returns undefined if the bytes are malformed. */
+export function decodeAppendSuccess(bytes: Uint8Array): AppendEntriesResponse | undefined {
   const responseTerm = getUint64(bytes, 0);
-  if (bytes.length !== NUMBER_BYTES || responseTerm > Number.MAX_SAFE_INTEGER) return undefined;
+  if (bytes.length !== UINT64_BYTES || responseTerm > Number.MAX_SAFE_INTEGER) return undefined;
   return { type: 'appendEntriesResponse', term: term(responseTerm), success: true };
 }

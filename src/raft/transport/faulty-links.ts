@@ -2,49 +2,49 @@ import { isLinkBlocked, type LinkFaults, NO_LINK_FAULTS } from '../../lib/link-f
 import type { Clock } from '../ports.ts';
 import type { Dial } from './stream.ts';
 
-type Time = Pick<Clock, 'nowMs' | 'after'>;
+type TimerClock = Pick<Clock, 'nowMs' | 'after'>;
 
 /**
- * Adds the faults of a test to the connections that a node makes. Those that it accepts belong to its peers, which do the
- * same.
+ * Injects partitions and delays into a node's outgoing connections, for tests. Incoming connections are handled by
+ * the peers that opened them.
  */
 export class FaultyLinks {
-  readonly #clock: Time;
-  readonly #directions = new Set<Direction>();
+  readonly #clock: TimerClock;
+  readonly #directions = new Set<LinkDirection>();
   #faults = NO_LINK_FAULTS;
 
-  constructor(clock: Time) {
+  constructor(clock: TimerClock) {
     this.#clock = clock;
   }
 
   set(faults: LinkFaults): void {
     this.#faults = faults;
-    for (const direction of this.#directions) direction.move();
+    for (const direction of this.#directions) direction.deliverDue();
   }
 
-  isCut(from: string, to: string): boolean {
+  isBlocked(from: string, to: string): boolean {
     return isLinkBlocked(this.#faults, from, to);
   }
 
-  /** Connects like `dial`. `own` returns the base URL of this node. */
-  dial(dial: Dial, own: () => string): Dial {
+  /** Wraps `dial` so that its connections are subject to the faults. `getOwnUrl` returns this node's base URL. */
+  wrapDial(dial: Dial, getOwnUrl: () => string): Dial {
     return (url, events) => {
-      const there = this.#direction(() => this.isCut(own(), url));
-      const back = this.#direction(() => this.isCut(url, own()));
+      const outbound = this.#createDirection(() => this.isBlocked(getOwnUrl(), url));
+      const inbound = this.#createDirection(() => this.isBlocked(url, getOwnUrl()));
       const stream = dial(url, {
-        data: (bytes) => back.pass(bytes.length, () => events.data(bytes)),
-        closed: () => {
-          for (const direction of [there, back]) {
+        onData: (bytes) => inbound.send(bytes.length, () => events.onData(bytes)),
+        onClose: () => {
+          for (const direction of [outbound, inbound]) {
             this.#directions.delete(direction);
             direction.close();
           }
-          events.closed();
+          events.onClose();
         },
       });
       return {
-        write: (bytes) => there.pass(bytes.length, () => stream.write(bytes)),
+        write: (bytes) => outbound.send(bytes.length, () => stream.write(bytes)),
         get waitingBytes() {
-          return there.waitingBytes + stream.waitingBytes;
+          return outbound.waitingBytes + stream.waitingBytes;
         },
         get certifiedId() {
           return stream.certifiedId;
@@ -54,8 +54,11 @@ export class FaultyLinks {
     };
   }
 
-  #direction(isCutNow: () => boolean): Direction {
-    const direction = new Direction(this.#clock, { isCut: isCutNow, delayMs: () => this.#faults.delayMs });
+  #createDirection(isBlockedNow: () => boolean): LinkDirection {
+    const direction = new LinkDirection(this.#clock, {
+      isCut: isBlockedNow,
+      delayMs: () => this.#faults.delayMs,
+    });
     this.#directions.add(direction);
     return direction;
   }
@@ -67,36 +70,36 @@ interface Packet {
   readonly deliver: () => void;
 }
 
-/** One direction of a connection. As with TCP, nothing gets lost while the connection lasts, and the order stays. */
-class Direction {
+/** One direction of a connection. As with TCP, data is neither lost nor reordered while the connection lasts. */
+class LinkDirection {
   waitingBytes = 0;
-  readonly #clock: Time;
+  readonly #clock: TimerClock;
   readonly #link: { isCut(): boolean; delayMs(): number };
   readonly #waiting: Packet[] = [];
   #stopTimer: () => void = () => {};
 
-  constructor(clock: Time, link: { isCut(): boolean; delayMs(): number }) {
+  constructor(clock: TimerClock, link: { isCut(): boolean; delayMs(): number }) {
     this.#clock = clock;
     this.#link = link;
   }
 
-  pass(bytes: number, deliver: () => void): void {
+  send(bytes: number, deliver: () => void): void {
     const delayMs = this.#link.delayMs();
     if (this.#waiting.length === 0 && delayMs === 0 && !this.#link.isCut()) return deliver();
     this.#waiting.push({ bytes, deliver, arrivesMs: this.#clock.nowMs() + delayMs });
     this.waitingBytes += bytes;
-    this.move();
+    this.deliverDue();
   }
 
-  /** Delivers what is due. */
-  move(): void {
+  /** Delivers the packets whose delay has passed, unless the link is blocked. */
+  deliverDue(): void {
     this.#stopTimer();
     for (;;) {
       const [first] = this.#waiting;
       if (first === undefined || this.#link.isCut()) return;
-      const leftMs = first.arrivesMs - this.#clock.nowMs();
-      if (leftMs > 0) {
-        this.#stopTimer = this.#clock.after(leftMs, () => this.move());
+      const remainingMs = first.arrivesMs - this.#clock.nowMs();
+      if (remainingMs > 0) {
+        this.#stopTimer = this.#clock.after(remainingMs, () => this.deliverDue());
         return;
       }
       this.#waiting.shift();

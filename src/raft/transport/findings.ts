@@ -1,3 +1,6 @@
+// Data-loss detection between peers. A "finding" is one node's verdict on another node's data: `complete`, `outdated`
+// (an older copy) or `replaced` (another data directory).
+
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import type { Finding, FindingBasis } from '../core/inputs.ts';
 import type { LogIndex, NodeId } from '../model/brands.ts';
@@ -5,56 +8,68 @@ import type { Member, VoterGroups } from '../model/configuration.ts';
 import type { Comparison, Hello, TransportHandlers } from '../ports.ts';
 import { type Admission, isDataLoss } from './admission.ts';
 
-/** What a node tells another one about its data without being asked. */
-export function findingFor(hello: Hello, admission: Admission): Finding | undefined {
+/** Returns the finding to send to a peer with the next greeting, or undefined if there is nothing to report. */
+export function toDataFinding(hello: Hello, admission: Admission): Finding | undefined {
   if (admission.type === 'admitted') return hello.isUnproven === true ? 'complete' : undefined;
   return admission.type === 'refused' && isDataLoss(admission.problem) ? admission.problem : undefined;
 }
 
-/** The comparison in a hello, if it is about this process and not about an earlier one of this node. */
-export function comparisonIn({ comparison }: Hello, own: Hello): Comparison | undefined {
+/**
+ * Returns the finding that a peer's hello carries, if it is about this process and not an earlier process of this
+ * node.
+ */
+export function findOwnComparison({ comparison }: Hello, own: Hello): Comparison | undefined {
   return comparison?.run === own.run ? comparison : undefined;
 }
 
-export interface FindingsParts {
+export interface DataFindingsOptions {
   readonly report: TransportHandlers['compared'];
-  /** Whether a process has the id and the data directory of a member. */
+  /** Whether a hello has the id and the data directory of a member. */
   isMember(hello: Hello): boolean;
   /** Whether this node is a majority by itself. */
-  isAlone(): boolean;
+  isSoleQuorum(): boolean;
   /** Called whenever a finding is deferred. */
-  deferred(by: NodeId): void;
+  onDeferred(by: NodeId): void;
 }
 
 /**
- * Passes on what peers find about this node's data (docs/decisions/0017-lost-data.md). A loss counts whoever opened the
- * connection, and whether or not this node admits the peer.
+ * Reports what peers have found about this node's data (docs/decisions/0017-lost-data.md). A data loss counts no
+ * matter which side opened the connection, and whether or not this node admits the peer.
  *
- * `replaced` is the exception: it only says that the peer expects another directory, which a node that is left from a deleted
- * cluster says of every node of the new one. So it is deferred until its sender proves to belong to this cluster.
+ * `replaced` is the exception. It only means that the peer expects another data directory, and a leftover node of a
+ * deleted cluster would report that about every node of the new one. So it is deferred until the peer proves that it
+ * belongs to this cluster.
  */
-export class Findings {
-  readonly #parts: FindingsParts;
+export class DataFindings {
+  readonly #options: DataFindingsOptions;
   readonly #deferred = new Map<NodeId, FindingBasis & { readonly incarnation: string }>();
 
-  constructor(parts: FindingsParts) {
-    this.#parts = parts;
+  constructor(options: DataFindingsOptions) {
+    this.#options = options;
   }
 
-  /** An admitted peer has found the data complete. If it was not asked, it names its `voters`. */
-  confirm(by: Hello, voters?: VoterGroups): void {
-    this.#deferred.delete(by.id);
-    // Voters that include the sender of a deferred finding are its cluster, and the vote of this node must not count there.
+  /**
+   * Reports that an admitted peer has found this node's data complete. `voters` is the peer's configuration, if the
+   * finding came with its own message instead of a reply.
+   */
+  confirm(peer: Hello, voters?: VoterGroups): void {
+    this.#deferred.delete(peer.id);
+    // If the voters include the sender of a deferred finding, they belong to that sender's cluster, in which this
+    // node's vote must not count.
     const isDisputed = voters?.flat().some((id) => this.#deferred.has(id)) === true;
-    this.#parts.report(by.id, 'complete', isDisputed ? {} : { voters });
+    this.#options.report(peer.id, 'complete', isDisputed ? {} : { voters });
   }
 
-  /** A peer has found that this process lacks data. `asOf` was its commit index then. */
-  reportLoss(by: Hello, finding: Exclude<Finding, 'complete'>, asOf: LogIndex | undefined): void {
-    const { report, isMember, isAlone, deferred } = this.#parts;
-    if (finding === 'outdated' || isMember(by) || isAlone()) return report(by.id, finding, { asOf });
-    if (this.#deferred.size < MEMBERS_MAX) this.#deferred.set(by.id, { incarnation: by.incarnation, asOf });
-    deferred(by.id);
+  /**
+   * Reports, or defers, a peer's finding that this process has lost data. `asOf` is the peer's commit index at that
+   * time.
+   */
+  reportLoss(peer: Hello, finding: Exclude<Finding, 'complete'>, asOf: LogIndex | undefined): void {
+    const { report, isMember, isSoleQuorum, onDeferred } = this.#options;
+    if (finding === 'outdated' || isMember(peer) || isSoleQuorum()) return report(peer.id, finding, { asOf });
+    if (this.#deferred.size < MEMBERS_MAX)
+      this.#deferred.set(peer.id, { incarnation: peer.incarnation, asOf });
+    onDeferred(peer.id);
   }
 
   findDeferred({ id, incarnation }: Pick<Member, 'id' | 'incarnation'>): FindingBasis | undefined {
@@ -62,19 +77,19 @@ export class Findings {
     return deferred?.incarnation === incarnation ? { asOf: deferred.asOf } : undefined;
   }
 
-  /** Reports the deferred finding of a node that has proved to belong to this cluster, if there is one. */
+  /** Reports the deferred finding, if any, of a node that has proved that it belongs to this cluster. */
   reportDeferred(node: Pick<Member, 'id' | 'incarnation'>): void {
     const basis = this.findDeferred(node);
     if (basis === undefined) return;
     this.#deferred.delete(node.id);
-    this.#parts.report(node.id, 'replaced', basis);
+    this.#options.report(node.id, 'replaced', basis);
   }
 }
 
-/** The warning of an initial member about a deferred finding. */
-export function describeDispute(by: NodeId): string {
+/** Returns the warning that an initial member logs about a deferred `replaced` finding. */
+export function describeDispute(peerId: NodeId): string {
   return (
-    `An unknown node with id ${by} has seen another data directory of this node. If it is left from a deleted cluster, stop it. ` +
+    `An unknown node with id ${peerId} has seen another data directory of this node. If it is left from a deleted cluster, stop it. ` +
     'Otherwise this node has lost its data: raft node rejoin --data-dir DIR'
   );
 }

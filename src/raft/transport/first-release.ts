@@ -4,18 +4,21 @@ import { buildErrorResponse, type RouteRequest, type RouteResponse } from '../..
 import { type NodeId, parseNodeId } from '../model/brands.ts';
 import type { LocalIdentity } from '../ports.ts';
 
-/** Refuses a request from a node of the first release; undefined if it is from another one. */
-export type RefuseFirstRelease = (request: RouteRequest) => RouteResponse | undefined;
+/**
+ * Returns a rejection if a request comes from a member that runs the release with data format 1, otherwise undefined.
+ */
+export type Format1PeerGuard = (request: RouteRequest) => RouteResponse | undefined;
 
 /**
- * Nodes of the first release send no hello, but name themselves in headers. They cannot work with this version, so `warn`
- * gets a sentence for the operator. They log the error that they get, if it names this node in the same way.
+ * Creates the check for peers that run the release with data format 1, which cannot work with this version. Such a
+ * peer sends no hello, and identifies itself in separate headers. It logs our error only if the response carries the
+ * same headers. `warn` receives a message for the operator.
  */
-export function refuseFirstRelease(
+export function createFormat1PeerGuard(
   { id, clusterId, incarnation }: LocalIdentity,
-  urlOf: (member: NodeId) => string | null | undefined,
+  findMemberUrl: (member: NodeId) => string | null | undefined,
   warn: (sentence: string) => void,
-): RefuseFirstRelease {
+): Format1PeerGuard {
   const headers = {
     [HEADERS.clusterId]: clusterId,
     [HEADERS.nodeId]: id,
@@ -25,17 +28,17 @@ export function refuseFirstRelease(
     'configuration',
     'it runs a later release, which cannot work with this one: stop this node, then start it with the later release.',
   );
-  const answer = { ...buildErrorResponse(error), headers };
+  const response = { ...buildErrorResponse(error), headers };
   return (request) => {
     const sender = request.headers[HEADERS.nodeId];
-    const isOld = request.headers[HEADERS.hello] === undefined && typeof sender === 'string';
-    if (!isOld || request.headers[HEADERS.clusterId] !== clusterId) return undefined;
+    const isFormat1 = request.headers[HEADERS.hello] === undefined && typeof sender === 'string';
+    if (!isFormat1 || request.headers[HEADERS.clusterId] !== clusterId) return undefined;
     const member = parseNodeId(sender);
-    const url = member === undefined ? undefined : urlOf(member);
+    const url = member === undefined ? undefined : findMemberUrl(member);
     if (url === undefined) return undefined;
     warn(
       `Node ${member} at ${url} still runs the first release, which cannot work with this one: stop it, then start it with this release.`,
     );
-    return answer;
+    return response;
   };
 }

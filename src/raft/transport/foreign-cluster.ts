@@ -3,17 +3,20 @@ import type { Member } from '../model/configuration.ts';
 import type { ClusterDescription } from '../ports.ts';
 import { MEMBERS_TEXT_LENGTH_MAX } from './hello-header.ts';
 
-/** What the functions below need to know about another member. */
-interface Peer {
+/** What is needed about another member to compare this cluster with another one. */
+interface PeerSummary {
   readonly member: Member;
   readonly admitsThisNode: boolean;
   readonly foreignNodes: number;
 }
 
-type Peers = ReadonlyMap<NodeId, Peer>;
+type PeerSummaries = ReadonlyMap<NodeId, PeerSummary>;
 
-/** What this node reports about its cluster to a node of another one. */
-export function groupOf(own: Member | undefined, peers: Peers): ClusterDescription {
+/**
+ * Returns what this node reports to a node of another cluster: its member list, and how many nodes work with it,
+ * including itself.
+ */
+export function summarizeOwnCluster(own: Member | undefined, peers: PeerSummaries): ClusterDescription {
   const others = [...peers.values()];
   const members = [...(own === undefined ? [] : [own]), ...others.map(({ member }) => member)]
     .sort((a, b) => compareNodeIds(a.id, b.id))
@@ -27,11 +30,11 @@ export function groupOf(own: Member | undefined, peers: Peers): ClusterDescripti
 }
 
 /**
- * Whether a new node should stop, because others were set up in another way: the rest of its members are no majority, or no
- * more than the nodes that work together without it. So at most one of two groups continues.
+ * Whether a new node should stop because other members were bootstrapped differently. That is so if the remaining
+ * members are not a majority, or do not outnumber the other group. As a result, at most one of two groups continues.
  */
 export function isOutnumbered(
-  peers: Peers,
+  peers: PeerSummaries,
   isQuorum: (includes: (id: NodeId) => boolean) => boolean,
 ): boolean {
   const foreignNodes = [...peers.values()].map((peer) => peer.foreignNodes);
@@ -39,8 +42,11 @@ export function isOutnumbered(
   return !isQuorum((id) => !peers.get(id)?.foreignNodes) || Math.max(...foreignNodes) >= rest;
 }
 
-/** How the members of two groups differ, as a clause; undefined if they do not. It is not known which of them is right. */
-export function differenceOf(
+/**
+ * Describes how the member lists of two groups differ, as a clause; undefined if they are equal or one is
+ * unavailable. Neither list is known to be the right one.
+ */
+export function describeMemberDifference(
   own: ClusterDescription,
   id: NodeId,
   other: ClusterDescription,

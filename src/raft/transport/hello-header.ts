@@ -1,3 +1,6 @@
+// Encodes and validates the hello: the handshake header, sent with each message, that identifies a node and the state
+// of its data.
+
 import type { IncomingHttpHeaders } from 'node:http';
 import { INDEX_MAX, MEMBERS_MAX } from '../../lib/limits.ts';
 import { isPeerUrl } from '../../lib/peer-url.ts';
@@ -7,10 +10,10 @@ import { parseNodeId } from '../model/brands.ts';
 import type { Hello } from '../ports.ts';
 import { isDataLoss } from './admission.ts';
 
-/** Of each text in a hello. Refusals repeat them. */
+/** The maximum length of each string in a hello. Rejection messages quote these strings. */
 export const HELLO_TEXT_LENGTH_MAX = 256;
 
-/** Of the members in `Hello.group`. */
+/** The maximum length of the member list in `Hello.group`. */
 export const MEMBERS_TEXT_LENGTH_MAX = 4_096;
 
 /** Encodes a hello as an HTTP header: JSON in ASCII. */
@@ -21,13 +24,13 @@ export function encodeHello(hello: Hello): string {
   );
 }
 
-/** Reads the hello from the headers of a message. Undefined if it is missing or malformed. */
-export function helloIn(headers: IncomingHttpHeaders): Hello | undefined {
+/** Parses the hello in a message's headers. Returns undefined if it is missing or malformed. */
+export function parseHelloHeader(headers: IncomingHttpHeaders): Hello | undefined {
   const text = headers[HEADERS.hello];
   return typeof text === 'string' ? parseHello(text) : undefined;
 }
 
-/** Undefined if the text is not a hello. */
+/** Parses a hello from JSON. Returns undefined if it is malformed. */
 export function parseHello(text: string): Hello | undefined {
   try {
     const hello: Hello = JSON.parse(text);
@@ -52,15 +55,19 @@ function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
     atStart,
   } = value;
   const texts = [clusterId, incarnation, run, name];
-  const isWhole = (count: unknown, max: number) =>
+  const isCountUpTo = (count: unknown, max: number) =>
     Number.isInteger(count) && Number(count) >= 0 && Number(count) <= max;
   return (
     parseNodeId(String(id)) !== undefined &&
     texts.every((text) => typeof text === 'string' && text.length <= HELLO_TEXT_LENGTH_MAX) &&
     (machine === null || (typeof machine === 'string' && machine.length <= HELLO_TEXT_LENGTH_MAX)) &&
     (url === null || (typeof url === 'string' && isPeerUrl(url) && URL.canParse(url))) &&
-    [format, startCount, value.term, levelMax].every((count) => isWhole(count, Number.MAX_SAFE_INTEGER)) &&
-    [value.lastIndex, value.commitIndex, value.memberAt ?? 0].every((index) => isWhole(index, INDEX_MAX)) &&
+    [format, startCount, value.term, levelMax].every((count) =>
+      isCountUpTo(count, Number.MAX_SAFE_INTEGER),
+    ) &&
+    [value.lastIndex, value.commitIndex, value.memberAt ?? 0].every((index) =>
+      isCountUpTo(index, INDEX_MAX),
+    ) &&
     (atStart === undefined ||
       ['term', 'lastIndex'].every((key) => Number.isInteger(getField(atStart, key)))) &&
     isGroup(value.group) &&
@@ -72,8 +79,8 @@ function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
 
 function isGroup(value: unknown): boolean {
   const [members, size] = [getField(value, 'members'), getField(value, 'size')];
-  const isWhole = typeof members === 'string' && members.length <= MEMBERS_TEXT_LENGTH_MAX;
-  return value === undefined || (isWhole && Number.isInteger(size) && Number(size) > 0);
+  const hasValidMembers = typeof members === 'string' && members.length <= MEMBERS_TEXT_LENGTH_MAX;
+  return value === undefined || (hasValidMembers && Number.isInteger(size) && Number(size) > 0);
 }
 
 function isComparison(value: unknown): boolean {

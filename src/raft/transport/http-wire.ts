@@ -23,45 +23,49 @@ import type { Request } from '../core/messages.ts';
 import type { NodeId } from '../model/brands.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import type { Hello } from '../ports.ts';
-import { PROBLEMS } from './admission.ts';
-import type { RefuseFirstRelease } from './first-release.ts';
-import { encodeHello, helloIn } from './hello-header.ts';
+import { ADMISSION_PROBLEMS } from './admission.ts';
+import type { Format1PeerGuard } from './first-release.ts';
+import { encodeHello, parseHelloHeader } from './hello-header.ts';
 import {
+  createEmptyResponse,
   decodeRequest,
   decodeResponse,
-  emptyResponse,
   encodeRequest,
   encodeResponse,
   type RequestType,
 } from './message-json.ts';
-import type { Parcel, Reply, Wire } from './wire.ts';
+import type { Wire, WireMessage, WireReply } from './wire.ts';
 
-const LOST: Reply = { type: 'lost', hello: undefined };
+const LOST_REPLY: WireReply = { type: 'lost', hello: undefined };
 
 /** The start of the error message for a refused request. */
-const REFUSED_BECAUSE = 'This node refuses messages from the sender: ';
+const REFUSAL_PREFIX = 'This node refuses messages from the sender: ';
 
-/** Unknown senders name their own addresses. When there are too many, all connections are closed. */
-const LINKS_MAX = 2 * MEMBERS_MAX;
+/**
+ * Unknown senders supply their own addresses, so the number of pools needs a limit. At the limit, all pools are
+ * closed.
+ */
+const POOLS_MAX = 2 * MEMBERS_MAX;
 
-/** The connection pool for one address. */
-interface Link {
+/** The connection pool for one address, and its number of requests in flight. */
+interface PeerPool {
   readonly pool: Pool;
   requests: number;
 }
 
 /**
- * Sends parcels over HTTP, in the JSON format of peterbourgon/raft. A greeting is a POST without a body.
- * Each side sends its hello in a header. Not for TLS: what answers is not compared with its certificate.
+ * Sends messages to peers over HTTP, in the JSON format of peterbourgon/raft. A greeting is a POST without a body.
+ * Each side sends its hello in a header. Do not use it with TLS: the responder's id is not checked against its
+ * certificate.
  */
 export class HttpWire implements Wire {
-  readonly #links = new Map<string, Link>();
+  readonly #pools = new Map<string, PeerPool>();
   #helloHeader: { readonly hello: Hello; readonly text: string } | undefined;
 
-  send({ url }: PeerAddress, { hello, message }: Parcel, answered: (reply: Reply) => void): void {
-    const link = url === undefined ? undefined : this.#linkTo(url);
+  send({ url }: PeerAddress, { hello, message }: WireMessage, onReply: (reply: WireReply) => void): void {
+    const link = url === undefined ? undefined : this.#getPool(url);
     if (link === undefined || link.requests >= PEER_REQUESTS_MAX) {
-      setImmediate(() => answered(LOST));
+      setImmediate(() => onReply(LOST_REPLY));
       return;
     }
     link.requests++;
@@ -69,128 +73,132 @@ export class HttpWire implements Wire {
       ...(message === null
         ? { method: 'POST', path: PATHS.greeting }
         : { method: 'POST', path: PATHS[message.type], body: encodeRequest(message) }),
-      headers: { 'content-type': 'application/json', [HEADERS.hello]: this.#encode(hello) },
+      headers: { 'content-type': 'application/json', [HEADERS.hello]: this.#encodeHelloCached(hello) },
       timeoutMs: PEER_TIMEOUT_MS,
       responseBytesMax: PEER_RESPONSE_BYTES_MAX,
     }).then((outcome) => {
       link.requests--;
-      answered(replyIn(outcome, message));
+      onReply(parseReply(outcome, message));
     });
   }
 
   retain(addresses: readonly PeerAddress[]): void {
     const urls = new Set(addresses.map(({ url }) => url));
-    for (const [url, { pool }] of this.#links) {
+    for (const [url, { pool }] of this.#pools) {
       if (urls.has(url)) continue;
-      this.#links.delete(url);
+      this.#pools.delete(url);
       void pool.destroy();
     }
   }
 
   async stop(): Promise<void> {
-    const links = [...this.#links.values()];
-    this.#links.clear();
+    const links = [...this.#pools.values()];
+    this.#pools.clear();
     await Promise.all(links.map(({ pool }) => pool.destroy()));
   }
 
-  #linkTo(url: string): Link {
-    const known = this.#links.get(url);
+  #getPool(url: string): PeerPool {
+    const known = this.#pools.get(url);
     if (known !== undefined) return known;
-    if (this.#links.size >= LINKS_MAX) this.retain([]);
+    if (this.#pools.size >= POOLS_MAX) this.retain([]);
     const pool = openPool(url, PEER_REQUESTS_MAX, undefined);
     const link = { pool, requests: 0 };
-    this.#links.set(url, link);
+    this.#pools.set(url, link);
     return link;
   }
 
-  /** The hello is sent with every message but changes about once a second, so its encoding is cached. */
-  #encode(hello: Hello): string {
+  /** Encodes a hello, with a cache: the hello is sent with every message, but changes only about once a second. */
+  #encodeHelloCached(hello: Hello): string {
     if (this.#helloHeader?.hello !== hello) this.#helloHeader = { hello, text: encodeHello(hello) };
     return this.#helloHeader.text;
   }
 }
 
-function replyIn(outcome: ExchangeResult, message: Request | null): Reply {
-  if (outcome.type === 'failed') return LOST;
+function parseReply(outcome: ExchangeResult, message: Request | null): WireReply {
+  if (outcome.type === 'failed') return LOST_REPLY;
   const { status, headers, body } = outcome;
-  const hello = helloIn(headers);
-  if (hello === undefined) return LOST;
-  const problem = PROBLEMS.find((each) => each === headers[HEADERS.refused]);
+  const hello = parseHelloHeader(headers);
+  if (hello === undefined) return LOST_REPLY;
+  const problem = ADMISSION_PROBLEMS.find((each) => each === headers[HEADERS.refused]);
   if (problem !== undefined) {
-    const sentence = parseErrorBody(body)?.message ?? 'no reason given.';
-    return { type: 'refused', hello, problem, reason: sentence.replace(REFUSED_BECAUSE, '').slice(0, -1) };
+    const errorMessage = parseErrorBody(body)?.message ?? 'no reason given.';
+    return { type: 'refused', hello, problem, reason: errorMessage.replace(REFUSAL_PREFIX, '').slice(0, -1) };
   }
   if (status !== 200) return { type: 'lost', hello };
   const response = message === null ? null : decodeResponse(message.type, body);
   return response === undefined ? { type: 'lost', hello } : { type: 'answered', hello, response };
 }
 
-/** Handles a parcel from another node. */
-export type Receive = (parcel: Parcel, reply: (reply: Reply) => void) => void;
+/** Handles a message from another node. */
+export type WireMessageHandler = (wireMessage: WireMessage, reply: (reply: WireReply) => void) => void;
 
-/** The routes for requests of other nodes. */
-export function peerRoutes(
+/** Creates the routes that other nodes call. */
+export function createPeerRoutes(
   id: NodeId,
-  receive: Receive,
-  refuse: RefuseFirstRelease = () => undefined,
+  receive: WireMessageHandler,
+  rejectFormat1Peer: Format1PeerGuard = () => undefined,
 ): readonly Route[] {
-  const rpc = (type: RequestType, bodyBytesMax: number): Route => ({
+  const createRpcRoute = (type: RequestType, bodyBytesMax: number): Route => ({
     method: 'POST',
     path: PATHS[type],
     role: 'peer',
     isForPeers: true,
     bodyBytesMax,
-    handle: (request) => refuse(request) ?? takeRequest(type, request, receive),
+    handle: (request) => rejectFormat1Peer(request) ?? handleRpc(type, request, receive),
   });
   return [
-    idRoute(id),
+    createIdRoute(id),
     {
       method: 'POST',
       path: PATHS.greeting,
       role: 'peer',
       bodyBytesMax: SMALL_BODY_BYTES_MAX,
-      handle: (request) => answerOf({ ...senderOf(request), message: null }, receive, () => idAnswer(id)),
+      handle: (request) =>
+        deliverAndRespond({ ...parseSender(request), message: null }, receive, () => buildIdResponse(id)),
     },
-    rpc('requestVote', SMALL_BODY_BYTES_MAX),
-    rpc('preVote', SMALL_BODY_BYTES_MAX),
-    rpc('installSnapshot', PEER_BODY_BYTES_MAX),
-    rpc('timeoutNow', SMALL_BODY_BYTES_MAX),
-    rpc('appendEntries', PEER_BODY_BYTES_MAX),
+    createRpcRoute('requestVote', SMALL_BODY_BYTES_MAX),
+    createRpcRoute('preVote', SMALL_BODY_BYTES_MAX),
+    createRpcRoute('installSnapshot', PEER_BODY_BYTES_MAX),
+    createRpcRoute('timeoutNow', SMALL_BODY_BYTES_MAX),
+    createRpcRoute('appendEntries', PEER_BODY_BYTES_MAX),
   ];
 }
 
-/** Returns the node's id to any client, as peterbourgon/raft does. */
-export function idRoute(id: NodeId): Route {
+/** Creates `GET /raft/id`, which returns the node's id to any client, as peterbourgon/raft does. */
+export function createIdRoute(id: NodeId): Route {
   return {
     method: 'GET',
     path: PATHS.id,
     role: null,
     bodyBytesMax: SMALL_BODY_BYTES_MAX,
-    handle: () => idAnswer(id),
+    handle: () => buildIdResponse(id),
   };
 }
 
-/** Another process may take over the address at any time, so the response must not be cached. */
-function idAnswer(id: NodeId): RouteResponse {
+/**
+ * Builds the response with the node's id. It must not be cached: another process may take over the address at any
+ * time.
+ */
+function buildIdResponse(id: NodeId): RouteResponse {
   return { status: 200, contentType: TEXT_TYPE, body: id, headers: { 'cache-control': 'no-store' } };
 }
 
-function takeRequest(
+function handleRpc(
   type: RequestType,
   request: RouteRequest,
-  receive: Receive,
+  receive: WireMessageHandler,
 ): RouteResponse | Promise<RouteResponse> {
-  const sender = senderOf(request);
+  const sender = parseSender(request);
   const message = decodeRequest(type, request.body);
-  if (message === undefined) return malformed(type);
-  return answerOf({ ...sender, message }, receive, (reply) => {
+  if (message === undefined) return buildMalformedResponse(type);
+  return deliverAndRespond({ ...sender, message }, receive, (reply) => {
     const body = reply.response === null ? '' : encodeResponse(reply.response);
     return { status: 200, contentType: TEXT_TYPE, body };
   });
 }
 
-function senderOf({ headers, caller }: RouteRequest): Pick<Parcel, 'hello' | 'certifiedId'> {
-  const hello = helloIn(headers);
+function parseSender({ headers, caller }: RouteRequest): Pick<WireMessage, 'hello' | 'certifiedId'> {
+  const hello = parseHelloHeader(headers);
   if (hello !== undefined) return { hello, certifiedId: caller?.name };
   throw new RaftError(
     'configuration',
@@ -198,40 +206,51 @@ function senderOf({ headers, caller }: RouteRequest): Pick<Parcel, 'hello' | 'ce
   );
 }
 
-/** The node may drop a request or stop, and then never respond. The sender treats the request as lost. */
-function answerOf(
-  parcel: Parcel,
-  receive: Receive,
-  answered: (reply: Extract<Reply, { type: 'answered' }>) => RouteResponse,
+/**
+ * Passes a message to the node and converts its reply to an HTTP response. Times out, because the node may drop the
+ * request or stop; the sender then treats the request as lost.
+ */
+function deliverAndRespond(
+  wireMessage: WireMessage,
+  receive: WireMessageHandler,
+  toResponse: (reply: Extract<WireReply, { type: 'answered' }>) => RouteResponse,
 ): Promise<RouteResponse> {
   return new Promise((resolve) => {
-    const timer = setTimeout(() => resolve(buildErrorResponse(NO_ANSWER)), PEER_TIMEOUT_MS);
-    receive(parcel, (reply) => {
+    const timer = setTimeout(() => resolve(buildErrorResponse(REPLY_TIMEOUT_ERROR)), PEER_TIMEOUT_MS);
+    receive(wireMessage, (reply) => {
       clearTimeout(timer);
-      resolve(withHello(reply.hello, reply.type === 'answered' ? answered(reply) : refusal(reply)));
+      resolve(
+        addHelloHeader(
+          reply.hello,
+          reply.type === 'answered' ? toResponse(reply) : buildFailureResponse(reply),
+        ),
+      );
     });
   });
 }
 
-const NO_ANSWER = new RaftError('too-many', `This node did not answer within ${PEER_TIMEOUT_MS} ms.`);
+const REPLY_TIMEOUT_ERROR = new RaftError(
+  'too-many',
+  `This node did not answer within ${PEER_TIMEOUT_MS} ms.`,
+);
 
-function refusal(reply: Exclude<Reply, { type: 'answered' }>): RouteResponse {
+function buildFailureResponse(reply: Exclude<WireReply, { type: 'answered' }>): RouteResponse {
   if (reply.type === 'lost')
     return buildErrorResponse(new RaftError('stopping', 'This node is not ready for messages.'));
-  const answer = buildErrorResponse(new RaftError('configuration', `${REFUSED_BECAUSE}${reply.reason}.`));
+  const answer = buildErrorResponse(new RaftError('configuration', `${REFUSAL_PREFIX}${reply.reason}.`));
   return { ...answer, headers: { [HEADERS.refused]: reply.problem } };
 }
 
-function withHello(hello: Hello | undefined, answer: RouteResponse): RouteResponse {
-  if (hello === undefined) return answer;
-  return { ...answer, headers: { ...answer.headers, [HEADERS.hello]: encodeHello(hello) } };
+function addHelloHeader(hello: Hello | undefined, response: RouteResponse): RouteResponse {
+  if (hello === undefined) return response;
+  return { ...response, headers: { ...response.headers, [HEADERS.hello]: encodeHello(hello) } };
 }
 
 /**
- * The response to a malformed request: 400 with an empty response of the same type. The second line feed and the header
- * are those of Go's `http.Error`, as in peterbourgon/raft.
+ * Builds the response to a malformed request: 400, with an empty RPC response of the matching type. The second line
+ * feed and the header imitate Go's `http.Error`, as in peterbourgon/raft.
  */
-function malformed(type: RequestType): RouteResponse {
-  const body = `${encodeResponse(emptyResponse(type)).toString('latin1')}\n`;
+function buildMalformedResponse(type: RequestType): RouteResponse {
+  const body = `${encodeResponse(createEmptyResponse(type)).toString('latin1')}\n`;
   return { status: 400, contentType: TEXT_TYPE, body, headers: { 'x-content-type-options': 'nosniff' } };
 }

@@ -3,36 +3,40 @@ import type { Member } from '../model/configuration.ts';
 import type { Clock } from '../ports.ts';
 import type { LinkStats } from '../stats.ts';
 
-/** If the last greetings are older than this, the process was paused, and could not get answers. */
-const PAUSE_MS = 2_000;
+/** A longer gap between greetings means that this process was paused, and could not receive replies. */
+const PAUSE_THRESHOLD_MS = 2_000;
 
-/** A member that was reached within this time is reachable. */
-const REACHABLE_MS = 2_500;
+/** A member counts as reachable for this long after it was last reached. */
+const REACHABLE_WINDOW_MS = 2_500;
 
 interface Link {
   readonly url: string | null;
   readonly sinceMs: number;
   /** When this node last reached and admitted the member at its address; null if never. */
   reachedMs: number | null;
-  /** When the member last accepted a message of this node. */
+  /** When the member last accepted a message from this node; null if never. */
   acceptedMs: number | null;
 }
 
-/** Which members this node reaches at their addresses. */
-export class Links {
+/**
+ * Tracks which members this node can reach at their addresses, based on the replies to its messages and periodic
+ * greetings.
+ */
+export class ReachabilityTracker {
   readonly #clock: Clock;
   readonly #links = new Map<NodeId, Link>();
-  /** The last greetings, and the first ones since the start or a pause. */
-  #lastMs: number;
-  #firstMs: number;
+  /** When this node last greeted all members. */
+  #lastGreetingMs: number;
+  /** When this node first greeted the members after its start or its last pause. */
+  #greetingSinceMs: number;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#lastMs = clock.nowMs();
-    this.#firstMs = this.#lastMs;
+    this.#lastGreetingMs = clock.nowMs();
+    this.#greetingSinceMs = this.#lastGreetingMs;
   }
 
-  /** Forgets what was measured at an old address. */
+  /** Updates the tracked members. Discards the measurements of a member whose address has changed. */
   setMembers(members: ReadonlyMap<NodeId, Member>): void {
     for (const [id, { url }] of this.#links) if (members.get(id)?.url !== url) this.#links.delete(id);
     for (const [id, { url }] of members)
@@ -40,40 +44,40 @@ export class Links {
         this.#links.set(id, { url, sinceMs: this.#clock.nowMs(), reachedMs: null, acceptedMs: null });
   }
 
-  /** This node greets all members now. */
-  greeted(): void {
-    this.#firstMs = this.#uninterruptedMs();
-    this.#lastMs = this.#clock.nowMs();
+  /** Records that this node is greeting all members now. */
+  recordGreetings(): void {
+    this.#greetingSinceMs = this.#getUninterruptedSinceMs();
+    this.#lastGreetingMs = this.#clock.nowMs();
   }
 
-  reached(id: NodeId): void {
+  recordReached(id: NodeId): void {
     const link = this.#links.get(id);
     if (link !== undefined) link.reachedMs = this.#clock.nowMs();
   }
 
   isReachable(id: NodeId): boolean {
     const reachedMs = this.#links.get(id)?.reachedMs ?? Number.NEGATIVE_INFINITY;
-    return this.#clock.nowMs() - reachedMs < REACHABLE_MS;
+    return this.#clock.nowMs() - reachedMs < REACHABLE_WINDOW_MS;
   }
 
-  accepted(id: NodeId): void {
+  recordAccepted(id: NodeId): void {
     const link = this.#links.get(id);
     if (link !== undefined) link.acceptedMs = this.#clock.nowMs();
   }
 
-  report(): readonly LinkStats[] {
+  getStats(): readonly LinkStats[] {
     const nowMs = this.#clock.nowMs();
-    const since = (atMs: number | null): number | null => (atMs === null ? null : nowMs - atMs);
+    const toAgeMs = (atMs: number | null): number | null => (atMs === null ? null : nowMs - atMs);
     return [...this.#links].map(([id, { sinceMs, reachedMs, acceptedMs }]) => ({
       id,
-      greetedForMs: nowMs - Math.max(sinceMs, this.#uninterruptedMs()),
-      reachedMs: since(reachedMs),
-      acceptedMs: since(acceptedMs),
+      greetedForMs: nowMs - Math.max(sinceMs, this.#getUninterruptedSinceMs()),
+      reachedMs: toAgeMs(reachedMs),
+      acceptedMs: toAgeMs(acceptedMs),
     }));
   }
 
-  #uninterruptedMs(): number {
+  #getUninterruptedSinceMs(): number {
     const nowMs = this.#clock.nowMs();
-    return nowMs - this.#lastMs > PAUSE_MS ? nowMs : this.#firstMs;
+    return nowMs - this.#lastGreetingMs > PAUSE_THRESHOLD_MS ? nowMs : this.#greetingSinceMs;
   }
 }

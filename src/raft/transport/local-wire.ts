@@ -1,37 +1,35 @@
 import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import type { Clock } from '../ports.ts';
-import type { Parcel, Reply, Wire } from './wire.ts';
+import type { Wire, WireMessage, WireReply } from './wire.ts';
 
-const LOST: Reply = { type: 'lost', hello: undefined };
+const LOST_REPLY: WireReply = { type: 'lost', hello: undefined };
 
 /**
  * Delivers a message in one direction by calling `arrive` asynchronously. A simulated network may delay, repeat or drop
  * the call.
  */
-export type Carry = (from: string, to: string, arrive: () => void) => void;
+export type DeliverMessage = (from: string, to: string, arrive: () => void) => void;
 
-type Receive = (parcel: Parcel, reply: (reply: Reply) => void) => void;
+type WireMessageHandler = (wireMessage: WireMessage, reply: (reply: WireReply) => void) => void;
 
-/**
- * A network within this process, for embedding and simulations. A node's address is its URL, or its id if it has none.
- */
+/** An in-process network, for embedding and simulations. A node's address is its URL, or its id if it has none. */
 export class LocalNetwork {
   readonly #clock: Pick<Clock, 'after' | 'soon'>;
-  readonly #carry: Carry;
-  readonly #nodes = new Map<string, Receive>();
+  readonly #deliver: DeliverMessage;
+  readonly #nodes = new Map<string, WireMessageHandler>();
 
-  /** Without `carry`, every message arrives soon and in order. */
+  /** By default, every message arrives promptly and in order. */
   constructor(
     clock: Pick<Clock, 'after' | 'soon'>,
-    carry: Carry = (_from, _to, arrive) => clock.soon(arrive),
+    deliver: DeliverMessage = (_from, _to, arrive) => clock.soon(arrive),
   ) {
     this.#clock = clock;
-    this.#carry = carry;
+    this.#deliver = deliver;
   }
 
-  /** Delivers parcels for this address to `receive`, until `disconnect`. */
-  connect(address: string, receive: Receive): void {
+  /** Delivers the messages for this address to `receive`, until `disconnect`. */
+  connect(address: string, receive: WireMessageHandler): void {
     this.#nodes.set(address, receive);
   }
 
@@ -39,32 +37,32 @@ export class LocalNetwork {
     this.#nodes.delete(address);
   }
 
-  /** The wire for the node at an address. */
-  wire(from: string): Wire {
+  /** Creates the wire with which the node at `from` sends messages. */
+  createWire(from: string): Wire {
     return {
-      send: (to, parcel, answered) => this.#send(from, addressOf(to), parcel, answered),
+      send: (to, wireMessage, onReply) => this.#send(from, getLocalAddress(to), wireMessage, onReply),
       retain: () => {},
       stop: async () => {},
     };
   }
 
-  #send(from: string, to: string, parcel: Parcel, answered: (reply: Reply) => void): void {
-    let isOver = false;
-    const end = (reply: Reply): void => {
-      if (isOver) return;
-      isOver = true;
+  #send(from: string, to: string, wireMessage: WireMessage, onReply: (reply: WireReply) => void): void {
+    let isSettled = false;
+    const settle = (reply: WireReply): void => {
+      if (isSettled) return;
+      isSettled = true;
       stopTimer();
-      answered(reply);
+      onReply(reply);
     };
-    const stopTimer = this.#clock.after(PEER_TIMEOUT_MS, () => end(LOST));
-    this.#carry(from, to, () => {
+    const stopTimer = this.#clock.after(PEER_TIMEOUT_MS, () => settle(LOST_REPLY));
+    this.#deliver(from, to, () => {
       const receive = this.#nodes.get(to);
-      if (receive === undefined) end(LOST);
-      else receive(parcel, (reply) => this.#carry(to, from, () => end(reply)));
+      if (receive === undefined) settle(LOST_REPLY);
+      else receive(wireMessage, (reply) => this.#deliver(to, from, () => settle(reply)));
     });
   }
 }
 
-function addressOf({ id, url }: PeerAddress): string {
+function getLocalAddress({ id, url }: PeerAddress): string {
   return url ?? id;
 }

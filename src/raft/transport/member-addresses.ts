@@ -1,118 +1,130 @@
+// Verifies which process responds at a member's address, to tell a node that has restarted or moved from a copy of
+// its data running elsewhere. A `run` is the id of one process.
+
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { isLoopbackUrl, isWildcardUrl } from '../../lib/peer-url.ts';
 import { formatTlsFlag, quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { NodeId } from '../model/brands.ts';
 import type { Member, PeerAddress } from '../model/configuration.ts';
 import type { Hello, KnownMembers } from '../ports.ts';
-import type { View } from './admission.ts';
+import type { AdmissionContext } from './admission.ts';
 
-type Found = NonNullable<View['atItsAddress']>;
+type ProcessAtAddress = NonNullable<AdmissionContext['atItsAddress']>;
 
-/** Greets an address. `hello` is undefined if no Raft node responds there. */
-export type Greet = (to: PeerAddress, answered: (hello: Hello | undefined) => void) => void;
+/**
+ * Sends a greeting to an address. The callback gets the responder's hello, or undefined if no Raft node responds
+ * there.
+ */
+export type Greet = (to: PeerAddress, onResult: (hello: Hello | undefined) => void) => void;
 
-/** A member has left its address in the configuration. */
-export interface Move {
+/** A member's move from its configured address to a new one. */
+export interface AddressMove {
   readonly from: string | null;
   readonly to: string;
 }
 
 /** How to treat a process that does not respond at its address in the configuration. */
-export interface Search {
+export interface AddressProbeOptions {
   /**
-   * Whether the operator or an election confirms that the node has moved. Otherwise, the process may run on a copy of the
-   * data.
+   * Whether the operator or an election confirms that the node has moved. Otherwise, the process may be running on a
+   * copy of the data.
    */
   readonly isConfirmed: boolean;
-  /** The process responds at another address, but nothing confirms the move. */
-  unconfirmed(move: Move): void;
+  /** Called if the process responds at another address, but nothing confirms the move. */
+  onUnconfirmedMove(move: AddressMove): void;
 }
 
 /** The current addresses of the members, and which processes respond there. */
 export class MemberAddresses {
   readonly #greet: Greet;
-  readonly #moves: Map<NodeId, Move>;
-  /** By the `run` of a new process. `asked` until it is known. */
-  readonly #found = new Map<string, Found | 'asked'>();
+  readonly #moves: Map<NodeId, AddressMove>;
+  /** The probe result for each new process, by its `run`; `asked` while the probe is in flight. */
+  readonly #probeResults = new Map<string, ProcessAtAddress | 'asked'>();
 
-  constructor(greet: Greet, moves: ReadonlyMap<NodeId, Move>) {
+  constructor(greet: Greet, moves: ReadonlyMap<NodeId, AddressMove>) {
     this.#greet = greet;
     this.#moves = new Map(moves);
   }
 
-  urlOf({ id, url }: Member): string | null {
+  getUrl({ id, url }: Member): string | null {
     return this.#moves.get(id)?.to ?? url;
   }
 
-  addressOf(member: Member): PeerAddress {
-    return { id: member.id, url: this.urlOf(member) ?? undefined };
+  getAddress(member: Member): PeerAddress {
+    return { id: member.id, url: this.getUrl(member) ?? undefined };
   }
 
-  /** Which process responded at the address of a new one. */
-  found(run: string): Found | undefined {
-    const found = this.#found.get(run);
+  /** Returns which process responded at the address of the process `run`, or undefined if that is not known yet. */
+  getProbeResult(run: string): ProcessAtAddress | undefined {
+    const found = this.#probeResults.get(run);
     return found === 'asked' ? undefined : found;
   }
 
-  /** A process has responded at the address of its node. */
-  note(run: string): void {
-    this.#found.set(run, 'it');
+  /** Records that the process `run` has responded at its node's address. */
+  markVerified(run: string): void {
+    this.#probeResults.set(run, 'it');
   }
 
   forget(run: string): void {
-    this.#found.delete(run);
+    this.#probeResults.delete(run);
   }
 
-  /** A new address in the configuration counts for more than what was known before. */
+  /**
+   * Discards all probe results, and the moves of members whose configured address has changed: the configuration
+   * takes precedence.
+   */
   setMembers(members: ReadonlyMap<NodeId, Member>): void {
-    this.#found.clear();
+    this.#probeResults.clear();
     for (const [id, { from }] of this.#moves) if (members.get(id)?.url !== from) this.#moves.delete(id);
   }
 
   /**
-   * Finds out which process responds at the address of a new one. Until the result is known, the sender has to repeat its
-   * messages. The address in the configuration comes first, so that a member that is there wins over a copy elsewhere.
+   * Probes which process responds at the address of a new sender. Until the result is known, the sender must retry
+   * its messages. The configured address is probed first, so that a member that is there wins over a copy elsewhere.
    */
-  lookFor(hello: Hello, member: Member | undefined, search: Search): void {
+  probeSender(hello: Hello, member: Member | undefined, options: AddressProbeOptions): void {
     const { id, run, url } = hello;
-    if (this.#found.has(run)) return;
-    if (this.#found.size >= MEMBERS_MAX) this.#found.clear();
-    this.#found.set(run, 'asked');
-    const home = member?.url ?? url;
-    this.#lookAt(home, hello, (found) => {
-      if (found !== undefined || url === null || url === home) return this.#conclude(run, found);
-      this.#lookAt(url, hello, (elsewhere) => {
-        const move = { from: home, to: url };
-        const hasMoved = elsewhere === 'it' && search.isConfirmed;
+    if (this.#probeResults.has(run)) return;
+    if (this.#probeResults.size >= MEMBERS_MAX) this.#probeResults.clear();
+    this.#probeResults.set(run, 'asked');
+    const knownUrl = member?.url ?? url;
+    this.#probeUrl(knownUrl, hello, (found) => {
+      if (found !== undefined || url === null || url === knownUrl) return this.#recordResult(run, found);
+      this.#probeUrl(url, hello, (foundAtNewUrl) => {
+        const move = { from: knownUrl, to: url };
+        const hasMoved = foundAtNewUrl === 'it' && options.isConfirmed;
         if (hasMoved) this.#moves.set(id, move);
-        else if (elsewhere === 'it') search.unconfirmed(move);
-        this.#conclude(run, hasMoved ? 'it' : undefined);
+        else if (foundAtNewUrl === 'it') options.onUnconfirmedMove(move);
+        this.#recordResult(run, hasMoved ? 'it' : undefined);
       });
     });
   }
 
-  #lookAt(url: string | null, hello: Hello, answered: (found: Found | undefined) => void): void {
+  #probeUrl(url: string | null, hello: Hello, onResult: (found: ProcessAtAddress | undefined) => void): void {
     this.#greet({ id: hello.id, url: url ?? undefined }, (other) => {
-      // The configuration may have changed in the meantime, which clears `#found`.
-      if (!this.#found.has(hello.run)) return;
-      if (other?.run === hello.run) return answered('it');
+      // A configuration change in the meantime has cleared `#probeResults`, and made this result stale.
+      if (!this.#probeResults.has(hello.run)) return;
+      if (other?.run === hello.run) return onResult('it');
       const isSameNode = other?.id === hello.id && other.clusterId === hello.clusterId;
-      answered(isSameNode ? 'another process' : undefined);
+      onResult(isSameNode ? 'another process' : undefined);
     });
   }
 
-  /** Without an answer from the node itself, the result is unknown, and the next message starts another search. */
-  #conclude(run: string, found: Found | undefined): void {
-    if (found === undefined) this.#found.delete(run);
-    else this.#found.set(run, found);
+  /**
+   * Stores a probe result. If the node did not respond, stores nothing, so that its next message starts another
+   * probe.
+   */
+  #recordResult(run: string, found: ProcessAtAddress | undefined): void {
+    if (found === undefined) this.#probeResults.delete(run);
+    else this.#probeResults.set(run, found);
   }
 }
 
-/** The moves that the operator has reported. */
-export function movesOf(
+/** Returns the moves that the operator has declared (`--moved`), by member. */
+export function collectOperatorMoves(
   { all, inForce }: KnownMembers,
   moved: ReadonlyMap<NodeId, string> | undefined,
-): ReadonlyMap<NodeId, Move> {
+): ReadonlyMap<NodeId, AddressMove> {
   const moves = [...all, ...inForce].flatMap(({ id, url }) => {
     const to = moved?.get(id);
     return to === undefined ? [] : [[id, { from: url, to }] as const];
@@ -120,22 +132,22 @@ export function movesOf(
   return new Map(moves);
 }
 
-/** A node that the others cannot reach at its address. */
+/** This node's details, for the warning that others cannot reach it at its address. */
 export interface UnreachableNode {
   readonly id: NodeId;
   readonly url: string;
-  /** The base URL at which it listens; undefined if it does not. */
+  /** The base URL on which the node listens; undefined if it does not listen. */
   readonly listensAt: string | undefined;
-  /** See `PeerTransportOptions`. */
+  /** See `PeerTransportOptions.dataDir`. */
   readonly dataDir?: string | undefined;
-  /** See `PeerTransportOptions`. */
+  /** See `PeerTransportOptions.certificate`. */
   readonly certificate?: readonly string[] | undefined;
-  /** Whether the others are a majority without it, so that a leader can change its address. */
+  /** Whether the other nodes are a majority without this one, so that a leader can change its address. */
   readonly canBeCorrected: boolean;
 }
 
-/** The warning of a node that the others cannot reach at its address. */
-export function wrongAddress({
+/** Returns the warning that other nodes cannot reach this node at its address, with the command that corrects it. */
+export function describeUnreachableSelf({
   id,
   url,
   listensAt,
@@ -143,25 +155,31 @@ export function wrongAddress({
   certificate,
   canBeCorrected,
 }: UnreachableNode): string {
-  const here = listensAt ?? url;
-  const port = here.slice(here.lastIndexOf(':') + 1);
-  const scheme = here.slice(0, here.indexOf(':'));
-  const isForOthers = !isWildcardUrl(here) && (!isLoopbackUrl(here) || isLoopbackUrl(url));
-  const address = isForOthers ? here : `${scheme}://HOST:${port}`;
-  const what = `Other nodes cannot reach this node at ${url}`;
-  if (address === url) return `${what}, where it listens. Check its certificate and the network.`;
+  const listenUrl = listensAt ?? url;
+  const port = listenUrl.slice(listenUrl.lastIndexOf(':') + 1);
+  const scheme = listenUrl.slice(0, listenUrl.indexOf(':'));
+  const isUsableByPeers = !isWildcardUrl(listenUrl) && (!isLoopbackUrl(listenUrl) || isLoopbackUrl(url));
+  const address = isUsableByPeers ? listenUrl : `${scheme}://HOST:${port}`;
+  const problem = `Other nodes cannot reach this node at ${url}`;
+  if (address === url) return `${problem}, where it listens. Check its certificate and the network.`;
   if (!canBeCorrected && dataDir !== undefined)
-    return `${what}, and have no majority without it. If it has moved, ${restart(dataDir, id, address)}`;
-  const server = isWildcardUrl(here) ? `${scheme}://127.0.0.1:${port}` : here;
-  return `${what}. If it has moved, and this is no copy of it, correct its address: raft config add ${id}=${address} --server ${server}${formatTlsFlag(certificate)}`;
+    return `${problem}, and have no majority without it. If it has moved, ${suggestRestartWithMove(dataDir, id, address)}`;
+  const server = isWildcardUrl(listenUrl) ? `${scheme}://127.0.0.1:${port}` : listenUrl;
+  return `${problem}. If it has moved, and this is no copy of it, correct its address: raft config add ${id}=${address} --server ${server}${formatTlsFlag(certificate)}`;
 }
 
-/** The warning about a member that sends messages from a new address, if nothing confirms that it has moved. */
-export function unconfirmedMove(id: NodeId, { from, to }: Move, dataDir: string | undefined): string {
-  const what = `Node ${id} sends messages from ${to}, but its known address is ${from}, where nothing answers. Its messages are ignored.`;
-  return dataDir === undefined ? what : `${what} If it has moved, ${restart(dataDir, id, to)}`;
+/** Returns the warning about a member that sends from a new address although nothing confirms that it has moved. */
+export function describeUnconfirmedMove(
+  id: NodeId,
+  { from, to }: AddressMove,
+  dataDir: string | undefined,
+): string {
+  const problem = `Node ${id} sends messages from ${to}, but its known address is ${from}, where nothing answers. Its messages are ignored.`;
+  return dataDir === undefined
+    ? problem
+    : `${problem} If it has moved, ${suggestRestartWithMove(dataDir, id, to)}`;
 }
 
-function restart(dataDir: string, id: NodeId, address: string): string {
+function suggestRestartWithMove(dataDir: string, id: NodeId, address: string): string {
   return `stop this node and start it with the new address: raft node run --data-dir ${quoteShellArg(dataDir)} --moved ${id}=${address}`;
 }

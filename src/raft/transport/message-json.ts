@@ -1,3 +1,5 @@
+// Encodes and decodes Raft RPCs in the JSON format of peterbourgon/raft.
+
 import { assertNever } from '../../lib/assert.ts';
 import { isObject } from '../../lib/json.ts';
 import { FRAME_COMMAND_BYTES_MAX, INDEX_MAX } from '../../lib/limits.ts';
@@ -47,7 +49,7 @@ export function encodeRequest(request: Request): Buffer {
         `{"term":${request.term},"leader_id":${request.leaderId},` +
           `"last_included_index":${request.lastIncludedIndex},` +
           `"last_included_term":${request.lastIncludedTerm},"offset":${request.offset},` +
-          `"data":"${base64Of(request.data)}"}\n`,
+          `"data":"${toBase64(request.data)}"}\n`,
         'latin1',
       );
     case 'timeoutNow':
@@ -60,10 +62,10 @@ export function encodeRequest(request: Request): Buffer {
 /** An empty command is omitted, as in peterbourgon/raft, whose field is marked `omitempty`. */
 function encodeEntry({ index, term: entryTerm, command }: Entry): string {
   const head = `{"index":${index},"term":${entryTerm}`;
-  return command.length === 0 ? `${head}}` : `${head},"command":"${base64Of(command)}"}`;
+  return command.length === 0 ? `${head}}` : `${head},"command":"${toBase64(command)}"}`;
 }
 
-function base64Of({ buffer, byteOffset, length }: Uint8Array): string {
+function toBase64({ buffer, byteOffset, length }: Uint8Array): string {
   return Buffer.from(buffer, byteOffset, length).toString('base64');
 }
 
@@ -103,8 +105,8 @@ function encodeConflict(conflict: Conflict | undefined): string {
   return conflict.term === undefined ? head : `${head},"conflict_term":${conflict.term}`;
 }
 
-/** A response with all fields zero: the body of a 400 response, as in peterbourgon/raft. */
-export function emptyResponse(type: RequestType): Response {
+/** Creates a response with all fields zero, which is the body of a 400 response in peterbourgon/raft. */
+export function createEmptyResponse(type: RequestType): Response {
   switch (type) {
     case 'requestVote':
       return { type: 'requestVoteResponse', term: TERM_ZERO, voteGranted: false };
@@ -129,94 +131,97 @@ class MalformedMessage extends Error {
   override readonly name = 'MalformedMessage';
 }
 
-/** Ids are JSON numbers up to 2^64-1, as Go writes them. `JSON.parse` would round them, so they are quoted first. */
-const SENDER = /"(candidate_id|leader_id)"\s*:\s*([0-9]+)/;
+/**
+ * Matches the sender's id. Go writes ids as JSON numbers up to 2^64-1, which `JSON.parse` would round, so they are
+ * quoted first.
+ */
+const SENDER_ID_PATTERN = /"(candidate_id|leader_id)"\s*:\s*([0-9]+)/;
 
-/** Reads the body of a request. Undefined if it is malformed. */
+/** Decodes the body of a request. Returns undefined if it is malformed. */
 export function decodeRequest(type: RequestType, body: Uint8Array): Request | undefined {
-  return decode(body, (fields) => requestIn(type, fields));
+  return decode(body, (fields) => parseRequest(type, fields));
 }
 
-/** Reads the body of the response to a request of the given type. Undefined if it is malformed. */
+/** Decodes the body of the response to a request of the given type. Returns undefined if it is malformed. */
 export function decodeResponse(type: RequestType, body: Uint8Array): Response | undefined {
-  return decode(body, (fields) => responseIn(type, fields));
+  return decode(body, (fields) => parseResponse(type, fields));
 }
 
 function decode<T>(body: Uint8Array, read: (fields: Fields) => T): T | undefined {
   // All names and values of the protocol are ASCII.
   const text = Buffer.from(body.buffer, body.byteOffset, body.length).toString('latin1');
   try {
-    return read(fieldsOf(JSON.parse(text.replace(SENDER, '"$1":"$2"'))));
+    return read(requireObject(JSON.parse(text.replace(SENDER_ID_PATTERN, '"$1":"$2"'))));
   } catch (error) {
     if (error instanceof SyntaxError || error instanceof MalformedMessage) return undefined;
     throw error;
   }
 }
 
-function requestIn(type: RequestType, fields: Fields): Request {
+function parseRequest(type: RequestType, fields: Fields): Request {
   switch (type) {
     case 'requestVote': {
       const isTransfer = fields.leadership_transfer === true;
-      return { type, term: termIn(fields, 'term'), ...candidateIn(fields), isTransfer };
+      return { type, term: requireTerm(fields, 'term'), ...parseCandidateFields(fields), isTransfer };
     }
     case 'preVote':
-      return { type, nextTerm: termIn(fields, 'next_term'), ...candidateIn(fields) };
+      return { type, nextTerm: requireTerm(fields, 'next_term'), ...parseCandidateFields(fields) };
     case 'appendEntries':
       return {
         type,
-        term: termIn(fields, 'term'),
-        leaderId: nodeIdIn(fields, 'leader_id'),
-        prevLogIndex: indexIn(fields, 'prev_log_index'),
-        prevLogTerm: termIn(fields, 'prev_log_term'),
-        entries: entriesIn(fields.entries),
-        leaderCommit: indexIn(fields, 'commit_index'),
+        term: requireTerm(fields, 'term'),
+        leaderId: requireNodeId(fields, 'leader_id'),
+        prevLogIndex: requireIndex(fields, 'prev_log_index'),
+        prevLogTerm: requireTerm(fields, 'prev_log_term'),
+        entries: parseEntries(fields.entries),
+        leaderCommit: requireIndex(fields, 'commit_index'),
       };
     case 'installSnapshot':
       return {
         type,
-        term: termIn(fields, 'term'),
-        leaderId: nodeIdIn(fields, 'leader_id'),
-        lastIncludedIndex: indexIn(fields, 'last_included_index'),
-        lastIncludedTerm: termIn(fields, 'last_included_term'),
-        offset: countIn(fields, 'offset', Number.MAX_SAFE_INTEGER),
-        data: bytesIn(fields.data),
+        term: requireTerm(fields, 'term'),
+        leaderId: requireNodeId(fields, 'leader_id'),
+        lastIncludedIndex: requireIndex(fields, 'last_included_index'),
+        lastIncludedTerm: requireTerm(fields, 'last_included_term'),
+        offset: requireInteger(fields, 'offset', Number.MAX_SAFE_INTEGER),
+        data: decodeBase64(fields.data),
       };
     case 'timeoutNow':
-      return { type, term: termIn(fields, 'term'), leaderId: nodeIdIn(fields, 'leader_id') };
+      return { type, term: requireTerm(fields, 'term'), leaderId: requireNodeId(fields, 'leader_id') };
     default:
       return assertNever(type, 'request type');
   }
 }
 
-function candidateIn(fields: Fields) {
+function parseCandidateFields(fields: Fields) {
   return {
-    candidateId: nodeIdIn(fields, 'candidate_id'),
-    lastLogIndex: indexIn(fields, 'last_log_index'),
-    lastLogTerm: termIn(fields, 'last_log_term'),
+    candidateId: requireNodeId(fields, 'candidate_id'),
+    lastLogIndex: requireIndex(fields, 'last_log_index'),
+    lastLogTerm: requireTerm(fields, 'last_log_term'),
   };
 }
 
-/** Go writes a nil slice as `null`. */
-function entriesIn(value: unknown): readonly Entry[] {
+/** Parses the entries of an AppendEntries. Accepts `null`, which is how Go writes a nil slice. */
+function parseEntries(value: unknown): readonly Entry[] {
   if (value === null) return [];
   if (!Array.isArray(value)) throw new MalformedMessage('entries is not a list');
   return value.map((item) => {
-    const fields = fieldsOf(item);
+    const fields = requireObject(item);
     return {
-      index: indexIn(fields, 'index'),
-      term: termIn(fields, 'term'),
-      command: commandIn(fields.command),
+      index: requireIndex(fields, 'index'),
+      term: requireTerm(fields, 'term'),
+      command: parseCommand(fields.command),
     };
   });
 }
 
-function commandIn(value: unknown): Uint8Array {
-  const command = bytesIn(value);
+function parseCommand(value: unknown): Uint8Array {
+  const command = decodeBase64(value);
   if (command.length > 0) return command;
   throw new MalformedMessage('a command is missing');
 }
 
-function bytesIn(value: unknown): Uint8Array {
+function decodeBase64(value: unknown): Uint8Array {
   if (typeof value !== 'string') throw new MalformedMessage('base64 is missing');
   const { buffer, byteOffset, length } = Buffer.from(value, 'base64');
   // The decoder skips invalid characters, so compare the length with that of valid base64.
@@ -226,25 +231,25 @@ function bytesIn(value: unknown): Uint8Array {
   return new Uint8Array(buffer, byteOffset, length);
 }
 
-function responseIn(type: RequestType, fields: Fields): Response {
-  const common = { term: termIn(fields, 'term') };
+function parseResponse(type: RequestType, fields: Fields): Response {
+  const common = { term: requireTerm(fields, 'term') };
   switch (type) {
     case 'requestVote':
-      return { type: 'requestVoteResponse', ...common, voteGranted: booleanIn(fields, 'vote_granted') };
+      return { type: 'requestVoteResponse', ...common, voteGranted: requireBoolean(fields, 'vote_granted') };
     case 'preVote': {
-      const removed = 'removed_at' in fields ? { removedAt: indexIn(fields, 'removed_at') } : {};
+      const removed = 'removed_at' in fields ? { removedAt: requireIndex(fields, 'removed_at') } : {};
       return {
         type: 'preVoteResponse',
         ...common,
-        voteGranted: booleanIn(fields, 'vote_granted'),
+        voteGranted: requireBoolean(fields, 'vote_granted'),
         ...removed,
       };
     }
     case 'appendEntries':
-      return { type: 'appendEntriesResponse', ...common, ...acknowledgementIn(fields) };
+      return { type: 'appendEntriesResponse', ...common, ...parseAppendResult(fields) };
     case 'installSnapshot': {
-      const receivedBytes = countIn(fields, 'received_bytes', Number.MAX_SAFE_INTEGER);
-      const success = booleanIn(fields, 'success');
+      const receivedBytes = requireInteger(fields, 'received_bytes', Number.MAX_SAFE_INTEGER);
+      const success = requireBoolean(fields, 'success');
       return { type: 'installSnapshotResponse', ...common, success, receivedBytes };
     }
     case 'timeoutNow':
@@ -254,50 +259,54 @@ function responseIn(type: RequestType, fields: Fields): Response {
   }
 }
 
-function acknowledgementIn(fields: Fields): Omit<AppendEntriesResponse, 'type' | 'term'> {
-  const success = booleanIn(fields, 'success');
-  const condition = {
-    ...('unapplied' in fields ? { unapplied: indexIn(fields, 'unapplied') } : {}),
-    ...('spare_bytes' in fields ? { spareBytes: indexIn(fields, 'spare_bytes') } : {}),
+function parseAppendResult(fields: Fields): Omit<AppendEntriesResponse, 'type' | 'term'> {
+  const success = requireBoolean(fields, 'success');
+  const followerLoad = {
+    ...('unapplied' in fields ? { unapplied: requireIndex(fields, 'unapplied') } : {}),
+    ...('spare_bytes' in fields ? { spareBytes: requireIndex(fields, 'spare_bytes') } : {}),
   };
-  if (success || !('conflict_index' in fields)) return { success, ...condition };
-  const conflictTerm = 'conflict_term' in fields ? { term: termIn(fields, 'conflict_term') } : {};
-  return { success, ...condition, conflict: { index: indexIn(fields, 'conflict_index'), ...conflictTerm } };
+  if (success || !('conflict_index' in fields)) return { success, ...followerLoad };
+  const conflictTerm = 'conflict_term' in fields ? { term: requireTerm(fields, 'conflict_term') } : {};
+  return {
+    success,
+    ...followerLoad,
+    conflict: { index: requireIndex(fields, 'conflict_index'), ...conflictTerm },
+  };
 }
 
-function fieldsOf(value: unknown): Fields {
+function requireObject(value: unknown): Fields {
   if (isObject(value)) return value;
   throw new MalformedMessage('not an object');
 }
 
-function termIn(fields: Fields, name: string): Term {
-  return term(countIn(fields, name, Number.MAX_SAFE_INTEGER));
+function requireTerm(fields: Fields, name: string): Term {
+  return term(requireInteger(fields, name, Number.MAX_SAFE_INTEGER));
 }
 
-function indexIn(fields: Fields, name: string): LogIndex {
-  return logIndex(countIn(fields, name, INDEX_MAX));
+function requireIndex(fields: Fields, name: string): LogIndex {
+  return logIndex(requireInteger(fields, name, INDEX_MAX));
 }
 
-function countIn(fields: Fields, name: string, max: number): number {
+function requireInteger(fields: Fields, name: string, max: number): number {
   const value = fields[name];
   if (typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= max) return value;
   throw new MalformedMessage(`${name} is not an integer from 0 to ${max}`);
 }
 
-function booleanIn(fields: Fields, name: string): boolean {
+function requireBoolean(fields: Fields, name: string): boolean {
   const value = fields[name];
   if (typeof value === 'boolean') return value;
   throw new MalformedMessage(`${name} is not a boolean`);
 }
 
-function nodeIdIn(fields: Fields, name: string): NodeId {
+function requireNodeId(fields: Fields, name: string): NodeId {
   const id = parseNodeId(String(fields[name]));
   if (id === undefined) throw new MalformedMessage(`${name} is not an integer from 1 to 2^64-1`);
   return id;
 }
 
-/** The node that a request names as its sender. */
-export function senderOf(message: Request): NodeId {
+/** Returns the id of the leader or candidate that a request names as its sender. */
+export function getSenderId(message: Request): NodeId {
   switch (message.type) {
     case 'appendEntries':
     case 'installSnapshot':

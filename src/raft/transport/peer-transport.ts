@@ -14,43 +14,62 @@ import type {
   TransportHandlers,
 } from '../ports.ts';
 import type { LinkStats } from '../stats.ts';
-import { type Admission, admit, hasOtherData, hasRejoined, isDataLoss, type View } from './admission.ts';
-import { comparisonIn, describeDispute, Findings, findingFor } from './findings.ts';
-import { differenceOf, groupOf, isOutnumbered } from './foreign-cluster.ts';
-import { Links } from './links.ts';
-import { type Greet, MemberAddresses, movesOf, unconfirmedMove, wrongAddress } from './member-addresses.ts';
-import { senderOf } from './message-json.ts';
-import { OwnAddress } from './own-address.ts';
-import { OwnHello } from './own-hello.ts';
-import type { Parcel, Reply, Wire } from './wire.ts';
+import {
+  type Admission,
+  type AdmissionContext,
+  decideAdmission,
+  hasOtherIncarnation,
+  hasRejoined,
+  isDataLoss,
+} from './admission.ts';
+import { DataFindings, describeDispute, findOwnComparison, toDataFinding } from './findings.ts';
+import { describeMemberDifference, isOutnumbered, summarizeOwnCluster } from './foreign-cluster.ts';
+import { ReachabilityTracker } from './links.ts';
+import {
+  collectOperatorMoves,
+  describeUnconfirmedMove,
+  describeUnreachableSelf,
+  type Greet,
+  MemberAddresses,
+} from './member-addresses.ts';
+import { getSenderId } from './message-json.ts';
+import { OwnAddressChecker } from './own-address.ts';
+import { OwnHelloCache } from './own-hello.ts';
+import type { Wire, WireMessage, WireReply } from './wire.ts';
 
-/** How often nodes greet each other to exchange their progress. */
+/** How often nodes exchange greetings: messages with only a hello, which reports their progress. */
 const GREETING_INTERVAL_MS = 1_000;
 
-/** A new node that some peer has not admitted yet sends greetings this often at first. */
-const FIRST_GREETING_INTERVAL_MS = 100;
-const FIRST_GREETINGS_MS = 5_000;
+/** The greeting interval during `STARTUP_PERIOD_MS`, as long as some peer has not admitted this node. */
+const STARTUP_GREETING_INTERVAL_MS = 100;
+const STARTUP_PERIOD_MS = 5_000;
 
-/** How long a node may need after its start to learn new addresses from a leader, in milliseconds. */
-const NEW_ADDRESSES_MS = 10_000;
+/**
+ * How long a node may need after startup to learn new addresses from a leader. Until then, it does not warn about
+ * unconfirmed moves.
+ */
+const NEW_ADDRESSES_GRACE_MS = 10_000;
 
 export interface PeerTransportOptions extends NetworkNode {
   readonly format: number;
-  /** The name of a built-in state machine, or null. */
+  /** The name of the built-in state machine; null for a custom one. */
   readonly machine: string | null;
+  /** The id of this process, which changes with every start. */
   readonly run: string;
   readonly wire: Wire;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** New addresses of members, from the operator. Each holds until the configuration has another one than now. */
+  /**
+   * New member addresses that the operator has declared. Each applies until the member's configured address changes.
+   */
   readonly moved?: ReadonlyMap<NodeId, string> | undefined;
-  /** For suggested commands. Undefined if `raft node run` cannot start this node. */
+  /** The data directory to name in suggested commands. Undefined if `raft node run` cannot start this node. */
   readonly dataDir?: string | undefined;
-  /** The files with the certificate of this node, for suggested commands. Undefined without TLS. */
+  /** This node's certificate files, to name in suggested commands. Undefined without TLS. */
   readonly certificate?: readonly string[] | undefined;
-  /** The base URL at which this process listens; undefined if it does not. */
+  /** Returns the base URL on which this process listens, or undefined if it does not listen. */
   listensAt(): string | undefined;
-  /** Whether this process refuses the certificate at a base URL, and has logged that. */
+  /** Whether this process has rejected the certificate at a base URL, and has already logged that. */
   isRefused?(url: string): boolean;
 }
 
@@ -58,27 +77,28 @@ export interface PeerTransportOptions extends NetworkNode {
 interface Peer {
   readonly member: Member;
   admitsThisNode: boolean;
-  /** For the next greeting. */
+  /** This node's finding about the peer's data, to send with the next greeting. */
   comparison?: Omit<Comparison, 'voters'> | undefined;
-  /** How many nodes of another cluster work with the one at its address; 0 if that is the peer. */
+  /** If a node of another cluster responds at the peer's address, the size of that node's group; otherwise 0. */
   foreignNodes: number;
 }
 
 /**
- * Exchanges messages with peers over any `Wire`. It decides which nodes to accept messages from (`admit`). Nodes greet
- * each other every second, so that each knows the others' progress and notices a node that returns with lost data.
+ * Exchanges messages with peers over any `Wire`, and decides which nodes to accept messages from (`decideAdmission`).
+ * Nodes greet each other every second, so that each knows the others' progress and notices a node that returns with
+ * lost data.
  */
 export class PeerTransport implements Transport {
   readonly #options: PeerTransportOptions;
   readonly #startedMs: number;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #addresses: MemberAddresses;
-  readonly #hello: OwnHello;
-  readonly #links: Links;
-  readonly #findings: Findings;
-  readonly #ownAddress: OwnAddress;
+  readonly #helloCache: OwnHelloCache;
+  readonly #reachability: ReachabilityTracker;
+  readonly #findings: DataFindings;
+  readonly #ownAddressChecker: OwnAddressChecker;
   readonly #warnings = new Set<string>();
-  #own: Member | undefined;
+  #ownMember: Member | undefined;
   #handlers: TransportHandlers | undefined;
   #stopGreeting: () => void = () => {};
 
@@ -86,25 +106,27 @@ export class PeerTransport implements Transport {
     const { self, run, clock, moved } = options;
     this.#options = options;
     this.#startedMs = clock.nowMs();
-    this.#links = new Links(clock);
-    this.#hello = new OwnHello(options);
-    this.#findings = new Findings({
+    this.#reachability = new ReachabilityTracker(clock);
+    this.#helloCache = new OwnHelloCache(options);
+    this.#findings = new DataFindings({
       report: (...finding) => this.#handlers?.compared(...finding),
-      isMember: (hello) => this.#peers.has(hello.id) && !hasOtherData(hello, this.#knownOf(hello)),
-      isAlone: () => options.isQuorum((each) => each === self.id),
-      deferred: (by) => this.#own?.incarnation === null && this.#warnOnce(describeDispute(by)),
+      isMember: (hello) =>
+        this.#peers.has(hello.id) && !hasOtherIncarnation(hello, this.#getPeerContext(hello)),
+      isSoleQuorum: () => options.isQuorum((each) => each === self.id),
+      onDeferred: (by) => this.#ownMember?.incarnation === null && this.#warnOnce(describeDispute(by)),
     });
-    const greet: Greet = (to, answered) => this.#send(to, this.#parcel(null), ({ hello }) => answered(hello));
-    this.#addresses = new MemberAddresses(greet, movesOf(options.members, moved));
-    this.#ownAddress = new OwnAddress({
+    const greet: Greet = (to, onReply) =>
+      this.#send(to, this.#buildWireMessage(null), ({ hello }) => onReply(hello));
+    this.#addresses = new MemberAddresses(greet, collectOperatorMoves(options.members, moved));
+    this.#ownAddressChecker = new OwnAddressChecker({
       greet,
       clock,
       self: { ...self, run },
-      twin: (reason) => this.#handlers?.mismatch(self.id, reason, 'twin'),
-      unreachable: (url) => {
-        const canBeCorrected = options.isQuorum((id) => this.#links.isReachable(id));
+      onDuplicateProcess: (reason) => this.#handlers?.mismatch(self.id, reason, 'twin'),
+      onUnreachable: (url) => {
+        const canBeCorrected = options.isQuorum((id) => this.#reachability.isReachable(id));
         const node = { ...options, id: self.id, url, listensAt: options.listensAt(), canBeCorrected };
-        if (options.isRefused?.(url) !== true) options.logger.warn(wrongAddress(node));
+        if (options.isRefused?.(url) !== true) options.logger.warn(describeUnreachableSelf(node));
       },
     });
     this.setMembers(options.members);
@@ -118,7 +140,7 @@ export class PeerTransport implements Transport {
 
   async stop(): Promise<void> {
     this.#handlers = undefined;
-    this.#ownAddress.check([]);
+    this.#ownAddressChecker.check([]);
     this.#stopGreeting();
     await this.#options.wire.stop();
   }
@@ -127,12 +149,12 @@ export class PeerTransport implements Transport {
     const { self, memory, wire } = this.#options;
     const members = new Map([...all, ...inForce].map((member) => [member.id, member]));
     const own = members.get(self.id);
-    const hasNewAddress = own?.url !== this.#own?.url;
-    this.#own = own;
+    const hasNewAddress = own?.url !== this.#ownMember?.url;
+    this.#ownMember = own;
     this.#addresses.setMembers(members);
     memory.retain(new Set(members.keys()));
     members.delete(self.id);
-    this.#links.setMembers(members);
+    this.#reachability.setMembers(members);
     for (const [id, { member }] of this.#peers)
       if (members.get(id)?.url !== member.url) this.#peers.delete(id);
     for (const [id, member] of members) {
@@ -140,20 +162,20 @@ export class PeerTransport implements Transport {
       this.#peers.set(id, { ...known, member });
       this.#findings.reportDeferred(member);
     }
-    wire.retain([...members.values()].map((member) => this.#addresses.addressOf(member)));
+    wire.retain([...members.values()].map((member) => this.#addresses.getAddress(member)));
     if (hasNewAddress) this.#checkOwnAddresses();
   }
 
-  /** Where a member is now; undefined if it is not a member, and null if it is in this process. */
-  urlOf(id: NodeId): string | null | undefined {
+  /** Returns a member's current URL; undefined if it is not a member, and null if it runs in this process. */
+  findMemberUrl(id: NodeId): string | null | undefined {
     const member = this.#peers.get(id)?.member;
-    return member && this.#addresses.urlOf(member);
+    return member && this.#addresses.getUrl(member);
   }
 
-  readonly findDispute: Findings['findDeferred'] = (node) => this.#findings.findDeferred(node);
+  readonly findDispute: DataFindings['findDeferred'] = (node) => this.#findings.findDeferred(node);
 
   links(): readonly LinkStats[] {
-    return this.#links.report();
+    return this.#reachability.getStats();
   }
 
   send(to: NodeId, { requestId, message }: Envelope<Request>): void {
@@ -162,8 +184,8 @@ export class PeerTransport implements Transport {
       this.#options.clock.soon(() => this.#handlers?.lost(to, requestId));
       return;
     }
-    this.#send(this.#addresses.addressOf(peer.member), this.#parcel(message), (reply) => {
-      const isCounted = this.#hear(peer, reply);
+    this.#send(this.#addresses.getAddress(peer.member), this.#buildWireMessage(message), (reply) => {
+      const isCounted = this.#handleReply(peer, reply);
       const response = reply.type === 'answered' && isCounted ? reply.response : null;
       if (response === null) this.#handlers?.lost(to, requestId);
       else this.#handlers?.response(to, requestId, response);
@@ -171,48 +193,52 @@ export class PeerTransport implements Transport {
   }
 
   /** Handles a greeting or a request from another node. `reply` is called at most once. */
-  receive(parcel: Parcel, reply: (reply: Reply) => void): void {
-    const { hello, message, certifiedId = hello.id } = parcel;
-    const own = this.#ownHello();
+  receive(wireMessage: WireMessage, reply: (reply: WireReply) => void): void {
+    const { hello, message, certifiedId = hello.id } = wireMessage;
+    const own = this.#getOwnHello();
     if (certifiedId !== hello.id) {
       const reason = `node ${hello.id} has the certificate of node ${certifiedId}`;
       this.#warnOnce(`Refused a message: ${reason}.`);
       return reply({ type: 'refused', hello: own, problem: 'foreign', reason });
     }
-    // This node's own greeting, from `OwnAddress`.
+    // This is the greeting that `OwnAddressChecker` sent to this node's own address.
     if (hello.run === own.run && message === null)
       return reply({ type: 'answered', hello: own, response: null });
-    const isFromLeader = message === null ? parcel.isFromLeader === true : 'leaderId' in message;
+    const isFromLeader = message === null ? wireMessage.isFromLeader === true : 'leaderId' in message;
     const admission = this.#admit(hello, { isFromLeader, isResponse: false, level: this.#options.level() });
-    const told = comparisonIn(hello, own);
-    if (isDataLoss(told?.finding)) this.#findings.reportLoss(hello, told.finding, told.asOf);
+    const comparison = findOwnComparison(hello, own);
+    if (isDataLoss(comparison?.finding))
+      this.#findings.reportLoss(hello, comparison.finding, comparison.asOf);
     switch (admission.type) {
       case 'unclear':
-        this.#lookFor(hello, isFromLeader);
+        this.#probeSender(hello, isFromLeader);
         return reply({ type: 'lost', hello: own });
       case 'refused':
-        this.#warnOnce(`Refused a message: ${this.#difference(hello) ?? admission.reason}.`);
-        return reply({ ...admission, hello: admission.problem === 'foreign' ? this.#foreignHello() : own });
+        this.#warnOnce(`Refused a message: ${this.#describeMemberDifference(hello) ?? admission.reason}.`);
+        return reply({
+          ...admission,
+          hello: admission.problem === 'foreign' ? this.#buildOtherClusterHello() : own,
+        });
       case 'admitted':
-        // Since its own start, this node may not know where the sender is.
-        if (this.#hasMoved(hello, isFromLeader) && this.urlOf(hello.id) !== hello.url)
-          this.#lookFor(hello, isFromLeader);
+        // The sender may have moved before this node started, so this node may not know its address.
+        if (this.#hasMoved(hello, isFromLeader) && this.findMemberUrl(hello.id) !== hello.url)
+          this.#probeSender(hello, isFromLeader);
         break;
       default:
         return assertNever(admission, 'admission');
     }
-    if (told?.finding === 'complete') this.#findings.confirm(hello, told.voters);
+    if (comparison?.finding === 'complete') this.#findings.confirm(hello, comparison.voters);
     if (isFromLeader && own.lastIndex === 0) this.#findings.reportDeferred(hello);
     if (message === null) return reply({ type: 'answered', hello: own, response: null });
-    if (senderOf(message) !== hello.id || this.#handlers === undefined)
+    if (getSenderId(message) !== hello.id || this.#handlers === undefined)
       return reply({ type: 'lost', hello: own });
-    const answer = (response: Response) => reply({ type: 'answered', hello: this.#ownHello(), response });
-    this.#handlers.request(hello.id, message, answer, this.#links.isReachable(hello.id));
+    const respond = (response: Response) => reply({ type: 'answered', hello: this.#getOwnHello(), response });
+    this.#handlers.request(hello.id, message, respond, this.#reachability.isReachable(hello.id));
   }
 
-  #knownOf({ id }: Hello): Pick<View, 'own' | 'member' | 'remembered'> {
+  #getPeerContext({ id }: Hello): Pick<AdmissionContext, 'own' | 'member' | 'remembered'> {
     return {
-      own: this.#ownHello(),
+      own: this.#getOwnHello(),
       member: this.#peers.get(id)?.member,
       remembered: this.#options.memory.recall(id),
     };
@@ -220,15 +246,20 @@ export class PeerTransport implements Transport {
 
   #admit(
     hello: Hello,
-    { isFromLeader, isResponse, level }: Pick<View, 'isFromLeader' | 'isResponse' | 'level'>,
+    { isFromLeader, isResponse, level }: Pick<AdmissionContext, 'isFromLeader' | 'isResponse' | 'level'>,
   ): Admission {
-    const atItsAddress = this.#addresses.found(hello.run);
-    const { own, member, remembered } = this.#knownOf(hello);
-    const view = { isFromLeader, isResponse, level, own, member, remembered, atItsAddress };
-    const admission = admit(hello, view);
+    const atItsAddress = this.#addresses.getProbeResult(hello.run);
+    const { own, member, remembered } = this.#getPeerContext(hello);
+    const context = { isFromLeader, isResponse, level, own, member, remembered, atItsAddress };
+    const admission = decideAdmission(hello, context);
     // A request alone proves nothing, because its sender may use any id.
     const isIdentified = atItsAddress === 'it' || remembered?.incarnation === hello.incarnation;
-    if (admission.type === 'admitted' && member !== undefined && !hasOtherData(hello, view) && isIdentified) {
+    if (
+      admission.type === 'admitted' &&
+      member !== undefined &&
+      !hasOtherIncarnation(hello, context) &&
+      isIdentified
+    ) {
       this.#remember(hello);
       this.#handlers?.progressed(hello);
     }
@@ -249,22 +280,23 @@ export class PeerTransport implements Transport {
     this.#addresses.forget(hello.run);
   }
 
-  #lookFor(hello: Hello, isFromLeader: boolean): void {
+  #probeSender(hello: Hello, isFromLeader: boolean): void {
     const { dataDir, clock } = this.#options;
-    const known = this.#knownOf(hello);
+    const known = this.#getPeerContext(hello);
     // A node that has rejoined need not be where the earlier one was.
-    this.#addresses.lookFor(hello, hasRejoined(hello, known) ? undefined : known.member, {
+    this.#addresses.probeSender(hello, hasRejoined(hello, known) ? undefined : known.member, {
       isConfirmed: this.#hasMoved(hello, isFromLeader),
-      unconfirmed: (move) => {
-        if (clock.nowMs() - this.#startedMs > NEW_ADDRESSES_MS)
-          this.#warnOnce(unconfirmedMove(hello.id, move, dataDir));
+      onUnconfirmedMove: (move) => {
+        if (clock.nowMs() - this.#startedMs > NEW_ADDRESSES_GRACE_MS)
+          this.#warnOnce(describeUnconfirmedMove(hello.id, move, dataDir));
       },
     });
   }
 
   /**
-   * Whether a member may be at another address than in the configuration: the operator says so, or others have elected it.
-   * Otherwise, a copy of its data could vote while the original is only cut off.
+   * Whether a member may be trusted at an address other than its configured one: the operator has declared the move,
+   * or other nodes have elected it. Otherwise, a copy of its data could vote while the real node is merely
+   * partitioned.
    */
   #hasMoved(hello: Hello, isFromLeader: boolean): boolean {
     const isElected = isFromLeader && !this.#options.isQuorum((id) => id === hello.id);
@@ -274,121 +306,134 @@ export class PeerTransport implements Transport {
   #greetAll(): void {
     const { clock, memory } = this.#options;
     memory.save();
-    this.#links.greeted();
+    this.#reachability.recordGreetings();
     for (const peer of this.#peers.values()) this.#greet(peer);
-    const isNew = clock.nowMs() - this.#startedMs < FIRST_GREETINGS_MS;
+    const isNew = clock.nowMs() - this.#startedMs < STARTUP_PERIOD_MS;
     const isWaiting = [...this.#peers.values()].some((peer) => !peer.admitsThisNode);
-    const intervalMs = isNew && isWaiting ? FIRST_GREETING_INTERVAL_MS : GREETING_INTERVAL_MS;
+    const intervalMs = isNew && isWaiting ? STARTUP_GREETING_INTERVAL_MS : GREETING_INTERVAL_MS;
     this.#stopGreeting = clock.after(intervalMs, () => this.#greetAll());
   }
 
-  /** Any reply can report a loss, also one from a node that this one does not admit. */
-  #send(to: PeerAddress, parcel: Parcel, answered: (reply: Reply) => void): void {
-    this.#options.wire.send(to, parcel, (reply) => {
+  /**
+   * Sends a message, and checks the reply for a report of data loss, even if this node does not admit the responder.
+   */
+  #send(to: PeerAddress, wireMessage: WireMessage, onReply: (reply: WireReply) => void): void {
+    this.#options.wire.send(to, wireMessage, (reply) => {
       if (reply.type === 'refused' && isDataLoss(reply.problem))
         this.#findings.reportLoss(reply.hello, reply.problem, reply.hello.commitIndex);
-      answered(reply);
+      onReply(reply);
     });
   }
 
   #greet(peer: Peer): void {
-    const greeting = { hello: this.#greetingFor(peer), message: null };
-    this.#send(this.#addresses.addressOf(peer.member), greeting, (reply) => this.#hear(peer, reply));
+    const greeting = { hello: this.#buildGreetingHello(peer), message: null };
+    this.#send(this.#addresses.getAddress(peer.member), greeting, (reply) => this.#handleReply(peer, reply));
   }
 
   /** Handles a reply from a peer's address. Returns whether the peer's votes and acknowledgements count. */
-  #hear(peer: Peer, reply: Reply): boolean {
+  #handleReply(peer: Peer, reply: WireReply): boolean {
     const { id } = peer.member;
     const { hello } = reply;
     if (hello === undefined || this.#handlers === undefined) return false;
     if (hello.clusterId === this.#options.self.clusterId && hello.id !== id) {
-      this.#reportForeign(peer, hello, `the node at ${this.urlOf(id)} is ${hello.id}, not ${id}`);
+      this.#reportOtherCluster(
+        peer,
+        hello,
+        `the node at ${this.findMemberUrl(id)} is ${hello.id}, not ${id}`,
+      );
       return false;
     }
-    if (this.#options.memory.recall(id)?.run !== hello.run) this.#addresses.note(hello.run);
-    // The responses of an outdated program count, so that the leader learns where its log ends, and can send it the entry
-    // that stops it.
+    if (this.#options.memory.recall(id)?.run !== hello.run) this.#addresses.markVerified(hello.run);
+    // Level 0 skips the version check. Responses from a version that is too old must count, so that the leader learns
+    // where that node's log ends and can send it the entry that stops it.
     const admission = this.#admit(hello, { isFromLeader: false, isResponse: true, level: 0 });
-    this.#noteFinding(peer, hello, admission);
+    this.#recordFinding(peer, hello, admission);
     if (admission.type === 'refused' && admission.problem === 'foreign')
-      this.#reportForeign(peer, hello, admission.reason);
+      this.#reportOtherCluster(peer, hello, admission.reason);
     else if (admission.type === 'refused')
       this.#warnOnce(`Ignoring the votes of a node: ${admission.reason}.`);
     if (admission.type !== 'admitted') return false;
-    this.#links.reached(id);
+    this.#reachability.recordReached(id);
     peer.foreignNodes = 0;
     this.#handleAdmission(peer, reply);
     return true;
   }
 
-  /** Keeps what this node finds of a peer's data for the next greeting. A new loss is told at once, because the peer may vote. */
-  #noteFinding(peer: Peer, hello: Hello, admission: Admission): void {
-    const finding = findingFor(hello, admission);
+  /**
+   * Stores this node's finding about a peer's data for the next greeting. A new data loss is sent immediately,
+   * because the peer might otherwise vote.
+   */
+  #recordFinding(peer: Peer, hello: Hello, admission: Admission): void {
+    const finding = toDataFinding(hello, admission);
     const isNewLoss = isDataLoss(finding) && peer.comparison?.run !== hello.run;
-    peer.comparison = finding && { run: hello.run, finding, asOf: this.#ownHello().commitIndex };
+    peer.comparison = finding && { run: hello.run, finding, asOf: this.#getOwnHello().commitIndex };
     if (isNewLoss) this.#greet(peer);
   }
 
-  /** The node at a peer's address cannot work with this one. */
-  #reportForeign(peer: Peer, hello: Hello, reason: string): void {
+  /** Reports that the node at a peer's address belongs to another cluster or is otherwise incompatible. */
+  #reportOtherCluster(peer: Peer, hello: Hello, reason: string): void {
     peer.foreignNodes = hello.group?.size ?? 1;
     const kind = isOutnumbered(this.#peers, this.#options.isQuorum) ? 'outnumbered' : 'foreign';
-    this.#handlers?.mismatch(peer.member.id, this.#difference(hello) ?? reason, kind);
+    this.#handlers?.mismatch(peer.member.id, this.#describeMemberDifference(hello) ?? reason, kind);
   }
 
-  #difference({ id, group }: Hello): string | undefined {
-    return group && differenceOf(groupOf(this.#own, this.#peers), id, group);
+  #describeMemberDifference({ id, group }: Hello): string | undefined {
+    return group && describeMemberDifference(summarizeOwnCluster(this.#ownMember, this.#peers), id, group);
   }
 
   /** Handles the peer's decision whether it admits this node. */
-  #handleAdmission(peer: Peer, reply: Reply): void {
+  #handleAdmission(peer: Peer, reply: WireReply): void {
     const { id } = peer.member;
     if (reply.type === 'answered') {
-      this.#links.accepted(id);
+      this.#reachability.recordAccepted(id);
       if (!peer.admitsThisNode) this.#findings.confirm(reply.hello);
       peer.admitsThisNode = true;
     }
     if (reply.type === 'refused' && reply.problem === 'foreign')
-      this.#reportForeign(peer, reply.hello, reply.reason);
+      this.#reportOtherCluster(peer, reply.hello, reply.reason);
   }
 
-  /** After a move, the node also checks its old address: its original may still run there. */
+  /**
+   * Checks this node's address. After a move it also checks the old address, where the original process may still be
+   * running.
+   */
   #checkOwnAddresses(): void {
     const isStarted = this.#handlers !== undefined;
-    this.#ownAddress.check(isStarted && this.#own !== undefined ? [this.#ownUrl(), this.#own.url] : []);
+    this.#ownAddressChecker.check(
+      isStarted && this.#ownMember !== undefined ? [this.#getOwnUrl(), this.#ownMember.url] : [],
+    );
   }
 
-  #ownUrl(): string | null {
-    return this.#own === undefined ? null : this.#addresses.urlOf(this.#own);
+  #getOwnUrl(): string | null {
+    return this.#ownMember === undefined ? null : this.#addresses.getUrl(this.#ownMember);
   }
 
-  #parcel(message: Request | null): Parcel {
-    return { hello: this.#ownHello(), message };
+  #buildWireMessage(message: Request | null): WireMessage {
+    return { hello: this.#getOwnHello(), message };
   }
 
-  #ownHello(): Hello {
+  #getOwnHello(): Hello {
     const { self, moved } = this.#options;
-    const url = this.#ownUrl();
-    return this.#hello.get(url, url !== null && moved?.get(self.id) === url);
+    const url = this.#getOwnUrl();
+    return this.#helloCache.get(url, url !== null && moved?.get(self.id) === url);
   }
 
-  #greetingFor({ foreignNodes, comparison }: Peer): Hello {
-    if (foreignNodes > 0) return this.#foreignHello();
-    const hello = this.#ownHello();
+  #buildGreetingHello({ foreignNodes, comparison }: Peer): Hello {
+    if (foreignNodes > 0) return this.#buildOtherClusterHello();
+    const hello = this.#getOwnHello();
     return comparison === undefined
       ? hello
       : { ...hello, comparison: { ...comparison, voters: this.#options.voters() } };
   }
 
-  /** For nodes of other clusters. */
-  #foreignHello(): Hello {
-    return { ...this.#ownHello(), group: groupOf(this.#own, this.#peers) };
+  /** Builds the hello for a node of another cluster, which adds this cluster's members and size. */
+  #buildOtherClusterHello(): Hello {
+    return { ...this.#getOwnHello(), group: summarizeOwnCluster(this.#ownMember, this.#peers) };
   }
 
-  /** Logs each warning only once. */
-  #warnOnce(sentence: string): void {
-    if (this.#warnings.has(sentence) || this.#warnings.size >= MEMBERS_MAX) return;
-    this.#warnings.add(sentence);
-    this.#options.logger.warn(sentence);
+  #warnOnce(warning: string): void {
+    if (this.#warnings.has(warning) || this.#warnings.size >= MEMBERS_MAX) return;
+    this.#warnings.add(warning);
+    this.#options.logger.warn(warning);
   }
 }

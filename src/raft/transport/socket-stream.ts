@@ -9,49 +9,49 @@ import { classifyTlsError, describeTlsError, type TlsCause } from '../../net/htt
 import { parseCertificateSubject } from '../../net/tls/roles.ts';
 import type { Accept, Dial, Stream, StreamEvents } from './stream.ts';
 
-/** A peer whose machine has lost power does not close its connections. */
+/** The TCP keep-alive delay. A peer whose host has lost power does not close its connections. */
 const KEEP_ALIVE_MS = 10_000;
 
 /**
- * Connects to the HTTP server of a node and leaves HTTP: with CONNECT, because with an `Upgrade`, `node:http` would also
- * take the connections of clients that merely offer HTTP/2.
+ * Creates a `Dial` that connects to a node's HTTP server and switches to a raw stream. It uses CONNECT, because with
+ * `Upgrade`, `node:http` would also hand over the connections of clients that merely offer HTTP/2.
  *
- * `failed` is called if a peer cannot be reached because of its certificate. `problem` is a clause about the peer.
+ * `onTlsFailure` is called if a TLS problem prevents the connection. `problem` is a clause about the peer.
  */
-export function socketDial(
+export function createSocketDialer(
   tls: TlsOptions | undefined,
-  failed: (url: string, problem: string, cause?: TlsCause) => void = () => {},
+  onTlsFailure: (url: string, problem: string, cause?: TlsCause) => void = () => {},
 ): Dial {
   const agents = new HttpAgents({}, tls?.credentials);
   return (url, events) => {
-    const early: Uint8Array[] = [];
+    const queuedWrites: Uint8Array[] = [];
     let stream: Stream | undefined;
     const agent = isPlaintextForbidden(url, tls) ? undefined : agents.findAgent(url);
     if (agent === undefined) {
       const isPlain = url.startsWith('http:');
-      failed(
+      onTlsFailure(
         url,
         isPlain ? 'this address is not encrypted' : 'it needs TLS, and this node has no certificate',
       );
-      setImmediate(() => events.closed());
-      return DEAD;
+      setImmediate(() => events.onClose());
+      return FAILED_STREAM;
     }
     const connecting = request(new URL(url), { method: 'CONNECT', path: STREAM_TARGET, agent });
     connecting.setTimeout(PEER_TIMEOUT_MS, () => connecting.destroy());
     connecting.once('error', (error: NodeJS.ErrnoException) => {
       const problem = describeTlsError(error);
-      if (problem !== undefined) failed(url, problem, classifyTlsError(error.code));
-      events.closed();
+      if (problem !== undefined) onTlsFailure(url, problem, classifyTlsError(error.code));
+      events.onClose();
     });
     connecting.once('connect', (response, socket, head) => {
-      const certifiedId = nodeBehind(socket as Socket);
+      const certifiedId = getCertifiedNodeId(socket as Socket);
       if (response.statusCode !== 200 || certifiedId === null) socket.destroy();
-      stream = socketStream(socket as Socket, head, certifiedId ?? undefined)(events);
-      for (const bytes of early.splice(0)) stream.write(bytes);
+      stream = wrapSocket(socket as Socket, head, certifiedId ?? undefined)(events);
+      for (const bytes of queuedWrites.splice(0)) stream.write(bytes);
     });
     connecting.end();
     return {
-      write: (bytes) => (stream === undefined ? void early.push(bytes) : stream.write(bytes)),
+      write: (bytes) => (stream === undefined ? void queuedWrites.push(bytes) : stream.write(bytes)),
       get waitingBytes() {
         return stream?.waitingBytes ?? 0;
       },
@@ -63,28 +63,28 @@ export function socketDial(
   };
 }
 
-/** A connection that cannot be made. */
-const DEAD: Stream = { waitingBytes: 0, certifiedId: undefined, write: () => {}, close: () => {} };
+/** Stands in for a connection that could not be established. */
+const FAILED_STREAM: Stream = { waitingBytes: 0, certifiedId: undefined, write: () => {}, close: () => {} };
 
-/** The id in the certificate of a server; undefined without TLS, and null if it is not the certificate of a node. */
-function nodeBehind(socket: Socket): string | null | undefined {
+/** Returns the node id in the server's certificate; undefined without TLS, and null if it is not a node certificate. */
+function getCertifiedNodeId(socket: Socket): string | null | undefined {
   if (!(socket instanceof TLSSocket)) return undefined;
   const caller = parseCertificateSubject({ ...socket.getPeerCertificate().subject });
   return caller?.role === 'peer' ? caller.name : null;
 }
 
-/** The stream of a connected socket. `head` was already read from it. */
-export function socketStream(socket: Socket, head: Uint8Array, certifiedId: string | undefined): Accept {
+/** Adapts a connected socket to a `Stream`. `head` contains the bytes that were already read from it. */
+export function wrapSocket(socket: Socket, head: Uint8Array, certifiedId: string | undefined): Accept {
   return (events: StreamEvents) => {
     socket.setTimeout(0).setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
-    // It is followed by `close`.
+    // Ignore errors: a `close` event always follows.
     socket.on('error', () => {});
-    // Sockets of `node:http` stay half open otherwise.
+    // Sockets from `node:http` would otherwise stay half open.
     socket.once('end', () => socket.destroy());
-    socket.once('close', () => events.closed());
-    // A `Buffer` has a `slice` that does not copy.
+    socket.once('close', () => events.onClose());
+    // Pass on a plain `Uint8Array`: unlike its `slice`, that of a `Buffer` does not copy.
     socket.on('data', ({ buffer, byteOffset, length }) =>
-      events.data(new Uint8Array(buffer, byteOffset, length)),
+      events.onData(new Uint8Array(buffer, byteOffset, length)),
     );
     if (head.length > 0) socket.unshift(head);
     return {

@@ -13,12 +13,12 @@ import type { Request, Response } from '../core/messages.ts';
 import type { NodeId } from '../model/brands.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import type { Clock, Hello } from '../ports.ts';
-import { PROBLEMS } from './admission.ts';
+import { ADMISSION_PROBLEMS } from './admission.ts';
 import {
-  decodeAppendNumbers,
-  decodeSuccess,
-  encodeAppendNumbers,
-  encodeSuccess,
+  decodeAppendHeader,
+  decodeAppendSuccess,
+  encodeAppendHeader,
+  encodeAppendSuccess,
   isPlainSuccess,
 } from './append-numbers.ts';
 import { encodeHello, parseHello } from './hello-header.ts';
@@ -31,29 +31,32 @@ import {
 } from './message-json.ts';
 import type { Accept, Dial, Stream } from './stream.ts';
 import { encodeStreamFrame, type StreamFrame, StreamFrameReader } from './stream-frames.ts';
-import type { Parcel, Reply, Wire } from './wire.ts';
+import type { Wire, WireMessage, WireReply } from './wire.ts';
 
-/** The kinds of frames. A number in a frame is a position in this list. */
-const KINDS = [
+/** The kinds of frames. A frame's `kind` byte is an index into this list. */
+const FRAME_KINDS = [
   ...(['hello', 'greeting', 'leaderGreeting', 'answered', 'succeeded', 'refused', 'lost'] as const),
   ...(['requestVote', 'preVote', 'appendEntries', 'installSnapshot', 'timeoutNow'] as const),
 ] as const;
-type Kind = (typeof KINDS)[number];
+type FrameKind = (typeof FRAME_KINDS)[number];
 
 /** How often to look for requests that timed out, in milliseconds. */
 const SWEEP_INTERVAL_MS = PEER_TIMEOUT_MS / 4;
 
-/** A peer with more unread bytes than this gets no more requests. */
+/** No more requests are sent to a peer while more than this many bytes are queued for it. */
 const WAITING_BYTES_MAX = 2 * PEER_FRAME_BYTES_MAX;
 
-/** Two for each member, and as many for senders that are not members yet. When there are more, all are closed. */
+/**
+ * Two streams for each member, and as many again for senders that are not members yet. At the limit, all streams are
+ * closed.
+ */
 const STREAMS_MAX = 4 * MEMBERS_MAX;
 
-const LOST: Reply = { type: 'lost', hello: undefined };
+const LOST_REPLY: WireReply = { type: 'lost', hello: undefined };
 
 /**
- * Sends parcels over permanent connections, without waiting for the response to the one before. Each peer has two: one for
- * entries and snapshots, and one for everything else, so that heartbeats do not wait behind them.
+ * Sends pipelined messages over persistent connections. Each peer has two: one for entries and snapshots, and one for
+ * everything else, so that heartbeats do not wait behind bulk data.
  */
 export class StreamWire implements Wire {
   readonly #dial: Dial;
@@ -67,16 +70,16 @@ export class StreamWire implements Wire {
     this.#clock = clock;
   }
 
-  send({ url }: PeerAddress, parcel: Parcel, answered: (reply: Reply) => void): void {
+  send({ url }: PeerAddress, wireMessage: WireMessage, onReply: (reply: WireReply) => void): void {
     const stream =
       url === undefined || this.#isStopped
         ? undefined
-        : this.#streamTo(url, isBulk(parcel.message) ? 'bulk' : 'prompt');
+        : this.#getStream(url, isBulk(wireMessage.message) ? 'bulk' : 'prompt');
     if (stream?.hasRoom !== true) {
-      this.#clock.soon(() => answered(LOST));
+      this.#clock.soon(() => onReply(LOST_REPLY));
       return;
     }
-    stream.send(parcel, { answered, sentMs: this.#clock.nowMs() });
+    stream.send(wireMessage, { onReply, sentMs: this.#clock.nowMs() });
     this.#stopSweeping ??= this.#clock.after(SWEEP_INTERVAL_MS, () => this.#sweep());
   }
 
@@ -95,42 +98,43 @@ export class StreamWire implements Wire {
     this.retain([]);
   }
 
-  #streamTo(url: string, purpose: 'bulk' | 'prompt'): PeerStream {
+  #getStream(url: string, purpose: 'bulk' | 'prompt'): PeerStream {
     const key = `${purpose} ${url}`;
     const known = this.#streams.get(key);
-    if (known !== undefined && !known.isOver) return known;
+    if (known !== undefined && !known.isClosed) return known;
     if (this.#streams.size >= STREAMS_MAX) this.retain([]);
     const stream = new PeerStream(url, this.#dial);
     this.#streams.set(key, stream);
     return stream;
   }
 
-  /** Closes connections with requests that timed out. One timer for all costs less than one for each. */
+  /** Closes the connections whose requests have timed out. One shared timer is cheaper than one per request. */
   #sweep(): void {
     const nowMs = this.#clock.nowMs();
-    const isWaiting = [...this.#streams.values()].filter((stream) => stream.giveUp(nowMs)).length > 0;
+    const isWaiting =
+      [...this.#streams.values()].filter((stream) => stream.closeIfTimedOut(nowMs)).length > 0;
     this.#stopSweeping = isWaiting ? this.#clock.after(SWEEP_INTERVAL_MS, () => this.#sweep()) : undefined;
   }
 }
 
-interface SentParcel {
-  readonly answered: (reply: Reply) => void;
+interface SendContext {
+  readonly onReply: (reply: WireReply) => void;
   readonly sentMs: number;
 }
 
-interface PendingReply extends Pick<SentParcel, 'answered'> {
+interface PendingReply extends Pick<SendContext, 'onReply'> {
   readonly type: RequestType | undefined;
   readonly bytes: number;
-  readonly untilMs: number;
+  readonly deadlineMs: number;
 }
 
 /** One connection to a peer, and the requests that it has not answered yet. */
 class PeerStream {
   readonly url: string;
-  isOver = false;
+  isClosed = false;
   readonly #stream: Stream;
   readonly #reader = new StreamFrameReader(PEER_FRAME_BYTES_MAX);
-  /** By request id, the oldest first. */
+  /** The unanswered requests by id, oldest first. */
   readonly #pending = new Map<number, PendingReply>();
   #pendingBytes = 0;
   readonly #writer: FrameWriter;
@@ -139,7 +143,7 @@ class PeerStream {
 
   constructor(url: string, dial: Dial) {
     this.url = url;
-    this.#stream = dial(url, { data: (bytes) => this.#receive(bytes), closed: () => this.#end() });
+    this.#stream = dial(url, { onData: (bytes) => this.#receive(bytes), onClose: () => this.#handleClose() });
     this.#writer = new FrameWriter(this.#stream);
   }
 
@@ -147,29 +151,29 @@ class PeerStream {
     return this.#pending.size < PEER_REQUESTS_MAX && this.#stream.waitingBytes < WAITING_BYTES_MAX;
   }
 
-  send({ hello, message }: Parcel, { answered, sentMs }: SentParcel): void {
-    // Introduce this node first: peers reject long frames from nodes that they have not admitted. Only leaders send long
+  send({ hello, message }: WireMessage, { onReply, sentMs }: SendContext): void {
+    // Start with a greeting: peers reject long frames from nodes that they have not admitted. Only leaders send long
     // messages.
     const greeting = isBulk(message) ? 'leaderGreeting' : 'greeting';
-    if (this.#nextId === 1 && message !== null) this.#writer.write(hello, frame(greeting, 0));
+    if (this.#nextId === 1 && message !== null) this.#writer.write(hello, createFrame(greeting, 0));
     const id = this.#nextId;
     this.#nextId = (id % 0xffff_ffff) + 1;
-    const next = message === null ? frame('greeting', id) : requestFrame(id, message);
+    const next = message === null ? createFrame('greeting', id) : toRequestFrame(id, message);
     const bytes = next.data.length;
-    // It waits behind those that were sent before.
+    // The request queues behind earlier ones, so its timeout grows with all pending bytes.
     this.#pendingBytes += bytes;
-    const untilMs = sentMs + transferTimeoutMs(PEER_TIMEOUT_MS, this.#pendingBytes);
-    this.#pending.set(id, { answered, untilMs, type: message?.type, bytes });
+    const deadlineMs = sentMs + transferTimeoutMs(PEER_TIMEOUT_MS, this.#pendingBytes);
+    this.#pending.set(id, { onReply, deadlineMs, type: message?.type, bytes });
     this.#writer.write(hello, next);
   }
 
   /**
-   * Closes the connection if its oldest request has not been answered in time: after a long cut of the network, TCP would
-   * wait for minutes. Returns whether requests wait.
+   * Closes the connection if its oldest request has timed out: after a long partition, TCP would wait for minutes.
+   * Returns whether any requests are pending.
    */
-  giveUp(nowMs: number): boolean {
-    for (const { untilMs } of this.#pending.values()) {
-      if (untilMs <= nowMs) this.close();
+  closeIfTimedOut(nowMs: number): boolean {
+    for (const { deadlineMs } of this.#pending.values()) {
+      if (deadlineMs <= nowMs) this.close();
       return true;
     }
     return false;
@@ -180,90 +184,90 @@ class PeerStream {
   }
 
   #receive(bytes: Uint8Array): void {
-    if (!this.#reader.push(bytes, (each) => this.#take(each))) this.close();
+    if (!this.#reader.push(bytes, (each) => this.#handleFrame(each))) this.close();
   }
 
-  #take(each: StreamFrame): boolean {
-    const kind = KINDS[each.kind];
+  #handleFrame(frame: StreamFrame): boolean {
+    const kind = FRAME_KINDS[frame.kind];
     if (kind === 'hello') {
-      this.#peerHello = parseHello(decodeUtf8(each.text));
+      this.#peerHello = parseHello(decodeUtf8(frame.text));
       const { certifiedId = this.#peerHello?.id } = this.#stream;
       return this.#peerHello !== undefined && this.#peerHello.id === certifiedId;
     }
-    const pending = this.#pending.get(each.id);
-    this.#pending.delete(each.id);
+    const pending = this.#pending.get(frame.id);
+    this.#pending.delete(frame.id);
     this.#pendingBytes -= pending?.bytes ?? 0;
-    pending?.answered(replyIn(kind, each, pending.type, this.#peerHello));
+    pending?.onReply(decodeReplyFrame(kind, frame, pending.type, this.#peerHello));
     return true;
   }
 
-  #end(): void {
-    this.isOver = true;
+  #handleClose(): void {
+    this.isClosed = true;
     const pending = [...this.#pending.values()];
     this.#pending.clear();
-    for (const { answered } of pending) answered(LOST);
+    for (const { onReply } of pending) onReply(LOST_REPLY);
   }
 }
 
 export interface StreamServerEvents {
-  /** A message was answered, so a peer has made the connection. */
-  admitted(): void;
-  /** An unexpected exception ended the connection. */
-  failed(error: unknown): void;
+  /** Called when the first message is answered, which shows that the other end is a peer. */
+  onAdmitted(): void;
+  /** Called if an unexpected exception closes the connection. */
+  onError(error: unknown): void;
 }
 
 /**
- * Serves a connection that a peer has made. `receive` may answer in any order, or never. Any client can connect, so long
- * frames are accepted only after a message was answered.
+ * Serves an incoming connection from a peer. `receive` may reply in any order, or never. Any client can connect, so
+ * long frames are accepted only after a message has been answered.
  */
 export function serveStream(
   accept: Accept,
-  receive: (parcel: Parcel, reply: (reply: Reply) => void) => void,
+  receive: (wireMessage: WireMessage, reply: (reply: WireReply) => void) => void,
   events: Partial<StreamServerEvents> = {},
 ): void {
   const reader = new StreamFrameReader(SMALL_BODY_BYTES_MAX);
   let isAdmitted = false;
   let peerHello: Hello | undefined;
-  const answer = (id: number, reply: Reply): void => {
-    writer.answer(id, reply);
+  const sendReply = (id: number, reply: WireReply): void => {
+    writer.writeReply(id, reply);
     if (isAdmitted || reply.type !== 'answered') return;
     isAdmitted = true;
-    reader.allow(PEER_FRAME_BYTES_MAX);
-    events.admitted?.();
+    reader.setFrameLimit(PEER_FRAME_BYTES_MAX);
+    events.onAdmitted?.();
   };
-  /** Returns false for a malformed frame. Whatever follows it cannot be trusted. */
-  const take = (each: StreamFrame): boolean => {
-    const kind = KINDS[each.kind];
+  /** Handles one frame. Returns false if it is malformed: nothing after it can be trusted. */
+  const handleFrame = (frame: StreamFrame): boolean => {
+    const kind = FRAME_KINDS[frame.kind];
     if (kind === 'hello') {
-      peerHello = parseHello(decodeUtf8(each.text));
+      peerHello = parseHello(decodeUtf8(frame.text));
       return peerHello !== undefined;
     }
-    const message = peerHello === undefined ? undefined : requestIn(kind, each, peerHello.id);
+    const message = peerHello === undefined ? undefined : decodeRequestFrame(kind, frame, peerHello.id);
     if (peerHello === undefined || message === undefined) return false;
     const isFromLeader = kind === 'leaderGreeting';
     receive({ hello: peerHello, message, isFromLeader, certifiedId: stream.certifiedId }, (reply) =>
-      answer(each.id, reply),
+      sendReply(frame.id, reply),
     );
     return true;
   };
   const stream = accept({
-    data: (bytes) => {
+    onData: (bytes) => {
       try {
-        // A client that does not read its answers gets no more.
+        // Disconnect a client that does not read its replies.
         const waitingBytesMax = isAdmitted ? WAITING_BYTES_MAX : SMALL_BODY_BYTES_MAX;
-        if (stream.waitingBytes > waitingBytesMax || !reader.push(bytes, take)) stream.close();
+        if (stream.waitingBytes > waitingBytesMax || !reader.push(bytes, handleFrame)) stream.close();
       } catch (error) {
-        // No client may end the process.
-        events.failed?.(error);
+        // No client may crash the process.
+        events.onError?.(error);
         stream.close();
       }
     },
-    closed: () => {},
+    onClose: () => {},
   });
   const writer = new FrameWriter(stream);
 }
 
-/** Writes frames, each after the hello of its sender if that has changed. */
+/** Writes frames, preceded by a hello frame whenever the sender's hello has changed. */
 class FrameWriter {
   readonly #stream: Stream;
   #hello: Hello | undefined;
@@ -272,16 +276,16 @@ class FrameWriter {
     this.#stream = stream;
   }
 
-  write(hello: Hello, each: StreamFrame): void {
+  write(hello: Hello, frame: StreamFrame): void {
     if (hello !== this.#hello) {
       this.#hello = hello;
-      this.#stream.write(encodeStreamFrame(frame('hello', 0, encodeUtf8(encodeHello(hello)))));
+      this.#stream.write(encodeStreamFrame(createFrame('hello', 0, encodeUtf8(encodeHello(hello)))));
     }
-    this.#stream.write(encodeStreamFrame(each));
+    this.#stream.write(encodeStreamFrame(frame));
   }
 
-  answer(id: number, reply: Reply): void {
-    if (reply.hello !== undefined) this.write(reply.hello, replyFrame(id, reply));
+  writeReply(id: number, reply: WireReply): void {
+    if (reply.hello !== undefined) this.write(reply.hello, toReplyFrame(id, reply));
   }
 }
 
@@ -292,25 +296,28 @@ function isBulk(message: Request | null): boolean {
   );
 }
 
-function frame(kind: Kind, id: number, text = EMPTY_BYTES, data = EMPTY_BYTES): StreamFrame {
-  return { kind: KINDS.indexOf(kind), id, text, data };
+function createFrame(kind: FrameKind, id: number, text = EMPTY_BYTES, data = EMPTY_BYTES): StreamFrame {
+  return { kind: FRAME_KINDS.indexOf(kind), id, text, data };
 }
 
-/** Entries travel as the frames of the log, and the data of snapshots as it is. The rest is JSON, as over HTTP. */
-function requestFrame(id: number, message: Request): StreamFrame {
+/**
+ * Builds the frame for a request. Entries use the frame format of the log file, and snapshot data is sent raw. Apart
+ * from the binary AppendEntries header, the rest is JSON, as over HTTP.
+ */
+function toRequestFrame(id: number, message: Request): StreamFrame {
   switch (message.type) {
     case 'appendEntries':
-      return frame(message.type, id, encodeAppendNumbers(message), encodeFramesCached(message.entries));
+      return createFrame(message.type, id, encodeAppendHeader(message), encodeFramesCached(message.entries));
     case 'installSnapshot':
-      return frame(message.type, id, encodeRequest({ ...message, data: EMPTY_BYTES }), message.data);
+      return createFrame(message.type, id, encodeRequest({ ...message, data: EMPTY_BYTES }), message.data);
     default:
-      return frame(message.type, id, encodeRequest(message));
+      return createFrame(message.type, id, encodeRequest(message));
   }
 }
 
-/** The request in a frame, null for a greeting, or undefined if it is malformed. */
-function requestIn(
-  kind: Kind | undefined,
+/** Decodes the request in a frame. Returns null for a greeting, and undefined if the frame is malformed. */
+function decodeRequestFrame(
+  kind: FrameKind | undefined,
   { text, data }: StreamFrame,
   sender: NodeId,
 ): Request | null | undefined {
@@ -330,50 +337,58 @@ function requestIn(
       const { entries, end } = decodeEntries(data);
       if (end !== 'complete') return undefined;
       cacheFrames(entries, data);
-      return decodeAppendNumbers(text, sender, entries);
+      return decodeAppendHeader(text, sender, entries);
     }
     default:
       return undefined;
   }
 }
 
-function replyFrame(id: number, reply: Reply): StreamFrame {
+function toReplyFrame(id: number, reply: WireReply): StreamFrame {
   switch (reply.type) {
     case 'answered':
-      if (isPlainSuccess(reply.response)) return frame('succeeded', id, encodeSuccess(reply.response));
-      return frame('answered', id, reply.response === null ? EMPTY_BYTES : encodeResponse(reply.response));
+      if (isPlainSuccess(reply.response))
+        return createFrame('succeeded', id, encodeAppendSuccess(reply.response));
+      return createFrame(
+        'answered',
+        id,
+        reply.response === null ? EMPTY_BYTES : encodeResponse(reply.response),
+      );
     case 'refused':
-      return frame('refused', id, encodeUtf8(`${reply.problem} ${reply.reason}`));
+      return createFrame('refused', id, encodeUtf8(`${reply.problem} ${reply.reason}`));
     case 'lost':
-      return frame('lost', id);
+      return createFrame('lost', id);
   }
 }
 
-function replyIn(
-  kind: Kind | undefined,
+function decodeReplyFrame(
+  kind: FrameKind | undefined,
   { text }: StreamFrame,
   type: RequestType | undefined,
   hello: Hello | undefined,
-): Reply {
-  if (hello === undefined) return LOST;
+): WireReply {
+  if (hello === undefined) return LOST_REPLY;
   if (kind === 'refused') {
     const [word = '', ...reason] = decodeUtf8(text).split(' ');
-    const problem = PROBLEMS.find((each) => each === word);
+    const problem = ADMISSION_PROBLEMS.find((each) => each === word);
     return problem === undefined
       ? { type: 'lost', hello }
       : { type: 'refused', hello, problem, reason: reason.join(' ') };
   }
-  const response = responseIn(kind, text, type);
+  const response = decodeResponseText(kind, text, type);
   return response === undefined ? { type: 'lost', hello } : { type: 'answered', hello, response };
 }
 
-/** The response to a request of this type, null to a greeting, or undefined if it is malformed. */
-function responseIn(
-  kind: Kind | undefined,
+/**
+ * Decodes the response to a request of this type. Returns null for the response to a greeting, and undefined if it is
+ * malformed.
+ */
+function decodeResponseText(
+  kind: FrameKind | undefined,
   text: Uint8Array,
   type: RequestType | undefined,
 ): Response | null | undefined {
-  if (kind === 'succeeded' && type === 'appendEntries') return decodeSuccess(text);
+  if (kind === 'succeeded' && type === 'appendEntries') return decodeAppendSuccess(text);
   if (kind !== 'answered') return undefined;
   return type === undefined ? null : decodeResponse(type, text);
 }

@@ -1,30 +1,41 @@
+// The interfaces below the peer transport. A `Wire` delivers messages and their replies; a `Stream` is a byte
+// connection on which a wire can be built.
+
 import type { Request, Response } from '../core/messages.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import type { Hello } from '../ports.ts';
-import type { Problem } from './admission.ts';
+import type { AdmissionProblem } from './admission.ts';
 
-/** What one node sends to another: a request, or a greeting if `message` is null. */
-export interface Parcel {
+/**
+ * What one node sends to another: its hello (the handshake header) with a Raft request, or with a null `message` as a
+ * greeting.
+ */
+export interface WireMessage {
   readonly hello: Hello;
   readonly message: Request | null;
-  /** A greeting that only a leader sends. */
+  /** Whether this is a greeting that only a leader sends. */
   readonly isFromLeader?: boolean;
-  /** The id in the certificate of the sender. */
+  /** The node id in the sender's certificate; undefined without TLS. */
   readonly certifiedId?: string | undefined;
 }
 
-/** The reply to a parcel. `hello` is undefined if no Raft node responded. */
-export type Reply =
+/** The reply to a `WireMessage`. `hello` is undefined if no Raft node responded. */
+export type WireReply =
   | { readonly type: 'answered'; readonly hello: Hello; readonly response: Response | null }
-  | { readonly type: 'refused'; readonly hello: Hello; readonly problem: Problem; readonly reason: string }
+  | {
+      readonly type: 'refused';
+      readonly hello: Hello;
+      readonly problem: AdmissionProblem;
+      readonly reason: string;
+    }
   /** No valid response. The message may have arrived. */
   | { readonly type: 'lost'; readonly hello: Hello | undefined };
 
-/** Delivers parcels, over HTTP or within a process. */
+/** Delivers messages to peers: over HTTP, over streams or within a process. */
 export interface Wire {
-  /** Calls `answered` exactly once, asynchronously, within `PEER_TIMEOUT_MS`. */
-  send(to: PeerAddress, parcel: Parcel, answered: (reply: Reply) => void): void;
-  /** Closes the connections to all other addresses. */
+  /** Sends a message. Calls `onReply` exactly once, asynchronously, within `PEER_TIMEOUT_MS`. */
+  send(to: PeerAddress, wireMessage: WireMessage, onReply: (reply: WireReply) => void): void;
+  /** Closes the connections to all addresses except these. */
   retain(addresses: readonly PeerAddress[]): void;
   stop(): Promise<void>;
 }

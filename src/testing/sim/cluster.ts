@@ -268,7 +268,7 @@ export class SimCluster {
             from: address,
             clock,
             carry: (...packet) => this.#carry(...packet),
-            urlOf: (id) => transport.urlOf(id) ?? undefined,
+            urlOf: (id) => transport.findMemberUrl(id) ?? undefined,
             serverAt: (url) => this.#at(url)?.server,
           }),
           setMembers: (members) => transport.setMembers(members),
@@ -277,7 +277,7 @@ export class SimCluster {
             return { ...selfOf(found, this.id), levelMax: found.program };
           },
           askUptime: async (id) => {
-            const found = this.#at(transport.urlOf(id) ?? undefined)?.server;
+            const found = this.#at(transport.findMemberUrl(id) ?? undefined)?.server;
             return found?.isRunning === true ? found.stats().uptimeMs : undefined;
           },
         };

@@ -10,7 +10,7 @@ import { type RunningNode, startNode } from '../../../src/node/start-node.ts';
 import { freePorts } from '../../../src/operate/local/free-ports.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { DEFAULT_TIMING } from '../../../src/raft/timing.ts';
-import { peerRoutes } from '../../../src/raft/transport/http-wire.ts';
+import { createPeerRoutes } from '../../../src/raft/transport/http-wire.ts';
 import { eventually } from '../../support/eventually.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { fakeService } from '../../transport/nodes.ts';
@@ -20,7 +20,7 @@ import { DescribedAnswers, type Description, requestsIn } from './described-answ
 function routesOf(machine: string) {
   const node = { clusterId: '', incarnation: '', version: '', pid: 0, machine };
   const users = userRoutes({ service: fakeService({}), node });
-  return withDescription([...peerRoutes(nodeId('1'), () => {}), ...users], '0.2.7');
+  return withDescription([...createPeerRoutes(nodeId('1'), () => {}), ...users], '0.2.7');
 }
 
 function descriptionOf(machine: string): Description {

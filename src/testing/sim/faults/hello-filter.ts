@@ -1,9 +1,9 @@
 import type { Hello } from '../../../raft/ports.ts';
 import { isDataLoss } from '../../../raft/transport/admission.ts';
-import type { Parcel, Reply, Wire } from '../../../raft/transport/wire.ts';
+import type { Wire, WireMessage, WireReply } from '../../../raft/transport/wire.ts';
 import type { Tap } from '../taps.ts';
 
-type Receive = (parcel: Parcel, reply: (reply: Reply) => void) => void;
+type Receive = (parcel: WireMessage, reply: (reply: WireReply) => void) => void;
 
 /**
  * Stands between the transport of one process and the network. It shows the taps each finding of a loss that arrives. With the old
@@ -47,7 +47,7 @@ export class HelloFilter {
     };
   }
 
-  #strip<Message extends Parcel | Reply>(message: Message): Message {
+  #strip<Message extends WireMessage | WireReply>(message: Message): Message {
     if (!this.#hasOldRules || message.hello === undefined) return message;
     const { atStart: _atStart, isOutdated: _isOutdated, ...old } = message.hello;
     const hello = this.#stripped.get(message.hello) ?? old;

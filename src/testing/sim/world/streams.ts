@@ -107,8 +107,8 @@ export class SimStreams {
       direction.arrived++;
       const bytes = waiting.shift() ?? new Uint8Array(0);
       const middle = bytes.length >> 1;
-      events.data(bytes.subarray(0, middle));
-      events.data(bytes.subarray(middle));
+      events.onData(bytes.subarray(0, middle));
+      events.onData(bytes.subarray(middle));
     }
   }
 
@@ -116,6 +116,6 @@ export class SimStreams {
     if (connection.state === 'closed') return;
     connection.state = 'closed';
     this.#connections.delete(connection);
-    for (const { events } of [connection.there, connection.back]) this.#clock.soon(() => events?.closed());
+    for (const { events } of [connection.there, connection.back]) this.#clock.soon(() => events?.onClose());
   }
 }
