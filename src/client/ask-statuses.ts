@@ -3,11 +3,11 @@ import type { ClientOptions } from './client-types.ts';
 import type { NodeStatus } from './protocol/schema.ts';
 import type { ServerReport } from './survey.ts';
 
-/** What a client needs to access a cluster. */
+/** The TLS credentials and the expected cluster id with which a client connects. */
 export type ClusterAccess = Pick<ClientOptions, 'credentials' | 'clusterId'>;
 
-/** Asks all nodes at once, each with a timeout. */
-export async function askServers(
+/** Requests the status of all nodes in parallel, each with a timeout. Returns one report per URL, in the same order. */
+export async function fetchServerReports(
   urls: readonly string[],
   { credentials, clusterId }: ClusterAccess,
 ): Promise<readonly ServerReport[]> {
@@ -20,11 +20,11 @@ export async function askServers(
   }
 }
 
-/** As `askServers`. A node that does not answer gives undefined. */
-export async function askStatuses(
+/** Returns the status of the node at each URL, or undefined for a node that returns none. */
+export async function fetchNodeStatuses(
   urls: readonly string[],
   access: ClusterAccess,
 ): Promise<readonly (NodeStatus | undefined)[]> {
-  const reports = await askServers(urls, access);
+  const reports = await fetchServerReports(urls, access);
   return reports.map((report) => (report.type === 'status' ? report.status : undefined));
 }

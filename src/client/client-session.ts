@@ -1,37 +1,43 @@
+// Client sessions, which make retries safe (Raft dissertation §6.3). Each command carries a session id and a sequence
+// number, so the cluster applies it once and answers a retry with the stored response.
+
 import { randomBytes } from 'node:crypto';
 import { assert } from '../lib/assert.ts';
 import { createApplyError, RaftError, toRaftError } from '../lib/errors.ts';
 import { SESSION_COMMANDS_MAX } from '../lib/limits.ts';
 import { parseSessionId, type SessionId } from '../raft/model/brands.ts';
 import type { SessionPlace } from '../raft/model/session-command.ts';
-import { cancelled, type Deadline } from './deadline.ts';
-import type { CommandOutcome, Outcome } from './response-outcome.ts';
+import { createCancelledCallError, type Deadline } from './deadline.ts';
+import type { AttemptOutcome, CommandOutcome } from './response-outcome.ts';
 
 const SESSION_ID_BYTES = 16;
 
 /**
- * Successive sequence numbers of a session, for one command or more. They keep them from their first try until the client
- * no longer needs the responses.
+ * Consecutive sequence numbers of a session, reserved for one or more commands from the first attempt until the
+ * client no longer needs the responses.
  */
-export interface SequenceNumbers {
-  /** The place of the first command. It is the same in every try, except for `acknowledgedBelow`. */
-  place(): SessionPlace;
-  /** The client has the responses, or no longer wants them. */
+export interface SequenceReservation {
+  /**
+   * Returns the session id and sequence number of the first command. Only `acknowledgedBelow` changes between
+   * attempts.
+   */
+  getPlace(): SessionPlace;
+  /** Marks the responses as received or no longer wanted, so that the cluster may drop them. */
   release(): void;
 }
 
 /**
- * One session of a client (dissertation 6.3). It gives each command a sequence number, and tells the cluster which
- * responses it can drop. Commands may run in parallel, as long as the cluster keeps all their responses.
+ * Assigns a sequence number to each command, and tracks which responses the cluster may drop. Commands may run in
+ * parallel, up to the number of responses that the cluster stores per session.
  */
 export class ClientSession {
-  readonly #id: SessionId = newSessionId();
+  readonly #id: SessionId = generateSessionId();
   readonly #openedAt: number;
-  /** Sequences of commands in progress, the lowest first. */
-  readonly #open = new Set<number>();
-  /** Callers that wait for a sequence, the first first. */
-  readonly #waiting = new Set<() => void>();
-  #next = 1;
+  /** The first sequence number of each unreleased reservation, in ascending order. */
+  readonly #pendingSequences = new Set<number>();
+  /** Callbacks that wake the callers waiting in `reserve`, oldest first. */
+  readonly #waiters = new Set<() => void>();
+  #nextSequence = 1;
 
   /** `openedAt` is the highest applied index that a node has reported. */
   constructor(openedAt: number) {
@@ -39,151 +45,168 @@ export class ClientSession {
   }
 
   /**
-   * Takes the next `count` sequences, as soon as the cluster would keep their responses. `count` is at most
-   * `SESSION_COMMANDS_MAX`. Errors: `too-many`.
+   * Reserves the next `count` sequence numbers, waiting until the cluster has room to store their responses. `count`
+   * is at most `SESSION_COMMANDS_MAX`. Errors: `too-many`.
    */
-  async reserve(deadline: Deadline, count = 1): Promise<SequenceNumbers> {
+  async reserve(deadline: Deadline, count = 1): Promise<SequenceReservation> {
     try {
-      while (this.#next + count - this.#lowest() > SESSION_COMMANDS_MAX) {
-        if (deadline.isCancelled) throw cancelled('command');
-        if (deadline.isOver) throw tooMany();
-        await this.#someEnd(deadline);
+      while (this.#nextSequence + count - this.#getLowestPending() > SESSION_COMMANDS_MAX) {
+        if (deadline.isCancelled) throw createCancelledCallError('command');
+        if (deadline.isExpired) throw createTooManyCommandsError();
+        await this.#waitForRelease(deadline);
       }
     } finally {
       // There may be room for another caller, even if this one gave up.
       this.#wakeNext();
     }
-    return this.#take(count);
+    return this.#allocate(count);
   }
 
-  #take(count: number): SequenceNumbers {
-    const sequence = this.#next;
-    this.#next += count;
-    this.#open.add(sequence);
+  #allocate(count: number): SequenceReservation {
+    const sequence = this.#nextSequence;
+    this.#nextSequence += count;
+    this.#pendingSequences.add(sequence);
     return {
-      place: () => ({
+      getPlace: () => ({
         session: this.#id,
         sequence,
-        acknowledgedBelow: this.#lowest(),
+        acknowledgedBelow: this.#getLowestPending(),
         openedAt: this.#openedAt,
       }),
       release: () => {
-        this.#open.delete(sequence);
+        this.#pendingSequences.delete(sequence);
         this.#wakeNext();
       },
     };
   }
 
-  #lowest(): number {
-    for (const sequence of this.#open) return sequence;
-    return this.#next;
+  #getLowestPending(): number {
+    for (const sequence of this.#pendingSequences) return sequence;
+    return this.#nextSequence;
   }
 
-  /** Resolves when a command has ended or time is up. */
-  async #someEnd(deadline: Deadline): Promise<void> {
+  /** Waits until a reservation is released, the deadline passes or the call is cancelled. */
+  async #waitForRelease(deadline: Deadline): Promise<void> {
     let wake = (): void => {};
     try {
-      await deadline.pause(deadline.leftMs(), (end) => {
-        wake = end;
-        this.#waiting.add(wake);
+      await deadline.sleep(deadline.getRemainingMs(), (resume) => {
+        wake = resume;
+        this.#waiters.add(wake);
       });
     } finally {
-      this.#waiting.delete(wake);
+      this.#waiters.delete(wake);
     }
   }
 
   #wakeNext(): void {
-    for (const wake of this.#waiting) {
-      this.#waiting.delete(wake);
+    for (const wake of this.#waiters) {
+      this.#waiters.delete(wake);
       wake();
       return;
     }
   }
 }
 
-function newSessionId(): SessionId {
+function generateSessionId(): SessionId {
   const id = parseSessionId(randomBytes(SESSION_ID_BYTES).toString('hex'));
   assert(id !== undefined, 'The random bytes are not a session id');
   return id;
 }
 
-function tooMany(): RaftError {
+function createTooManyCommandsError(): RaftError {
   return new RaftError('too-many', 'This client has too many commands in progress. This one was not sent.', {
     suggestions: ['Retry it later, and send fewer at a time.'],
   });
 }
 
 /**
- * The tries of one command, or of several that are sent together. They share sequence numbers in the client's session, so
- * that each command is applied once.
+ * Tracks the attempts to send one command or batch. All attempts use the same sequence numbers, so each command is
+ * applied at most once.
  */
-export class SentCommand {
+export class CommandAttempts {
   readonly #firstTimeoutMs: number;
   #session: ClientSession | undefined;
-  #numbers: SequenceNumbers | undefined;
-  #count = 0;
-  /** Why an earlier try may have been applied, or may be applied later. */
-  #doubt: RaftError | undefined;
+  #reservation: SequenceReservation | undefined;
+  #attemptCount = 0;
+  /** The error of the first attempt whose outcome is unknown: it may have been applied, or may be applied later. */
+  #uncertainOutcome: RaftError | undefined;
 
-  /** `firstTimeoutMs` is the timeout of the first try, in milliseconds. */
+  /** `firstTimeoutMs` is the timeout of the first attempt. */
   constructor(firstTimeoutMs: number) {
     this.#firstTimeoutMs = firstTimeoutMs;
   }
 
-  /** Whether an earlier try may have been applied. Then it is worth trying again as long as there is time. */
-  get isInDoubt(): boolean {
-    return this.#doubt !== undefined;
+  /**
+   * Whether an earlier attempt may have been applied. If so, retrying until the deadline may still reveal the
+   * outcome.
+   */
+  get mayHaveBeenApplied(): boolean {
+    return this.#uncertainOutcome !== undefined;
   }
 
-  /** The sequence numbers of `count` commands in the session. The first call reserves them. */
-  async numbersIn(session: ClientSession, deadline: Deadline, count: number): Promise<SequenceNumbers> {
-    if (this.#numbers !== undefined) return this.#numbers;
+  /** Reserves sequence numbers for `count` commands. Later calls return the same reservation. */
+  async reserveSequences(
+    session: ClientSession,
+    deadline: Deadline,
+    count: number,
+  ): Promise<SequenceReservation> {
+    if (this.#reservation !== undefined) return this.#reservation;
     this.#session = session;
-    this.#numbers = await session.reserve(deadline, count);
-    return this.#numbers;
+    this.#reservation = await session.reserve(deadline, count);
+    return this.#reservation;
   }
 
-  /** The session that has sequence numbers for this command, if any. */
+  /** The session in which the sequence numbers are reserved; undefined without a reservation. */
   get session(): ClientSession | undefined {
-    return this.#numbers === undefined ? undefined : this.#session;
+    return this.#reservation === undefined ? undefined : this.#session;
   }
 
   /**
-   * The timeout of the next try, in milliseconds. It doubles each time, so that even slow answers arrive eventually.
+   * Counts an attempt and returns its timeout. The timeout doubles each time, so that even a slow response arrives
+   * eventually.
    */
-  nextTimeoutMs(deadline: Deadline): number {
-    return Math.min(deadline.leftMs(), this.#firstTimeoutMs * 2 ** this.#count++);
+  takeNextTimeoutMs(deadline: Deadline): number {
+    return Math.min(deadline.getRemainingMs(), this.#firstTimeoutMs * 2 ** this.#attemptCount++);
   }
 
-  /** Throws if another try would not help. Calls `forget` if the session has expired. */
-  judge<T>(outcome: CommandOutcome<T>, forget: (session: ClientSession) => void): Outcome<T> {
+  /**
+   * Records the outcome of an attempt, and returns whether the command is done or must be retried. Throws if a retry
+   * would not help. Calls `discardSession` if the session has expired.
+   */
+  recordOutcome<T>(
+    outcome: CommandOutcome<T>,
+    discardSession: (session: ClientSession) => void,
+  ): AttemptOutcome<T> {
     switch (outcome.type) {
       case 'done':
       case 'again':
         return outcome;
       case 'doubtful':
-        this.#doubt ??= outcome.error;
+        this.#uncertainOutcome ??= outcome.error;
         return { type: 'again', error: outcome.error };
       case 'expired':
         // A new session cannot tell whether this command was applied.
-        if (this.isInDoubt) throw outcome.error;
-        if (this.#session !== undefined) forget(this.#session);
-        this.end();
+        if (this.mayHaveBeenApplied) throw outcome.error;
+        if (this.#session !== undefined) discardSession(this.#session);
+        this.release();
         return { type: 'again', error: outcome.error };
     }
   }
 
-  /** The error for the caller. Whatever the last try returned, an earlier one may have been applied. */
-  failure(error: unknown): unknown {
+  /**
+   * Converts the last error into the one that the caller sees: `outcome-unknown` if an earlier attempt may have been
+   * applied.
+   */
+  toCallerError(error: unknown): unknown {
     const last = toRaftError(error);
     if (last.code === 'machine-error') return createApplyError(last);
-    if (this.#doubt === undefined || last.code === 'session-expired') return error;
-    const suggestions = [...new Set([...this.#doubt.suggestions, ...last.suggestions])];
-    return new RaftError('outcome-unknown', this.#doubt.message, { suggestions, cause: error });
+    if (this.#uncertainOutcome === undefined || last.code === 'session-expired') return error;
+    const suggestions = [...new Set([...this.#uncertainOutcome.suggestions, ...last.suggestions])];
+    return new RaftError('outcome-unknown', this.#uncertainOutcome.message, { suggestions, cause: error });
   }
 
-  end(): void {
-    this.#numbers?.release();
-    this.#numbers = undefined;
+  release(): void {
+    this.#reservation?.release();
+    this.#reservation = undefined;
   }
 }

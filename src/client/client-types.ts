@@ -18,22 +18,22 @@ import type { WatchOptions } from './watch.ts';
 
 export interface ClientOptions {
   /**
-   * Addresses of at least one node: base URLs, or `HOST:PORT`, which is `https` with `credentials`. A string can contain several,
-   * separated by commas. With several, the client keeps working if one of them fails.
+   * Addresses of at least one node: base URLs, or `HOST:PORT` (which means `https` if `credentials` is set). A string
+   * may list several, separated by commas. With several addresses, the client keeps working if one node fails.
    */
   readonly servers: string | URL | readonly (string | URL)[];
-  /** For nodes with TLS. */
+  /** The client certificate and the trusted authorities, for nodes that use TLS. */
   readonly credentials?: Credentials | undefined;
   /**
-   * The id of the cluster. A node of another one that answers at an address is not used. Default: the cluster of the first
-   * node that answers.
+   * The expected cluster id. The client does not use nodes of any other cluster. Default: the cluster of the first
+   * node that responds.
    */
   readonly clusterId?: string | undefined;
   /** Time limit of each call, in milliseconds. Default: `CLIENT_TIMEOUT_MS`. */
   readonly timeoutMs?: number;
   /**
-   * If a server does not answer within this time, the client tries another one. In milliseconds. Default: 500 for a
-   * status request, 1,500 for a command. Increase it for slow networks.
+   * How long to wait for one server before trying another, in milliseconds. Default: 500 for a status request, 1,500
+   * for a command. Increase it for slow networks.
    */
   readonly serverTimeoutMs?: number;
   /** Has no effect: all commands are sent in sessions, and applied at most once. */
@@ -42,7 +42,7 @@ export interface ClientOptions {
 
 export interface CallOptions {
   readonly signal?: AbortSignal;
-  /** In milliseconds. Default: the client's. */
+  /** Time limit of this call, in milliseconds. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number;
 }
 
@@ -58,35 +58,35 @@ export interface Leader {
   readonly term: number;
 }
 
-/** A client for a cluster. It finds the leader, and tries another server if that is safe. */
+/** A client for a cluster. It finds the leader, and retries on another server when that is safe. */
 export interface RaftClient extends Coordination {
   /**
    * Sends a command to the cluster and resolves with the response of the state machine. Text is sent as UTF-8. The
-   * client retries until it has a response or time is up. The command is applied once, because all commands of a client
-   * belong to one session.
+   * client retries until it has a response or the timeout expires. Its session ensures that the command is applied at
+   * most once.
    *
-   * Errors: `no-leader`, `unreachable`, `too-many` and `stopping` if the command was certainly not applied;
-   * `outcome-unknown` if it was sent but not answered, and with a `machine-error` as its cause if the state machine failed
-   * at it; `session-expired` if the cluster no longer knows whether it was applied; and errors of
-   * the cluster itself (`too-large`, `bad-request`).
+   * Errors:
+   * - `no-leader`, `unreachable`, `too-many`, `stopping`: the command was certainly not applied.
+   * - `outcome-unknown`: it was sent but not answered, or the state machine failed on it (the cause is a
+   *   `machine-error`).
+   * - `session-expired`: the cluster no longer knows whether it was applied.
+   * - `too-large`, `bad-request`: the command was rejected.
    */
   command(command: Uint8Array | string, options?: CallOptions): Promise<CommandResult>;
   /**
-   * Sends many commands, which are applied in their order, and yields the response to each. This is much faster than one
-   * call of `command` for each: those that are available at the same time are sent together. They cannot contain line
+   * Sends many commands, which are applied in order, and yields the response to each. Commands that are available at
+   * the same time share one request, which is much faster than calling `command` for each. They must not contain line
    * feeds.
    *
-   * It throws at the first command that fails, with the errors of `command`. No command after it is applied, unless the
-   * error is `outcome-unknown` or `session-expired`. The options apply to each request, not to all of them together.
+   * Throws at the first command that fails, with the errors of `command`. No later command is applied, unless the
+   * error is `outcome-unknown` or `session-expired`. The options apply to each request, not to the whole series.
    */
   commands(commands: Commands, options?: CallOptions): AsyncIterable<CommandResult>;
-  /**
-   * Queries the state machine. Errors: `machine-error` if it does not understand the query, `no-leader`, `unreachable`.
-   */
+  /** Queries the state machine. Errors: `machine-error` if the query is invalid, `no-leader`, `unreachable`. */
   query(query: Uint8Array | string, options?: QueryOptions): Promise<Uint8Array>;
-  /** The status of one server. Errors: `unreachable`, and those that it returns. */
+  /** Fetches the status of one server. Errors: `unreachable`, or the error that the server returns. */
   status(server: string, options?: CallOptions): Promise<NodeStatus>;
-  /** The status of every server, in the order of the list. Works without a leader. Never rejects. */
+  /** Fetches the status of every server, in the order of `servers`. Works without a leader. Never rejects. */
   statusAll(): Promise<readonly ServerReport[]>;
   /**
    * Changes the members of the cluster. Default timeout: `CHANGE_TIMEOUT_MS`. Errors: those of
@@ -98,23 +98,29 @@ export interface RaftClient extends Coordination {
    * `RaftService.transferLeadership`.
    */
   transferLeadership(target: NodeId | null, options?: CallOptions): Promise<TransferResult>;
-  /** Allows what a new version adds, after all nodes were upgraded. Errors: those of `RaftService.finishUpgrade`. */
+  /** Enables the features of a new release once all nodes run it. Errors: those of `RaftService.finishUpgrade`. */
   finishUpgrade(options?: CallOptions): Promise<UpgradeResult>;
-  /** See `RaftService.reserveStop`. The leader must be among the servers. */
+  /** Reserves the right to stop a node: see `RaftService.reserveStop`. The leader must be in `servers`. */
   reserveStop(request: ReservationRequest, options?: CallOptions): Promise<ReservationResult>;
-  /** Errors: `no-leader`, `unreachable`. */
+  /** Finds the current leader. Errors: `no-leader`, `unreachable`. */
   leader(options?: CallOptions): Promise<Leader>;
   /**
-   * Reports each change of a key, or of all keys with a prefix, once and in log order. If a server fails, falls behind
-   * or has no leader, the watch continues on another one. It ends with its signal or with `close`.
+   * Yields each change of a key, or of all keys with a prefix, once and in log order. If a server fails, falls behind
+   * or has no leader, the watch continues on another one. It stops when its signal is aborted or the client is
+   * closed.
    *
-   * Errors: `usage`; `compacted` if no server has the changes from `from` on any more; `unsupported` if the state
-   * machine cannot be watched, or at an entry that changes two of its keys;
-   * until a server accepts the watch, also `unreachable` and `no-leader`.
+   * Errors:
+   * - `usage`: the options are invalid.
+   * - `compacted`: no server still has the changes starting at `from`.
+   * - `unsupported`: the state machine cannot be watched, or one entry changes several watched keys.
+   * - `unreachable`, `no-leader`: only until a server has accepted the watch.
    */
   watch(options: WatchOptions): AsyncIterable<WatchEvent>;
-  /** The same, but with all changes of an entry in one list. Use it if transactions or leases change several of the keys. */
+  /**
+   * Like `watch`, but yields all changes of one log entry as a list. Use it if transactions or leases change several
+   * of the watched keys.
+   */
   watchBatches(options: WatchOptions): AsyncIterable<readonly WatchEvent[]>;
-  /** Closes all connections, and ends all watches. Leases and locks that were not released expire. */
+  /** Closes all connections and stops all watches. Leases and locks that were not released expire. */
   close(): void;
 }

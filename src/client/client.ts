@@ -25,52 +25,57 @@ import type {
   TransferResult,
   UpgradeResult,
 } from '../raft/service.ts';
-import { ClientSession, SentCommand, type SequenceNumbers } from './client-session.ts';
+import { ClientSession, CommandAttempts, type SequenceReservation } from './client-session.ts';
 import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient } from './client-types.ts';
-import { batchesOf, type CommandBatch, type Commands, checkLength } from './command-batches.ts';
+import { batchCommands, type CommandBatch, type Commands, checkCommandLength } from './command-batches.ts';
 import { Coordinator } from './coordination/coordinator.ts';
-import type { StoreOptions } from './coordination/store.ts';
-import { type Call, Deadline } from './deadline.ts';
-import { type PostRequest, post } from './http-call.ts';
+import type { KvCallOptions } from './coordination/store.ts';
+import { type CallKind, Deadline } from './deadline.ts';
+import { type PostRequest, postToServer } from './http-call.ts';
 import { LeaderWatchdog } from './leader-watchdog.ts';
-import { sessionHeaders } from './protocol/command-headers.ts';
-import { indexResultIn, membershipJson, transferResultIn, upgradeResultIn } from './protocol/membership.ts';
-import { reservationResultIn } from './protocol/reservation.ts';
+import { buildSessionHeaders } from './protocol/command-headers.ts';
+import {
+  parseIndexResponse,
+  parseTransferResponse,
+  parseUpgradeResponse,
+  toMembershipJson,
+} from './protocol/membership.ts';
+import { parseReservationResponse } from './protocol/reservation.ts';
 import type { NodeStatus, WatchEvent } from './protocol/schema.ts';
 import {
-  administrationOutcome,
+  type AttemptOutcome,
   type CommandOutcome,
-  commandOutcome,
-  type Outcome,
-  queryOutcome,
-  seriesOutcome,
+  classifyAdminResult,
+  classifyBatchResult,
+  classifyCommandResult,
+  classifyQueryResult,
 } from './response-outcome.ts';
 import { retryUntilDone } from './retry.ts';
 import {
-  askStatus,
-  assertAdmitted,
-  lastAppliedAmong,
-  leaderAmong,
-  leaderUrlIn,
-  membersIn,
-  namesBelow,
+  chooseStaleReadServer,
+  chooseWriteServer,
+  computeResponseCounts,
+  fetchServerReport,
+  findLeaderReport,
+  findLeaderUrl,
+  findReportedMemberUrls,
+  getHighestAppliedIndex,
+  listNodesBelowLevel,
+  requireClientAccepted,
   type ServerReport,
-  serverForStaleReads,
-  serverForWrites,
-  survey,
-  throwIfHopeless,
-  turnoutOf,
+  surveyServers,
+  throwIfNotRetryable,
 } from './survey.ts';
-import { byEntry, type WatchOptions, watchCluster } from './watch.ts';
+import { groupChangesByEntry, type WatchOptions, watchChanges } from './watch.ts';
 
-/** Timeout of a status request, in milliseconds. */
+/** Default timeout of a status request. */
 const STATUS_TIMEOUT_MS = 500;
 
-/** A read that takes longer than this is sent to another server, in milliseconds. Reads are safe to repeat. */
+/** Timeout of one read attempt. Reads are safe to repeat, so a slower one is retried on another server. */
 const READ_ATTEMPT_TIMEOUT_MS = 1_500;
 
-/** A leader that does not return its status within this time may have been replaced, in milliseconds. */
-const SILENCE_TIMEOUT_MS = 250;
+/** A leader that does not return its status within this time may have been replaced. */
+const LEADER_PROBE_TIMEOUT_MS = 250;
 
 /** One command, or several in one body. */
 interface CommandRequest extends CommandBatch {
@@ -78,8 +83,15 @@ interface CommandRequest extends CommandBatch {
 }
 
 /**
- * Creates a client for the nodes at `servers`. Throws a `RaftError` (`usage`) if there is none, or if an address is
+ * Creates a client for the nodes at `servers`. Throws a `RaftError` (`usage`) if the list is empty or an address is
  * invalid.
+ *
+ * @example
+ * ```ts
+ * const client = createClient({ servers: '127.0.0.1:7600' });
+ * const { index, response } = await client.command('put color blue');
+ * client.close();
+ * ```
  */
 export function createClient(options: ClientOptions): RaftClient {
   return new HttpClient(parseBaseUrls(options?.servers, getDefaultScheme(options?.credentials)), options);
@@ -87,27 +99,27 @@ export function createClient(options: ClientOptions): RaftClient {
 
 class HttpClient extends Coordinator implements RaftClient {
   readonly #servers: readonly string[];
-  /** The members' addresses from the last survey, in case the user's servers are gone one day. */
-  #members: readonly string[] = [];
+  /** The member URLs from the last survey: a fallback in case the configured servers leave the cluster. */
+  #memberUrls: readonly string[] = [];
   readonly #timeoutMs: number;
   readonly #statusTimeoutMs: number;
-  readonly #tryTimeoutMs: number;
+  readonly #attemptTimeoutMs: number;
   /**
-   * Servers close connections that are idle for too long. The client closes them earlier, because a command that it
-   * sends at that moment could be lost.
+   * The connection pools. They close idle connections before the server does, because a command that is sent while
+   * the server closes the connection could be lost.
    */
   readonly #agents: HttpAgents;
-  /** For requests that wait at a node. They must not take all connections from the renewals of leases. */
-  readonly #waitingAgents: HttpAgents;
-  readonly #leaderWatchdog = new LeaderWatchdog((server) => this.#isReplaced(server));
+  /** Separate pools for long polls, which would otherwise occupy all connections and block lease renewals. */
+  readonly #longPollAgents: HttpAgents;
+  readonly #leaderWatchdog = new LeaderWatchdog((server) => this.#isLeaderReplaced(server));
   #session: ClientSession | undefined;
   /**
-   * The highest applied index in the last survey. It is reset with the session, because a new one must open after the
-   * old one was dropped.
+   * The highest applied index in the last survey. Cleared with the session, because a new session must open at an
+   * index after the old one expired.
    */
   #lastApplied: number | undefined;
   /** The server that answered the last command or linearizable read. */
-  #serverForWrites: string | undefined;
+  #writeServer: string | undefined;
 
   constructor(servers: readonly string[], options: ClientOptions) {
     super(systemClock, `${hostname()}:${process.pid}`);
@@ -118,36 +130,41 @@ class HttpClient extends Coordinator implements RaftClient {
       timeout: IDLE_CONNECTION_TIMEOUT_MS / 2,
     };
     this.#agents = new HttpAgents(connections, options.credentials, new ExpectedCluster(options.clusterId));
-    this.#waitingAgents = new HttpAgents(
+    this.#longPollAgents = new HttpAgents(
       { ...connections, maxSockets: Number.POSITIVE_INFINITY },
       options.credentials,
       this.#agents.cluster,
     );
     this.#timeoutMs = options.timeoutMs ?? CLIENT_TIMEOUT_MS;
     this.#statusTimeoutMs = options.serverTimeoutMs ?? STATUS_TIMEOUT_MS;
-    this.#tryTimeoutMs = options.serverTimeoutMs ?? SESSION_TRY_TIMEOUT_MS;
+    this.#attemptTimeoutMs = options.serverTimeoutMs ?? SESSION_TRY_TIMEOUT_MS;
   }
 
   async command(bytesOrText: Uint8Array | string, options: CallOptions = {}): Promise<CommandResult> {
     const body = toBytes(bytesOrText);
-    checkLength(body);
-    const tries = new SentCommand(this.#tryTimeoutMs);
-    return this.#apply({ path: PATHS.sessionCommand, body, count: 1 }, commandOutcome, tries, options);
+    checkCommandLength(body);
+    const attempts = new CommandAttempts(this.#attemptTimeoutMs);
+    return this.#sendCommands(
+      { path: PATHS.sessionCommand, body, count: 1 },
+      classifyCommandResult,
+      attempts,
+      options,
+    );
   }
 
   async *commands(commands: Commands, options: CallOptions = {}): AsyncGenerator<CommandResult, void> {
-    for await (const batch of batchesOf(commands)) {
+    for await (const batch of batchCommands(commands)) {
       const request = { path: PATHS.commands, ...batch };
-      const tries = new SentCommand(this.#tryTimeoutMs);
-      const { results, failure } = await this.#apply(request, seriesOutcome, tries, options);
+      const attempts = new CommandAttempts(this.#attemptTimeoutMs);
+      const { results, failure } = await this.#sendCommands(request, classifyBatchResult, attempts, options);
       yield* results;
-      if (failure !== undefined) throw tries.failure(failure);
+      if (failure !== undefined) throw attempts.toCallerError(failure);
     }
   }
 
   async query(
     bytesOrText: Uint8Array | string,
-    options: QueryOptions & StoreOptions = {},
+    options: QueryOptions & KvCallOptions = {},
   ): Promise<Uint8Array> {
     const query = toBytes(bytesOrText);
     const { consistency = 'linearizable', delayMs = 0 } = options;
@@ -155,37 +172,41 @@ class HttpClient extends Coordinator implements RaftClient {
     return retryUntilDone(consistency === 'stale' ? 'stale read' : 'read', deadline, async () => {
       const server =
         consistency === 'stale'
-          ? serverForStaleReads(this.#servers, assertAdmitted(await this.#survey(deadline)))
-          : await this.#findServerForWrites(deadline);
-      if (server === undefined || deadline.isOver) return undefined;
-      const timeoutMs = Math.min(READ_ATTEMPT_TIMEOUT_MS + delayMs, deadline.leftMs());
+          ? chooseStaleReadServer(this.#servers, requireClientAccepted(await this.#surveyCluster(deadline)))
+          : await this.#findWriteServer(deadline);
+      if (server === undefined || deadline.isExpired) return undefined;
+      const timeoutMs = Math.min(READ_ATTEMPT_TIMEOUT_MS + delayMs, deadline.getRemainingMs());
       const path = `${PATHS.query}?consistency=${consistency}`;
       const request = { path, body: query, timeoutMs };
       const exchange = await (delayMs === 0
-        ? this.#postRepeatable(server, request, deadline)
-        : post(this.#waitingAgents, server, request, deadline));
+        ? this.#postIdempotent(server, request, deadline)
+        : postToServer(this.#longPollAgents, server, request, deadline));
       return consistency === 'stale'
-        ? queryOutcome(server, exchange)
-        : this.#judge(server, exchange, queryOutcome);
+        ? classifyQueryResult(server, exchange)
+        : this.#classifyAndCacheServer(server, exchange, classifyQueryResult);
     });
   }
 
   async status(server: string, options: CallOptions = {}): Promise<NodeStatus> {
     const url = parseBaseUrl(server, this.#agents.scheme);
-    const report = await this.#ask(url, this.#deadline(options).leftMs(), options.signal);
+    const report = await this.#fetchReport(
+      url,
+      this.#createDeadline(options).getRemainingMs(),
+      options.signal,
+    );
     if (report.type === 'status') return report.status;
     throw report.error;
   }
 
   async statusAll(): Promise<readonly ServerReport[]> {
-    return Promise.all(this.#servers.map((server) => this.#ask(server, this.#statusTimeoutMs)));
+    return Promise.all(this.#servers.map((server) => this.#fetchReport(server, this.#statusTimeoutMs)));
   }
 
   async leader(options: CallOptions = {}): Promise<Leader> {
-    const deadline = this.#deadline(options);
+    const deadline = this.#createDeadline(options);
     return retryUntilDone('leader', deadline, async () => {
-      const reports = assertAdmitted(await this.#survey(deadline));
-      const report = leaderAmong(reports) ?? (await this.#askForLeader(reports, deadline));
+      const reports = requireClientAccepted(await this.#surveyCluster(deadline));
+      const report = findLeaderReport(reports) ?? (await this.#fetchLeaderReport(reports, deadline));
       if (report?.type !== 'status' || report.status.role !== 'leader') return undefined;
       const { id, name, term, leaderUrl } = report.status;
       return { type: 'done', value: { id, name, url: leaderUrl ?? report.server, term } };
@@ -193,25 +214,32 @@ class HttpClient extends Coordinator implements RaftClient {
   }
 
   async changeConfiguration(change: MembershipRequest, options: CallOptions = {}): Promise<MembershipResult> {
-    const patient = { timeoutMs: CHANGE_TIMEOUT_MS, ...options };
-    const json = membershipJson(change);
-    const result = await this.#administer('change', PATHS.configuration, json, patient, indexResultIn);
-    // Removed nodes stop, perhaps before this client asks them for the new members.
+    const optionsWithTimeout = { timeoutMs: CHANGE_TIMEOUT_MS, ...options };
+    const json = toMembershipJson(change);
+    const result = await this.#sendAdminRequest(
+      'change',
+      PATHS.configuration,
+      json,
+      optionsWithTimeout,
+      parseIndexResponse,
+    );
+    // Remember the new members now: removed nodes stop, possibly before the next survey can learn the members from
+    // them.
     const added = [...change.voters, ...change.learners].flatMap(({ url }) => url ?? []);
-    this.#members = [...new Set([...this.#members, ...added])];
+    this.#memberUrls = [...new Set([...this.#memberUrls, ...added])];
     return result;
   }
 
   async transferLeadership(target: NodeId | null, options: CallOptions = {}): Promise<TransferResult> {
-    return this.#administer('transfer', PATHS.transfer, { target }, options, transferResultIn);
+    return this.#sendAdminRequest('transfer', PATHS.transfer, { target }, options, parseTransferResponse);
   }
 
   async finishUpgrade(options: CallOptions = {}): Promise<UpgradeResult> {
-    return this.#administer('upgrade', PATHS.upgrade, {}, options, upgradeResultIn);
+    return this.#sendAdminRequest('upgrade', PATHS.upgrade, {}, options, parseUpgradeResponse);
   }
 
   async reserveStop(request: ReservationRequest, options: CallOptions = {}): Promise<ReservationResult> {
-    return this.#administer('change', PATHS.reserve, request, options, reservationResultIn);
+    return this.#sendAdminRequest('change', PATHS.reserve, request, options, parseReservationResponse);
   }
 
   watch(options: WatchOptions): AsyncIterable<WatchEvent> {
@@ -219,178 +247,203 @@ class HttpClient extends Coordinator implements RaftClient {
   }
 
   watchBatches(options: WatchOptions): AsyncIterable<readonly WatchEvent[]> {
-    return byEntry(this.#watch(options, true));
+    return groupChangesByEntry(this.#watch(options, true));
   }
 
   override close(): void {
     super.close();
     this.#agents.destroy();
-    this.#waitingAgents.destroy();
+    this.#longPollAgents.destroy();
   }
 
-  protected async upgradeNeeded(): Promise<RaftError> {
-    const servers = [...new Set([...this.#servers, ...this.#members])];
-    const reports = await Promise.all(servers.map((server) => this.#ask(server, this.#timeoutMs)));
-    return createNotUpgradedError(namesBelow(LEASE_LEVEL, reports));
+  protected async createUpgradeNeededError(): Promise<RaftError> {
+    const servers = [...new Set([...this.#servers, ...this.#memberUrls])];
+    const reports = await Promise.all(servers.map((server) => this.#fetchReport(server, this.#timeoutMs)));
+    return createNotUpgradedError(listNodesBelowLevel(LEASE_LEVEL, reports));
   }
 
-  #watch(options: WatchOptions, together: boolean): AsyncIterable<WatchEvent> {
+  #watch(options: WatchOptions, allowsBatches: boolean): AsyncIterable<WatchEvent> {
     const client = { agents: this.#agents, servers: this.#servers, timeoutMs: this.#timeoutMs };
-    return watchCluster({ ...client, together, closed: this.closed }, options);
+    return watchChanges({ ...client, together: allowsBatches, closed: this.closed }, options);
   }
 
   /** Sends a request that changes the members or the leader. Retries it only if it certainly had no effect. */
-  async #administer<T>(
-    call: Call,
+  async #sendAdminRequest<T>(
+    call: CallKind,
     path: string,
     json: unknown,
     options: CallOptions,
-    resultIn: (body: Uint8Array) => T,
+    parseResult: (body: Uint8Array) => T,
   ): Promise<T> {
     const body = encodeUtf8(JSON.stringify(json));
-    const deadline = this.#deadline(options);
+    const deadline = this.#createDeadline(options);
     return retryUntilDone(call, deadline, async () => {
-      const server = await this.#findServerForWrites(deadline);
-      if (server === undefined || deadline.isOver) return undefined;
-      const exchange = await post(
+      const server = await this.#findWriteServer(deadline);
+      if (server === undefined || deadline.isExpired) return undefined;
+      const exchange = await postToServer(
         this.#agents,
         server,
-        { path, body, timeoutMs: deadline.leftMs() },
+        { path, body, timeoutMs: deadline.getRemainingMs() },
         deadline,
       );
-      return this.#judge(server, exchange, (at, exchange) => administrationOutcome(at, exchange, resultIn));
+      return this.#classifyAndCacheServer(server, exchange, (url, exchange) =>
+        classifyAdminResult(url, exchange, parseResult),
+      );
     });
   }
 
-  /** Sends commands in the client's session until they are answered or time is up. */
-  async #apply<T>(
+  /** Sends commands in the client's session, and retries until they are answered or the deadline passes. */
+  async #sendCommands<T>(
     commands: CommandRequest,
-    outcomeOf: (server: string, exchange: ExchangeResult, count: number) => CommandOutcome<T>,
-    tries: SentCommand,
+    classify: (server: string, exchange: ExchangeResult, count: number) => CommandOutcome<T>,
+    attempts: CommandAttempts,
     options: CallOptions,
   ): Promise<T> {
-    const deadline = this.#deadline(options);
+    const deadline = this.#createDeadline(options);
     try {
       return await retryUntilDone('command', deadline, async () => {
-        const sent = await this.#tryCommands(commands, tries, deadline);
+        const sent = await this.#attemptCommands(commands, attempts, deadline);
         if (sent === undefined) return undefined;
-        return this.#judge(sent.server, sent.exchange, (server, exchange) =>
-          tries.judge(outcomeOf(server, exchange, commands.count), (session) => this.#forget(session)),
+        return this.#classifyAndCacheServer(sent.server, sent.exchange, (server, exchange) =>
+          attempts.recordOutcome(classify(server, exchange, commands.count), (session) =>
+            this.#discardSession(session),
+          ),
         );
       });
     } catch (error) {
-      throw tries.failure(error);
+      throw attempts.toCallerError(error);
     } finally {
-      tries.end();
+      attempts.release();
     }
   }
 
-  async #tryCommands(
+  async #attemptCommands(
     { path, body, count }: CommandRequest,
-    tries: SentCommand,
+    attempts: CommandAttempts,
     deadline: Deadline,
   ): Promise<{ readonly server: string; readonly exchange: ExchangeResult } | undefined> {
-    const server = await this.#findServerForWrites(deadline).catch((error: unknown) => {
-      // No server is up, but an earlier try was sent. A server may come back in time to report the outcome.
-      if (tries.isInDoubt) return undefined;
+    const server = await this.#findWriteServer(deadline).catch((error: unknown) => {
+      // No server is up, but an earlier attempt was sent. A server may come back in time to report the outcome.
+      if (attempts.mayHaveBeenApplied) return undefined;
       throw error;
     });
     if (server === undefined) return undefined;
-    const numbers = await this.#numbersFor(tries, deadline, count);
+    const reservation = await this.#reserveSequences(attempts, deadline, count);
     // There is no time left for a response. Not sending the command keeps its outcome certain.
-    if (deadline.isOver) return undefined;
+    if (deadline.isExpired) return undefined;
     const request = {
       path,
       body,
-      timeoutMs: tries.nextTimeoutMs(deadline),
-      headers: sessionHeaders(numbers.place()),
+      timeoutMs: attempts.takeNextTimeoutMs(deadline),
+      headers: buildSessionHeaders(reservation.getPlace()),
     };
-    return { server, exchange: await this.#postRepeatable(server, request, deadline) };
+    return { server, exchange: await this.#postIdempotent(server, request, deadline) };
   }
 
   /** Reserves sequence numbers for `count` commands in the client's session. Opens a session if there is none. */
-  async #numbersFor(tries: SentCommand, deadline: Deadline, count: number): Promise<SequenceNumbers> {
-    if (tries.session !== undefined) return tries.numbersIn(tries.session, deadline, count);
-    if (this.#session === undefined && this.#lastApplied === undefined) await this.#survey(deadline);
+  async #reserveSequences(
+    attempts: CommandAttempts,
+    deadline: Deadline,
+    count: number,
+  ): Promise<SequenceReservation> {
+    if (attempts.session !== undefined) return attempts.reserveSequences(attempts.session, deadline, count);
+    if (this.#session === undefined && this.#lastApplied === undefined) await this.#surveyCluster(deadline);
     this.#session ??= new ClientSession(this.#lastApplied ?? 0);
-    return tries.numbersIn(this.#session, deadline, count);
+    return attempts.reserveSequences(this.#session, deadline, count);
   }
 
-  #forget(session: ClientSession): void {
+  #discardSession(session: ClientSession): void {
     if (this.#session !== session) return;
     this.#session = undefined;
     this.#lastApplied = undefined;
   }
 
-  #deadline(options: CallOptions): Deadline {
+  #createDeadline(options: CallOptions): Deadline {
     return new Deadline(options.timeoutMs ?? this.#timeoutMs, options.signal);
   }
 
-  /** Remembers a server that succeeds for the next request, and forgets one that does not. */
-  #judge<T>(
+  /**
+   * Classifies the result of a request. Caches `server` for the next write if it succeeded, and clears the cache
+   * otherwise.
+   */
+  #classifyAndCacheServer<T>(
     server: string,
     exchange: ExchangeResult,
-    judge: (server: string, exchange: ExchangeResult) => Outcome<T>,
-  ): Outcome<T> {
-    this.#serverForWrites = undefined;
-    const outcome = judge(server, exchange);
-    if (outcome.type === 'done') this.#serverForWrites = server;
+    classify: (server: string, exchange: ExchangeResult) => AttemptOutcome<T>,
+  ): AttemptOutcome<T> {
+    this.#writeServer = undefined;
+    const outcome = classify(server, exchange);
+    if (outcome.type === 'done') this.#writeServer = server;
     return outcome;
   }
 
-  async #findServerForWrites(deadline: Deadline): Promise<string | undefined> {
-    return this.#serverForWrites ?? serverForWrites(await this.#survey(deadline));
-  }
-
-  /** Asks all servers for their status. Throws if waiting would not help. */
-  async #survey(deadline: Deadline): Promise<readonly ServerReport[]> {
-    const timeoutMs = Math.min(this.#statusTimeoutMs, deadline.leftMs());
-    const isFirst = this.#agents.cluster?.isKnown === false;
-    const ask = (server: string) => this.#ask(server, timeoutMs, deadline.signal);
-    const given = await survey(this.#servers, ask);
-    // Ask the user's servers first: the others may not be reachable from here.
-    const others = this.#members.filter((url) => !this.#servers.includes(url));
-    const isLed = leaderAmong(given) !== undefined || others.length === 0;
-    const reports = isLed ? given : [...given, ...(await survey(others, ask))];
-    const turnout = turnoutOf(reports, { servers: this.#servers, members: this.#members });
-    deadline.noteTurnout(turnout);
-    this.#members = membersIn(reports) ?? this.#members;
-    this.#lastApplied = lastAppliedAmong(reports);
-    throwIfHopeless(reports, { asked: turnout.asked, isFirst });
-    return reports;
-  }
-
-  /** If the leader is not in the client's list, the other nodes know its address. */
-  async #askForLeader(
-    reports: readonly ServerReport[],
-    deadline: Deadline,
-  ): Promise<ServerReport | undefined> {
-    const url = leaderUrlIn(reports);
-    if (url === undefined) return undefined;
-    return this.#ask(url, Math.min(this.#statusTimeoutMs, deadline.leftMs()), deadline.signal);
-  }
-
-  #ask(server: string, timeoutMs: number, signal?: AbortSignal): Promise<ServerReport> {
-    return askStatus(this.#agents, server, { timeoutMs, signal });
+  async #findWriteServer(deadline: Deadline): Promise<string | undefined> {
+    return this.#writeServer ?? chooseWriteServer(await this.#surveyCluster(deadline));
   }
 
   /**
-   * For requests that are safe to repeat. If the leader hangs, they fail early, so that they can go to the next one.
+   * Fetches the status of all servers, and updates the known members and applied index. Throws if a retry would not
+   * help.
    */
-  #postRepeatable(server: string, request: PostRequest, { signal }: Deadline): Promise<ExchangeResult> {
-    return this.#leaderWatchdog.during(server, (replaced) =>
-      post(this.#agents, server, request, {
+  async #surveyCluster(deadline: Deadline): Promise<readonly ServerReport[]> {
+    const timeoutMs = Math.min(this.#statusTimeoutMs, deadline.getRemainingMs());
+    const isFirst = this.#agents.cluster?.isKnown === false;
+    const fetchReport = (server: string) => this.#fetchReport(server, timeoutMs, deadline.signal);
+    const configuredReports = await surveyServers(this.#servers, fetchReport);
+    // The other members are only a fallback: their addresses may not be reachable from this host.
+    const others = this.#memberUrls.filter((url) => !this.#servers.includes(url));
+    const isSufficient = findLeaderReport(configuredReports) !== undefined || others.length === 0;
+    const reports = isSufficient
+      ? configuredReports
+      : [...configuredReports, ...(await surveyServers(others, fetchReport))];
+    const counts = computeResponseCounts(reports, { servers: this.#servers, members: this.#memberUrls });
+    deadline.recordResponseCounts(counts);
+    this.#memberUrls = findReportedMemberUrls(reports) ?? this.#memberUrls;
+    this.#lastApplied = getHighestAppliedIndex(reports);
+    throwIfNotRetryable(reports, { asked: counts.asked, isFirst });
+    return reports;
+  }
+
+  /** Fetches the status of a leader that is not in `servers`, at the URL that the other nodes report. */
+  async #fetchLeaderReport(
+    reports: readonly ServerReport[],
+    deadline: Deadline,
+  ): Promise<ServerReport | undefined> {
+    const url = findLeaderUrl(reports);
+    if (url === undefined) return undefined;
+    return this.#fetchReport(
+      url,
+      Math.min(this.#statusTimeoutMs, deadline.getRemainingMs()),
+      deadline.signal,
+    );
+  }
+
+  #fetchReport(server: string, timeoutMs: number, signal?: AbortSignal): Promise<ServerReport> {
+    return fetchServerReport(this.#agents, server, { timeoutMs, signal });
+  }
+
+  /**
+   * Posts a request that is safe to repeat. If the leader hangs and is replaced, the request fails early, so that it
+   * can be retried on the new leader.
+   */
+  #postIdempotent(server: string, request: PostRequest, { signal }: Deadline): Promise<ExchangeResult> {
+    return this.#leaderWatchdog.guard(server, (replaced) =>
+      postToServer(this.#agents, server, request, {
         signal: signal === undefined ? replaced : AbortSignal.any([signal, replaced]),
       }),
     );
   }
 
-  async #isReplaced(server: string): Promise<boolean> {
-    const others = new Set([...this.#servers, ...this.#members]);
+  /** Whether `server` is unresponsive while another node is the leader. */
+  async #isLeaderReplaced(server: string): Promise<boolean> {
+    const others = new Set([...this.#servers, ...this.#memberUrls]);
     others.delete(server);
     if (others.size === 0) return false;
-    const ask = (each: string) => this.#ask(each, SILENCE_TIMEOUT_MS);
-    const [reports, own] = await Promise.all([survey([...others], ask), ask(server)]);
-    return own.type === 'silent' && leaderAmong(reports) !== undefined;
+    const fetchReport = (each: string) => this.#fetchReport(each, LEADER_PROBE_TIMEOUT_MS);
+    const [reports, serverReport] = await Promise.all([
+      surveyServers([...others], fetchReport),
+      fetchReport(server),
+    ]);
+    return serverReport.type === 'silent' && findLeaderReport(reports) !== undefined;
   }
 }

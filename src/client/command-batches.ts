@@ -1,7 +1,7 @@
 import { toBytes } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
 import { COMMAND_BYTES_MAX, SESSION_COMMANDS_MAX } from '../lib/limits.ts';
-import { commandLines, isLine } from './protocol/command-lines.ts';
+import { encodeCommandLines, fitsOnOneLine } from './protocol/command-lines.ts';
 
 export type Commands = Iterable<Uint8Array | string> | AsyncIterable<Uint8Array | string>;
 
@@ -12,12 +12,15 @@ export interface CommandBatch {
 }
 
 /**
- * Groups the commands that are available, without waiting for more. If `commands` throws, those before are in a batch
- * first.
+ * Groups the commands that are available right now into batches, without waiting for more. If `commands` throws, the
+ * commands before the error are yielded first.
  */
-export async function* batchesOf(commands: Commands): AsyncGenerator<CommandBatch, void> {
-  const iterator = linesOf(commands);
-  /** Its error is thrown when the next batch begins, and until then nobody waits for it. */
+export async function* batchCommands(commands: Commands): AsyncGenerator<CommandBatch, void> {
+  const iterator = encodeAndValidate(commands);
+  /**
+   * Requests the next line. Suppresses the unhandled rejection: the error is thrown later, when the next batch
+   * starts.
+   */
   const pull = () => {
     const line = iterator.next();
     line.catch(() => {});
@@ -28,16 +31,16 @@ export async function* batchesOf(commands: Commands): AsyncGenerator<CommandBatc
     while ((await next).done !== true) {
       const lines: Uint8Array[] = [];
       let bytes = 0;
-      const turnEnd = new Promise<undefined>((resolve) => setImmediate(resolve, undefined));
+      const nextEventLoopTurn = new Promise<undefined>((resolve) => setImmediate(resolve, undefined));
       while (lines.length < SESSION_COMMANDS_MAX) {
-        const line = await Promise.race([next, turnEnd]).catch(() => undefined);
+        const line = await Promise.race([next, nextEventLoopTurn]).catch(() => undefined);
         if (line === undefined || line.done === true) break;
         bytes += line.value.length;
         if (bytes > COMMAND_BYTES_MAX && lines.length > 0) break;
         lines.push(line.value);
         next = pull();
       }
-      yield { count: lines.length, body: commandLines(lines) };
+      yield { count: lines.length, body: encodeCommandLines(lines) };
     }
   } finally {
     // Not awaited: it would wait for the next command, which may never come.
@@ -45,11 +48,11 @@ export async function* batchesOf(commands: Commands): AsyncGenerator<CommandBatc
   }
 }
 
-async function* linesOf(commands: Commands): AsyncGenerator<Uint8Array, void> {
+async function* encodeAndValidate(commands: Commands): AsyncGenerator<Uint8Array, void> {
   for await (const command of commands) {
     const line = toBytes(command);
-    checkLength(line);
-    if (!isLine(line)) {
+    checkCommandLength(line);
+    if (!fitsOnOneLine(line)) {
       throw new RaftError('bad-request', 'A command in a series cannot contain a line feed.', {
         suggestions: ['Send it alone, with command().'],
       });
@@ -58,8 +61,8 @@ async function* linesOf(commands: Commands): AsyncGenerator<Uint8Array, void> {
   }
 }
 
-/** Errors: `bad-request`, `too-large`. */
-export function checkLength({ length }: Uint8Array): void {
+/** Throws `bad-request` for an empty command, and `too-large` for one longer than `COMMAND_BYTES_MAX`. */
+export function checkCommandLength({ length }: Uint8Array): void {
   if (length === 0) throw new RaftError('bad-request', 'A command must have at least one byte.');
   if (length > COMMAND_BYTES_MAX)
     throw new RaftError('too-large', `A command has at most ${COMMAND_BYTES_MAX} bytes, not ${length}.`);

@@ -2,48 +2,49 @@ import { assertNever } from '../lib/assert.ts';
 import { RaftError } from '../lib/errors.ts';
 
 /** Node's timers count whole milliseconds, so they may fire this much early. */
-const TIMER_ERROR_MS = 2;
+const TIMER_TOLERANCE_MS = 2;
 
-/** How many nodes were asked, and how many answered. */
-export interface Turnout {
+/** How many nodes were asked for their status, and how many responded. */
+export interface ResponseCounts {
   readonly answered: number;
   readonly asked: number;
-  /** How many of them have no vote; 0 if that is not known. */
+  /** How many of the nodes are learners. Absent if there are none, or if that is unknown. */
   readonly learners?: number;
-  /** Why a node did not accept this client, or the other way round. It may be the leader. */
+  /** Set if a node and this client rejected each other's credentials. That node may be the leader. */
   readonly refused?: RaftError;
 }
 
-/** The time limit of a call, and the best turnout so far. */
+/** The time limit of one client call. Also records how many nodes responded, for the timeout error. */
 export class Deadline {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
-  readonly #endMs: number;
-  #turnout: Turnout | undefined;
+  readonly #expiresAtMs: number;
+  #bestCounts: ResponseCounts | undefined;
 
   constructor(timeoutMs: number, signal: AbortSignal | undefined) {
     this.timeoutMs = timeoutMs;
     this.signal = signal;
-    this.#endMs = performance.now() + timeoutMs;
+    this.#expiresAtMs = performance.now() + timeoutMs;
   }
 
-  /** Milliseconds left, at least 1, because some timers treat 0 as no limit. */
-  leftMs(): number {
-    return Math.max(1, this.#endMs - performance.now());
+  /** Returns the time left, but at least 1 ms, because some timers treat 0 as no limit. */
+  getRemainingMs(): number {
+    return Math.max(1, this.#expiresAtMs - performance.now());
   }
 
-  noteTurnout(turnout: Turnout): void {
-    if (this.#turnout === undefined || turnout.answered >= this.#turnout.answered) this.#turnout = turnout;
+  recordResponseCounts(counts: ResponseCounts): void {
+    if (this.#bestCounts === undefined || counts.answered >= this.#bestCounts.answered)
+      this.#bestCounts = counts;
   }
 
-  /** The best turnout so far: the last survey may have had too little time for any answer. */
-  get turnout(): Turnout | undefined {
-    return this.#turnout;
+  /** The counts from the status poll with the most responses. The last poll may have had too little time to get any. */
+  get turnout(): ResponseCounts | undefined {
+    return this.#bestCounts;
   }
 
   /** Whether it is too late to send anything. */
-  get isOver(): boolean {
-    return this.#endMs - performance.now() < TIMER_ERROR_MS;
+  get isExpired(): boolean {
+    return this.#expiresAtMs - performance.now() < TIMER_TOLERANCE_MS;
   }
 
   /** Whether the caller cancelled the call. */
@@ -51,10 +52,8 @@ export class Deadline {
     return this.signal?.aborted === true;
   }
 
-  /**
-   * Waits for `ms`. Ends early if the caller cancels the call, or when the function that `wakeable` receives is called.
-   */
-  async pause(ms: number, wakeable: (wake: () => void) => void = () => {}): Promise<void> {
+  /** Waits for `ms`, or until the call is cancelled. `registerWake` receives a function that ends the wait early. */
+  async sleep(ms: number, registerWake: (wake: () => void) => void = () => {}): Promise<void> {
     await new Promise<void>((resolve) => {
       const timer = setTimeout(finish, ms);
       const { signal } = this;
@@ -63,50 +62,50 @@ export class Deadline {
         signal?.removeEventListener('abort', finish);
         resolve();
       }
-      wakeable(finish);
+      registerWake(finish);
       if (signal?.aborted === true) finish();
       else signal?.addEventListener('abort', finish, { once: true });
     });
   }
 }
 
-export type Call = 'command' | 'change' | 'transfer' | 'upgrade' | 'read' | 'stale read' | 'leader';
+export type CallKind = 'command' | 'change' | 'transfer' | 'upgrade' | 'read' | 'stale read' | 'leader';
 
 /**
- * The error for a call whose time is up: how many nodes answered, how many are needed, and that nothing was changed.
- * `last` is the reason for the last retry.
+ * Creates the error for a call that timed out. It states how many nodes responded, how many are needed, and that
+ * nothing was changed. `lastError` is the reason for the last retry.
  */
-export function giveUpError(
-  call: Call,
+export function createDeadlineError(
+  call: CallKind,
   deadline: Pick<Deadline, 'timeoutMs' | 'turnout'>,
-  last: RaftError | undefined,
+  lastError: RaftError | undefined,
 ): RaftError {
-  if (last?.code === 'too-many' || last?.code === 'session-expired') return last;
+  if (lastError?.code === 'too-many' || lastError?.code === 'session-expired') return lastError;
   const { timeoutMs, turnout } = deadline;
   const isStaleRead = call === 'stale read';
   const refused = turnout?.refused;
-  const needed = turnout === undefined ? 0 : Math.floor((turnout.asked - (turnout.learners ?? 0)) / 2) + 1;
+  const quorum = turnout === undefined ? 0 : Math.floor((turnout.asked - (turnout.learners ?? 0)) / 2) + 1;
   const facts = [
     `${isStaleRead ? 'No node answered' : 'No leader'} within ${timeoutMs / 1000} s`,
     ...(turnout === undefined ? [] : [`${turnout.answered} of ${turnout.asked} nodes answered`]),
   ].join(': ');
-  const isMajorityMissing = !isStaleRead && turnout !== undefined && turnout.answered < needed;
+  const isMajorityMissing = !isStaleRead && turnout !== undefined && turnout.answered < quorum;
   return new RaftError(
     isStaleRead ? 'unreachable' : 'no-leader',
-    `${facts}${isMajorityMissing ? `, ${needed} are needed` : ''}.${refused === undefined ? '' : ` ${refused.message}`}${consequence(call)}`,
+    `${facts}${isMajorityMissing ? `, ${quorum} are needed` : ''}.${refused === undefined ? '' : ` ${refused.message}`}${describeNoEffect(call)}`,
     {
       suggestions: ['raft status   # shows which nodes are down'],
-      cause: last,
+      cause: lastError,
     },
   );
 }
 
-/** The error for a call that was cancelled between two attempts. */
-export function cancelled(call: Call): RaftError {
-  return new RaftError('stopping', `The request was cancelled.${consequence(call)}`);
+/** Creates the error for a call that was cancelled between two attempts. */
+export function createCancelledCallError(call: CallKind): RaftError {
+  return new RaftError('stopping', `The request was cancelled.${describeNoEffect(call)}`);
 }
 
-function consequence(call: Call): string {
+function describeNoEffect(call: CallKind): string {
   switch (call) {
     case 'command':
       return ' Nothing was written.';

@@ -8,23 +8,26 @@ import { HEADERS, PATHS } from '../net/http/paths.ts';
 import { logIndex } from '../raft/model/brands.ts';
 import type { LogPage } from '../raft/service.ts';
 import { openStream, type StreamResponse } from './line-stream.ts';
-import { noNode, unreachable } from './response-outcome.ts';
+import { createUnexpectedStatusError, createUnreachableError } from './response-outcome.ts';
 
 export interface FetchedLog extends LogPage {
-  /** The entries as they have arrived. */
+  /** The encoded entries, exactly as received. */
   readonly frames: Uint8Array;
-  /** The time on the node's clock, rounded down to a second; NaN if it sent none. */
+  /** The node's wall clock from the `Date` header, rounded down to a second; NaN if the header is missing. */
   readonly clockMs: number;
 }
 
 export interface LogRequest {
   readonly server: string;
   readonly from: number;
-  /** How long the node may send nothing, in milliseconds. */
+  /** Idle timeout: how long the node may send nothing, in milliseconds. */
   readonly silenceMs: number;
 }
 
-/** Committed entries from one node. Errors: `compacted`, `unreachable`, `unsupported` for an older release. */
+/**
+ * Fetches a page of committed entries from one node. Errors: `compacted`, `unreachable`, `unsupported` for an older
+ * release.
+ */
 export async function fetchLog(agents: HttpAgents, { from, ...request }: LogRequest): Promise<FetchedLog> {
   const { server, silenceMs } = request;
   try {
@@ -34,20 +37,21 @@ export async function fetchLog(agents: HttpAgents, { from, ...request }: LogRequ
       headers: {},
       answerMs: silenceMs,
     });
-    if (response.status === 200) return await pageIn(response, from);
-    const error = parseErrorBody(await response.body()) ?? noNode(server, response.status);
+    if (response.status === 200) return await readLogPage(response, from);
+    const error =
+      parseErrorBody(await response.readBody()) ?? createUnexpectedStatusError(server, response.status);
     throw error.code === 'not-found' ? createNotUpgradedError([server]) : error;
   } catch (error) {
-    throw error instanceof RaftError ? error : unreachable(server, toRaftError(error).message);
+    throw error instanceof RaftError ? error : createUnreachableError(server, toRaftError(error).message);
   }
 }
 
-async function pageIn(response: StreamResponse, from: number): Promise<FetchedLog> {
+async function readLogPage(response: StreamResponse, from: number): Promise<FetchedLog> {
   const chunks: Uint8Array[] = [];
-  for await (const chunk of response.chunks()) chunks.push(chunk);
+  for await (const chunk of response.readChunks()) chunks.push(chunk);
   const frames = concatBytes(chunks);
   const { entries, end } = decodeEntries(frames);
-  if (end !== 'complete' || entries.some(({ index }, at) => index !== from + at))
+  if (end !== 'complete' || entries.some(({ index }, offset) => index !== from + offset))
     throw new Error('the entries arrived damaged');
   const { [HEADERS.commitIndex]: commit, [HEADERS.stateHash]: hash } = response.headers;
   return {

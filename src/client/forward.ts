@@ -25,22 +25,27 @@ import type {
   TransferResult,
 } from '../raft/service.ts';
 import {
-  callerHeader,
-  commandResultIn,
-  outcomeAfter,
-  outcomeUnknown,
-  sessionHeaders,
+  buildCallerHeader,
+  buildSessionHeaders,
+  createOutcomeUnknownError,
+  parseCommandResponse,
+  toCommandOutcomeError,
 } from './protocol/command-headers.ts';
-import { commandLines, completeLines, isLine, seriesResultIn } from './protocol/command-lines.ts';
-import { indexResultIn, membershipJson, transferResultIn } from './protocol/membership.ts';
+import {
+  dropIncompleteLine,
+  encodeCommandLines,
+  fitsOnOneLine,
+  parseCommandsResponse,
+} from './protocol/command-lines.ts';
+import { parseIndexResponse, parseTransferResponse, toMembershipJson } from './protocol/membership.ts';
 
 export interface HttpForwardOptions {
-  /** Base URL of a member, if known. */
-  urlOf(id: NodeId): string | undefined;
-  /** Sent with each request. A node of another cluster refuses it. */
+  /** Returns the base URL of a member, if known. */
+  findMemberUrl(id: NodeId): string | undefined;
+  /** Sent with each request, so that a node of another cluster rejects it. */
   readonly clusterId: string;
   readonly credentials: Credentials | undefined;
-  /** Replaces the connections, in simulations. */
+  /** Replaces real HTTP connections, for the simulator. */
   readonly exchange?: (url: string, request: ExchangeRequest) => Promise<ExchangeResult>;
 }
 
@@ -52,11 +57,11 @@ interface ForwardRequest {
   readonly signal: AbortSignal;
   /** In milliseconds. Default: `REQUEST_TIMEOUT_MS`. */
   readonly timeoutMs?: number;
-  /** See `ExchangeRequest`. */
+  /** Whether to truncate an oversized response instead of failing. */
   readonly isCut?: boolean;
 }
 
-type Answered = Extract<ExchangeResult, { readonly type: 'answered' }>;
+type ReceivedResponse = Extract<ExchangeResult, { readonly type: 'answered' }>;
 
 /** Forwards requests to the leader over HTTP. A header marks them, so that they are forwarded only once. */
 export class HttpForward implements Forwarder {
@@ -68,39 +73,46 @@ export class HttpForward implements Forwarder {
   }
 
   /**
-   * Errors: `unreachable` if the commands certainly were not sent, `outcome-unknown` if they were sent but not answered,
-   * and those of the leader.
+   * Forwards as many of `commands` as fit into one request. Errors: `unreachable` if they certainly were not sent,
+   * `outcome-unknown` if they were sent but not answered, and those that the leader returns.
    */
   async commands(
     leader: NodeId,
     commands: readonly ClientCommand[],
     signal: AbortSignal,
   ): Promise<SeriesResult> {
-    const lines = linesAmong(commands);
+    const lines = takeBatchableCommands(commands);
     const first = requirePresent(commands[0], 'first command');
-    if (lines.length <= 1) return { results: [await this.#command(leader, first, signal)] };
-    const headers = commandHeaders(first);
-    const request = { path: PATHS.commands, headers, body: commandLines(lines), signal, isCut: true };
-    const { results, failure } = seriesResultIn(completeLines((await this.#apply(leader, request)).body));
+    if (lines.length <= 1) return { results: [await this.#forwardCommand(leader, first, signal)] };
+    const headers = buildCommandHeaders(first);
+    const request = { path: PATHS.commands, headers, body: encodeCommandLines(lines), signal, isCut: true };
+    const { results, failure } = parseCommandsResponse(
+      dropIncompleteLine((await this.#postCommands(leader, request)).body),
+    );
     if (failure === undefined && results.length === lines.length) return { results };
-    const what = `The leader ${leader} answered ${results.length} of ${lines.length} commands.`;
+    const message = `The leader ${leader} answered ${results.length} of ${lines.length} commands.`;
     const error =
-      failure === undefined ? outcomeUnknown(what) : outcomeAfter(`The leader ${leader}`, failure);
+      failure === undefined
+        ? createOutcomeUnknownError(message)
+        : toCommandOutcomeError(`The leader ${leader}`, failure);
     if (results.length === 0) throw error;
     return { results, failure: error };
   }
 
-  async #command(leader: NodeId, request: ClientCommand, signal: AbortSignal): Promise<CommandResult> {
+  async #forwardCommand(leader: NodeId, request: ClientCommand, signal: AbortSignal): Promise<CommandResult> {
     const path = request.place === undefined ? PATHS.command : PATHS.sessionCommand;
-    const headers = commandHeaders(request);
-    const answer = await this.#apply(leader, { path, headers, body: request.command, signal });
-    return commandResultIn(answer.headers, answer.body);
+    const headers = buildCommandHeaders(request);
+    const response = await this.#postCommands(leader, { path, headers, body: request.command, signal });
+    return parseCommandResponse(response.headers, response.body);
   }
 
-  /** Errors: `unreachable`, `unsupported` if the leader does not support queries, and those of the leader. */
+  /**
+   * Forwards a query. Errors: `unreachable`, `unsupported` if the leader does not support queries, and those that the
+   * leader returns.
+   */
   async query(leader: NodeId, query: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
     const outcome = await this.#post(leader, { path: PATHS.query, headers: {}, body: query, signal });
-    if (outcome.type === 'failed') throw unreachable(leader, outcome.reason);
+    if (outcome.type === 'failed') throw createLeaderUnreachableError(leader, outcome.reason);
     if (outcome.status === 200) return outcome.body;
     throw (
       parseErrorBody(outcome.body) ??
@@ -114,7 +126,7 @@ export class HttpForward implements Forwarder {
     );
   }
 
-  /** Errors: those of `RaftService.readIndex`. */
+  /** Fetches the leader's read index. Errors: those of `RaftService.readIndex`. */
   async readIndex(leader: NodeId, signal: AbortSignal): Promise<LogIndex> {
     const outcome = await this.#post(leader, {
       path: PATHS.readIndex,
@@ -122,46 +134,56 @@ export class HttpForward implements Forwarder {
       body: encodeUtf8(''),
       signal,
     });
-    if (outcome.type === 'failed') throw unreachable(leader, outcome.reason);
-    if (outcome.status === 200) return indexResultIn(outcome.body).index;
-    throw parseErrorBody(outcome.body) ?? unreachable(leader, `status ${outcome.status}`);
+    if (outcome.type === 'failed') throw createLeaderUnreachableError(leader, outcome.reason);
+    if (outcome.status === 200) return parseIndexResponse(outcome.body).index;
+    throw parseErrorBody(outcome.body) ?? createLeaderUnreachableError(leader, `status ${outcome.status}`);
   }
 
-  /** Errors: those of `RaftService.changeConfiguration`. */
+  /** Forwards a membership change. Errors: those of `RaftService.changeConfiguration`. */
   async changeConfiguration(
     leader: NodeId,
     request: MembershipRequest,
     signal: AbortSignal,
   ): Promise<MembershipResult> {
-    const answer = await this.#administer(leader, PATHS.configuration, membershipJson(request), signal);
-    return indexResultIn(answer);
+    const response = await this.#postAdminRequest(
+      leader,
+      PATHS.configuration,
+      toMembershipJson(request),
+      signal,
+    );
+    return parseIndexResponse(response);
   }
 
-  /** Errors: those of `RaftService.transferLeadership`. */
+  /** Forwards a leadership transfer. Errors: those of `RaftService.transferLeadership`. */
   async transferLeadership(
     leader: NodeId,
     target: NodeId | null,
     signal: AbortSignal,
   ): Promise<TransferResult> {
-    const answer = await this.#administer(leader, PATHS.transfer, { target }, signal);
-    return transferResultIn(answer);
+    const response = await this.#postAdminRequest(leader, PATHS.transfer, { target }, signal);
+    return parseTransferResponse(response);
   }
 
   /** Sends commands, and returns the response if they were accepted. */
-  async #apply(leader: NodeId, request: ForwardRequest): Promise<Answered> {
+  async #postCommands(leader: NodeId, request: ForwardRequest): Promise<ReceivedResponse> {
     const outcome = await this.#post(leader, request);
     if (outcome.type === 'failed') {
-      if (!outcome.sent) throw unreachable(leader, outcome.reason);
-      throw outcomeUnknown(`The leader ${leader} did not answer: ${outcome.reason}.`);
+      if (!outcome.sent) throw createLeaderUnreachableError(leader, outcome.reason);
+      throw createOutcomeUnknownError(`The leader ${leader} did not answer: ${outcome.reason}.`);
     }
     if (outcome.status === 200) return outcome;
     const error = parseErrorBody(outcome.body);
-    if (error !== undefined) throw outcomeAfter(`The leader ${leader}`, error);
-    throw outcomeUnknown(`The leader ${leader} answered with status ${outcome.status}.`);
+    if (error !== undefined) throw toCommandOutcomeError(`The leader ${leader}`, error);
+    throw createOutcomeUnknownError(`The leader ${leader} answered with status ${outcome.status}.`);
   }
 
   /** Sends a request that changes the members or the leader, and returns the JSON response. */
-  async #administer(leader: NodeId, path: string, json: unknown, signal: AbortSignal): Promise<Uint8Array> {
+  async #postAdminRequest(
+    leader: NodeId,
+    path: string,
+    json: unknown,
+    signal: AbortSignal,
+  ): Promise<Uint8Array> {
     const body = encodeUtf8(JSON.stringify(json));
     const outcome = await this.#post(leader, {
       path,
@@ -171,8 +193,8 @@ export class HttpForward implements Forwarder {
       timeoutMs: CHANGE_WAIT_MS_MAX,
     });
     if (outcome.type === 'failed') {
-      // It may have just died. Then another node leads soon, and the client tries again.
-      if (!outcome.sent) throw unreachable(leader, outcome.reason, 'no-leader');
+      // The leader may have just crashed. Report `no-leader`, so that the client retries after the election.
+      if (!outcome.sent) throw createLeaderUnreachableError(leader, outcome.reason, 'no-leader');
       throw new RaftError('outcome-unknown', `The leader ${leader} did not answer: ${outcome.reason}.`, {
         suggestions: ['raft config get   # shows the members, and the progress of a change'],
       });
@@ -191,10 +213,10 @@ export class HttpForward implements Forwarder {
 
   async #post(leader: NodeId, request: ForwardRequest): Promise<ExchangeResult> {
     const { path, headers, body, signal, isCut = false } = request;
-    const url = this.#options.urlOf(leader);
+    const url = this.#options.findMemberUrl(leader);
     if (url === undefined)
       return { type: 'failed', sent: false, cause: 'connection', reason: 'its address is unknown' };
-    const send = this.#options.exchange ?? ((to, sent) => sendExchange(this.#poolFor(to), sent));
+    const send = this.#options.exchange ?? ((to, sent) => sendExchange(this.#getPool(to), sent));
     return send(url, {
       method: 'POST',
       path,
@@ -213,7 +235,7 @@ export class HttpForward implements Forwarder {
     });
   }
 
-  #poolFor(url: string): Pool {
+  #getPool(url: string): Pool {
     const known = this.#pools.get(url);
     if (known !== undefined) return known;
     const pool = openPool(url, FORWARD_CONNECTIONS_MAX, this.#options.credentials);
@@ -222,21 +244,24 @@ export class HttpForward implements Forwarder {
   }
 }
 
-function commandHeaders({ place, caller }: ClientCommand): Readonly<Record<string, string>> {
+function buildCommandHeaders({ place, caller }: ClientCommand): Readonly<Record<string, string>> {
   return {
-    ...(place === undefined ? {} : sessionHeaders(place)),
-    ...(caller === undefined ? {} : callerHeader(caller)),
+    ...(place === undefined ? {} : buildSessionHeaders(place)),
+    ...(caller === undefined ? {} : buildCallerHeader(caller)),
   };
 }
 
-/** The first commands, as many as can be sent together. A line feed would end a command. */
-function linesAmong(commands: readonly ClientCommand[]): readonly Uint8Array[] {
+/**
+ * Returns the leading commands that can share one request. Stops at a command that contains a line feed, the
+ * separator.
+ */
+function takeBatchableCommands(commands: readonly ClientCommand[]): readonly Uint8Array[] {
   const series = commands.slice(0, FORWARD_COMMANDS_MAX);
-  const end = series.findIndex(({ command }) => !isLine(command));
+  const end = series.findIndex(({ command }) => !fitsOnOneLine(command));
   return (end === -1 ? series : series.slice(0, end)).map(({ command }) => command);
 }
 
-function unreachable(
+function createLeaderUnreachableError(
   leader: NodeId,
   reason: string,
   code: 'unreachable' | 'no-leader' = 'unreachable',

@@ -7,55 +7,55 @@ import type { ExchangeRequest, ExchangeResult, FailureCause } from '../net/http/
 import { describeTlsError } from '../net/http/tls-problem.ts';
 
 /**
- * Sends one request with `node:http`, and resolves when it is answered or has failed. The command line uses this
- * instead of undici, which takes longer to load than most commands run.
+ * Sends one request with `node:http`, and resolves with the response or the failure. The CLI uses this instead of
+ * undici, which takes longer to load than most commands take to run.
  */
-export function httpCall(
+export function sendHttpRequest(
   agents: Pick<HttpAgents, 'findAgent' | 'cluster'>,
   server: string,
   call: ExchangeRequest,
 ): Promise<ExchangeResult> {
   const { method, headers, body } = call;
   const agent = agents.findAgent(server);
-  if (agent === undefined) return Promise.resolve(NO_CERTIFICATE);
+  if (agent === undefined) return Promise.resolve(NO_CERTIFICATE_FAILURE);
   let request: ClientRequest;
   try {
     request = openRequest(`${server}${call.path}`, {
       agent,
       method,
-      headers: { ...withLength(headers, body), ...agents.cluster?.headers },
+      headers: { ...addContentLength(headers, body), ...agents.cluster?.headers },
     });
   } catch (error) {
     // Another node may have returned an invalid address.
     return Promise.resolve({ type: 'failed', sent: false, cause: 'connection', reason: String(error) });
   }
-  return perform(request, call, agents.cluster);
+  return sendAndAwaitResponse(request, call, agents.cluster);
 }
 
-const NO_CERTIFICATE: ExchangeResult = {
+const NO_CERTIFICATE_FAILURE: ExchangeResult = {
   type: 'failed',
   sent: false,
   cause: 'certificate',
   reason: 'an https address needs a certificate (--tls FILE or RAFT_TLS)',
 };
 
-function perform(
+function sendAndAwaitResponse(
   request: ClientRequest,
   call: ExchangeRequest,
   cluster: ExpectedCluster | undefined,
 ): Promise<ExchangeResult> {
   return new Promise((resolve) => {
     let sent = false;
-    // Only a name has to be looked up.
+    // What the request is still waiting for. An IP address needs no DNS lookup.
     let missing: 'address' | 'connection' | 'answer' = isIP(request.host) === 0 ? 'address' : 'connection';
     const { body, signal } = call;
-    const end = (outcome: ExchangeResult): void => {
+    const settle = (outcome: ExchangeResult): void => {
       clearTimeout(timer);
       signal?.removeEventListener('abort', onAbort);
       resolve(outcome);
     };
     const fail = (cause: FailureCause, reason: string, code?: string): void => {
-      end({ type: 'failed', sent, cause, reason, code, missing });
+      settle({ type: 'failed', sent, cause, reason, code, missing });
       request.destroy();
     };
     const onAbort = (): void => fail('cancelled', 'the request was cancelled');
@@ -69,41 +69,47 @@ function perform(
         socket.once('lookup', () => (missing = 'connection'));
         socket.once('connect', () => (missing = 'answer'));
       } else missing = 'answer';
-      whenConnected(socket, () => (sent = true));
+      onceConnected(socket, () => (sent = true));
     });
     // Keep this listener: a destroyed request may still emit an error.
     request.on('error', (error: NodeJS.ErrnoException) => {
-      // Without a route, connecting fails so soon that the socket looks like one that was kept open.
+      // Without a route, `connect` fails so quickly that the socket was mistaken for an established keep-alive
+      // connection.
       if (error.syscall === 'connect') sent = false;
       const problem = sent ? undefined : describeTlsError(error);
-      fail(problem === undefined ? 'connection' : 'certificate', problem ?? reasonOf(error), codeOf(error));
+      fail(
+        problem === undefined ? 'connection' : 'certificate',
+        problem ?? describeSocketError(error),
+        getFailureCode(error),
+      );
     });
     request.once('response', (response) => {
-      const other = cluster?.findOtherClusterId(response.headers);
-      if (other === undefined) return collect(response, call.responseBytesMax, end, fail);
+      const otherClusterId = cluster?.findOtherClusterId(response.headers);
+      if (otherClusterId === undefined)
+        return readResponseBody(response, call.responseBytesMax, settle, fail);
       sent = false;
-      fail('cluster', `it belongs to the cluster ${other}`);
+      fail('cluster', `it belongs to the cluster ${otherClusterId}`);
     });
     request.end(body);
     if (signal?.aborted === true) onAbort();
   });
 }
 
-function withLength(headers: Readonly<Record<string, string>>, body: Uint8Array | undefined) {
+function addContentLength(headers: Readonly<Record<string, string>>, body: Uint8Array | undefined) {
   return body === undefined ? headers : { ...headers, 'content-length': String(body.length) };
 }
 
-/** Calls `connected` at once for a connection that was kept open. */
-function whenConnected(socket: Socket, connected: () => void): void {
-  // The request is sent after the handshake.
-  if (socket.connecting) socket.once('encrypted' in socket ? 'secureConnect' : 'connect', connected);
-  else connected();
+/** Calls `callback` when the socket is connected: immediately for a reused keep-alive connection. */
+function onceConnected(socket: Socket, callback: () => void): void {
+  // With TLS, the request is sent only after the handshake.
+  if (socket.connecting) socket.once('encrypted' in socket ? 'secureConnect' : 'connect', callback);
+  else callback();
 }
 
-function collect(
+function readResponseBody(
   response: IncomingMessage,
   bytesMax: number,
-  end: (outcome: ExchangeResult) => void,
+  settle: (outcome: ExchangeResult) => void,
   fail: (cause: FailureCause, reason: string) => void,
 ): void {
   const chunks: Uint8Array[] = [];
@@ -114,27 +120,32 @@ function collect(
     else fail('too-long', `the response is longer than ${bytesMax} bytes`);
   });
   response.once('end', () => {
-    end({
+    settle({
       type: 'answered',
       status: response.statusCode ?? 0,
       headers: response.headers,
       body: concatBytes(chunks),
     });
   });
-  response.on('error', (error) => fail('connection', reasonOf(error)));
+  response.on('error', (error) => fail('connection', describeSocketError(error)));
 }
 
-/** The code of an answer that is not HTTP/1, but begins as HTTP/2 does: that of a server for gRPC only. */
-export const ONLY_HTTP2 = 'HPE_HTTP2';
+/** The failure code for a server that responds with HTTP/2 instead of HTTP/1, as a gRPC-only server does. */
+export const HTTP2_ONLY_CODE = 'HPE_HTTP2';
 
-function codeOf(error: NodeJS.ErrnoException & { readonly rawPacket?: Uint8Array }): string | undefined {
-  // Three bytes of length, then the type of a frame with settings, which a server sends first.
+function getFailureCode(
+  error: NodeJS.ErrnoException & { readonly rawPacket?: Uint8Array },
+): string | undefined {
+  // An HTTP/2 server first sends a SETTINGS frame: three bytes of length, then frame type 4.
   const isSettings = error.rawPacket?.[0] === 0 && error.rawPacket[3] === 4;
-  return error.code?.startsWith('HPE_') && isSettings ? ONLY_HTTP2 : error.code;
+  return error.code?.startsWith('HPE_') && isSettings ? HTTP2_ONLY_CODE : error.code;
 }
 
-/** If a host has several addresses and all refuse, the message of Node's error is empty, but its code is not. */
-function reasonOf(error: NodeJS.ErrnoException): string {
+/**
+ * Returns the error's message, or else its code: Node leaves the message empty if all addresses of a host refuse the
+ * connection.
+ */
+function describeSocketError(error: NodeJS.ErrnoException): string {
   return error.message === '' ? (error.code ?? 'the connection failed') : error.message;
 }
 
@@ -145,14 +156,14 @@ export interface PostRequest {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** `httpCall` for a client's request with a body. */
-export function post(
+/** Sends a POST request with a binary body through `sendHttpRequest`. */
+export function postToServer(
   agents: HttpAgents,
   server: string,
   { headers, ...request }: PostRequest,
   { signal }: { readonly signal?: AbortSignal | undefined },
 ): Promise<ExchangeResult> {
-  return httpCall(agents, server, {
+  return sendHttpRequest(agents, server, {
     ...request,
     method: 'POST',
     headers: { 'content-type': 'application/octet-stream', ...headers },

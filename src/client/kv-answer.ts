@@ -1,29 +1,35 @@
 import { RaftError } from '../lib/errors.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 
-/** A response of the key-value store. Throws `machine-error` for a refusal, and for the response of another machine. */
-export function answerIn(response: Uint8Array): unknown {
-  throwIfRefused(response);
-  const answer = tryParseJsonBytes(response);
-  if (getField(answer, 'ok') !== true) throw otherMachine();
-  return answer;
+/**
+ * Parses a response of the key-value store. Throws `machine-error` if it is an error, or comes from another state
+ * machine.
+ */
+export function parseKvResponse(response: Uint8Array): unknown {
+  throwIfKvError(response);
+  const json = tryParseJsonBytes(response);
+  if (getField(json, 'ok') !== true) throw createNotKvStoreError();
+  return json;
 }
 
-/** Throws `machine-error` if the state machine refused the command. */
-export function throwIfRefused(response: Uint8Array): void {
-  const message = refusalIn(response);
+/** Throws `machine-error` if the state machine rejected the command. */
+export function throwIfKvError(response: Uint8Array): void {
+  const message = findKvErrorMessage(response);
   if (message !== undefined)
     throw new RaftError('machine-error', `The state machine refused the command: ${message}.`);
 }
 
-/** The message of a response like `{"ok":false,"error":{"message"}}`. */
-export function refusalIn(response: Uint8Array): string | undefined {
-  const answer = tryParseJsonBytes(response);
-  const message = getField(getField(answer, 'error'), 'message');
-  return getField(answer, 'ok') === false && typeof message === 'string' ? message : undefined;
+/**
+ * Returns the message of an error response (`{"ok":false,"error":{"message":…}}`), or undefined for any other
+ * response.
+ */
+export function findKvErrorMessage(response: Uint8Array): string | undefined {
+  const json = tryParseJsonBytes(response);
+  const message = getField(getField(json, 'error'), 'message');
+  return getField(json, 'ok') === false && typeof message === 'string' ? message : undefined;
 }
 
-export function otherMachine(): RaftError {
+export function createNotKvStoreError(): RaftError {
   return new RaftError('machine-error', 'This cluster does not run the key-value store.', {
     suggestions: ['Use commands that its state machine understands: raft command --help'],
   });

@@ -2,7 +2,7 @@ import { LIST_ITEMS_MAX } from '../lib/limits.ts';
 import { getField } from '../net/http/json.ts';
 import type { Consistency } from '../raft/service.ts';
 import type { RaftClient } from './client-types.ts';
-import { answerIn, otherMachine } from './kv-answer.ts';
+import { createNotKvStoreError, parseKvResponse } from './kv-answer.ts';
 
 export interface ListedItem {
   readonly key: string;
@@ -18,20 +18,20 @@ export interface ListOptions {
   readonly consistency?: Consistency;
 }
 
-/** The items of the key-value store with a prefix, in order, page by page. */
+/** Yields the items whose keys start with `prefix`, in key order, fetching one page at a time. */
 export async function* listItems(
   client: Pick<RaftClient, 'query'>,
   { prefix, limit = Number.POSITIVE_INFINITY, ...options }: ListOptions,
 ): AsyncGenerator<ListedItem, void> {
   let after: string | undefined;
-  for (let left = limit; left > 0; ) {
-    const query = { op: 'list', prefix, after, limit: Math.min(left, LIST_ITEMS_MAX) };
-    const answer = answerIn(await client.query(JSON.stringify(query), options));
-    const items = getField(answer, 'items');
-    if (!Array.isArray(items)) throw otherMachine();
+  for (let remaining = limit; remaining > 0; ) {
+    const query = { op: 'list', prefix, after, limit: Math.min(remaining, LIST_ITEMS_MAX) };
+    const page = parseKvResponse(await client.query(JSON.stringify(query), options));
+    const items = getField(page, 'items');
+    if (!Array.isArray(items)) throw createNotKvStoreError();
     yield* items;
-    left -= items.length;
+    remaining -= items.length;
     after = items.at(-1)?.key;
-    if (getField(answer, 'more') !== true || after === undefined) return;
+    if (getField(page, 'more') !== true || after === undefined) return;
   }
 }

@@ -1,5 +1,5 @@
-/** If a request is not answered within this time, the leader may hang. In milliseconds. */
-const SILENCE_MS = 300;
+/** If a request is unanswered for this long, the watchdog checks whether the leader hangs. */
+const WATCHDOG_INTERVAL_MS = 300;
 
 interface PendingRequest {
   readonly server: string;
@@ -8,43 +8,43 @@ interface PendingRequest {
 }
 
 /**
- * Cancels requests to a leader that hangs, as soon as another node leads. A process that is paused or starved keeps its
- * connections open, so these requests would otherwise last until their timeout.
+ * Cancels requests to a hung leader as soon as another node is elected. A paused or starved process keeps its
+ * connections open, so these requests would otherwise wait for their full timeout.
  */
 export class LeaderWatchdog {
   readonly #isReplaced: (server: string) => Promise<boolean>;
-  /** In the order of sending. */
-  readonly #waiting = new Set<PendingRequest>();
+  /** Requests in flight, oldest first. */
+  readonly #pending = new Set<PendingRequest>();
   #timer: NodeJS.Timeout | undefined;
 
-  /** `isReplaced` checks whether a server is silent while another one leads. It must not reject. */
+  /** `isReplaced` checks whether a server is unresponsive while another one is the leader. It must not reject. */
   constructor(isReplaced: (server: string) => Promise<boolean>) {
     this.#isReplaced = isReplaced;
   }
 
-  /** Sends a request to `server`, with a signal that cancels it. */
-  async during<T>(server: string, send: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const waiting = { server, sinceMs: performance.now(), replaced: new AbortController() };
-    this.#waiting.add(waiting);
-    this.#timer ??= this.#lookLater();
+  /** Calls `send` with a signal that is aborted if `server` hangs and is replaced as the leader. */
+  async guard<T>(server: string, send: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const request = { server, sinceMs: performance.now(), replaced: new AbortController() };
+    this.#pending.add(request);
+    this.#timer ??= this.#scheduleCheck();
     try {
-      return await send(waiting.replaced.signal);
+      return await send(request.replaced.signal);
     } finally {
-      this.#waiting.delete(waiting);
+      this.#pending.delete(request);
     }
   }
 
-  #lookLater(): NodeJS.Timeout {
-    return setTimeout(() => void this.#look(), SILENCE_MS).unref();
+  #scheduleCheck(): NodeJS.Timeout {
+    return setTimeout(() => void this.#checkOldestRequest(), WATCHDOG_INTERVAL_MS).unref();
   }
 
-  async #look(): Promise<void> {
-    const [oldest] = this.#waiting;
-    if (oldest !== undefined && performance.now() - oldest.sinceMs >= SILENCE_MS) {
+  async #checkOldestRequest(): Promise<void> {
+    const [oldest] = this.#pending;
+    if (oldest !== undefined && performance.now() - oldest.sinceMs >= WATCHDOG_INTERVAL_MS) {
       const isReplaced = await this.#isReplaced(oldest.server);
-      for (const { server, replaced } of this.#waiting)
+      for (const { server, replaced } of this.#pending)
         if (isReplaced && server === oldest.server) replaced.abort();
     }
-    this.#timer = this.#waiting.size > 0 ? this.#lookLater() : undefined;
+    this.#timer = this.#pending.size > 0 ? this.#scheduleCheck() : undefined;
   }
 }

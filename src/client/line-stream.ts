@@ -5,16 +5,16 @@ import { RESPONSE_BYTES_MAX } from '../lib/limits.ts';
 import type { HttpAgents } from '../net/http/agents.ts';
 import { describeTlsError } from '../net/http/tls-problem.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
-import { notTrusted } from './response-outcome.ts';
+import { createTlsConnectError } from './response-outcome.ts';
 
-/** A request for a stream of lines. */
-export interface StreamCall {
+/** A GET request whose response is streamed. */
+export interface StreamOptions {
   readonly server: string;
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
-  /** The response must begin within this time, in milliseconds. */
+  /** Timeout for the response headers, in milliseconds. */
   readonly answerMs: number;
-  /** The stream fails if nothing arrives for this long while its reader waits, in milliseconds. */
+  /** Idle timeout: the stream fails if its reader waits this long for data, in milliseconds. */
   readonly silenceMs: number;
   readonly signal?: AbortSignal;
 }
@@ -22,50 +22,55 @@ export interface StreamCall {
 export interface StreamResponse {
   readonly status: number;
   readonly headers: IncomingMessage['headers'];
-  /** The whole body, for an error response. */
-  body(): Promise<Uint8Array>;
-  /** The lines of the body as they arrive. Throws if the connection breaks or is silent for too long. */
-  lines(): AsyncIterable<string>;
-  /** The body as it arrives. Throws as `lines`. */
-  chunks(): AsyncIterable<Uint8Array>;
+  /** Reads the complete body. Meant for error responses. */
+  readBody(): Promise<Uint8Array>;
+  /** Yields the lines of the body as they arrive. Throws if the connection breaks or is idle for too long. */
+  readLines(): AsyncIterable<string>;
+  /** Yields the bytes of the body as they arrive. Throws if the connection breaks or is idle for too long. */
+  readChunks(): AsyncIterable<Uint8Array>;
   close(): void;
 }
 
-/** Resolves when the response begins. Rejects if it does not begin in time. */
-export function openStream(agents: HttpAgents, call: StreamCall): Promise<StreamResponse> {
+/**
+ * Sends a GET request, and resolves when the response headers arrive. Rejects if they do not arrive within
+ * `answerMs`.
+ */
+export function openStream(agents: HttpAgents, call: StreamOptions): Promise<StreamResponse> {
   const { server, path, headers, answerMs, silenceMs, signal } = call;
   return new Promise((resolve, reject) => {
     const agent = agents.findAgent(server);
-    if (agent === undefined) throw notTrusted(server, { reason: 'it needs a certificate' });
+    if (agent === undefined) throw createTlsConnectError(server, { reason: 'it needs a certificate' });
     const request = openRequest(`${server}${path}`, {
       agent,
       method: 'GET',
       headers: { ...headers, ...agents.cluster?.headers },
       signal,
     });
-    const timer = setTimeout(() => request.destroy(silence(answerMs)), answerMs);
+    const timer = setTimeout(() => request.destroy(createIdleTimeoutError(answerMs)), answerMs);
     // Keep this listener: a destroyed request may still emit an error.
     request.on('error', (error: NodeJS.ErrnoException) => {
       clearTimeout(timer);
       const problem = describeTlsError(error);
-      reject(problem === undefined ? error : notTrusted(server, { reason: problem, code: error.code }));
+      reject(
+        problem === undefined ? error : createTlsConnectError(server, { reason: problem, code: error.code }),
+      );
     });
     request.once('response', (response) => {
       clearTimeout(timer);
-      const other = agents.cluster?.findOtherClusterId(response.headers);
-      if (other !== undefined) {
+      const otherClusterId = agents.cluster?.findOtherClusterId(response.headers);
+      if (otherClusterId !== undefined) {
         request.destroy();
-        return reject(new OtherClusterError(server, `it belongs to the cluster ${other}`));
+        return reject(new OtherClusterError(server, `it belongs to the cluster ${otherClusterId}`));
       }
-      // The reader of the body receives its errors. Without this listener, an error before or after that would end the
-      // process.
+      // The reader of the body receives its errors. Without this listener, an error while nobody reads would crash
+      // the process.
       response.on('error', () => {});
       resolve({
         status: response.statusCode ?? 0,
         headers: response.headers,
-        body: () => bodyOf(response, silenceMs),
-        lines: () => linesOf(response, silenceMs),
-        chunks: () => chunksOf(response, silenceMs),
+        readBody: () => bufferBody(response, silenceMs),
+        readLines: () => streamLines(response, silenceMs),
+        readChunks: () => streamChunks(response, silenceMs),
         close: () => response.destroy(),
       });
     });
@@ -73,22 +78,22 @@ export function openStream(agents: HttpAgents, call: StreamCall): Promise<Stream
   });
 }
 
-async function bodyOf(response: IncomingMessage, silenceMs: number): Promise<Uint8Array> {
+async function bufferBody(response: IncomingMessage, silenceMs: number): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let length = 0;
-  for await (const chunk of chunksOf(response, silenceMs)) {
+  for await (const chunk of streamChunks(response, silenceMs)) {
     length += chunk.length;
-    if (length > RESPONSE_BYTES_MAX) throw tooLong();
+    if (length > RESPONSE_BYTES_MAX) throw createResponseTooLongError();
     chunks.push(chunk);
   }
   return concatBytes(chunks);
 }
 
-async function* linesOf(response: IncomingMessage, silenceMs: number): AsyncGenerator<string, void> {
+async function* streamLines(response: IncomingMessage, silenceMs: number): AsyncGenerator<string, void> {
   const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
   let parts: string[] = [];
   let length = 0;
-  for await (const chunk of chunksOf(response, silenceMs)) {
+  for await (const chunk of streamChunks(response, silenceMs)) {
     const [first = '', ...rest] = decoder.decode(chunk, { stream: true }).split('\n');
     parts.push(first);
     length += first.length;
@@ -97,16 +102,19 @@ async function* linesOf(response: IncomingMessage, silenceMs: number): AsyncGene
       parts = [next];
       length = next.length;
     }
-    if (length > RESPONSE_BYTES_MAX) throw tooLong();
+    if (length > RESPONSE_BYTES_MAX) throw createResponseTooLongError();
   }
 }
 
-/** The timeout covers only the wait for the server, not the time that the reader needs for each chunk. */
-async function* chunksOf(response: IncomingMessage, silenceMs: number): AsyncGenerator<Uint8Array, void> {
+/**
+ * Yields the chunks of a response. The idle timeout covers only the wait for the server, not the time that the reader
+ * spends on each chunk.
+ */
+async function* streamChunks(response: IncomingMessage, silenceMs: number): AsyncGenerator<Uint8Array, void> {
   const chunks: AsyncIterator<Uint8Array> = response[Symbol.asyncIterator]();
   try {
     for (;;) {
-      const timer = setTimeout(() => response.destroy(silence(silenceMs)), silenceMs);
+      const timer = setTimeout(() => response.destroy(createIdleTimeoutError(silenceMs)), silenceMs);
       const chunk = await chunks.next().finally(() => clearTimeout(timer));
       if (chunk.done === true) return;
       yield chunk.value;
@@ -116,10 +124,10 @@ async function* chunksOf(response: IncomingMessage, silenceMs: number): AsyncGen
   }
 }
 
-function silence(ms: number): Error {
+function createIdleTimeoutError(ms: number): Error {
   return new Error(`nothing arrived for ${ms} ms`);
 }
 
-function tooLong(): Error {
+function createResponseTooLongError(): Error {
   return new Error(`a line of the response is longer than ${RESPONSE_BYTES_MAX} bytes`);
 }

@@ -8,13 +8,13 @@ import { classifyTlsError } from '../net/http/tls-problem.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { Validity } from '../net/tls/validity.ts';
 import type { ServiceStats } from '../raft/stats.ts';
-import { httpCall } from './http-call.ts';
-import { NO_REPORT, type NoReport, type PeerAnswer } from './protocol/peer-answer.ts';
+import { sendHttpRequest } from './http-call.ts';
+import { type NodeProbeFailure, type NodeProbeResult, PROBE_FAILURE_TYPES } from './protocol/peer-answer.ts';
 import type { NodeReport } from './protocol/schema.ts';
-import { notTrusted } from './response-outcome.ts';
-import { nodeStatusIn } from './survey.ts';
+import { createTlsConnectError } from './response-outcome.ts';
+import { parseNodeStatus } from './survey.ts';
 
-/** A report has about 10 KB. */
+/** A generous limit: a typical report is about 10 KB. */
 const REPORT_BYTES_MAX = 4 * 1024 * 1024;
 
 interface ProbeOptions {
@@ -23,8 +23,8 @@ interface ProbeOptions {
 }
 
 /**
- * Asks nodes for their reports. Each request has a connection of its own: one that stays open works even if no other client
- * could connect any more, for example after a certificate has expired.
+ * Fetches the reports (status and statistics) of nodes. Each request opens a new connection, because a kept-alive one
+ * would still work when no other client can connect, for example after a certificate has expired.
  */
 export class NodeProbe {
   readonly #agents: HttpAgents;
@@ -33,12 +33,12 @@ export class NodeProbe {
     this.#agents = new HttpAgents({}, credentials);
   }
 
-  /** Never rejects. */
-  async ask(url: string, options: ProbeOptions): Promise<PeerAnswer> {
-    const endMs = performance.now() + options.timeoutMs;
+  /** Returns the report of the node at `url`, or the reason why there is none. Never rejects. */
+  async fetchReport(url: string, options: ProbeOptions): Promise<NodeProbeResult> {
+    const deadlineMs = performance.now() + options.timeoutMs;
     const exchange = await this.#get(url, PATHS.stats, options);
-    if (exchange.type === 'failed') return failureAt(url, exchange);
-    const report = exchange.status === 200 ? reportIn(tryParseJsonBytes(exchange.body)) : undefined;
+    if (exchange.type === 'failed') return classifyProbeFailure(url, exchange);
+    const report = exchange.status === 200 ? parseNodeReport(tryParseJsonBytes(exchange.body)) : undefined;
     if (report !== undefined) return { type: 'report', report };
     if (exchange.headers[HEADERS.firstRelease] !== undefined)
       return { type: 'incompatible', reason: 'it runs the first release' };
@@ -53,20 +53,20 @@ export class NodeProbe {
       };
     }
     if (error !== undefined) return { type: 'starting', reason: 'it is reading its log' };
-    const program = await nameProgram((path) =>
-      this.#get(url, path, { ...options, timeoutMs: Math.max(1, endMs - performance.now()) }),
+    const program = await identifyProgram((path) =>
+      this.#get(url, path, { ...options, timeoutMs: Math.max(1, deadlineMs - performance.now()) }),
     );
     return { type: 'stranger', reason: `${program ?? 'another program'} answers at ${withoutScheme(url)}` };
   }
 
   /**
-   * What the node at `url` gets from the member `id` when it asks for its report. Undefined if it does not tell: releases up
-   * to d840308 cannot. Never rejects.
+   * Has the node at `url` probe the member `id`, and returns what it got. Returns undefined if the node gives no
+   * result: releases up to commit d840308 do not support this. Never rejects.
    */
-  async askThrough(url: string, id: string, options: ProbeOptions): Promise<PeerAnswer | undefined> {
+  async fetchReportVia(url: string, id: string, options: ProbeOptions): Promise<NodeProbeResult | undefined> {
     const exchange = await this.#get(url, `${PATHS.peer}?id=${id}`, options);
     return exchange.type === 'answered' && exchange.status === 200
-      ? answerIn(tryParseJsonBytes(exchange.body))
+      ? parseRelayedProbeResult(tryParseJsonBytes(exchange.body))
       : undefined;
   }
 
@@ -76,25 +76,25 @@ export class NodeProbe {
 
   #get(url: string, path: string, options: ProbeOptions): Promise<ExchangeResult> {
     const request = { method: 'GET', path, headers: {}, responseBytesMax: REPORT_BYTES_MAX } as const;
-    return httpCall(this.#agents, url, { ...request, ...options });
+    return sendHttpRequest(this.#agents, url, { ...request, ...options });
   }
 }
 
-/** Why there is no answer at an address. */
-export function failureAt(
+/** Classifies a failed request to `url`, with a reason to show to the user. */
+export function classifyProbeFailure(
   url: string,
   { cause, code, sent, reason, missing }: Extract<ExchangeResult, { type: 'failed' }>,
-): NoReport {
+): NodeProbeFailure {
   const address = withoutScheme(url);
   if (cause === 'certificate') {
     const tlsCause = classifyTlsError(code);
-    const error = notTrusted(url, { reason, code });
+    const error = createTlsConnectError(url, { reason, code });
     return { type: 'forbidden', reason, error, ...(tlsCause && { denial: { cause: tlsCause } }) };
   }
-  // Its response is not HTTP.
+  // `HPE_` codes come from Node's HTTP parser: the response is not HTTP.
   if (code?.startsWith('HPE_')) return { type: 'stranger', reason: `another program answers at ${address}` };
-  const isSilent = sent || (cause === 'time' && missing === 'answer');
-  if (isSilent)
+  const isUnresponsive = sent || (cause === 'time' && missing === 'answer');
+  if (isUnresponsive)
     return { type: 'silent', reason: `it accepts connections at ${address}, but does not answer` };
   if (cause === 'time' && missing === 'address')
     return { type: 'unresolved', reason: `there is no answer about the name ${new URL(url).hostname}` };
@@ -109,26 +109,26 @@ export function failureAt(
   }
 }
 
-function answerIn(json: unknown): PeerAnswer | undefined {
-  const report = reportIn(getField(json, 'report'));
+function parseRelayedProbeResult(json: unknown): NodeProbeResult | undefined {
+  const report = parseNodeReport(getField(json, 'report'));
   if (report !== undefined) return { type: 'report', report };
-  const type = NO_REPORT.find((each) => each === getField(json, 'type'));
+  const type = PROBE_FAILURE_TYPES.find((each) => each === getField(json, 'type'));
   const reason = getField(json, 'reason');
   if (type === undefined || typeof reason !== 'string') return undefined;
   const denial = parseDenial(json);
   return { type, reason, ...(denial && { denial }) };
 }
 
-/** Checks the status field by field, but not the stats, which are only displayed. */
-function reportIn(json: unknown): NodeReport | undefined {
-  const status = nodeStatusIn(getField(json, 'status'));
+/** Parses a report. Validates the stats only loosely, because they are only displayed. */
+function parseNodeReport(json: unknown): NodeReport | undefined {
+  const status = parseNodeStatus(getField(json, 'status'));
   const stats = getField(json, 'stats');
   if (status === undefined || !isStats(stats)) return undefined;
-  const certificate = validityIn(getField(json, 'certificate'));
+  const certificate = parseCertificateValidity(getField(json, 'certificate'));
   return { status, stats, ...(certificate === undefined ? {} : { certificate }) };
 }
 
-function validityIn(value: unknown): Validity | undefined {
+function parseCertificateValidity(value: unknown): Validity | undefined {
   const [startsMs, endsMs] = [getField(value, 'startsMs'), getField(value, 'endsMs')];
   return typeof startsMs === 'number' && typeof endsMs === 'number' ? { startsMs, endsMs } : undefined;
 }
@@ -140,10 +140,10 @@ function isStats(value: unknown): value is ServiceStats {
 }
 
 /** Sends a GET request for a path to one address. */
-export type Get = (path: string) => Promise<ExchangeResult>;
+export type HttpGet = (path: string) => Promise<ExchangeResult>;
 
 /** Programs that often use the same ports. Each is identified by the response to one path. */
-const PROGRAMS = [
+const KNOWN_PROGRAMS = [
   ['etcd', '/version', (json: unknown) => getField(json, 'etcdserver') !== undefined],
   ['Vault', '/v1/sys/seal-status', (json: unknown) => getField(json, 'sealed') !== undefined],
   // Only Consul has this path. It needs neither a token nor a leader.
@@ -151,11 +151,11 @@ const PROGRAMS = [
   ['Consul or Nomad', '/v1/status/leader', (json: unknown) => typeof json === 'string'],
 ] as const;
 
-/** The name of the program at an address that is not a node, if it is a known one. */
-export async function nameProgram(get: Get): Promise<(typeof PROGRAMS)[number][0] | undefined> {
-  for (const [name, path, isTheirs] of PROGRAMS) {
+/** Returns the name of the program that responds instead of a Raft node, if it is in `KNOWN_PROGRAMS`. */
+export async function identifyProgram(get: HttpGet): Promise<(typeof KNOWN_PROGRAMS)[number][0] | undefined> {
+  for (const [name, path, matches] of KNOWN_PROGRAMS) {
     const exchange = await get(path);
-    if (exchange.type === 'answered' && isTheirs(tryParseJsonBytes(exchange.body))) return name;
+    if (exchange.type === 'answered' && matches(tryParseJsonBytes(exchange.body))) return name;
   }
   return undefined;
 }

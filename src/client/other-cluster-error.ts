@@ -1,10 +1,10 @@
 import { RaftError } from '../lib/errors.ts';
 
-/** A node of another cluster answers at an address. The request had no effect. */
+/** Thrown if the node at an address belongs to another cluster. The request had no effect. */
 export class OtherClusterError extends RaftError {
   readonly server: string;
 
-  /** `reason` is a clause about the server. */
+  /** `reason` is a clause about the server, such as "it belongs to the cluster abc". */
   constructor(server: string, reason: string) {
     super('configuration', `${server} is a node of another cluster: ${reason}. Nothing was changed.`, {
       suggestions: [

@@ -1,3 +1,6 @@
+// Helpers for polling nodes without letting a slow one delay the rest: each key has at most one request in flight,
+// and its last response is used until a new one arrives.
+
 import { sleep } from '../lib/sys/sleep.ts';
 
 interface PollTarget<T> {
@@ -31,9 +34,9 @@ export class Poller<T> {
     if (requests.length === 0) return;
     const responses = requests.map((request) => this.#sendIfDue(request, sinceMs));
     const waiting = new AbortController();
-    const timeUp = sleep(waitMs, waiting.signal);
+    const timeout = sleep(waitMs, waiting.signal);
     try {
-      await Promise.race([Promise.all(responses), timeUp]);
+      await Promise.race([Promise.all(responses), timeout]);
     } finally {
       waiting.abort();
     }

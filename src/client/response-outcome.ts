@@ -1,3 +1,6 @@
+// Classifies the result of one HTTP request as done, retryable or fatal (thrown), and creates the client's connection
+// errors.
+
 import type { IncomingHttpHeaders } from 'node:http';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { parseErrorBody } from '../net/http/error-body.ts';
@@ -5,16 +8,20 @@ import type { ExchangeResult } from '../net/http/exchange.ts';
 import { classifyTlsError } from '../net/http/tls-problem.ts';
 import type { CommandResult, SeriesResult } from '../raft/service.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
-import { commandResultIn, outcomeAfter, outcomeUnknown } from './protocol/command-headers.ts';
-import { seriesResultIn } from './protocol/command-lines.ts';
+import {
+  createOutcomeUnknownError,
+  parseCommandResponse,
+  toCommandOutcomeError,
+} from './protocol/command-headers.ts';
+import { parseCommandsResponse } from './protocol/command-lines.ts';
 
-/** The outcome of a request: done, or to be sent again. */
-export type Outcome<T> =
+/** The outcome of one attempt: `done`, or `again` if the request should be retried. */
+export type AttemptOutcome<T> =
   | { readonly type: 'done'; readonly value: T }
   | { readonly type: 'again'; readonly error: RaftError };
 
-/** Errors that guarantee that the request had no effect. Another node may accept it, or the same one later. */
-const CERTAINLY_NOT_DONE: ReadonlySet<RaftErrorCode> = new Set([
+/** Error codes that guarantee that the request had no effect, so it can be retried on any node. */
+const NO_EFFECT_CODES: ReadonlySet<RaftErrorCode> = new Set([
   'no-leader',
   'not-leader',
   'unreachable',
@@ -22,68 +29,78 @@ const CERTAINLY_NOT_DONE: ReadonlySet<RaftErrorCode> = new Set([
   'stopping',
 ]);
 
-/** The outcome of a command. Its session makes it safe to send again, even if it was applied. */
+/** The outcome of one attempt to send a command. The session makes a retry safe, even if the command was applied. */
 export type CommandOutcome<T> =
-  | Outcome<T>
-  /** This try may have been applied, or may be applied later. */
+  | AttemptOutcome<T>
+  /** This attempt may have been applied, or may be applied later. */
   | { readonly type: 'doubtful'; readonly error: RaftError }
-  /** This try was not applied: the cluster no longer has the session, or the response to an earlier try. */
+  /**
+   * This attempt was not applied: the cluster has dropped the session, or the stored response to an earlier attempt.
+   */
   | { readonly type: 'expired'; readonly error: RaftError };
 
-/** Throws if another try would fail in the same way. */
-export function commandOutcome(server: string, exchange: ExchangeResult): CommandOutcome<CommandResult> {
-  return outcomeOf(server, exchange, commandResultIn);
+/** Classifies the result of sending one command. Throws if a retry would fail in the same way. */
+export function classifyCommandResult(
+  server: string,
+  exchange: ExchangeResult,
+): CommandOutcome<CommandResult> {
+  return classifyWriteResult(server, exchange, parseCommandResponse);
 }
 
-/** As `commandOutcome`, for `count` commands. */
-export function seriesOutcome(
+/** Like `classifyCommandResult`, for a batch of `count` commands. */
+export function classifyBatchResult(
   server: string,
   exchange: ExchangeResult,
   count: number,
 ): CommandOutcome<SeriesResult> {
-  const outcome = outcomeOf(server, exchange, (_, body) => seriesResultIn(body));
+  const outcome = classifyWriteResult(server, exchange, (_, body) => parseCommandsResponse(body));
   if (outcome.type !== 'done') return outcome;
   const { results, failure } = outcome.value;
-  const what = `${server} answered ${results.length} of ${count} commands.`;
-  const partly = { type: 'doubtful', error: outcomeUnknown(what) } as const;
-  if (failure === undefined) return results.length === count ? outcome : partly;
-  const refused = refusedOutcome(server, failure);
-  if (refused === undefined || results.length === 0) return refused ?? outcome;
-  // Another session would apply the first commands again.
-  return refused.type === 'expired' ? outcome : partly;
+  const message = `${server} answered ${results.length} of ${count} commands.`;
+  const partialOutcome = { type: 'doubtful', error: createOutcomeUnknownError(message) } as const;
+  if (failure === undefined) return results.length === count ? outcome : partialOutcome;
+  const errorOutcome = classifyCommandError(server, failure);
+  if (errorOutcome === undefined || results.length === 0) return errorOutcome ?? outcome;
+  // Do not retry after the session has expired: a new session would apply the first commands again.
+  return errorOutcome.type === 'expired' ? outcome : partialOutcome;
 }
 
-function outcomeOf<T>(
+function classifyWriteResult<T>(
   server: string,
   exchange: ExchangeResult,
-  resultIn: (headers: IncomingHttpHeaders, body: Uint8Array) => T,
+  parseResult: (headers: IncomingHttpHeaders, body: Uint8Array) => T,
 ): CommandOutcome<T> {
   if (exchange.type === 'failed') {
-    if (exchange.cause === 'certificate') throw notTrusted(server, exchange);
-    if (!exchange.sent) return { type: 'again', error: notReached(server, exchange) };
-    const error = outcomeUnknown(`${server} did not answer: ${exchange.reason}.`);
+    if (exchange.cause === 'certificate') throw createTlsConnectError(server, exchange);
+    if (!exchange.sent) return { type: 'again', error: createNotDeliveredError(server, exchange) };
+    const error = createOutcomeUnknownError(`${server} did not answer: ${exchange.reason}.`);
     if (exchange.cause === 'too-long') throw error;
     return { type: 'doubtful', error };
   }
   const { status, headers, body } = exchange;
-  if (status === 200) return { type: 'done', value: resultIn(headers, body) };
+  if (status === 200) return { type: 'done', value: parseResult(headers, body) };
   const error = parseErrorBody(body);
   if (error === undefined) {
-    if (status < 500) throw noNode(server, status);
-    return { type: 'doubtful', error: outcomeUnknown(`${server} answered with HTTP status ${status}.`) };
+    if (status < 500) throw createUnexpectedStatusError(server, status);
+    return {
+      type: 'doubtful',
+      error: createOutcomeUnknownError(`${server} answered with HTTP status ${status}.`),
+    };
   }
-  const refused = refusedOutcome(server, error);
-  if (refused === undefined) throw error;
-  return refused;
+  const errorOutcome = classifyCommandError(server, error);
+  if (errorOutcome === undefined) throw error;
+  return errorOutcome;
 }
 
-/** Undefined if another try would fail in the same way. */
-function refusedOutcome(server: string, error: RaftError): CommandOutcome<never> | undefined {
-  if (CERTAINLY_NOT_DONE.has(error.code)) return { type: 'again', error };
+/**
+ * Classifies an error that a server returned for a command. Returns undefined if a retry would fail in the same way.
+ */
+function classifyCommandError(server: string, error: RaftError): CommandOutcome<never> | undefined {
+  if (NO_EFFECT_CODES.has(error.code)) return { type: 'again', error };
   switch (error.code) {
     case 'unexpected':
     case 'outcome-unknown':
-      return { type: 'doubtful', error: outcomeAfter(server, error) };
+      return { type: 'doubtful', error: toCommandOutcomeError(server, error) };
     case 'session-expired':
       return { type: 'expired', error };
     default:
@@ -91,18 +108,21 @@ function refusedOutcome(server: string, error: RaftError): CommandOutcome<never>
   }
 }
 
-/** Errors of a node that does not lead. The leader has not received the request yet. */
-const NOT_ASKED: ReadonlySet<RaftErrorCode> = new Set(['no-leader', 'not-leader', 'stopping']);
+/** Error codes that mean that the request never reached the leader. */
+const NOT_FORWARDED_CODES: ReadonlySet<RaftErrorCode> = new Set(['no-leader', 'not-leader', 'stopping']);
 
-/** For requests that change the members or the leader. Throws the leader's errors. */
-export function administrationOutcome<T>(
+/**
+ * Classifies the result of a request that changes the members or the leader. Allows a retry only if the leader never
+ * received the request. Throws the leader's errors.
+ */
+export function classifyAdminResult<T>(
   server: string,
   exchange: ExchangeResult,
-  resultIn: (body: Uint8Array) => T,
-): Outcome<T> {
+  parseResult: (body: Uint8Array) => T,
+): AttemptOutcome<T> {
   if (exchange.type === 'failed') {
-    if (exchange.cause === 'certificate') throw notTrusted(server, exchange);
-    if (!exchange.sent) return { type: 'again', error: notReached(server, exchange) };
+    if (exchange.cause === 'certificate') throw createTlsConnectError(server, exchange);
+    if (!exchange.sent) return { type: 'again', error: createNotDeliveredError(server, exchange) };
     throw new RaftError(
       'outcome-unknown',
       `${server} did not answer: ${exchange.reason}. The request may still take effect.`,
@@ -111,35 +131,35 @@ export function administrationOutcome<T>(
       },
     );
   }
-  if (exchange.status === 200) return { type: 'done', value: resultIn(exchange.body) };
+  if (exchange.status === 200) return { type: 'done', value: parseResult(exchange.body) };
   const error = parseErrorBody(exchange.body);
-  if (error === undefined) throw noNode(server, exchange.status);
-  if (NOT_ASKED.has(error.code)) return { type: 'again', error };
-  throw error.code === 'not-found' ? tooOld(server, error) : error;
+  if (error === undefined) throw createUnexpectedStatusError(server, exchange.status);
+  if (NOT_FORWARDED_CODES.has(error.code)) return { type: 'again', error };
+  throw error.code === 'not-found' ? createOldVersionError(server, error) : error;
 }
 
-/** For queries, which are always safe to repeat. Throws if another try would fail in the same way. */
-export function queryOutcome(server: string, exchange: ExchangeResult): Outcome<Uint8Array> {
+/** Classifies the result of a query, which is always safe to repeat. Throws if a retry would fail in the same way. */
+export function classifyQueryResult(server: string, exchange: ExchangeResult): AttemptOutcome<Uint8Array> {
   if (exchange.type === 'failed') {
-    if (exchange.cause === 'certificate') throw notTrusted(server, exchange);
+    if (exchange.cause === 'certificate') throw createTlsConnectError(server, exchange);
     if (exchange.cause === 'too-long') throw new RaftError('too-large', `${server}: ${exchange.reason}.`);
-    return { type: 'again', error: notReached(server, exchange) };
+    return { type: 'again', error: createNotDeliveredError(server, exchange) };
   }
   const { status, body } = exchange;
   if (status === 200) return { type: 'done', value: body };
   const error = parseErrorBody(body);
-  if (error === undefined) throw noNode(server, status);
-  return retryOrThrow(error);
+  if (error === undefined) throw createUnexpectedStatusError(server, status);
+  return classifyReadError(error);
 }
 
-/** For the error of a read. Throws it if another try would fail in the same way. */
-export function retryOrThrow(error: RaftError): Outcome<never> {
-  if (CERTAINLY_NOT_DONE.has(error.code) || error.code === 'outcome-unknown') return { type: 'again', error };
+/** Returns `again` if a read that failed with `error` is worth retrying. Throws `error` otherwise. */
+export function classifyReadError(error: RaftError): AttemptOutcome<never> {
+  if (NO_EFFECT_CODES.has(error.code) || error.code === 'outcome-unknown') return { type: 'again', error };
   throw error;
 }
 
-/** The error if a node does not know a request. */
-function tooOld(server: string, cause: RaftError): RaftError {
+/** Creates the error for a node whose release does not support a request. */
+function createOldVersionError(server: string, cause: RaftError): RaftError {
   return new RaftError('unsupported', `${server} has an older version of raft. Nothing was changed.`, {
     suggestions: ['raft status   # shows the version of each node'],
     cause,
@@ -147,13 +167,16 @@ function tooOld(server: string, cause: RaftError): RaftError {
 }
 
 /** Returns the error for a request that certainly had no effect, by the cause of its failure. */
-export function notReached(server: string, failure: Extract<ExchangeResult, { type: 'failed' }>): RaftError {
+export function createNotDeliveredError(
+  server: string,
+  failure: Extract<ExchangeResult, { type: 'failed' }>,
+): RaftError {
   const { cause, reason } = failure;
-  if (cause === 'certificate') return notTrusted(server, failure);
-  return cause === 'cluster' ? new OtherClusterError(server, reason) : unreachable(server, reason);
+  if (cause === 'certificate') return createTlsConnectError(server, failure);
+  return cause === 'cluster' ? new OtherClusterError(server, reason) : createUnreachableError(server, reason);
 }
 
-export function unreachable(server: string, reason: string): RaftError {
+export function createUnreachableError(server: string, reason: string): RaftError {
   return new RaftError('unreachable', `${server} does not answer: ${reason}.`, {
     suggestions: ['raft status   # shows which nodes are down'],
   });
@@ -163,14 +186,14 @@ export function unreachable(server: string, reason: string): RaftError {
 type TlsFailure = Pick<Extract<ExchangeResult, { type: 'failed' }>, 'reason' | 'code'>;
 
 /** The error if a TLS connection could not be made. */
-export function notTrusted(server: string, failure: TlsFailure): RaftError {
-  const { why, suggestions } = certificateTrouble(failure);
+export function createTlsConnectError(server: string, failure: TlsFailure): RaftError {
+  const { why, suggestions } = explainCertificateProblem(failure);
   return new RaftError('not-permitted', `Could not connect to ${server}: ${why}.`, { suggestions });
 }
 
-function certificateTrouble({ reason, code }: TlsFailure) {
+function explainCertificateProblem({ reason, code }: TlsFailure) {
   const cause = classifyTlsError(code);
-  // It is unknown which of the two certificates is the wrong one.
+  // Mention both certificates, because either one may be the wrong one.
   const why =
     cause === 'server-untrusted'
       ? 'its certificate and that of this client are from different authorities'
@@ -187,8 +210,8 @@ function certificateTrouble({ reason, code }: TlsFailure) {
   };
 }
 
-/** The error if no process listens at any address. */
-export function allDown(count: number, cause: RaftError): RaftError {
+/** Creates the error for the case that none of `count` addresses accepts connections. */
+export function createAllDownError(count: number, cause: RaftError): RaftError {
   if (count === 1) {
     return new RaftError('unreachable', cause.message, {
       suggestions: ['Check the address, and that the node is running.'],
@@ -201,8 +224,8 @@ export function allDown(count: number, cause: RaftError): RaftError {
   });
 }
 
-/** The error if another program answers. */
-export function noNode(server: string, status: number): RaftError {
+/** Creates the error for an HTTP response that does not come from a Raft node. */
+export function createUnexpectedStatusError(server: string, status: number): RaftError {
   return new RaftError('unsupported', `The server at ${server} is not a Raft node (HTTP status ${status}).`, {
     suggestions: ['Check the address.'],
   });

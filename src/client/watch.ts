@@ -7,12 +7,16 @@ import type { HttpAgents } from '../net/http/agents.ts';
 import { parseErrorBody } from '../net/http/error-body.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { PATHS } from '../net/http/paths.ts';
-import { giveUpError } from './deadline.ts';
+import { createDeadlineError } from './deadline.ts';
 import { openStream, type StreamResponse } from './line-stream.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
 import type { WatchEvent, WatchLine } from './protocol/schema.ts';
-import { allDown, noNode, unreachable } from './response-outcome.ts';
-import { askStatus, membersIn } from './survey.ts';
+import {
+  createAllDownError,
+  createUnexpectedStatusError,
+  createUnreachableError,
+} from './response-outcome.ts';
+import { fetchServerReport, findReportedMemberUrls } from './survey.ts';
 
 export type WatchTarget =
   | { readonly key: string; readonly prefix?: never }
@@ -25,254 +29,285 @@ export type WatchOptions = WatchTarget & {
    * before the call.
    */
   readonly from?: number;
-  /** Ends the watch without an error. */
+  /** Stops the watch without an error. */
   readonly signal?: AbortSignal;
   /**
-   * How long to try to start the watch, and later how long an interruption may last before a notice; in milliseconds.
+   * How long to try to start the watch, in milliseconds. Afterwards, how long an interruption may last before a
+   * `waiting` notice.
    */
   readonly timeoutMs?: number;
-  /** Called when the watch starts, is interrupted or continues. */
+  /** Called when the watch starts, is interrupted or resumes. */
   onNotice?(notice: WatchNotice): void;
 };
 
 export type WatchNotice =
-  /** The watch has started or continues. It reports changes from this index on as they happen. */
+  /** The watch has started or resumed on `server`. It reports changes from the index `from` on. */
   | { readonly type: 'watching'; readonly server: string; readonly from: number }
   /** No server has served the watch for `timeoutMs`. It keeps trying, and misses no change. */
   | { readonly type: 'waiting'; readonly reason: RaftError };
 
 /** The parts of a client that a watch uses. */
-export interface WatchClient {
+export interface WatchClientContext {
   readonly agents: HttpAgents;
   readonly servers: readonly string[];
   readonly timeoutMs: number;
   /** Aborted when the client is closed. */
   readonly closed: AbortSignal;
-  /** Whether its reader accepts several changes with one index. */
+  /** Whether the consumer accepts several changes with the same index, as with `watchBatches`. */
   readonly together: boolean;
 }
 
-/** Pauses after each round in which no server served the watch, in milliseconds. The last one repeats. */
-const PAUSES_MS: readonly number[] = [20, 50, 100, 200, 500];
+/** Pauses after each round in which every server failed. The last one repeats. */
+const RECONNECT_BACKOFF_MS: readonly number[] = [20, 50, 100, 200, 500];
 
-/** Errors that every server would return. */
-const FINAL: ReadonlySet<RaftErrorCode> = new Set(['usage', 'bad-request', 'not-permitted', 'unsupported']);
+/** Error codes that every server would return, so trying another one is pointless. */
+const FATAL_ERROR_CODES: ReadonlySet<RaftErrorCode> = new Set([
+  'usage',
+  'bad-request',
+  'not-permitted',
+  'unsupported',
+]);
 
 /** Why a server could not serve the watch. */
 interface ServerFailure {
   readonly server: string;
   readonly error: RaftError;
-  /** `node`: the server returned this error itself. */
+  /** `node` if the server returned the error or TLS failed, `client` if this client detected the problem. */
   readonly source: 'node' | 'client';
-  /** No process listens there. */
+  /** Whether the connection was refused: no process listens at the address. */
   readonly isRefused: boolean;
 }
 
 /**
- * Reports changes once and in log order, even if servers fail. It remembers the index up to which it has reported
- * everything, and continues from there on the next server.
+ * Yields changes once and in log order, even if servers fail: the watch tracks the next index to report, and resumes
+ * from it on another server.
  */
-export async function* watchCluster(
-  client: WatchClient,
+export async function* watchChanges(
+  client: WatchClientContext,
   options: WatchOptions,
 ): AsyncGenerator<WatchEvent, void> {
-  yield* new ClusterWatch(client, options).events();
+  yield* new ResumableWatch(client, options).streamEvents();
 }
 
-/** The changes of each entry as one list. */
-export async function* byEntry(
+/** Groups consecutive changes into one list per log entry. */
+export async function* groupChangesByEntry(
   changes: AsyncIterable<WatchEvent>,
 ): AsyncGenerator<readonly WatchEvent[], void> {
-  const ofEntry: WatchEvent[] = [];
+  const entryChanges: WatchEvent[] = [];
   for await (const change of changes) {
-    ofEntry.push(change);
-    if (change.more !== true) yield ofEntry.splice(0);
+    entryChanges.push(change);
+    if (change.more !== true) yield entryChanges.splice(0);
   }
 }
 
-class ClusterWatch {
-  readonly #client: WatchClient;
+class ResumableWatch {
+  readonly #client: WatchClientContext;
   readonly #options: WatchOptions;
   readonly #signal: AbortSignal;
   readonly #timeoutMs: number;
   readonly #target: URLSearchParams;
-  /** Everything before this index has been reported; undefined until a leader has sent the current index. */
-  #next: number | undefined;
+  /** The next index to report; undefined until a leader has sent the current index. */
+  #nextIndex: number | undefined;
   /** The highest index that any server has sent. A server with a lower one is behind. */
-  #known = 0;
+  #highestSeenIndex = 0;
   #phase: 'starting' | 'watching' | 'waiting' = 'starting';
   #lastProgressMs = performance.now();
   /** The servers that failed since the watch last made progress. */
   readonly #failures: ServerFailure[] = [];
-  #position = 0;
-  /** The leader's URL, from a node that was left. */
-  #hint: string | undefined;
-  #rounds = 0;
+  #serverCursor = 0;
+  /** The leader's URL from the last server's error, to be tried next. */
+  #leaderHint: string | undefined;
+  #failedRounds = 0;
   /** The members' URLs, from the last heartbeat or a status. */
-  #members: readonly string[] = [];
+  #memberUrls: readonly string[] = [];
 
-  constructor(client: WatchClient, options: WatchOptions) {
+  constructor(client: WatchClientContext, options: WatchOptions) {
     const { closed } = client;
     this.#client = client;
     this.#options = options;
     this.#signal = options.signal === undefined ? closed : AbortSignal.any([closed, options.signal]);
     this.#timeoutMs = options.timeoutMs ?? client.timeoutMs;
-    this.#target = targetOf(options);
-    this.#next = options.from;
+    this.#target = buildWatchQuery(options);
+    this.#nextIndex = options.from;
   }
 
-  async *events(): AsyncGenerator<WatchEvent, void> {
+  async *streamEvents(): AsyncGenerator<WatchEvent, void> {
     while (!this.#signal.aborted) {
       const server = this.#chooseServer();
-      const leaving = yield* this.#follow(server);
+      const failure = yield* this.#watchServer(server);
       if (this.#signal.aborted) return;
-      if (leaving.error.code === 'no-leader' && this.#members.length === 0) await this.#askForMembers(server);
-      await this.#leave(leaving);
+      if (failure.error.code === 'no-leader' && this.#memberUrls.length === 0)
+        await this.#fetchMemberUrls(server);
+      await this.#handleServerFailure(failure);
     }
   }
 
-  /** A node that is cut off refuses a new watch, so it sends no heartbeat with the members. */
-  async #askForMembers(server: string): Promise<void> {
+  /**
+   * Fetches the member URLs from a status. A partitioned node rejects a new watch, so it sends no heartbeat that
+   * lists them.
+   */
+  async #fetchMemberUrls(server: string): Promise<void> {
     const limits = { timeoutMs: WATCH_HEARTBEAT_MS, signal: this.#signal };
-    this.#members = membersIn([await askStatus(this.#client.agents, server, limits)]) ?? [];
+    this.#memberUrls =
+      findReportedMemberUrls([await fetchServerReport(this.#client.agents, server, limits)]) ?? [];
   }
 
   #chooseServer(): string {
-    const hint = this.#hint;
-    this.#hint = undefined;
+    const hint = this.#leaderHint;
+    this.#leaderHint = undefined;
     if (hint !== undefined) return hint;
-    const servers = this.#servers();
-    return servers[this.#position++ % servers.length] ?? '';
+    const servers = this.#listCandidates();
+    return servers[this.#serverCursor++ % servers.length] ?? '';
   }
 
-  /** The user's servers. If all of them have failed, also the members. */
-  #servers(): readonly string[] {
+  /** Lists the servers to try: the configured ones, plus the other members once all of those have failed. */
+  #listCandidates(): readonly string[] {
     const { servers } = this.#client;
-    return this.#rounds === 0 ? servers : [...new Set([...servers, ...this.#members])];
+    return this.#failedRounds === 0 ? servers : [...new Set([...servers, ...this.#memberUrls])];
   }
 
-  /** Yields the changes from one server, and returns why it was left. */
-  async *#follow(server: string): AsyncGenerator<WatchEvent, ServerFailure> {
+  /** Yields the changes from one server until it fails, and returns the failure. */
+  async *#watchServer(server: string): AsyncGenerator<WatchEvent, ServerFailure> {
     let response: StreamResponse | undefined;
     try {
-      response = await this.#open(server);
-      if (response.status !== 200) return answered(server, response.status, await response.body());
-      return yield* this.#read(server, response);
+      response = await this.#openWatchStream(server);
+      if (response.status !== 200)
+        return toResponseFailure(server, response.status, await response.readBody());
+      return yield* this.#readEvents(server, response);
     } catch (error) {
-      return broken(server, error);
+      return toConnectionFailure(server, error);
     } finally {
       response?.close();
     }
   }
 
-  #open(server: string): Promise<StreamResponse> {
+  #openWatchStream(server: string): Promise<StreamResponse> {
     const query = new URLSearchParams(this.#target);
-    if (this.#next !== undefined) query.set('from', String(this.#next));
+    if (this.#nextIndex !== undefined) query.set('from', String(this.#nextIndex));
     if (this.#client.together) query.set('together', 'true');
-    const leftMs = this.#phase === 'starting' ? this.#timeoutMs - this.#sinceProgressMs() : WATCH_SILENCE_MS;
+    const remainingMs =
+      this.#phase === 'starting' ? this.#timeoutMs - this.#getMsSinceProgress() : WATCH_SILENCE_MS;
     return openStream(this.#client.agents, {
       server,
       path: `${PATHS.watch}?${query}`,
       headers: {},
-      answerMs: Math.max(1, Math.min(WATCH_SILENCE_MS, leftMs)),
+      answerMs: Math.max(1, Math.min(WATCH_SILENCE_MS, remainingMs)),
       silenceMs: WATCH_SILENCE_MS,
       signal: this.#signal,
     });
   }
 
-  async *#read(server: string, response: StreamResponse): AsyncGenerator<WatchEvent, ServerFailure> {
-    let goodMs = performance.now();
-    const ofEntry: WatchEvent[] = [];
-    for await (const text of response.lines()) {
+  async *#readEvents(server: string, response: StreamResponse): AsyncGenerator<WatchEvent, ServerFailure> {
+    let lastFreshMs = performance.now();
+    const entryChanges: WatchEvent[] = [];
+    for await (const text of response.readLines()) {
       const line = tryParseJsonBytes(encodeUtf8(text));
       if (!isWatchLine(line))
-        return { server, error: noNode(server, response.status), source: 'client', isRefused: false };
+        return {
+          server,
+          error: createUnexpectedStatusError(server, response.status),
+          source: 'client',
+          isRefused: false,
+        };
       switch (line.type) {
         case 'put':
         case 'delete':
-          yield* this.#collect(server, line, ofEntry);
+          yield* this.#bufferChange(server, line, entryChanges);
           break;
         case 'heartbeat': {
           const knowsLeader = line.leaderId !== null;
-          if (line.members.length > 0) this.#members = line.members;
-          if (knowsLeader && line.index >= this.#known) {
+          if (line.members.length > 0) this.#memberUrls = line.members;
+          if (knowsLeader && line.index >= this.#highestSeenIndex) {
             this.#advance(server, line.index);
             break;
           }
-          if (this.#mayLeave(performance.now() - goodMs)) return stale(server, knowsLeader);
-          this.#noteWaiting(stale(server, knowsLeader).error);
+          if (this.#shouldLeaveStaleServer(performance.now() - lastFreshMs))
+            return createStaleServerFailure(server, knowsLeader);
+          this.#notifyIfStalled(createStaleServerFailure(server, knowsLeader).error);
           continue;
         }
         case 'error':
-          return answered(server, response.status, encodeUtf8(text));
+          return toResponseFailure(server, response.status, encodeUtf8(text));
         default:
           // Newer versions may send other types of lines.
           break;
       }
-      goodMs = performance.now();
-      this.#lastProgressMs = goodMs;
+      lastFreshMs = performance.now();
+      this.#lastProgressMs = lastFreshMs;
     }
-    return broken(server, new Error('it ended the watch'));
+    return toConnectionFailure(server, new Error('it ended the watch'));
   }
 
-  /** Adds a change to those of its entry, and takes them out when they are complete. */
-  #collect(server: string, change: WatchEvent, ofEntry: WatchEvent[]): readonly WatchEvent[] {
+  /**
+   * Appends a change to `entryChanges`. Once the log entry is complete, empties that buffer and returns its changes.
+   */
+  #bufferChange(server: string, change: WatchEvent, entryChanges: WatchEvent[]): readonly WatchEvent[] {
     // A server may repeat a change.
-    if (this.#next !== undefined && change.index < this.#next) return [];
-    ofEntry.push(change);
+    if (this.#nextIndex !== undefined && change.index < this.#nextIndex) return [];
+    entryChanges.push(change);
     if (change.more === true) return [];
     this.#advance(server, change.index);
-    return ofEntry.splice(0);
+    return entryChanges.splice(0);
   }
 
   /** Records that a server has sent everything up to `index`. */
   #advance(server: string, index: number): void {
-    // This line may be a requested change itself. Then the watch starts at `#next`, not after this line.
-    const from = this.#next ?? index + 1;
-    this.#known = Math.max(this.#known, index);
-    this.#next = Math.max(from, index + 1);
+    // The first line may itself be a requested change, so report `#nextIndex` as the start if it is known.
+    const from = this.#nextIndex ?? index + 1;
+    this.#highestSeenIndex = Math.max(this.#highestSeenIndex, index);
+    this.#nextIndex = Math.max(from, index + 1);
     this.#failures.length = 0;
-    this.#rounds = 0;
+    this.#failedRounds = 0;
     if (this.#phase === 'watching') return;
     this.#phase = 'watching';
     this.#options.onNotice?.({ type: 'watching', server, from });
   }
 
-  /** Without an alternative, the watch stays with a stale server, unless it could not start in time. */
-  #mayLeave(staleMs: number): boolean {
-    if (this.#client.servers.length > 1 || this.#members.length > 1) return staleMs >= WATCH_STALE_MS;
-    return this.#phase === 'starting' && this.#sinceProgressMs() >= this.#timeoutMs;
+  /**
+   * Whether to abandon a server that has been stale for `staleMs`. With no other server to try, the watch stays,
+   * unless it has failed to start in time.
+   */
+  #shouldLeaveStaleServer(staleMs: number): boolean {
+    if (this.#client.servers.length > 1 || this.#memberUrls.length > 1) return staleMs >= WATCH_STALE_MS;
+    return this.#phase === 'starting' && this.#getMsSinceProgress() >= this.#timeoutMs;
   }
 
-  /** Moves on to the next server, after a pause if all have been tried. Throws if that would not help. */
-  async #leave(leaving: ServerFailure): Promise<void> {
-    const { error, source } = leaving;
-    if (source === 'node' && FINAL.has(error.code)) throw error;
-    this.#failures.push(leaving);
-    this.#noteWaiting(error);
-    this.#hint = this.#leaderToAsk(error);
-    if (this.#hint !== undefined || this.#failures.length < this.#servers().length) return;
-    const pauseMs = PAUSES_MS[Math.min(this.#rounds++, PAUSES_MS.length - 1)] ?? 0;
-    this.#throwIfFinal(pauseMs);
+  /**
+   * Records a failure and prepares to try the next server, pausing once all have failed. Throws if a retry would not
+   * help.
+   */
+  async #handleServerFailure(failure: ServerFailure): Promise<void> {
+    const { error, source } = failure;
+    if (source === 'node' && FATAL_ERROR_CODES.has(error.code)) throw error;
+    this.#failures.push(failure);
+    this.#notifyIfStalled(error);
+    this.#leaderHint = this.#findLeaderHint(error);
+    if (this.#leaderHint !== undefined || this.#failures.length < this.#listCandidates().length) return;
+    const pauseMs =
+      RECONNECT_BACKOFF_MS[Math.min(this.#failedRounds++, RECONNECT_BACKOFF_MS.length - 1)] ?? 0;
+    this.#throwIfFatal(pauseMs);
     this.#failures.length = 0;
-    // An abort ends the pause, and the caller sees it.
+    // An abort cuts the pause short. The caller checks the signal.
     await sleep(pauseMs, this.#signal);
   }
 
-  /** The leader that the error names, if the watch needs one and has not tried it in this round. */
-  #leaderToAsk({ leader }: RaftError): string | undefined {
-    const url = this.#next === undefined ? leader?.url : undefined;
+  /**
+   * Returns the leader URL from the error, if the watch needs a leader to start and has not tried this one in this
+   * round.
+   */
+  #findLeaderHint({ leader }: RaftError): string | undefined {
+    const url = this.#nextIndex === undefined ? leader?.url : undefined;
     return this.#failures.some(({ server }) => server === url) ? undefined : url;
   }
 
   /**
-   * Called after a round of all servers. Throws if none has the changes any more, if another cluster has replaced this one,
-   * or if the watch could not start in time.
+   * Called after every server has failed once. Throws if the changes were compacted, if another cluster has replaced
+   * this one, or if the watch could not start in time.
    */
-  #throwIfFinal(pauseMs: number): void {
+  #throwIfFatal(pauseMs: number): void {
     const compacted = this.#failures.find(({ error }) => error.code === 'compacted');
     if (compacted !== undefined) throw compacted.error;
-    // In another cluster, an index has another meaning.
+    // The watch cannot resume on another cluster: its log indexes are unrelated.
     const replaced = this.#failures.filter(({ error }) => error instanceof OtherClusterError);
     if (replaced[0] !== undefined && replaced.length * 2 > this.#failures.length) throw replaced[0].error;
     if (this.#phase !== 'starting') return;
@@ -283,21 +318,25 @@ class ClusterWatch {
     );
     const { length } = this.#failures;
     if (this.#failures.every(({ isRefused }) => isRefused))
-      throw length === 1 ? error : allDown(length, error);
-    if (this.#sinceProgressMs() + pauseMs < this.#timeoutMs) return;
+      throw length === 1 ? error : createAllDownError(length, error);
+    if (this.#getMsSinceProgress() + pauseMs < this.#timeoutMs) return;
     const answered = this.#failures.filter(({ source }) => source === 'node').length;
     const turnout = { answered, asked: length };
-    if (error.code === 'no-leader') throw giveUpError('read', { timeoutMs: this.#timeoutMs, turnout }, error);
-    throw gaveUp(`The watch could not start within ${this.#timeoutMs} ms: ${error.message}`, error);
+    if (error.code === 'no-leader')
+      throw createDeadlineError('read', { timeoutMs: this.#timeoutMs, turnout }, error);
+    throw createWatchStartError(
+      `The watch could not start within ${this.#timeoutMs} ms: ${error.message}`,
+      error,
+    );
   }
 
-  #noteWaiting(reason: RaftError): void {
-    if (this.#phase !== 'watching' || this.#sinceProgressMs() < this.#timeoutMs) return;
+  #notifyIfStalled(reason: RaftError): void {
+    if (this.#phase !== 'watching' || this.#getMsSinceProgress() < this.#timeoutMs) return;
     this.#phase = 'waiting';
     this.#options.onNotice?.({ type: 'waiting', reason });
   }
 
-  #sinceProgressMs(): number {
+  #getMsSinceProgress(): number {
     return performance.now() - this.#lastProgressMs;
   }
 }
@@ -308,7 +347,7 @@ function isWatchLine(value: unknown): value is WatchLine {
   return typeof type === 'string' && (hasIndex || !['put', 'delete', 'heartbeat'].includes(type));
 }
 
-function targetOf({ key, prefix, from }: WatchOptions): URLSearchParams {
+function buildWatchQuery({ key, prefix, from }: WatchOptions): URLSearchParams {
   const text = key ?? prefix;
   if (text === undefined || (key !== undefined && prefix !== undefined))
     throw new RaftError('usage', 'A watch needs one key or one prefix.');
@@ -322,31 +361,31 @@ function targetOf({ key, prefix, from }: WatchOptions): URLSearchParams {
   return new URLSearchParams(key === undefined ? { prefix: text } : { key: text });
 }
 
-function answered(server: string, status: number, body: Uint8Array): ServerFailure {
+function toResponseFailure(server: string, status: number, body: Uint8Array): ServerFailure {
   const error = parseErrorBody(body);
   return error === undefined
-    ? { server, error: noNode(server, status), source: 'client', isRefused: false }
+    ? { server, error: createUnexpectedStatusError(server, status), source: 'client', isRefused: false }
     : { server, error, source: 'node', isRefused: false };
 }
 
-function broken(server: string, error: unknown): ServerFailure {
-  // The server does not accept this client, or the other way round.
+function toConnectionFailure(server: string, error: unknown): ServerFailure {
+  // A `RaftError` means that the server and this client do not accept each other.
   if (error instanceof RaftError) return { server, error, source: 'node', isRefused: false };
-  const { message, code } = failureIn(error);
+  const { message, code } = getMessageAndCode(error);
   return {
     server,
-    error: unreachable(server, message === '' ? code : message),
+    error: createUnreachableError(server, message === '' ? code : message),
     source: 'client',
     isRefused: code === 'ECONNREFUSED',
   };
 }
 
-function failureIn(error: unknown): { readonly message: string; readonly code: string } {
+function getMessageAndCode(error: unknown): { readonly message: string; readonly code: string } {
   if (!(error instanceof Error)) return { message: String(error), code: '' };
   return { message: error.message, code: 'code' in error ? String(error.code) : 'the connection failed' };
 }
 
-function stale(server: string, knowsLeader: boolean): ServerFailure {
+function createStaleServerFailure(server: string, knowsLeader: boolean): ServerFailure {
   const message = knowsLeader
     ? `${server} is behind the other servers.`
     : `${server} knows no leader, and may be behind the other servers.`;
@@ -356,6 +395,6 @@ function stale(server: string, knowsLeader: boolean): ServerFailure {
   return { server, error, source: 'client', isRefused: false };
 }
 
-function gaveUp(message: string, last: RaftError): RaftError {
-  return new RaftError(last.code, message, { suggestions: last.suggestions, cause: last });
+function createWatchStartError(message: string, lastError: RaftError): RaftError {
+  return new RaftError(lastError.code, message, { suggestions: lastError.suggestions, cause: lastError });
 }

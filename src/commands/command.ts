@@ -12,7 +12,7 @@ import { linesFor } from '../cli/io/terminal.ts';
 import { CommandInput } from '../cli/kv/command-input.ts';
 import { SentLines } from '../cli/kv/sent-lines.ts';
 import type { RaftClient } from '../client/client-types.ts';
-import { refusalIn, throwIfRefused } from '../client/kv-answer.ts';
+import { findKvErrorMessage, throwIfKvError } from '../client/kv-answer.ts';
 import { encodeUtf8, tryDecodeUtf8 } from '../lib/bytes.ts';
 import { toRaftError } from '../lib/errors.ts';
 import type { CommandResult } from '../raft/service.ts';
@@ -68,7 +68,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
       if (read === undefined) throw usage('The command is empty.');
       return this.whileSent(() => client.command(read));
     });
-    throwIfRefused(result.response);
+    throwIfKvError(result.response);
     await this.#show(result);
   }
 
@@ -84,7 +84,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
         for await (const result of client.commands(lines.commandsIn(standardInputLines()))) {
           bar.hideForOutput();
           await this.#show(result);
-          lines.answered(refusalIn(result.response));
+          lines.answered(findKvErrorMessage(result.response));
         }
       };
       const interrupted = (): string | undefined => {

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { HttpForward } from '../client/forward.ts';
-import { askIdentity } from '../client/node-identity.ts';
+import { fetchNodeIdentity } from '../client/node-identity.ts';
 import { NodeProbe } from '../client/node-probe.ts';
-import type { PeerAnswer } from '../client/protocol/peer-answer.ts';
+import type { NodeProbeResult } from '../client/protocol/peer-answer.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { MEMBERS_MAX } from '../lib/limits.ts';
 import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';
@@ -128,7 +128,7 @@ export class HttpNetwork implements Network {
     const forward = new HttpForward({
       clusterId,
       credentials,
-      urlOf: (id) => this.#reachable(transport.findMemberUrl(id)),
+      findMemberUrl: (id) => this.#reachable(transport.findMemberUrl(id)),
     });
     this.#forward = forward;
     const receive: WireMessageHandler = (parcel, reply) => transport.receive(parcel, reply);
@@ -191,7 +191,7 @@ export class HttpNetwork implements Network {
     });
   }
 
-  #askPeer(text: string): Promise<PeerAnswer> | undefined {
+  #askPeer(text: string): Promise<NodeProbeResult> | undefined {
     const id = parseNodeId(text);
     const known = id === undefined || id === this.#server.id ? undefined : this.#urlOf(id);
     if (known === undefined) return undefined;
@@ -199,7 +199,7 @@ export class HttpNetwork implements Network {
     if (url === undefined)
       return Promise.resolve({ type: 'unreachable', reason: 'there is no connection to it' });
     this.#probe ??= new NodeProbe(this.#options.tls?.credentials);
-    return this.#probe.ask(url, { timeoutMs: PEER_REPORT_TIMEOUT_MS });
+    return this.#probe.fetchReport(url, { timeoutMs: PEER_REPORT_TIMEOUT_MS });
   }
 
   async #listen(): Promise<string> {
@@ -217,7 +217,7 @@ async function identify(
   credentials: Credentials | undefined,
 ): Promise<IdentifiedNode> {
   if (url === undefined) throw new RaftError('usage', `Node ${id} has no address.`);
-  const { id: found, clusterId, incarnation, levelMax } = await askIdentity(url, credentials);
+  const { id: found, clusterId, incarnation, levelMax } = await fetchNodeIdentity(url, credentials);
   if (clusterId !== null && incarnation !== null) return { id: found, clusterId, incarnation, levelMax };
   throw new RaftError(
     'unsupported',

@@ -1,4 +1,4 @@
-import { askIdentity } from '../client/node-identity.ts';
+import { fetchNodeIdentity } from '../client/node-identity.ts';
 import type { Logger } from '../lib/logger.ts';
 import { getDefaultScheme, parseBaseUrl } from '../lib/node-url.ts';
 import type { TlsOptions } from '../net/http/tls-connections.ts';
@@ -45,7 +45,7 @@ export async function httpTransport(server: Server, options: HttpTransportOption
  */
 export async function httpPeer(url: string, credentials?: Credentials): Promise<PeerAddress> {
   const base = parseBaseUrl(url, getDefaultScheme(credentials));
-  return { id: (await askIdentity(base, credentials)).id, url: base };
+  return { id: (await fetchNodeIdentity(base, credentials)).id, url: base };
 }
 
 /** A peer in this process, connected through a `LocalHub`. */

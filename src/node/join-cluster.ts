@@ -1,6 +1,10 @@
 import { createClient } from '../client/client.ts';
 import type { RaftClient } from '../client/client-types.ts';
-import { membershipOf, membershipRequest, withMember } from '../client/protocol/membership-plan.ts';
+import {
+  buildMembershipRequest,
+  getStableMembership,
+  planSetMember,
+} from '../client/protocol/membership-plan.ts';
 import type { MemberStatus } from '../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
@@ -152,13 +156,13 @@ class JoinAttempts {
     if (known !== undefined) this.#requireOwnData(known);
     if (known?.part === 'voter' && !this.#context.hasBeenMember()) this.#warnWithoutVote(known);
     if (known?.part === this.#part) return 'done';
-    const wanted = withMember(membershipOf(status), this.#self, this.#part);
+    const wanted = planSetMember(getStableMembership(status), this.#self, this.#part);
     // No change is in progress, so this configuration is committed.
     this.#latest = status.configuration.index;
     if (known !== undefined) this.#wasSeen = true;
     else if (this.#mayHaveBeenRemoved()) return 'left-out';
     logger.info(`asking ${url} to make this node a ${this.#part}`);
-    const { index } = await this.#ask(membershipRequest(status, wanted, false));
+    const { index } = await this.#ask(buildMembershipRequest(status, wanted, false));
     logger.info(`this node is now a ${this.#part} (configuration ${index})`);
     return 'done';
   }

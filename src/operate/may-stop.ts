@@ -1,7 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { accessIn, requireKnown, requireLeader, viewCluster } from '../client/admin/cluster-view.ts';
+import {
+  fetchClusterView,
+  requireKnownNode,
+  requireLeader,
+  toClientOptions,
+} from '../client/admin/cluster-view.ts';
 import { createClient } from '../client/client.ts';
 import type { RaftClient } from '../client/client-types.ts';
 import { isOutage } from '../client/coordination/store.ts';
@@ -98,10 +103,10 @@ async function withRequest<T>(
   node: string,
   use: (request: StopRequest) => Promise<T>,
 ): Promise<T> {
-  const view = await viewCluster(found, CLIENT_TIMEOUT_MS);
+  const view = await fetchClusterView(found, CLIENT_TIMEOUT_MS);
   if (view.source === undefined) requireLeader(view);
-  const { id, name } = requireKnown(view, node);
-  const client = createClient(accessIn(view));
+  const { id, name } = requireKnownNode(view, node);
+  const client = createClient(toClientOptions(view));
   try {
     return await use({ found, client, id, name: name ?? id });
   } finally {

@@ -1,10 +1,10 @@
 import {
-  accessIn,
   type ClusterView,
-  nameIn,
-  requireKnown,
+  fetchClusterView,
+  getNodeNameOrId,
+  requireKnownNode,
   requireLeader,
-  viewCluster,
+  toClientOptions,
 } from '../client/admin/cluster-view.ts';
 import { createClient } from '../client/client.ts';
 import type { Leader } from '../client/client-types.ts';
@@ -24,12 +24,12 @@ export async function transferLeadership(
   node: string | undefined,
   timeoutMs = CLIENT_TIMEOUT_MS,
 ): Promise<Leader> {
-  const view = await viewCluster(found, timeoutMs);
+  const view = await fetchClusterView(found, timeoutMs);
   // The others may still be able to pass the request on to a leader that does not answer here.
   const leader = (view.silentLeader === undefined ? undefined : view.source) ?? requireLeader(view);
-  const target = node === undefined ? null : nodeId(requireKnown(view, node).id);
+  const target = node === undefined ? null : nodeId(requireKnownNode(view, node).id);
   if (target !== null) assertCanLead(view, leader, target);
-  const client = createClient({ ...accessIn(view), timeoutMs });
+  const client = createClient({ ...toClientOptions(view), timeoutMs });
   try {
     await client.transferLeadership(target);
     return await client.leader();
@@ -39,7 +39,7 @@ export async function transferLeadership(
 }
 
 function assertCanLead(view: ClusterView, leader: NodeStatus, id: string): void {
-  const name = nameIn(view, id);
+  const name = getNodeNameOrId(view, id);
   const member = leader.members.find((each) => each.id === id);
   if (member === undefined || member.part === 'learner') {
     throw new RaftError('usage', `${name} cannot lead: it has no vote.`, {

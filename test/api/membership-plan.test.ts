@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import {
-  membershipOf,
-  membershipRequest,
-  withAddress,
-  withMember,
-  withoutMember,
-  withPromoted,
+  buildMembershipRequest,
+  getStableMembership,
+  planPromotion,
+  planRemoval,
+  planSetAddress,
+  planSetMember,
 } from '../../src/client/protocol/membership-plan.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { member, statusOf } from '../commands/statuses.ts';
@@ -14,7 +14,7 @@ const status = statusOf('1', {
   members: [member('1'), member('2'), member('3', { part: 'learner' })],
   configuration: { index: 7, phase: 'stable', waitsFor: [] },
 });
-const before = membershipOf(status);
+const before = getStableMembership(status);
 const ids = ({ voters, learners }: typeof before) => [
   voters.map(({ id }) => id),
   learners.map(({ id }) => id),
@@ -23,13 +23,17 @@ const ids = ({ voters, learners }: typeof before) => [
 describe('a plan for other members', () => {
   it('begins with those that the leader shows, and holds for that configuration alone', () => {
     expect(ids(before)).toEqual([['1', '2'], ['3']]);
-    expect(membershipRequest(status, before, true)).toEqual({ ...before, expectIndex: 7, isForced: true });
+    expect(buildMembershipRequest(status, before, true)).toEqual({
+      ...before,
+      expectIndex: 7,
+      isForced: true,
+    });
   });
 
   it('cannot be made while another change is under way', () => {
     const configuration = { index: 8, phase: 'joint', waitsFor: [] } as const;
 
-    expect(() => membershipOf({ ...status, configuration })).toThrow(
+    expect(() => getStableMembership({ ...status, configuration })).toThrow(
       expect.objectContaining({ code: 'change-in-progress' }),
     );
   });
@@ -37,33 +41,36 @@ describe('a plan for other members', () => {
   it('adds a member in one part, whatever it was before', () => {
     const moved = { id: nodeId('3'), url: 'http://elsewhere' };
 
-    expect(ids(withMember(before, { id: nodeId('4'), url: 'http://node-4' }, 'learner'))).toEqual([
+    expect(ids(planSetMember(before, { id: nodeId('4'), url: 'http://node-4' }, 'learner'))).toEqual([
       ['1', '2'],
       ['3', '4'],
     ]);
-    expect(withMember(before, moved, 'voter')).toEqual({ voters: [...before.voters, moved], learners: [] });
+    expect(planSetMember(before, moved, 'voter')).toEqual({
+      voters: [...before.voters, moved],
+      learners: [],
+    });
   });
 
   it('has a member at a new address in the part that it had, and a new one in the part that is asked for', () => {
     const moved = { id: nodeId('3'), url: 'http://elsewhere' };
     const fresh = { id: nodeId('4'), url: 'http://node-4' };
 
-    expect(withAddress(before, moved, 'voter')).toEqual({ voters: before.voters, learners: [moved] });
-    expect(ids(withAddress(before, fresh, 'voter'))).toEqual([['1', '2', '4'], ['3']]);
+    expect(planSetAddress(before, moved, 'voter')).toEqual({ voters: before.voters, learners: [moved] });
+    expect(ids(planSetAddress(before, fresh, 'voter'))).toEqual([['1', '2', '4'], ['3']]);
   });
 
   it('gives a vote to a learner, and leaves it to a voter', () => {
-    expect(ids(withPromoted(before, nodeId('3')))).toEqual([['1', '2', '3'], []]);
-    expect(withPromoted(before, nodeId('2'))).toBe(before);
+    expect(ids(planPromotion(before, nodeId('3')))).toEqual([['1', '2', '3'], []]);
+    expect(planPromotion(before, nodeId('2'))).toBe(before);
   });
 
   it('leaves a member out, whatever its part', () => {
-    expect(ids(withoutMember(before, nodeId('3')))).toEqual([['1', '2'], []]);
-    expect(ids(withoutMember(before, nodeId('1')))).toEqual([['2'], ['3']]);
+    expect(ids(planRemoval(before, nodeId('3')))).toEqual([['1', '2'], []]);
+    expect(ids(planRemoval(before, nodeId('1')))).toEqual([['2'], ['3']]);
   });
 
   it('is about members', () => {
-    for (const change of [withPromoted, withoutMember])
+    for (const change of [planPromotion, planRemoval])
       expect(() => change(before, nodeId('9'))).toThrow(expect.objectContaining({ code: 'usage' }));
   });
 });

@@ -31,7 +31,7 @@ describe('a request that a follower forwards to the leader', () => {
     if (listener === undefined) await stop();
     else closing.push(stop);
     const forward = new HttpForward({
-      urlOf: (id) => (id === LEADER ? `http://127.0.0.1:${port}` : undefined),
+      findMemberUrl: (id) => (id === LEADER ? `http://127.0.0.1:${port}` : undefined),
       clusterId: 'cluster-a',
       credentials: undefined,
     });

@@ -18,7 +18,7 @@ it('a node that takes connections and does not answer is silent, with TLS as wel
   const probe = new NodeProbe(new Credentials([ann]));
   try {
     for (const scheme of ['http', 'https'])
-      expect(await probe.ask(`${scheme}://127.0.0.1:${port}`, { timeoutMs: 300 })).toEqual({
+      expect(await probe.fetchReport(`${scheme}://127.0.0.1:${port}`, { timeoutMs: 300 })).toEqual({
         type: 'silent',
         reason: `it accepts connections at 127.0.0.1:${port}, but does not answer`,
       });
@@ -43,7 +43,7 @@ it('the code of a rejection is taken from another node, unless it is unknown', a
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const probe = new NodeProbe(undefined);
   try {
-    const answers = denials.map((_, i) => probe.askThrough(url, String(i), { timeoutMs: 10_000 }));
+    const answers = denials.map((_, i) => probe.fetchReportVia(url, String(i), { timeoutMs: 10_000 }));
     expect(await Promise.all(answers)).toEqual(
       [denials[0], { cause: 'client-expired' }, undefined, undefined].map((denial) => ({
         type: 'forbidden',

@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { OtherClusterError } from '../../src/client/other-cluster-error.ts';
-import { assertOneCluster, refusalAmong, type ServerReport, turnoutOf } from '../../src/client/survey.ts';
+import {
+  assertOneCluster,
+  computeResponseCounts,
+  findClientRejection,
+  type ServerReport,
+} from '../../src/client/survey.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { statusOf } from '../commands/statuses.ts';
 
@@ -24,20 +29,20 @@ describe('the turnout', () => {
   it('counts who answered, and who was asked', () => {
     const reports = [answered(first, '1'), ...others.map(silent)];
 
-    expect(turnoutOf(reports, { servers: named, members })).toEqual({ answered: 1, asked: 3 });
+    expect(computeResponseCounts(reports, { servers: named, members })).toEqual({ answered: 1, asked: 3 });
   });
 
   it('counts a node once that answers at two addresses', () => {
     const reports = [answered(first, '1'), ...others.map(silent), answered(members[0] ?? '', '1')];
     const servers = [...named, members[0] ?? ''];
 
-    expect(turnoutOf(reports, { servers, members })).toEqual({ answered: 1, asked: 3 });
+    expect(computeResponseCounts(reports, { servers, members })).toEqual({ answered: 1, asked: 3 });
   });
 
   it('counts members that the user did not name', () => {
     const reports = [answered(first, '1'), ...members.slice(1).map(silent)];
 
-    expect(turnoutOf(reports, { servers: [first], members })).toEqual({ answered: 1, asked: 3 });
+    expect(computeResponseCounts(reports, { servers: [first], members })).toEqual({ answered: 1, asked: 3 });
   });
 });
 
@@ -47,14 +52,17 @@ describe('servers that refuse this client', () => {
   const untrusted = refusing(new RaftError('not-permitted', 'The certificate has expired.'));
 
   it('end the wait only if they are most', () => {
-    expect(refusalAmong([untrusted, untrusted, silent('http://c')])).toMatchObject({ isFinal: true });
-    expect(refusalAmong([untrusted])).toMatchObject({ error: { code: 'not-permitted' }, isFinal: true });
-    expect(refusalAmong([untrusted, silent('http://c')])).toMatchObject({ isFinal: false });
-    expect(refusalAmong([untrusted, answered('http://a', '1')])).toBeUndefined();
+    expect(findClientRejection([untrusted, untrusted, silent('http://c')])).toMatchObject({ isFinal: true });
+    expect(findClientRejection([untrusted])).toMatchObject({
+      error: { code: 'not-permitted' },
+      isFinal: true,
+    });
+    expect(findClientRejection([untrusted, silent('http://c')])).toMatchObject({ isFinal: false });
+    expect(findClientRejection([untrusted, answered('http://a', '1')])).toBeUndefined();
   });
 
   it('are not counted as answers, and the reason is kept', () => {
-    const turnout = turnoutOf([answered('http://a', '1'), untrusted], {
+    const turnout = computeResponseCounts([answered('http://a', '1'), untrusted], {
       servers: ['http://a', 'http://b'],
       members: [],
     });

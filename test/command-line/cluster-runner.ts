@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { NodeStatus } from '../../src/client/protocol/schema.ts';
-import { nodeStatusIn } from '../../src/client/survey.ts';
+import { parseNodeStatus } from '../../src/client/survey.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { readCluster } from '../../src/operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../src/operate/local/cluster-format.ts';
@@ -81,7 +81,7 @@ export class TestCluster {
       (response) => response.json(),
       () => undefined,
     );
-    return nodeStatusIn(status);
+    return parseNodeStatus(status);
   }
 
   /** Waits for a leader with a majority, and returns its status. */

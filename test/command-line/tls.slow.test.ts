@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
-import { httpCall } from '../../src/client/http-call.ts';
+import { sendHttpRequest } from '../../src/client/http-call.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { HttpAgents } from '../../src/net/http/agents.ts';
@@ -37,7 +37,7 @@ async function post(url: string, token: string, command: string): Promise<number
   const agents = new HttpAgents({}, new Credentials([join(cluster.dir, 'tls/ca.crt')]));
   const headers = { authorization: `Bearer ${token}` };
   const call = { method: 'POST', path: '/raft/command', headers, body: encodeUtf8(command) } as const;
-  const answer = await httpCall(agents, url, { ...call, timeoutMs: 60_000, responseBytesMax: 1_000 });
+  const answer = await sendHttpRequest(agents, url, { ...call, timeoutMs: 60_000, responseBytesMax: 1_000 });
   agents.destroy();
   return answer.type === 'answered' ? answer.status : answer.reason;
 }

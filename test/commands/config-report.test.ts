@@ -2,7 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { LiveArea } from '../../src/cli/io/live-area.ts';
 import { progressLines } from '../../src/cli/members/change-progress.ts';
 import { configReport, configText } from '../../src/cli/members/config-report.ts';
-import { nameIn, requireKnown, requireLeader, viewOf } from '../../src/client/admin/cluster-view.ts';
+import {
+  buildClusterView,
+  getNodeNameOrId,
+  requireKnownNode,
+  requireLeader,
+} from '../../src/client/admin/cluster-view.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { member, statusOf } from './statuses.ts';
 
@@ -19,7 +24,7 @@ const answer = (status: ReturnType<typeof statusOf>) => ({ url: `http://node-${s
 
 describe('a view of a cluster', () => {
   it('knows each node once, by its name, its id and its address, in the order of the names', () => {
-    const view = viewOf(
+    const view = buildClusterView(
       [answer(leader), answer(follower('10')), { url: 'http://node-2', status: undefined }],
       [{ id: '7', name: 'node7', url: 'http://node-7' }],
     );
@@ -31,9 +36,9 @@ describe('a view of a cluster', () => {
       ['10', 'node10'],
     ]);
     for (const text of ['node10', '10', 'http://node-10', 'http://node-10/'])
-      expect(requireKnown(view, text).id).toBe('10');
-    expect([nameIn(view, '10'), nameIn(view, '2')]).toEqual(['node10', '2']);
-    expect(() => requireKnown(view, 'node9')).toThrow(
+      expect(requireKnownNode(view, text).id).toBe('10');
+    expect([getNodeNameOrId(view, '10'), getNodeNameOrId(view, '2')]).toEqual(['node10', '2']);
+    expect(() => requireKnownNode(view, 'node9')).toThrow(
       /has no node "node9"\. Its nodes are node1, 2, node7, node10/,
     );
   });
@@ -41,7 +46,10 @@ describe('a view of a cluster', () => {
   it('without a leader has the newest configuration that a node knows', () => {
     const old = statusOf('1', { role: 'follower', leaderId: null, term: 9 });
     const blank = statusOf('3', { role: 'follower', leaderId: null, members: [] });
-    const view = viewOf([answer(old), answer({ ...follower('2'), leaderId: null }), answer(blank)], []);
+    const view = buildClusterView(
+      [answer(old), answer({ ...follower('2'), leaderId: null }), answer(blank)],
+      [],
+    );
 
     expect([view.leader, view.source?.id]).toEqual([undefined, '2']);
   });
@@ -58,7 +66,7 @@ describe('a view without a leader', () => {
       { url: 'http://node-2', status: undefined },
       { url: 'http://nobody-knows', status: undefined },
     ];
-    const view = viewOf(answers, [{ id: '2', name: 'node2', url: 'http://old-2' }]);
+    const view = buildClusterView(answers, [{ id: '2', name: 'node2', url: 'http://old-2' }]);
 
     expect(() => requireLeader(view)).toThrow('No leader: 1 of 3 nodes answered. Nothing was changed.');
   });
@@ -66,12 +74,12 @@ describe('a view without a leader', () => {
 
 describe('raft config get', () => {
   it('has the shape that scripts rely on', () => {
-    const view = viewOf([answer(leader), answer(follower('10'))], []);
+    const view = buildClusterView([answer(leader), answer(follower('10'))], []);
 
     expect(view.leader?.id).toBeUndefined();
     expect(configReport(view, requirePresent(view.source, 'a source'))).toMatchObject({ leader: null });
 
-    const followed = viewOf([answer(leader), answer(follower('10')), answer(follower('2'))], []);
+    const followed = buildClusterView([answer(leader), answer(follower('10')), answer(follower('2'))], []);
     expect(configReport(followed, leader)).toEqual({
       index: 8,
       phase: 'joint',
@@ -103,7 +111,7 @@ describe('raft config get', () => {
   });
 
   it('describes the phase of a change, and names the nodes that it waits for', () => {
-    const view = viewOf([answer(leader), answer(follower('10')), answer(follower('2'))], []);
+    const view = buildClusterView([answer(leader), answer(follower('10')), answer(follower('2'))], []);
     const text = configText(configReport(view, leader), view);
 
     expect(text).toMatch(/^node10 +joining +yes +8 +1 /m);
@@ -113,7 +121,7 @@ describe('raft config get', () => {
   });
 
   it('without a leader names the node that reported it', () => {
-    const view = viewOf([answer({ ...follower('2'), leaderId: null })], []);
+    const view = buildClusterView([answer({ ...follower('2'), leaderId: null })], []);
     const text = configText(configReport(view, requirePresent(view.source, 'a source')), view);
 
     expect(text).toContain('No leader. node2 reported this configuration');
@@ -122,7 +130,7 @@ describe('raft config get', () => {
 });
 
 describe('the progress of a change', () => {
-  const view = viewOf([answer(leader), answer(follower('10'))], []);
+  const view = buildClusterView([answer(leader), answer(follower('10'))], []);
 
   it('shows how much of the log each new voter has copied', () => {
     const members = [

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect as connectSecurely } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { httpCall } from '../../src/client/http-call.ts';
+import { sendHttpRequest } from '../../src/client/http-call.ts';
 import { NodeProbe } from '../../src/client/node-probe.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { HttpAgents } from '../../src/net/http/agents.ts';
@@ -99,7 +99,7 @@ interface AskOptions {
 async function ask(url: string, path: string, { credentials, headers = {} }: AskOptions): Promise<string> {
   const agents = new HttpAgents({}, credentials);
   const call = { method: 'POST', path, headers, body: encodeUtf8('x'), timeoutMs: 10_000 } as const;
-  const exchange = await httpCall(agents, url, { ...call, responseBytesMax: 10_000 });
+  const exchange = await sendHttpRequest(agents, url, { ...call, responseBytesMax: 10_000 });
   agents.destroy();
   if (exchange.type === 'failed') return `failed: ${exchange.reason}`;
   return parseErrorBody(exchange.body)?.message ?? decodeUtf8(exchange.body);
@@ -210,7 +210,7 @@ describe('a server with TLS', () => {
       .finally(() => vi.useRealTimers());
     const probe = async (address: string, ...pems: string[]) => {
       const prober = new NodeProbe(new Credentials(pems));
-      const answer = await prober.ask(address, { timeoutMs: 10_000 }).finally(() => prober.close());
+      const answer = await prober.fetchReport(address, { timeoutMs: 10_000 }).finally(() => prober.close());
       return answer.type === 'forbidden' ? answer.denial : answer;
     };
     const readValidity = (file: string) => getCertificateValidity(new X509Certificate(readFileSync(file)));
@@ -234,7 +234,7 @@ describe('a server with TLS', () => {
       const agents = new HttpAgents({}, credentials);
       const headers = authorization === undefined ? {} : { authorization };
       const call = { method: 'GET', path: '/item', headers, timeoutMs: 10_000 } as const;
-      const exchange = await httpCall(agents, url, { ...call, responseBytesMax: 10_000 });
+      const exchange = await sendHttpRequest(agents, url, { ...call, responseBytesMax: 10_000 });
       agents.destroy();
       return exchange.type === 'answered' && [exchange.status, exchange.headers['www-authenticate']];
     };

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { post } from '../../src/client/http-call.ts';
+import { postToServer } from '../../src/client/http-call.ts';
 import { createClient, createServer, httpTransport } from '../../src/index.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { decodeUtf8, toBytes } from '../../src/lib/bytes.ts';
@@ -74,7 +74,12 @@ describe.each(['leader', 'follower'])('at a %s', (nodeRole) => {
         nodeRole,
       );
       const agents = new HttpAgents({}, credentials.get(role));
-      const exchange = await post(agents, url, { path, body: toBytes(body), headers, timeoutMs: 30_000 }, {});
+      const exchange = await postToServer(
+        agents,
+        url,
+        { path, body: toBytes(body), headers, timeoutMs: 30_000 },
+        {},
+      );
       agents.destroy();
       const answer = exchange.type === 'answered' ? decodeUtf8(exchange.body) : 'unreachable';
       expect(answer).not.toMatch(/no-leader|not-leader|unreachable|outcome-unknown/);

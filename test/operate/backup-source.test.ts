@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { viewOf } from '../../src/client/admin/cluster-view.ts';
+import { buildClusterView } from '../../src/client/admin/cluster-view.ts';
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { HEADERS } from '../../src/net/http/paths.ts';
@@ -17,7 +17,7 @@ async function sourceOf(...listeners: RequestListener[]): Promise<BackupSource> 
     await once(server, 'listening');
     servers.push(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
   }
-  const view = viewOf(
+  const view = buildClusterView(
     servers.map((url) => ({ url, status: undefined })),
     servers.map((url, at) => ({ id: String(at + 1), name: null, url })),
   );

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { hasMembers } from '../../src/client/admin/change-members.ts';
+import { hasExactMembers } from '../../src/client/admin/change-members.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { member, statusOf } from '../commands/statuses.ts';
 
@@ -8,7 +8,7 @@ const nodeOf = (id: string) => ({ id: nodeId(id), url: `http://node-${id}` });
 const [one, two, three, four] = [nodeOf('1'), nodeOf('2'), nodeOf('3'), nodeOf('4')] as const;
 
 it('a change counts as done only if exactly its members are in force', () => {
-  expect(hasMembers(status, { voters: [two, one], learners: [three] })).toBe(true);
+  expect(hasExactMembers(status, { voters: [two, one], learners: [three] })).toBe(true);
 
   const others = [
     { voters: [one, four], learners: [three] },
@@ -18,8 +18,10 @@ it('a change counts as done only if exactly its members are in force', () => {
     { voters: [one, two, three], learners: [] },
     { voters: [one, two], learners: [] },
   ];
-  expect(others.map((membership) => hasMembers(status, membership))).toEqual(others.map(() => false));
+  expect(others.map((membership) => hasExactMembers(status, membership))).toEqual(others.map(() => false));
 
   const configuration = { index: 5, phase: 'joint', waitsFor: [] } as const;
-  expect(hasMembers({ ...status, configuration }, { voters: [one, two], learners: [three] })).toBe(false);
+  expect(hasExactMembers({ ...status, configuration }, { voters: [one, two], learners: [three] })).toBe(
+    false,
+  );
 });

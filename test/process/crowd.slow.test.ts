@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
-import { sessionHeaders } from '../../src/client/protocol/command-headers.ts';
+import { buildSessionHeaders } from '../../src/client/protocol/command-headers.ts';
 import { COMMAND_BYTES_MAX, CONNECTIONS_MAX, SESSIONS_MAX } from '../../src/lib/limits.ts';
 import { sessionId } from '../machine/sessions.ts';
 import { RealCluster, type RealNode } from '../support/real-cluster.ts';
@@ -19,7 +19,7 @@ it('more short-lived clients than a cluster keeps sessions lock nobody out', asy
   const cluster = await RealCluster.start(3);
   const send = async (url: string, session: number, openedAt: number): Promise<number> => {
     const place = { session: sessionId(session), sequence: 1, acknowledgedBelow: 1, openedAt };
-    const request = { method: 'POST', headers: sessionHeaders(place), body: `put crowd ${session}` };
+    const request = { method: 'POST', headers: buildSessionHeaders(place), body: `put crowd ${session}` };
     return (await fetch(`${url}/raft/sessioncommand`, request)).status;
   };
   // On a busy machine some requests fail, and open no session.

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
-import { membershipOf } from '../../src/client/protocol/membership-plan.ts';
+import { getStableMembership } from '../../src/client/protocol/membership-plan.ts';
 import { decodeUtf8 } from '../../src/lib/bytes.ts';
 import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
@@ -85,7 +85,7 @@ it('a cluster moves to TLS while it serves', async () => {
   const client = createClient({ servers, credentials, timeoutMs: 60_000 });
   const leader = await client.leader();
   const status = await client.status(leader.url);
-  const voters = membershipOf(status).voters.map(({ id, url }) => ({
+  const voters = getStableMembership(status).voters.map(({ id, url }) => ({
     id,
     url: url?.replace('http:', 'https:'),
   }));

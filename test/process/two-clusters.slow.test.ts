@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { askStatuses } from '../../src/client/ask-statuses.ts';
+import { fetchNodeStatuses } from '../../src/client/ask-statuses.ts';
 import { raft } from '../command-line/runner.ts';
 import { eventually } from '../support/eventually.ts';
 import { RealCluster } from '../support/real-cluster.ts';
@@ -18,7 +18,7 @@ it('a cluster that began again from one node, and the old majority behind a brok
   cluster.restart(lost);
   await eventually('it leads alone', async () => {
     // A client that knows the old cluster would refuse it.
-    const [status] = await askStatuses([lost.url], {});
+    const [status] = await fetchNodeStatuses([lost.url], {});
     return status?.role === 'leader' ? true : undefined;
   });
   expect((await kv(lost.url, 'put', 'new', 'yes')).code).toBe(0);

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { StoreOptions } from '../../src/client/coordination/store.ts';
+import type { KvCallOptions } from '../../src/client/coordination/store.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SimCoordinator } from '../../src/testing/sim/clients/coordinator.ts';
@@ -73,7 +73,7 @@ beforeEach(async () => {
 
 /** Sees the responses of a leader of 0.2.0. */
 class ClientOfOldLeader extends SimCoordinator {
-  override async query(query: Uint8Array, options?: StoreOptions): Promise<Uint8Array> {
+  override async query(query: Uint8Array, options?: KvCallOptions): Promise<Uint8Array> {
     const answer = JSON.parse(decodeUtf8(await super.query(query, options)));
     return encodeUtf8(JSON.stringify({ ...answer, times: undefined, beganMs: undefined }));
   }

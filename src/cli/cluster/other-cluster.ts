@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { askStatuses } from '../../client/ask-statuses.ts';
+import { fetchNodeStatuses } from '../../client/ask-statuses.ts';
 import type { OtherClusterError } from '../../client/other-cluster-error.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
@@ -12,7 +12,7 @@ export async function withDirectory(error: OtherClusterError, dir = DEFAULT_CLUS
   if (cluster === undefined) return error;
   const processes = await Promise.all(cluster.nodes.map((node) => findProcess(node)));
   if (processes.some(({ state }) => state !== 'stopped')) return error;
-  const [other] = await askStatuses([error.server], { credentials: cluster.credentials });
+  const [other] = await fetchNodeStatuses([error.server], { credentials: cluster.credentials });
   const who = other === undefined ? 'a node' : `${other.name || `node ${other.id}`}, process ${other.pid},`;
   return new RaftError(
     'configuration',

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { RaftClient } from '../../client/client-types.ts';
-import { refusalAmong } from '../../client/survey.ts';
+import { findClientRejection } from '../../client/survey.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { parseCommandInput } from '../../raft/kv/typed-command.ts';
@@ -53,7 +53,7 @@ export class CommandInput {
     for (;;) {
       const reports = await this.#client.statusAll();
       for (const report of reports) if (report.type === 'status') return report.status.machine;
-      const refusal = refusalAmong(reports);
+      const refusal = findClientRejection(reports);
       if (refusal?.isFinal === true) throw refusal.error;
       const [first] = reports;
       if (first !== undefined && first.type !== 'status' && performance.now() > endMs) throw first.error;

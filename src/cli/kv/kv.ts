@@ -1,6 +1,6 @@
 import * as Args from '@oclif/core/args';
 import type { RaftClient } from '../../client/client-types.ts';
-import { answerIn, otherMachine } from '../../client/kv-answer.ts';
+import { createNotKvStoreError, parseKvResponse } from '../../client/kv-answer.ts';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { pluralizeNoun } from '../../lib/text/counted.ts';
@@ -21,7 +21,7 @@ export async function sendKv<Command extends KvRequest>(
   command: Command,
 ): Promise<{ readonly answer: KvAnswer<Command['op']>; readonly index: number }> {
   const { index, response } = await client.command(encodeKvRequest(command));
-  return { answer: answerIn(response) as KvAnswer<Command['op']>, index };
+  return { answer: parseKvResponse(response) as KvAnswer<Command['op']>, index };
 }
 
 /** Applies a transaction. Throws `answered-no` if a condition does not hold. */
@@ -44,7 +44,9 @@ export async function askKv<Query extends KvRequest>(
   query: Query,
   consistency: Consistency,
 ): Promise<KvAnswer<Query['op']>> {
-  return answerIn(await client.query(encodeKvRequest(query), { consistency })) as KvAnswer<Query['op']>;
+  return parseKvResponse(await client.query(encodeKvRequest(query), { consistency })) as KvAnswer<
+    Query['op']
+  >;
 }
 
 /** A value from the command line, or all of standard input if it is `-`. */
@@ -61,12 +63,12 @@ export async function valueFrom(argument: string): Promise<string> {
 
 export function textField(answer: unknown, name: string): string {
   const value = getField(answer, name);
-  if (typeof value !== 'string') throw otherMachine();
+  if (typeof value !== 'string') throw createNotKvStoreError();
   return value;
 }
 
 export function numberField(answer: unknown, name: string): number {
   const value = getField(answer, name);
-  if (typeof value !== 'number') throw otherMachine();
+  if (typeof value !== 'number') throw createNotKvStoreError();
   return value;
 }

@@ -1,6 +1,6 @@
-import { type ClusterView, nameIn, requireKnown } from '../../client/admin/cluster-view.ts';
-import { askStatuses } from '../../client/ask-statuses.ts';
-import { askIdentity } from '../../client/node-identity.ts';
+import { type ClusterView, getNodeNameOrId, requireKnownNode } from '../../client/admin/cluster-view.ts';
+import { fetchNodeStatuses } from '../../client/ask-statuses.ts';
+import { fetchNodeIdentity } from '../../client/node-identity.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
@@ -12,7 +12,7 @@ import { namesFrom } from '../node/arguments.ts';
 
 /** The ids of the nodes that the user gives, each once. Throws `usage` for an unknown one. */
 export function resolveIds(view: ClusterView, argv: readonly unknown[]): readonly NodeId[] {
-  return [...new Set(membersFrom(view, argv).map((text) => nodeId(requireKnown(view, text).id)))];
+  return [...new Set(membersFrom(view, argv).map((text) => nodeId(requireKnownNode(view, text).id)))];
 }
 
 /** The members that the user gives, as `resolveAddress` takes them. */
@@ -28,7 +28,7 @@ export function refuseRepeated(view: ClusterView, { voters, learners }: Membersh
   const ids = [...voters, ...learners].map(({ id }) => id);
   const repeated = ids.find((id, at) => ids.indexOf(id) !== at);
   if (repeated === undefined) return;
-  throw usage(`${nameIn(view, repeated)} is listed twice. Nothing was changed.`, [
+  throw usage(`${getNodeNameOrId(view, repeated)} is listed twice. Nothing was changed.`, [
     'List each member once. To see the current members: raft config get',
   ]);
 }
@@ -56,7 +56,7 @@ export async function resolveAddress(view: ClusterView, text: string): Promise<P
   const url = parseMemberUrl(text.slice(separator + 1), scheme);
   const id = known?.id ?? parseNodeId(node);
   if (id !== undefined) return { id: nodeId(id), url };
-  const [status] = await askStatuses([url], { credentials: view.credentials });
+  const [status] = await fetchNodeStatuses([url], { credentials: view.credentials });
   if (status?.name === node) return { id: nodeId(status.id), url };
   throw usage(`No node is named "${node}".`, [`Give only its address: ${url}`]);
 }
@@ -64,7 +64,7 @@ export async function resolveAddress(view: ClusterView, text: string): Promise<P
 /** The id of the node at an address. If it is down, the leader may know which member has this address. */
 async function idAt(view: ClusterView, url: string): Promise<PeerAddress['id']> {
   try {
-    return (await askIdentity(url, view.credentials)).id;
+    return (await fetchNodeIdentity(url, view.credentials)).id;
   } catch (error) {
     const member = view.source?.members.find((each) => each.url === url);
     const isDown = error instanceof RaftError && error.code === 'unreachable';

@@ -1,4 +1,4 @@
-import { type ClusterView, nameIn } from '../../client/admin/cluster-view.ts';
+import { type ClusterView, getNodeNameOrId } from '../../client/admin/cluster-view.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
@@ -17,7 +17,7 @@ export function progressLines(status: NodeStatus, view: ClusterView): readonly s
   const waiting = waitsFor.map((id) => {
     const copied = status.members.find((member) => member.id === id)?.matchIndex ?? 0;
     const isCopying = phase === 'catching-up';
-    return `  waiting for ${nameIn(view, id)}${isCopying ? `: ${copied} of ${status.lastIndex} entries` : ''}`;
+    return `  waiting for ${getNodeNameOrId(view, id)}${isCopying ? `: ${copied} of ${status.lastIndex} entries` : ''}`;
   });
   return [`${phase}: ${PHASES[phase]}`, ...waiting];
 }

@@ -1,4 +1,4 @@
-import { type ClusterView, nameIn, noLeaderWords } from '../../client/admin/cluster-view.ts';
+import { type ClusterView, describeMissingLeader, getNodeNameOrId } from '../../client/admin/cluster-view.ts';
 import { compareNodes } from '../../client/protocol/compare-nodes.ts';
 import type { ConfigurationStatus, MemberStatus, NodeStatus } from '../../client/protocol/schema.ts';
 import { type Column, renderTable } from '../io/table.ts';
@@ -72,10 +72,11 @@ export function configText(report: ConfigReport, view: ClusterView): string {
     url ?? '-',
   ]);
   const lines = [renderTable(COLUMNS, rows), `Configuration ${index}, ${phase}. ${PHASES[phase]}`];
-  if (waitsFor.length > 0) lines.push(`It waits for ${waitsFor.map((id) => nameIn(view, id)).join(', ')}.`);
+  if (waitsFor.length > 0)
+    lines.push(`It waits for ${waitsFor.map((id) => getNodeNameOrId(view, id)).join(', ')}.`);
   if (leader === null)
     lines.push(
-      `${noLeaderWords(view)}. ${nameIn(view, saidBy)} reported this configuration; there may be a newer one.`,
+      `${describeMissingLeader(view)}. ${getNodeNameOrId(view, saidBy)} reported this configuration; there may be a newer one.`,
     );
   return lines.join('\n');
 }

@@ -2,12 +2,12 @@ import * as Flags from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
 import {
   changeMembers,
+  listUnresponsiveVoters,
   type MembershipChange,
   type PlanMembers,
-  silentVoters,
   type WithProgress,
 } from '../../client/admin/change-members.ts';
-import { type ClusterView, nameIn } from '../../client/admin/cluster-view.ts';
+import { type ClusterView, getNodeNameOrId } from '../../client/admin/cluster-view.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
 import { CHANGE_TIMEOUT_MS, INDEX_MAX } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/counted.ts';
@@ -87,7 +87,7 @@ export abstract class MembershipCommand extends BaseCommand {
     const { index, isChanged, members, view } = change;
     if (flags['dry-run']) {
       const needed = getQuorumSize(members.voters.length);
-      const alive = members.voters.length - silentVoters(view, members).length;
+      const alive = members.voters.length - listUnresponsiveVoters(view, members).length;
       const phases = changePhases(members, view);
       const json = { index, ...membersJson(members, view), needed, alive, phases };
       this.printResult(json, () => linesFor(previewText(change, needed, alive)));
@@ -126,7 +126,7 @@ function membersJson({ voters, learners }: Membership, { known }: ClusterView): 
 function membersText({ voters, learners }: Membership, view: ClusterView): string {
   const names = (members: Membership['voters']): string =>
     members
-      .map(({ id }) => nameIn(view, id))
+      .map(({ id }) => getNodeNameOrId(view, id))
       .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }))
       .join(', ');
   return `voters ${names(voters)}${learners.length === 0 ? '' : `; learners ${names(learners)}`}`;

@@ -1,14 +1,21 @@
+// A cluster view is one poll of the status of all nodes: who leads, and which nodes exist. Operations use it to
+// resolve node names and to reach the leader.
+
 import { setTimeout as delay } from 'node:timers/promises';
 import { RaftError } from '../../lib/errors.ts';
 import { findNode, type KnownNode } from '../../lib/find-node.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
-import { askServers } from '../ask-statuses.ts';
+import { fetchServerReports } from '../ask-statuses.ts';
 import type { ClientOptions } from '../client-types.ts';
 import { compareNodes } from '../protocol/compare-nodes.ts';
-import { followedLeader, namedLeader, newestConfiguration } from '../protocol/leadership.ts';
+import {
+  findLeaderNamedByQuorum,
+  findLeaderWithQuorum,
+  findNewestConfiguration,
+} from '../protocol/leadership.ts';
 import type { NodeStatus } from '../protocol/schema.ts';
-import { assertOneCluster, refusalAmong, type ServerReport } from '../survey.ts';
+import { assertOneCluster, findClientRejection, type ServerReport } from '../survey.ts';
 
 /** Where and how to reach the nodes of a cluster. */
 export interface ClusterEndpoints {
@@ -22,69 +29,75 @@ export interface ClusterEndpoints {
   readonly credentials: Credentials | undefined;
 }
 
-export interface StatusAnswer {
+export interface StatusResponse {
   readonly url: string;
-  /** Undefined if no node answered in time. */
+  /** Undefined if the node returned no status in time. */
   readonly status: NodeStatus | undefined;
 }
 
-/** The answers of all nodes, and what is known about each node. */
+/** The status responses of all nodes, and what follows from them. */
 export interface ClusterView {
-  readonly answers: readonly StatusAnswer[];
-  /** Why no node accepts this client. */
+  readonly answers: readonly StatusResponse[];
+  /** Set if no node accepts this client. */
   readonly refusal?: RaftError | undefined;
   /** The leader that a majority follows. */
   readonly leader: NodeStatus | undefined;
-  /** The id of a leader that does not answer here, but that a majority follows. */
+  /** The id of a leader that a majority follows, but that does not respond to this client. */
   readonly silentLeader: string | undefined;
-  /** The leader, else the node with the newest configuration; undefined if no node answers. */
+  /**
+   * The most authoritative status: the leader's, or else that with the newest configuration. Undefined if no node
+   * responds.
+   */
   readonly source: NodeStatus | undefined;
-  /** Such as `2 of 5 nodes answered`. */
+  /** A summary for messages, such as `2 of 5 nodes answered`. */
   readonly turnout: string;
-  /** Members, nodes of the cluster directory, and nodes that answered: each id once. */
+  /** All known nodes, once per id: the members, the nodes in the cluster directory, and those that responded. */
   readonly known: readonly KnownNode[];
-  /** To ask further nodes; undefined without TLS. */
+  /** The credentials for further requests; undefined without TLS. */
   readonly credentials?: Credentials | undefined;
 }
 
 const POLL_MS = 100;
 
-/** Asks all nodes, and waits up to `waitMs` for a leader. */
-export async function viewCluster(found: ClusterEndpoints, waitMs: number): Promise<ClusterView> {
-  const endMs = performance.now() + waitMs;
+/** Fetches the status of all nodes, and repeats for up to `waitMs` until there is a leader. */
+export async function fetchClusterView(found: ClusterEndpoints, waitMs: number): Promise<ClusterView> {
+  const deadlineMs = performance.now() + waitMs;
   for (;;) {
-    const reports = await askCluster(found);
-    const refusal = refusalAmong(reports);
+    const reports = await fetchAllReports(found);
+    const refusal = findClientRejection(reports);
     const view = {
-      ...viewOf(reports.map(answerIn), found.cluster?.nodes ?? []),
+      ...buildClusterView(reports.map(toStatusResponse), found.cluster?.nodes ?? []),
       refusal: refusal?.error,
       credentials: found.credentials,
     };
     const isDecided = view.leader !== undefined || refusal?.isFinal === true;
-    if (isDecided || performance.now() + POLL_MS > endMs) return view;
+    if (isDecided || performance.now() + POLL_MS > deadlineMs) return view;
     await delay(POLL_MS);
   }
 }
 
-export function viewOf(answers: readonly StatusAnswer[], inDirectory: readonly KnownNode[]): ClusterView {
+export function buildClusterView(
+  answers: readonly StatusResponse[],
+  localNodes: readonly KnownNode[],
+): ClusterView {
   const statuses = answers.flatMap(({ status }) => (status === undefined ? [] : [status]));
-  const leader = followedLeader(statuses);
-  const source = leader ?? newestConfiguration(statuses);
+  const leader = findLeaderWithQuorum(statuses);
+  const source = leader ?? findNewestConfiguration(statuses);
   const members = (source?.members ?? []).map(({ id, url }) => ({ id, name: null, url: url ?? '' }));
   const answered = answers.flatMap(({ url, status }) =>
     status === undefined ? [] : [{ id: status.id, name: status.name || null, url }],
   );
   const known = new Map<string, KnownNode>();
-  for (const { id, name, url } of [...members, ...answered, ...inDirectory])
+  for (const { id, name, url } of [...members, ...answered, ...localNodes])
     known.set(id, { id, name: name ?? known.get(id)?.name ?? null, url: known.get(id)?.url || url });
   const answeredCount = new Set(answered.map(({ id }) => id)).size;
   const turnout = `${answeredCount} of ${pluralize(known.size || answers.length, 'node')} answered`;
-  const silentLeader = leader === undefined ? namedLeader(statuses) : undefined;
+  const silentLeader = leader === undefined ? findLeaderNamedByQuorum(statuses) : undefined;
   return { answers, leader, silentLeader, source, turnout, known: [...known.values()].sort(compareNodes) };
 }
 
-/** As `findNode`, but throws `usage` if there is no such node. */
-export function requireKnown(view: ClusterView, text: string): KnownNode {
+/** Like `findNode`, but throws `usage` if there is no such node. */
+export function requireKnownNode(view: ClusterView, text: string): KnownNode {
   const node = findNode(view.known, text);
   if (node !== undefined) return node;
   const names = view.known.map(({ id, name }) => name ?? id).join(', ');
@@ -93,50 +106,56 @@ export function requireKnown(view: ClusterView, text: string): KnownNode {
   });
 }
 
-/** The name of a node, or its id if the name is not known. */
-export function nameIn({ known }: Pick<ClusterView, 'known'>, id: string): string {
+export function getNodeNameOrId({ known }: Pick<ClusterView, 'known'>, id: string): string {
   return known.find((node) => node.id === id)?.name ?? id;
 }
 
 /**
- * Returns the leader. Throws `no-leader`, or why the nodes refuse this client. Call it before any change: the error says
- * that nothing was changed.
+ * Returns the leader's status. Throws `no-leader`, or the error with which the nodes reject this client. Call it
+ * before making any change, because the error states that nothing was changed.
  */
 export function requireLeader(view: ClusterView): NodeStatus {
   if (view.leader !== undefined) return view.leader;
-  const error = new RaftError('no-leader', `${noLeaderWords(view)}: ${view.turnout}. Nothing was changed.`, {
-    suggestions: ['raft status   # shows what is wrong'],
-  });
+  const error = new RaftError(
+    'no-leader',
+    `${describeMissingLeader(view)}: ${view.turnout}. Nothing was changed.`,
+    {
+      suggestions: ['raft status   # shows what is wrong'],
+    },
+  );
   throw view.refusal ?? error;
 }
 
-/** Why there is no answer of a leader, as a sentence without its full stop. */
-export function noLeaderWords(view: ClusterView): string {
+/** Describes why no leader responded, as a sentence without the final period. */
+export function describeMissingLeader(view: ClusterView): string {
   const { silentLeader } = view;
-  // The nodes that were not asked may have one.
+  // No node responded, so a leader may exist among nodes that were not queried.
   if (view.known.length === 0) return 'No leader found';
   return silentLeader === undefined
     ? 'No leader'
-    : `${nameIn(view, silentLeader)}, the leader, does not answer`;
+    : `${getNodeNameOrId(view, silentLeader)}, the leader, does not answer`;
 }
 
-/** To talk to the nodes that answered. They know the leader, even if the user did not name it. */
-export function accessIn({ answers, source, credentials }: ClusterView): ClientOptions {
+/** Returns client options for the nodes that responded. They know the leader, even if the user did not list it. */
+export function toClientOptions({ answers, source, credentials }: ClusterView): ClientOptions {
   const servers = answers.filter(({ status }) => status !== undefined).map(({ url }) => url);
   return { servers, credentials, clusterId: source?.clusterId };
 }
 
-/** Asks the nodes at `urls`, then the other members that they name. */
-async function askCluster({ servers: urls, ...access }: ClusterEndpoints): Promise<readonly ServerReport[]> {
-  const named = await askServers(urls, access);
-  if (access.clusterId === undefined) assertOneCluster(named);
-  const answered = named.flatMap((report) => (report.type === 'status' ? report.status : []));
+/** Fetches the status of the nodes at `urls`, and then of the other members that they report. */
+async function fetchAllReports({
+  servers: urls,
+  ...access
+}: ClusterEndpoints): Promise<readonly ServerReport[]> {
+  const givenReports = await fetchServerReports(urls, access);
+  if (access.clusterId === undefined) assertOneCluster(givenReports);
+  const answered = givenReports.flatMap((report) => (report.type === 'status' ? report.status : []));
   const members = answered.flatMap((status) => status.members).flatMap(({ url }) => url ?? []);
   const others = new Set(members.filter((url) => !urls.includes(url)));
   const clusterId = answered[0]?.clusterId;
-  return [...named, ...(await askServers([...others], { ...access, clusterId }))];
+  return [...givenReports, ...(await fetchServerReports([...others], { ...access, clusterId }))];
 }
 
-function answerIn(report: ServerReport): StatusAnswer {
+function toStatusResponse(report: ServerReport): StatusResponse {
   return { url: report.server, status: report.type === 'status' ? report.status : undefined };
 }

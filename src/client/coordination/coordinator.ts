@@ -8,11 +8,11 @@ import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import type { LockState } from '../../raft/model/lock.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
 import type { Clock } from '../../raft/ports.ts';
-import { answerIn, refusalIn } from '../kv-answer.ts';
-import { LeaseKeeper, stopwatch } from './lease-keeper.ts';
+import { findKvErrorMessage, parseKvResponse } from '../kv-answer.ts';
+import { LeaseKeeper, startStopwatch } from './lease-keeper.ts';
 import { LockRequest } from './lock-request.ts';
-import { keepWritten, type LeasedKey } from './registration.ts';
-import type { Answers, Store, StoreOptions } from './store.ts';
+import { keepKeyRegistered, type LeasedKey } from './registration.ts';
+import type { KvCallOptions, KvConnection, KvResponses } from './store.ts';
 import type {
   Coordination,
   ElectOptions,
@@ -25,15 +25,18 @@ import type {
   TransactionResult,
 } from './types.ts';
 
-const QUERIES: ReadonlySet<keyof Answers> = new Set(['get', 'renew', 'lease', 'locks']);
+const QUERY_OPERATIONS: ReadonlySet<keyof KvResponses> = new Set(['get', 'renew', 'lease', 'locks']);
 
-/** No entry has this index. */
+/** A fencing token that never matches: tokens are log indexes, and no entry has this one. */
 const INVALID_TOKEN = Number.MAX_SAFE_INTEGER;
 
-/** `Coordination` for any client that can send commands and queries: over HTTP, or in the simulator. */
+/**
+ * Implements transactions, leases and locks on top of `command` and `query`. Shared by the HTTP client and the
+ * simulator.
+ */
 export abstract class Coordinator implements Coordination {
   readonly #closed = new AbortController();
-  readonly #store: Store;
+  readonly #store: KvConnection;
   readonly #keeper: LeaseKeeper;
   readonly #owner: string;
 
@@ -46,40 +49,43 @@ export abstract class Coordinator implements Coordination {
     };
     this.#keeper = new LeaseKeeper(this.#store);
     this.#owner = owner;
-    // Each waiting request listens to it.
+    // Every waiting request adds a listener to this signal, so lift the limit.
     setMaxListeners(0, this.closed);
   }
 
-  abstract command(command: Uint8Array, options?: StoreOptions): Promise<{ readonly response: Uint8Array }>;
+  abstract command(command: Uint8Array, options?: KvCallOptions): Promise<{ readonly response: Uint8Array }>;
 
-  /** A linearizable one. */
-  abstract query(query: Uint8Array, options?: StoreOptions): Promise<Uint8Array>;
+  /** Runs a linearizable query. */
+  abstract query(query: Uint8Array, options?: KvCallOptions): Promise<Uint8Array>;
 
-  /** The error if the leader runs a release without these operations. */
-  protected abstract upgradeNeeded(): Promise<RaftError>;
+  /** Creates the error to throw if the leader runs a release that lacks these operations. */
+  protected abstract createUpgradeNeededError(): Promise<RaftError>;
 
   protected get closed(): AbortSignal {
     return this.#closed.signal;
   }
 
-  async transaction(transaction: Transaction, options?: StoreOptions): Promise<TransactionResult> {
+  async transaction(transaction: Transaction, options?: KvCallOptions): Promise<TransactionResult> {
     const { lease } = transaction;
     if (lease !== undefined && (await this.#keeper.isLeaseGone(lease, options)))
       throw new RaftError('lease-lost', `Nothing was written: lease ${lease} has ended.`);
     const conditions = await this.#invalidateLostTokens(transaction.conditions, options);
-    const answer = await this.#send('txn', { ...transaction, conditions }, options);
-    if (answer.applied) return { applied: true, index: answer.index };
-    return { applied: false, failed: answer.failed.flatMap((at) => transaction.conditions?.[at] ?? []) };
+    const response = await this.#send('txn', { ...transaction, conditions }, options);
+    if (response.applied) return { applied: true, index: response.index };
+    return {
+      applied: false,
+      failed: response.failed.flatMap((position) => transaction.conditions?.[position] ?? []),
+    };
   }
 
   async lease({ ttlMs = LEASE_TTL_MS }: LeaseOptions = {}): Promise<Lease> {
-    const ageMs = stopwatch(this.#store.clock);
+    const ageMs = startStopwatch(this.#store.clock);
     const { lease: id } = await this.#send('grant', { ttlMs });
-    return await this.#keeper.keep({ id, ttlMs, ageMs });
+    return await this.#keeper.keepAlive({ id, ttlMs, ageMs });
   }
 
   register(key: string, value: string, options: RegisterOptions = {}): Promise<Registration> {
-    return keepWritten(this.#store, key, () => this.#putLeased(key, value, options), options);
+    return keepKeyRegistered(this.#store, key, () => this.#putWithLease(key, value, options), options);
   }
 
   async lock(name: string, options: LockOptions = {}): Promise<Lock> {
@@ -87,13 +93,19 @@ export abstract class Coordinator implements Coordination {
       ...options,
       name,
       owner: options.owner ?? this.#owner,
-      isPatient: (options.waitMs ?? 0) > 0,
+      waitsForCluster: (options.waitMs ?? 0) > 0,
     };
     return await new LockRequest(this.#store, this.#keeper, request).acquire();
   }
 
   async elect(name: string, options: ElectOptions = {}): Promise<Lock> {
-    const request = { ...options, name, owner: options.owner ?? this.#owner, slots: 1, isPatient: true };
+    const request = {
+      ...options,
+      name,
+      owner: options.owner ?? this.#owner,
+      slots: 1,
+      waitsForCluster: true,
+    };
     return await new LockRequest(this.#store, this.#keeper, request).acquire();
   }
 
@@ -110,23 +122,27 @@ export abstract class Coordinator implements Coordination {
     this.#closed.abort();
   }
 
-  /** The token of a lock that this client has lost may be that of another holder in a cluster that was set up again. */
+  /**
+   * Makes conditions on locks that this client has lost fail. In a cluster that was recreated, the old token may
+   * belong to another holder.
+   */
   async #invalidateLostTokens(
     conditions: Transaction['conditions'],
-    options?: StoreOptions,
+    options?: KvCallOptions,
   ): Promise<Transaction['conditions']> {
-    // The store explains what is wrong with invalid ones.
+    // Pass malformed conditions through: the store rejects them with a clear message.
     if (!Array.isArray(conditions)) return conditions;
     return await Promise.all(
-      conditions.map(async (each) =>
-        each?.lock !== undefined && (await this.#keeper.isLockGone(each.lock, each.token, options))
-          ? { ...each, token: INVALID_TOKEN }
-          : each,
+      conditions.map(async (condition) =>
+        condition?.lock !== undefined &&
+        (await this.#keeper.isLockGone(condition.lock, condition.token, options))
+          ? { ...condition, token: INVALID_TOKEN }
+          : condition,
       ),
     );
   }
 
-  async #putLeased(key: string, value: string, options: LeaseOptions): Promise<LeasedKey> {
+  async #putWithLease(key: string, value: string, options: LeaseOptions): Promise<LeasedKey> {
     const lease = await this.lease(options);
     try {
       const result = await this.transaction({ changes: [{ op: 'put', key, value }], lease: lease.id });
@@ -138,21 +154,23 @@ export abstract class Coordinator implements Coordination {
     }
   }
 
-  async #send<Op extends keyof Answers>(
+  async #send<Op extends keyof KvResponses>(
     op: Op,
     fields: object,
-    options?: StoreOptions,
-  ): Promise<Answers[Op]> {
+    options?: KvCallOptions,
+  ): Promise<KvResponses[Op]> {
     const request = encodeUtf8(JSON.stringify({ op, ...fields }));
     try {
-      const response = QUERIES.has(op)
+      const response = QUERY_OPERATIONS.has(op)
         ? await this.query(request, options)
         : (await this.command(request, options)).response;
       if (getField(getField(tryParseJsonBytes(response), 'error'), 'code') === 'no-lease')
-        throw new RaftError('lease-lost', `Nothing was written: ${refusalIn(response)}.`);
-      return answerIn(response) as Answers[Op];
+        throw new RaftError('lease-lost', `Nothing was written: ${findKvErrorMessage(response)}.`);
+      return parseKvResponse(response) as KvResponses[Op];
     } catch (error) {
-      throw isUnknownOperationMessage(toRaftError(error).message) ? await this.upgradeNeeded() : error;
+      throw isUnknownOperationMessage(toRaftError(error).message)
+        ? await this.createUpgradeNeededError()
+        : error;
     }
   }
 }

@@ -1,249 +1,285 @@
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { LeaseTimes, LockHolder } from '../../raft/model/lock.ts';
 import type { Clock } from '../../raft/ports.ts';
-import type { Store, StoreOptions } from './store.ts';
+import type { KvCallOptions, KvConnection } from './store.ts';
 import type { Lease } from './types.ts';
 
-/** Parts of the time of a lease: when it is renewed, and when it is given up. The last third is for its holder to stop. */
-const RENEW_PART = 1 / 5;
-const GIVE_UP_PART = 2 / 3;
+/**
+ * A lease is renewed after a fifth of its TTL, and given up after two thirds. The last third lets its holder stop
+ * safely.
+ */
+const RENEW_TTL_FRACTION = 1 / 5;
+const GIVE_UP_TTL_FRACTION = 2 / 3;
 
-/** The time between two looks at the leases, in milliseconds. No timer tells that the machine was suspended. */
-const LOOK_MS = { min: 20, max: 250 } as const;
+/**
+ * Bounds for the interval between checks of the leases. Polling is needed because no timer fires when the host is
+ * suspended.
+ */
+const TICK_INTERVAL_MS = { min: 20, max: 250 } as const;
 
-/** The ids of so many leases fit into one query. */
+/** The most lease ids that fit into one renewal request. */
 const BATCH_LEASES_MAX = 2_000;
 
-/** An answer counts from when its request was sent, so a new request is worth more than a late answer. In milliseconds. */
+/**
+ * Timeout of a renewal. A renewal counts from when it was sent, so a new request is worth more than a late response.
+ */
 const RENEW_TIMEOUT_MS = 2_000;
 
-/** A leader of 0.2.0 needs one more query for each lock to tell whose it is. In a larger batch, these would delay the renewals. */
+/**
+ * A leader on release 0.2.0 needs an extra query per lock to verify its holder. Larger batches skip these queries,
+ * which would delay the renewals.
+ */
 const QUERIED_LOCKS_MAX = 100;
 
-const ENDED = 'the cluster has ended it';
-const FOREIGN = 'the cluster was set up again or rolled back, and no longer has it';
+const ENDED_REASON = 'the cluster has ended it';
+const CLUSTER_RESET_REASON = 'the cluster was set up again or rolled back, and no longer has it';
 
-/** Returns the time since this call. The monotonic clock stands still while a machine sleeps, and the wall clock can go back. */
-export function stopwatch(clock: Clock): () => number {
+/**
+ * Returns a function that gives the milliseconds since this call. It reads both clocks, because the monotonic clock
+ * stops while the host sleeps, and the wall clock can jump backwards.
+ */
+export function startStopwatch(clock: Clock): () => number {
   const [nowMs, wallMs] = [clock.nowMs(), clock.wallMs()];
   return () => Math.max(clock.nowMs() - nowMs, clock.wallMs() - wallMs);
 }
 
 /** A lease that the cluster has just granted. */
-export interface Granted {
+export interface GrantedLease {
   readonly id: number;
   readonly ttlMs: number;
   readonly lock?: string;
   readonly owner?: string;
-  /** If it has got its lock at once. */
+  /** Set if the lease acquired its lock immediately. */
   readonly holder?: LockHolder | undefined;
-  /** The time since the request was sent. */
+  /** Returns the time since the grant request was sent. */
   readonly ageMs: () => number;
 }
 
-interface Kept extends Granted {
-  /** The time since the last answered renewal was sent. */
+interface TrackedLease extends GrantedLease {
+  /** Returns the time since the last successful renewal was sent. */
   ageMs: () => number;
   holder?: LockHolder | undefined;
-  /** As the cluster first reported them. */
+  /** The timestamps that identify this lease, as the cluster first reported them. */
   times: LeaseTimes;
-  /** The cluster no longer has it. Its id may be that of another client's lease. */
+  /** Whether the cluster no longer has this lease. Its id may have been reused for another client's lease. */
   isGone: boolean;
   isRenewing: boolean;
-  /** Why the last renewal has failed. */
+  /** The error of the last renewal; undefined if it succeeded. */
   failure: RaftError | undefined;
-  readonly ending: AbortController;
+  readonly abortController: AbortController;
 }
 
 /**
- * Renews the leases of one client, many with one request, and tells their holders in time if it cannot. The id of a lease is
- * only an index, which a cluster that was set up again or rolled back gives out again. So each lease is identified by its
- * `LeaseTimes` at every renewal, and before every command that names it.
+ * Renews the leases of one client in batches, and aborts a lease's signal in time if renewal fails.
+ *
+ * A lease id is only a log index, which a recreated or rolled-back cluster reuses. So the keeper also compares the
+ * `LeaseTimes` at every renewal, and before every command that refers to the lease.
  */
 export class LeaseKeeper {
-  readonly #store: Store;
-  readonly #kept = new Set<Kept>();
-  /** By id, those that were not released yet. A holder may still name one that was lost. */
-  readonly #unreleased = new Map<number, Kept>();
+  readonly #store: KvConnection;
+  readonly #active = new Set<TrackedLease>();
+  /** Leases that were not released yet, by id. Includes lost ones, because their holders may still refer to them. */
+  readonly #unreleased = new Map<number, TrackedLease>();
   #cancelTimer: (() => void) | undefined;
 
-  constructor(store: Store) {
+  constructor(store: KvConnection) {
     this.#store = store;
-    store.closed.addEventListener('abort', () => this.#look());
+    store.closed.addEventListener('abort', () => this.#tick());
   }
 
-  /** Errors: `lease-lost` if its time has passed before the client knew of it, and those of a query. */
-  async keep(granted: Granted): Promise<Lease> {
+  /**
+   * Starts renewing a granted lease. Errors: `lease-lost` if the grant arrived too late to use, and those of a query.
+   */
+  async keepAlive(granted: GrantedLease): Promise<Lease> {
     const { id, ttlMs, holder } = granted;
     const times = { beganMs: holder?.sinceMs, sinceMs: holder?.sinceMs };
-    const kept: Kept = {
+    const tracked: TrackedLease = {
       ...granted,
       times,
       isGone: false,
       isRenewing: false,
       failure: undefined,
-      ending: new AbortController(),
+      abortController: new AbortController(),
     };
     const earlier = this.#unreleased.get(id);
-    if (earlier !== undefined) this.#lose(earlier, FOREIGN);
-    // Only the response for a free lock has a time.
-    if (holder === undefined) await this.#verify(kept);
-    if (kept.ageMs() >= RENEW_PART * ttlMs) await this.#renew([kept]);
-    this.#check(kept);
-    const { signal } = kept.ending;
-    // Its lock would otherwise be held for nobody.
-    if (signal.aborted && !this.#store.closed.aborted) await this.#release(kept);
+    if (earlier !== undefined) this.#markLost(earlier, CLUSTER_RESET_REASON);
+    // Only the response for a free lock includes the identifying timestamps. Otherwise, fetch them.
+    if (holder === undefined) await this.#verify(tracked);
+    if (tracked.ageMs() >= RENEW_TTL_FRACTION * ttlMs) await this.#renew([tracked]);
+    this.#checkStillValid(tracked);
+    const { signal } = tracked.abortController;
+    // Release the unusable lease, or its lock would stay held until it expires.
+    if (signal.aborted && !this.#store.closed.aborted) await this.#release(tracked);
     signal.throwIfAborted();
-    this.#kept.add(kept);
-    this.#unreleased.set(id, kept);
-    this.#cancelTimer ??= this.#store.clock.after(LOOK_MS.min, () => this.#look());
+    this.#active.add(tracked);
+    this.#unreleased.set(id, tracked);
+    this.#cancelTimer ??= this.#store.clock.after(TICK_INTERVAL_MS.min, () => this.#tick());
     const remainingMs = (): number => {
-      this.#check(kept);
-      return Math.max(0, ttlMs - kept.ageMs());
+      this.#checkStillValid(tracked);
+      return Math.max(0, ttlMs - tracked.ageMs());
     };
-    return { id, ttlMs, signal, remainingMs, release: () => this.#release(kept) };
+    return { id, ttlMs, signal, remainingMs, release: () => this.#release(tracked) };
   }
 
-  /** Waits for the turn of a lease in the queue of its lock. Undefined after `waitMs`, or if the lease is lost. */
+  /** Waits until a queued lease acquires its lock. Returns undefined after `waitMs`, or if the lease is lost. */
   async awaitTurn(id: number, waitMs: number, signal: AbortSignal): Promise<LockHolder | undefined> {
-    const kept = this.#unreleased.get(id);
-    return kept && (await this.#verify(kept, { delayMs: waitMs, signal })) ? kept.holder : undefined;
+    const tracked = this.#unreleased.get(id);
+    return tracked && (await this.#verify(tracked, { delayMs: waitMs, signal })) ? tracked.holder : undefined;
   }
 
   /** Whether this client has a lease with this id that the cluster no longer has. Errors: those of a query. */
-  async isLeaseGone(id: number, options?: StoreOptions): Promise<boolean> {
-    const kept = this.#unreleased.get(id);
-    return kept !== undefined && !(await this.#verify(kept, options));
+  async isLeaseGone(id: number, options?: KvCallOptions): Promise<boolean> {
+    const tracked = this.#unreleased.get(id);
+    return tracked !== undefined && !(await this.#verify(tracked, options));
   }
 
-  /** As `isLeaseGone`, for the lease that has got a lock with this token. */
-  async isLockGone(name: string, token: number, options?: StoreOptions): Promise<boolean> {
+  /** Like `isLeaseGone`, for the lease that acquired the lock `name` with `token`. */
+  async isLockGone(name: string, token: number, options?: KvCallOptions): Promise<boolean> {
     for (const { id, lock, holder } of this.#unreleased.values())
       if (lock === name && holder?.token === token) return await this.isLeaseGone(id, options);
     return false;
   }
 
-  /** Asks whether the cluster still has this very lease. */
-  async #verify(kept: Kept, options: StoreOptions = {}): Promise<boolean> {
-    if (kept.isGone) return false;
-    const known = kept.times;
-    const query = { lease: kept.id, waitMs: options.delayMs };
+  /**
+   * Queries whether the cluster still has this lease, and not merely one with the same id. Marks it as lost
+   * otherwise.
+   */
+  async #verify(tracked: TrackedLease, options: KvCallOptions = {}): Promise<boolean> {
+    if (tracked.isGone) return false;
+    const known = tracked.times;
+    const query = { lease: tracked.id, waitMs: options.delayMs };
     const { found, holder, beganMs } = await this.#store.send('lease', query, options);
-    if (!found) this.#lose(kept, ENDED);
-    else if (holder !== undefined && !canBeHolder(kept, holder)) this.#lose(kept, FOREIGN);
-    else this.#compare(kept, known, { beganMs, sinceMs: holder?.sinceMs });
-    if (!kept.isGone) kept.holder ??= holder;
-    return !kept.isGone;
+    if (!found) this.#markLost(tracked, ENDED_REASON);
+    else if (holder !== undefined && !canBeHolder(tracked, holder))
+      this.#markLost(tracked, CLUSTER_RESET_REASON);
+    else this.#checkIdentity(tracked, known, { beganMs, sinceMs: holder?.sinceMs });
+    if (!tracked.isGone) tracked.holder ??= holder;
+    return !tracked.isGone;
   }
 
-  /** `known` must be from before the request for `reported`: the lease may have got its lock since. */
-  #compare(kept: Kept, known: LeaseTimes, { beganMs, sinceMs }: LeaseTimes): void {
+  /**
+   * Marks the lease as lost if the reported timestamps differ from `known`. `known` must be captured before the
+   * request is sent, because the lease may acquire its lock in the meantime.
+   */
+  #checkIdentity(tracked: TrackedLease, known: LeaseTimes, { beganMs, sinceMs }: LeaseTimes): void {
     const isSame =
       (known.beganMs === undefined || beganMs === undefined || beganMs === known.beganMs) &&
       (known.sinceMs === undefined || sinceMs === known.sinceMs);
     if (isSame)
-      kept.times = { beganMs: kept.times.beganMs ?? beganMs, sinceMs: kept.times.sinceMs ?? sinceMs };
-    else this.#lose(kept, FOREIGN);
+      tracked.times = {
+        beganMs: tracked.times.beganMs ?? beganMs,
+        sinceMs: tracked.times.sinceMs ?? sinceMs,
+      };
+    else this.#markLost(tracked, CLUSTER_RESET_REASON);
   }
 
-  #look(): void {
+  /** Gives up overdue leases, renews those that are due, and schedules the next tick. */
+  #tick(): void {
     let dueInMs = Number.POSITIVE_INFINITY;
     let isAnyDue = false;
-    const soon: Kept[] = [];
-    // Those that were renewed together share a stopwatch. To read the clocks for each would take most of the time.
-    const ages = new Map<Kept['ageMs'], number>();
-    for (const kept of this.#kept) {
-      const ageMs = ages.get(kept.ageMs) ?? kept.ageMs();
-      ages.set(kept.ageMs, ageMs);
-      if (!this.#check(kept, ageMs)) continue;
-      const renewMs = RENEW_PART * kept.ttlMs;
+    const nearlyDue: TrackedLease[] = [];
+    // Leases that were renewed together share a stopwatch. Read it once, or reading the clocks would dominate this
+    // loop.
+    const ages = new Map<TrackedLease['ageMs'], number>();
+    for (const tracked of this.#active) {
+      const ageMs = ages.get(tracked.ageMs) ?? tracked.ageMs();
+      ages.set(tracked.ageMs, ageMs);
+      if (!this.#checkStillValid(tracked, ageMs)) continue;
+      const renewMs = RENEW_TTL_FRACTION * tracked.ttlMs;
       dueInMs = Math.min(
         dueInMs,
-        ageMs < renewMs ? renewMs - ageMs : Math.min(renewMs / 4, GIVE_UP_PART * kept.ttlMs - ageMs),
+        ageMs < renewMs
+          ? renewMs - ageMs
+          : Math.min(renewMs / 4, GIVE_UP_TTL_FRACTION * tracked.ttlMs - ageMs),
       );
-      if (kept.isRenewing) continue;
+      if (tracked.isRenewing) continue;
       isAnyDue ||= ageMs >= renewMs;
-      if (ageMs >= renewMs / 2) soon.push(kept);
+      if (ageMs >= renewMs / 2) nearlyDue.push(tracked);
     }
-    // Those that are due soon come along, and so stay together from now on.
-    const due = isAnyDue ? soon : [];
+    // Also renew leases that are nearly due, so that later renewals share one request.
+    const due = isAnyDue ? nearlyDue : [];
     while (due.length > 0) void this.#renew(due.splice(0, BATCH_LEASES_MAX));
-    const pauseMs = Math.max(LOOK_MS.min, Math.min(LOOK_MS.max, dueInMs));
+    const pauseMs = Math.max(TICK_INTERVAL_MS.min, Math.min(TICK_INTERVAL_MS.max, dueInMs));
     this.#cancelTimer?.();
     this.#cancelTimer =
-      this.#kept.size === 0 ? undefined : this.#store.clock.after(pauseMs, () => this.#look());
+      this.#active.size === 0 ? undefined : this.#store.clock.after(pauseMs, () => this.#tick());
   }
 
-  /** False if the lease has to be given up. */
-  #check(kept: Kept, ageMs = kept.ageMs()): boolean {
-    if (this.#store.closed.aborted) this.#drop(kept, new RaftError('stopping', 'The client was closed.'));
-    else if (ageMs >= GIVE_UP_PART * kept.ttlMs)
-      this.#drop(kept, lost(kept, `it was not renewed for ${(ageMs / 1_000).toFixed(1)} s`));
+  /** Gives up the lease and returns false if the client is closed, or if renewal has failed for too long. */
+  #checkStillValid(tracked: TrackedLease, ageMs = tracked.ageMs()): boolean {
+    if (this.#store.closed.aborted)
+      this.#stopRenewing(tracked, new RaftError('stopping', 'The client was closed.'));
+    else if (ageMs >= GIVE_UP_TTL_FRACTION * tracked.ttlMs)
+      this.#stopRenewing(
+        tracked,
+        createLeaseLostError(tracked, `it was not renewed for ${(ageMs / 1_000).toFixed(1)} s`),
+      );
     else return true;
     return false;
   }
 
-  async #renew(batch: readonly Kept[]): Promise<void> {
-    const ageMs = stopwatch(this.#store.clock);
-    for (const kept of batch) kept.isRenewing = true;
+  async #renew(batch: readonly TrackedLease[]): Promise<void> {
+    const ageMs = startStopwatch(this.#store.clock);
+    for (const tracked of batch) tracked.isRenewing = true;
     try {
       const options = { timeoutMs: RENEW_TIMEOUT_MS };
-      const sent = batch.map((kept) => ({ kept, known: kept.times }));
-      const answer = await this.#store.send('renew', { leases: batch.map(({ id }) => id) }, options);
-      const ended = new Set(answer.ended);
-      for (const [at, { kept, known }] of sent.entries()) {
-        kept.failure = undefined;
-        if (ended.has(kept.id)) this.#lose(kept, ENDED);
-        else this.#compare(kept, known, answer.times?.[at] ?? known);
+      const sent = batch.map((tracked) => ({ kept: tracked, known: tracked.times }));
+      const response = await this.#store.send('renew', { leases: batch.map(({ id }) => id) }, options);
+      const ended = new Set(response.ended);
+      for (const [position, { kept: tracked, known }] of sent.entries()) {
+        tracked.failure = undefined;
+        if (ended.has(tracked.id)) this.#markLost(tracked, ENDED_REASON);
+        else this.#checkIdentity(tracked, known, response.times?.[position] ?? known);
       }
-      if (answer.times === undefined && batch.length <= QUERIED_LOCKS_MAX)
-        await Promise.all(batch.map((kept) => kept.holder && this.#verify(kept, options)));
-      for (const kept of batch) if (!kept.ending.signal.aborted) kept.ageMs = ageMs;
+      if (response.times === undefined && batch.length <= QUERIED_LOCKS_MAX)
+        await Promise.all(batch.map((tracked) => tracked.holder && this.#verify(tracked, options)));
+      for (const tracked of batch) if (!tracked.abortController.signal.aborted) tracked.ageMs = ageMs;
     } catch (error) {
-      for (const kept of batch) kept.failure = toRaftError(error);
+      for (const tracked of batch) tracked.failure = toRaftError(error);
     }
-    for (const kept of batch) kept.isRenewing = false;
+    for (const tracked of batch) tracked.isRenewing = false;
   }
 
-  async #release(kept: Kept): Promise<boolean> {
-    this.#end(kept, new RaftError('stopping', `${subjectOf(kept)} was released.`));
-    if (this.#unreleased.get(kept.id) === kept) this.#unreleased.delete(kept.id);
+  async #release(tracked: TrackedLease): Promise<boolean> {
+    this.#markExpired(tracked, new RaftError('stopping', `${describeLease(tracked)} was released.`));
+    if (this.#unreleased.get(tracked.id) === tracked) this.#unreleased.delete(tracked.id);
     try {
-      if (await this.#verify(kept)) await this.#store.send('release', { lease: kept.id, lock: kept.lock });
+      if (await this.#verify(tracked))
+        await this.#store.send('release', { lease: tracked.id, lock: tracked.lock });
       return true;
     } catch {
       return false;
     }
   }
 
-  #lose(kept: Kept, why: string): void {
-    kept.isGone = true;
-    this.#end(kept, lost(kept, why));
+  #markLost(tracked: TrackedLease, reason: string): void {
+    tracked.isGone = true;
+    this.#markExpired(tracked, createLeaseLostError(tracked, reason));
   }
 
-  /** Somebody else may have its lock from now on. */
-  #end(kept: Kept, reason: RaftError): void {
-    kept.ageMs = () => kept.ttlMs;
-    this.#drop(kept, reason);
+  /** Stops renewing a lease and sets its remaining time to 0: another client may hold its lock from this point on. */
+  #markExpired(tracked: TrackedLease, reason: RaftError): void {
+    tracked.ageMs = () => tracked.ttlMs;
+    this.#stopRenewing(tracked, reason);
   }
 
-  #drop(kept: Kept, reason: RaftError): void {
-    this.#kept.delete(kept);
-    kept.ending.abort(reason);
+  #stopRenewing(tracked: TrackedLease, reason: RaftError): void {
+    this.#active.delete(tracked);
+    tracked.abortController.abort(reason);
   }
 }
 
-/** What a client can check even if a node does not know `beganMs`. */
-function canBeHolder(kept: Kept, { owner, lease, token }: LockHolder): boolean {
+/** Whether the reported lock holder can be this lease. This check works even if the node does not report `beganMs`. */
+function canBeHolder(tracked: TrackedLease, { owner, lease, token }: LockHolder): boolean {
   // Only a lease that never waited gets its own id as its token.
-  return owner === kept.owner && (token !== lease || kept.holder !== undefined);
+  return owner === tracked.owner && (token !== lease || tracked.holder !== undefined);
 }
 
-function lost(kept: Kept, why: string): RaftError {
-  const { failure } = kept;
+function createLeaseLostError(tracked: TrackedLease, reason: string): RaftError {
+  const { failure } = tracked;
   return new RaftError(
     'lease-lost',
-    `${subjectOf(kept)} was lost: ${why}.${failure === undefined ? '' : ` ${failure.message}`}`,
+    `${describeLease(tracked)} was lost: ${reason}.${failure === undefined ? '' : ` ${failure.message}`}`,
     {
       suggestions: failure?.suggestions ?? [],
       cause: failure,
@@ -251,6 +287,6 @@ function lost(kept: Kept, why: string): RaftError {
   );
 }
 
-function subjectOf({ id, lock }: Granted): string {
+function describeLease({ id, lock }: GrantedLease): string {
   return lock === undefined ? `Lease ${id}` : `The lock ${JSON.stringify(lock)}`;
 }

@@ -2,50 +2,53 @@ import { RaftError } from '../../lib/errors.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 import { sleepOnClock } from '../../lib/time.ts';
 import { formatLockHolders, type LockHolder, type LockState } from '../../raft/model/lock.ts';
-import { type LeaseKeeper, stopwatch } from './lease-keeper.ts';
-import { isOutage, RETRY_MS, type Store } from './store.ts';
+import { type LeaseKeeper, startStopwatch } from './lease-keeper.ts';
+import { isOutage, type KvConnection, OUTAGE_RETRY_MS } from './store.ts';
 import type { Lease, Lock, LockOptions } from './types.ts';
 
-/** How long one request waits for its turn, in milliseconds. A node that hangs is not noticed before. */
-const POLL_MS = 2_000;
+/** How long one request waits for the lock. This is also how long it takes to notice a node that hangs. */
+const LONG_POLL_MS = 2_000;
 
 export interface LockRequestOptions extends LockOptions {
   readonly name: string;
   readonly owner: string;
-  /** Whether to wait for a cluster that has not answered yet. */
-  readonly isPatient: boolean;
+  /** Whether to keep retrying if the cluster is unavailable from the start. */
+  readonly waitsForCluster: boolean;
 }
 
-/** One call of `lock` or `elect`, until it has the lock. If it loses its place in the queue, it takes a new one. */
+/**
+ * One call of `lock` or `elect`, until the lock is acquired. If its lease is lost while waiting, it joins the queue
+ * again.
+ */
 export class LockRequest {
-  readonly #store: Store;
+  readonly #store: KvConnection;
   readonly #keeper: LeaseKeeper;
   readonly #options: LockRequestOptions;
-  readonly #endMs: number;
+  readonly #deadlineMs: number;
   readonly #cancelled: AbortSignal;
   #lease: Lease | undefined;
-  /** The lock when this request last joined its queue. */
-  #taken: LockState | undefined;
+  /** The state of the lock when this request last found it held by others. */
+  #contendedLock: LockState | undefined;
 
-  constructor(store: Store, keeper: LeaseKeeper, options: LockRequestOptions) {
+  constructor(store: KvConnection, keeper: LeaseKeeper, options: LockRequestOptions) {
     const { waitMs = Number.POSITIVE_INFINITY, signal } = options;
     if (!(waitMs >= 0)) throw new RaftError('usage', `waitMs must be at least 0, not ${waitMs}.`);
     this.#store = store;
     this.#keeper = keeper;
     this.#options = options;
-    this.#endMs = store.clock.nowMs() + waitMs;
+    this.#deadlineMs = store.clock.nowMs() + waitMs;
     this.#cancelled = signal === undefined ? store.closed : AbortSignal.any([store.closed, signal]);
   }
 
   async acquire(): Promise<Lock> {
     try {
       for (this.#throwIfCancelled(); ; ) {
-        const holder = await this.#advance().catch((error: unknown) => this.#endure(error));
+        const holder = await this.#joinOrWait().catch((error: unknown) => this.#handleOutage(error));
         this.#throwIfCancelled();
         const lease = this.#lease;
         if (holder !== undefined && lease !== undefined && lease.remainingMs() > 0 && !lease.signal.aborted)
           return { ...lease, name: this.#options.name, token: holder.token, slot: holder.slot };
-        if (this.#leftMs() === 0) throw this.#notFree();
+        if (this.#getRemainingMs() === 0) throw this.#createLockBusyError();
       }
     } catch (error) {
       if (!this.#store.closed.aborted) await this.#lease?.release();
@@ -53,60 +56,66 @@ export class LockRequest {
     }
   }
 
-  /** Joins the queue, or waits in it for a while. */
-  async #advance(): Promise<LockHolder | undefined> {
+  /** Joins the queue, or waits in it for one long poll. Returns the holder once the lock is acquired. */
+  async #joinOrWait(): Promise<LockHolder | undefined> {
     const lease = this.#lease;
-    if (lease === undefined) return await this.#join();
+    if (lease === undefined) return await this.#joinQueue();
     if (!lease.signal.aborted) {
-      const waitMs = Math.ceil(Math.min(POLL_MS, this.#leftMs()));
+      const waitMs = Math.ceil(Math.min(LONG_POLL_MS, this.#getRemainingMs()));
       const holder = await this.#keeper.awaitTurn(lease.id, waitMs, this.#cancelled);
       if (!lease.signal.aborted) return holder;
     }
-    // Otherwise the old place would hold up the queue until it expires.
+    // Release the lost lease, or it would block the queue until it expires.
     if (!(await lease.release())) throw lease.signal.reason;
     this.#lease = undefined;
     return undefined;
   }
 
-  /** It is not cancelled half way: a lease that this client does not know of would keep the lock for its whole time. */
-  async #join(): Promise<LockHolder | undefined> {
+  /**
+   * Requests the lock. Deliberately not cancellable: a lease that this client never learns of would hold the lock for
+   * its full TTL.
+   */
+  async #joinQueue(): Promise<LockHolder | undefined> {
     const { name: lock, owner, slots, ttlMs = LEASE_TTL_MS, waitMs, onWait } = this.#options;
-    const ageMs = stopwatch(this.#store.clock);
+    const ageMs = startStopwatch(this.#store.clock);
     const {
       lease: id,
       holder,
       taken,
     } = await this.#store.send('lock', { lock, owner, ttlMs, slots, wait: waitMs !== 0 });
-    const isFirstWait = this.#taken === undefined;
-    this.#taken = taken ?? this.#taken;
+    const isFirstWait = this.#contendedLock === undefined;
+    this.#contendedLock = taken ?? this.#contendedLock;
     if (id === undefined) return undefined;
-    this.#lease = await this.#keeper.keep({ id, ttlMs, lock, owner, holder, ageMs });
+    this.#lease = await this.#keeper.keepAlive({ id, ttlMs, lock, owner, holder, ageMs });
     if (taken !== undefined && isFirstWait) onWait?.(taken);
     return holder;
   }
 
-  async #endure(error: unknown): Promise<undefined> {
+  /**
+   * Pauses before the next attempt if `error` is transient and this request may keep waiting. Rethrows it otherwise.
+   */
+  async #handleOutage(error: unknown): Promise<undefined> {
     this.#throwIfCancelled();
-    const isPatient = this.#options.isPatient || this.#taken !== undefined;
-    if (!isPatient || !isOutage(error) || this.#leftMs() === 0) throw error;
-    await sleepOnClock(this.#store.clock, RETRY_MS, this.#cancelled);
-    if (this.#leftMs() === 0) throw error;
+    const shouldWait = this.#options.waitsForCluster || this.#contendedLock !== undefined;
+    if (!shouldWait || !isOutage(error) || this.#getRemainingMs() === 0) throw error;
+    await sleepOnClock(this.#store.clock, OUTAGE_RETRY_MS, this.#cancelled);
+    if (this.#getRemainingMs() === 0) throw error;
   }
 
-  #leftMs(): number {
-    return Math.max(0, this.#endMs - this.#store.clock.nowMs());
+  #getRemainingMs(): number {
+    return Math.max(0, this.#deadlineMs - this.#store.clock.nowMs());
   }
 
   #throwIfCancelled(): void {
     if (this.#cancelled.aborted) throw new RaftError('stopping', 'The wait for the lock was cancelled.');
   }
 
-  #notFree(): RaftError {
+  #createLockBusyError(): RaftError {
     const { name, waitMs = 0 } = this.#options;
-    // After a wait, others may hold it than at first.
+    // Name the holders only if there was no wait: they may have changed since.
     const why =
-      waitMs === 0 && this.#taken !== undefined
-        ? `is ${formatLockHolders(this.#taken)}`
+      waitMs === 0 && this.#contendedLock !== undefined
+        ? `is ${formatLockHolders(this.#contendedLock)}`
         : `was not free within ${waitMs / 1_000} s`;
     return new RaftError('answered-no', `The lock ${JSON.stringify(name)} ${why}.`, {
       suggestions: ['raft lock --list   # shows who holds it, and since when'],

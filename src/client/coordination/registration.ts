@@ -1,10 +1,10 @@
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { sleepOnClock } from '../../lib/time.ts';
-import { isOutage, RETRY_MS, type Store } from './store.ts';
+import { isOutage, type KvConnection, OUTAGE_RETRY_MS } from './store.ts';
 import type { Lease, RegisterOptions, Registration } from './types.ts';
 
-/** The pause after a refusal that somebody has to correct, in milliseconds. */
-const REFUSED_MS = 5_000;
+/** The pause before retrying a write that was rejected for a reason that an operator must fix. */
+const REJECTION_RETRY_MS = 5_000;
 
 /** A key, and the lease with which it was written. */
 export interface LeasedKey {
@@ -12,9 +12,12 @@ export interface LeasedKey {
   readonly index: number;
 }
 
-/** Calls `write`, and again whenever the key may be gone. Only the first call may fail. */
-export async function keepWritten(
-  store: Store,
+/**
+ * Calls `write`, and calls it again whenever the key may be gone. Rejects only if the first call fails: later ones
+ * are retried.
+ */
+export async function keepKeyRegistered(
+  store: KvConnection,
   key: string,
   write: () => Promise<LeasedKey>,
   { onChange }: RegisterOptions,
@@ -22,44 +25,52 @@ export async function keepWritten(
   const first = await write();
   let { lease } = first;
   const released = new AbortController();
-  const ended = AbortSignal.any([store.closed, released.signal]);
+  const stopSignal = AbortSignal.any([store.closed, released.signal]);
   const writeAgain = async (loss: RaftError): Promise<void> => {
-    let told: string | undefined;
-    for (let reason = loss; !ended.aborted; ) {
-      if (reason.code !== told) onChange?.('lost', reason);
-      told = reason.code;
+    let reportedCode: string | undefined;
+    for (let reason = loss; !stopSignal.aborted; ) {
+      if (reason.code !== reportedCode) onChange?.('lost', reason);
+      reportedCode = reason.code;
       const next = await write().catch(toRaftError);
       if (!(next instanceof RaftError)) {
-        // Only now, so that the key has no gap if the cluster still had it.
+        // Release the old lease only after the new write, so that a key that still exists never disappears.
         await lease.release();
         lease = next.lease;
         return onChange?.('written');
       }
       reason = next;
-      await sleepOnClock(store.clock, isOutage(next) ? RETRY_MS : REFUSED_MS, ended);
+      await sleepOnClock(store.clock, isOutage(next) ? OUTAGE_RETRY_MS : REJECTION_RETRY_MS, stopSignal);
     }
   };
-  const keeping = (async () => {
-    while (!ended.aborted) await writeAgain(await lossOf(store, key, lease, ended));
+  const keepAliveLoop = (async () => {
+    while (!stopSignal.aborted) await writeAgain(await waitForKeyLoss(store, key, lease, stopSignal));
   })();
   return {
     index: first.index,
     async release() {
       released.abort();
-      await keeping;
+      await keepAliveLoop;
       return await lease.release();
     },
   };
 }
 
-/** Waits until the lease is lost or the key is gone. Another client may have written it, and taken it along. */
-async function lossOf(store: Store, key: string, lease: Lease, ended: AbortSignal): Promise<RaftError> {
-  const signal = AbortSignal.any([lease.signal, ended]);
+/**
+ * Waits until the lease is lost or the key is deleted, and returns the reason. The key can vanish while the lease
+ * lives, if another client overwrites it and that client's lease expires.
+ */
+async function waitForKeyLoss(
+  store: KvConnection,
+  key: string,
+  lease: Lease,
+  stopSignal: AbortSignal,
+): Promise<RaftError> {
+  const signal = AbortSignal.any([lease.signal, stopSignal]);
   for (;;) {
     await sleepOnClock(store.clock, lease.ttlMs / 2, signal);
     if (signal.aborted) return toRaftError(signal.reason);
-    // An outage shows in the lease.
-    const answer = await store.send('get', { key }, { signal }).catch(() => undefined);
-    if (answer?.found === false) return new RaftError('answered-no', 'It was deleted.');
+    // Ignore errors: an outage is detected through the lease.
+    const response = await store.send('get', { key }, { signal }).catch(() => undefined);
+    if (response?.found === false) return new RaftError('answered-no', 'It was deleted.');
   }
 }

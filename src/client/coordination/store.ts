@@ -3,37 +3,41 @@ import type { LeaseTimes, LockHolder, LockState } from '../../raft/model/lock.ts
 import type { Clock } from '../../raft/ports.ts';
 
 /** The responses of the key-value store, by operation. */
-export interface Answers {
+export interface KvResponses {
   readonly txn:
     | { readonly applied: true; readonly index: number }
     | { readonly applied: false; readonly failed: readonly number[] };
   readonly get: { readonly found: boolean };
   readonly grant: { readonly lease: number };
-  /** Without `lease`, it has not joined the queue. */
+  /** `lease` is absent if the request did not join the queue. `taken` is set if others hold the lock. */
   readonly lock: { readonly lease?: number; readonly holder?: LockHolder; readonly taken?: LockState };
   readonly release: { readonly found: boolean };
-  /** `times` is in the order of the request. A leader of 0.2.0 does not send it. */
+  /** `times` is in the order of the request. A leader on release 0.2.0 does not send it. */
   readonly renew: { readonly ended: readonly number[]; readonly times?: readonly LeaseTimes[] };
   readonly lease: { readonly found: boolean; readonly holder?: LockHolder; readonly beganMs?: number };
   readonly locks: { readonly locks: readonly LockState[]; readonly more: boolean };
 }
 
-export interface StoreOptions {
+export interface KvCallOptions {
   readonly signal?: AbortSignal;
   readonly timeoutMs?: number;
-  /** The node may delay its response for this long, in milliseconds. */
+  /** For long polls: how long the node may delay its response, in milliseconds. */
   readonly delayMs?: number;
 }
 
-/** The key-value store of a real or simulated cluster. */
-export interface Store {
+/** Access to the key-value store of a real or simulated cluster. */
+export interface KvConnection {
   readonly clock: Clock;
   /** Aborted when the client is closed. */
   readonly closed: AbortSignal;
-  send<Op extends keyof Answers>(op: Op, fields: object, options?: StoreOptions): Promise<Answers[Op]>;
+  send<Op extends keyof KvResponses>(
+    op: Op,
+    fields: object,
+    options?: KvCallOptions,
+  ): Promise<KvResponses[Op]>;
 }
 
-const OUTAGES: ReadonlySet<RaftErrorCode> = new Set([
+const OUTAGE_CODES: ReadonlySet<RaftErrorCode> = new Set([
   'no-leader',
   'not-leader',
   'unreachable',
@@ -44,10 +48,10 @@ const OUTAGES: ReadonlySet<RaftErrorCode> = new Set([
   'lease-lost',
 ]);
 
-/** Whether another attempt can succeed without anybody's help. */
+/** Whether `error` is transient, so that a retry can succeed without an operator's help. */
 export function isOutage(error: unknown): error is RaftError {
-  return error instanceof RaftError && OUTAGES.has(error.code);
+  return error instanceof RaftError && OUTAGE_CODES.has(error.code);
 }
 
-/** The pause before another attempt, in milliseconds. */
-export const RETRY_MS = 200;
+/** The pause before a retry during an outage. */
+export const OUTAGE_RETRY_MS = 200;

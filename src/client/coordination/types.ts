@@ -2,37 +2,40 @@ import type { LockState } from '../../raft/model/lock.ts';
 import type { Condition, Transaction } from '../../raft/model/transaction.ts';
 
 /**
- * Transactions, leases and locks of the key-value store. They have the errors of `command`; also `unsupported` until the
- * upgrade of an older cluster is finished, and `machine-error` for invalid arguments.
+ * Transactions, leases and locks of the key-value store. Errors of every method: those of `command`, `unsupported`
+ * until the upgrade of an older cluster is finished, and `machine-error` for invalid arguments.
  */
 export interface Coordination {
-  /** Changes several keys in one entry if all conditions hold, and otherwise none. Errors: `lease-lost`. */
+  /** Changes several keys atomically if all conditions hold, and nothing otherwise. Errors: `lease-lost`. */
   transaction(
     transaction: Transaction,
     options?: { readonly signal?: AbortSignal; readonly timeoutMs?: number },
   ): Promise<TransactionResult>;
-  /** Begins a lease for keys of transactions, and renews it until it is released or lost. */
+  /** Creates a lease to which transactions can attach keys, and renews it until it is released or lost. */
   lease(options?: LeaseOptions): Promise<Lease>;
   /** Writes a key that lives as long as this client. If it is deleted or its lease is lost, it is written again. */
   register(key: string, value: string, options?: RegisterOptions): Promise<Registration>;
   /**
-   * Waits for a lock, in the order of arrival, and holds it until it is released or lost. In the queue or with `waitMs`, it also
-   * waits through outages. Errors: `answered-no` after `waitMs`, `stopping` after the `signal`.
+   * Acquires a lock, in order of arrival, and holds it until it is released or lost. Once queued, or if `waitMs` is
+   * set, it also waits through outages. Errors: `answered-no` after `waitMs`, `stopping` if `signal` is aborted.
    */
   lock(name: string, options?: LockOptions): Promise<Lock>;
-  /** Resolves when this client leads. It is a lock with one slot that also waits for a cluster that is down at first. */
+  /**
+   * Resolves when this client wins the election `name`. Works like a lock with one slot, but also waits if the
+   * cluster is down from the start.
+   */
   elect(name: string, options?: ElectOptions): Promise<Lock>;
-  /** Who holds the locks whose names begin with a prefix, and who leads such elections. */
+  /** Lists the locks and elections whose names start with `prefix`, with their holders. */
   locks(prefix?: string): Promise<readonly LockState[]>;
 }
 
 export type TransactionResult =
   | { readonly applied: true; readonly index: number }
-  /** `failed` has the conditions that did not hold. */
+  /** `failed` lists the conditions that did not hold. */
   | { readonly applied: false; readonly failed: readonly Condition[] };
 
 export interface LeaseOptions {
-  /** The lease ends this long after its last renewal, in milliseconds. At least 1,000. Default: 10,000. */
+  /** The lease expires this long after its last renewal, in milliseconds. At least 1,000. Default: 10,000. */
   readonly ttlMs?: number | undefined;
 }
 
@@ -40,41 +43,50 @@ export interface Lease {
   readonly id: number;
   readonly ttlMs: number;
   /**
-   * Aborted if no renewal was answered for two thirds of `ttlMs`, so before the lease can expire, unless this process
-   * is stopped or blocked. The reason is then a `RaftError` (`lease-lost`). `release` and `close` abort it, too.
+   * Aborted with a `RaftError` (`lease-lost`) if no renewal has succeeded for two thirds of `ttlMs`. That is before
+   * the lease can expire, unless this process is paused or blocked. `release` and `close` also abort it.
    */
   readonly signal: AbortSignal;
-  /** For how long the lease cannot expire, in milliseconds. Unlike `signal`, it is right even just after a blocking call. */
+  /**
+   * Returns for how long the lease is guaranteed not to expire. Unlike `signal`, it is accurate even right after a
+   * blocking call.
+   */
   remainingMs(): number;
-  /** Ends the lease. Resolves with false if the cluster did not confirm that: then it expires. Never rejects. */
+  /**
+   * Releases the lease. Resolves with false if the cluster did not confirm the release, in which case the lease
+   * expires. Never rejects.
+   */
   release(): Promise<boolean>;
 }
 
 export interface RegisterOptions extends LeaseOptions {
-  /** Called with each new reason why the key may be gone, and when it was written again. It must not throw. */
+  /**
+   * Called with `lost` for each new reason why the key may be gone, and with `written` once it is restored. Must not
+   * throw.
+   */
   onChange?(state: 'lost' | 'written', reason?: Error): void;
 }
 
 export interface Registration {
-  /** The entry that wrote the key first. */
+  /** The index of the log entry that first wrote the key. */
   readonly index: number;
-  /** Deletes the key, unless somebody else has written it since. See `Lease`. */
+  /** Deletes the key, unless another client has overwritten it. Resolves like `Lease.release`. */
   release(): Promise<boolean>;
 }
 
 export interface ElectOptions extends LeaseOptions {
-  /** What others see as the holder. Default: `HOST:PID`. */
+  /** The holder's name, as other clients see it. Default: `HOST:PID`. */
   readonly owner?: string | undefined;
-  /** Stops waiting. It does not release a lock that is held. */
+  /** Cancels the wait. It does not release a lock that is already held. */
   readonly signal?: AbortSignal;
   /** Called once if others hold the lock. */
   onWait?(lock: LockState): void;
 }
 
 export interface LockOptions extends ElectOptions {
-  /** How many may hold it at once. All must give the same number. Default: 1. */
+  /** How many clients may hold the lock at once. All of them must pass the same number. Default: 1. */
   readonly slots?: number | undefined;
-  /** How long to wait, in milliseconds; with 0, not at all. Default: for ever. */
+  /** How long to wait, in milliseconds; 0 fails at once if the lock is held. Default: no limit. */
   readonly waitMs?: number | undefined;
 }
 
@@ -82,6 +94,6 @@ export interface Lock extends Lease {
   readonly name: string;
   /** The fencing token. Each later holder has a higher one. */
   readonly token: number;
-  /** From 1 to the number of slots. */
+  /** The slot that this holder occupies, from 1 to `slots`. */
   readonly slot: number;
 }

@@ -1,3 +1,6 @@
+// The HTTP headers of a command and of its response, and the errors that tell a client whether the command may have
+// been applied.
+
 import type { IncomingHttpHeaders } from 'node:http';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { createApplyError, RaftError, toRaftError } from '../../lib/errors.ts';
@@ -7,9 +10,14 @@ import { logIndex, parseSessionId, term } from '../../raft/model/brands.ts';
 import { type SessionPlace, validateSessionPlace } from '../../raft/model/session-command.ts';
 import type { CommandResult } from '../../raft/service.ts';
 
-const ALL = [HEADERS.session, HEADERS.sequence, HEADERS.acknowledged, HEADERS.sessionOpened] as const;
+const SESSION_HEADERS = [
+  HEADERS.session,
+  HEADERS.sequence,
+  HEADERS.acknowledged,
+  HEADERS.sessionOpened,
+] as const;
 
-export function sessionHeaders(place: SessionPlace): Readonly<Record<string, string>> {
+export function buildSessionHeaders(place: SessionPlace): Readonly<Record<string, string>> {
   return {
     [HEADERS.session]: place.session,
     [HEADERS.sequence]: String(place.sequence),
@@ -19,87 +27,88 @@ export function sessionHeaders(place: SessionPlace): Readonly<Record<string, str
 }
 
 /**
- * Reads a command's place in its session; undefined if it has no session headers. Throws a `RaftError` (`bad-request`)
- * if they are incomplete or invalid. To ignore them would be wrong, because the command could then be applied twice.
+ * Parses a command's session headers; returns undefined if it has none. Throws `bad-request` if they are incomplete
+ * or invalid: ignoring them could apply the command twice.
  */
-export function sessionPlaceIn(headers: IncomingHttpHeaders): SessionPlace | undefined {
-  if (ALL.every((name) => headers[name] === undefined)) return undefined;
+export function parseSessionHeaders(headers: IncomingHttpHeaders): SessionPlace | undefined {
+  if (SESSION_HEADERS.every((name) => headers[name] === undefined)) return undefined;
   const id = headers[HEADERS.session];
   const session = typeof id === 'string' ? parseSessionId(id) : undefined;
-  if (session === undefined) throw malformed(`${HEADERS.session} is not 32 lower-case hexadecimal digits`);
+  if (session === undefined)
+    throw createSessionHeaderError(`${HEADERS.session} is not 32 lower-case hexadecimal digits`);
   const place = {
     session,
-    sequence: countIn(headers, HEADERS.sequence),
-    acknowledgedBelow: countIn(headers, HEADERS.acknowledged),
-    openedAt: countIn(headers, HEADERS.sessionOpened),
+    sequence: requireIntegerHeader(headers, HEADERS.sequence),
+    acknowledgedBelow: requireIntegerHeader(headers, HEADERS.acknowledged),
+    openedAt: requireIntegerHeader(headers, HEADERS.sessionOpened),
   };
   const problem = validateSessionPlace(place);
-  if (problem !== undefined) throw malformed(problem);
+  if (problem !== undefined) throw createSessionHeaderError(problem);
   return place;
 }
 
-function countIn(headers: IncomingHttpHeaders, name: string): number {
+function requireIntegerHeader(headers: IncomingHttpHeaders, name: string): number {
   const text = headers[name];
   if (typeof text !== 'string' || !/^(0|[1-9][0-9]{0,15})$/.test(text))
-    throw malformed(`${name} is not a decimal integer`);
+    throw createSessionHeaderError(`${name} is not a decimal integer`);
   return Number(text);
 }
 
-function malformed(what: string): RaftError {
-  return new RaftError('bad-request', `The session headers of the command are invalid: ${what}.`, {
-    suggestions: [`Send all of ${ALL.join(', ')}, or none of them.`],
+function createSessionHeaderError(problem: string): RaftError {
+  return new RaftError('bad-request', `The session headers of the command are invalid: ${problem}.`, {
+    suggestions: [`Send all of ${SESSION_HEADERS.join(', ')}, or none of them.`],
   });
 }
 
-/** The header with the name of a client, for a request that a node forwards. */
-export function callerHeader(name: string): Readonly<Record<string, string>> {
+/** Builds the header that names the original client of a forwarded request. */
+export function buildCallerHeader(name: string): Readonly<Record<string, string>> {
   return { [HEADERS.caller]: Buffer.from(name).toString('base64url') };
 }
 
-/** The name in such a header; undefined if it is not valid. */
-export function callerInHeader(header: string): string | undefined {
+/** Returns the client name in a `raft-caller` header, or undefined if the header is invalid. */
+export function parseCallerHeader(header: string): string | undefined {
   const name = tryDecodeUtf8(Buffer.from(header, 'base64url'));
   return name !== undefined && isCallerName(name) ? name : undefined;
 }
 
-/**
- * Reads a node's response to a command. Throws `outcome-unknown` if the headers with the index and term are missing.
- */
-export function commandResultIn(headers: IncomingHttpHeaders, response: Uint8Array): CommandResult {
-  const index = numberIn(headers[HEADERS.index]);
-  const entryTerm = numberIn(headers[HEADERS.term]);
+/** Parses a node's response to a command. Throws `outcome-unknown` if the index or term header is missing. */
+export function parseCommandResponse(headers: IncomingHttpHeaders, response: Uint8Array): CommandResult {
+  const index = parseIntegerHeader(headers[HEADERS.index]);
+  const entryTerm = parseIntegerHeader(headers[HEADERS.term]);
   if (index === undefined || entryTerm === undefined)
-    throw outcomeUnknown('The response is not from a Raft node.');
+    throw createOutcomeUnknownError('The response is not from a Raft node.');
   return { index: logIndex(index), term: term(entryTerm), response };
 }
 
-/** The error for a command that was sent but not answered. `what` is a sentence that gives the reason. */
-export function outcomeUnknown(what: string): RaftError {
-  return new RaftError('outcome-unknown', `${what} The command may have been applied.`, {
+/** Creates the error for a command that was sent but got no response. `reason` is a full sentence. */
+export function createOutcomeUnknownError(reason: string): RaftError {
+  return new RaftError('outcome-unknown', `${reason} The command may have been applied.`, {
     suggestions: ['Check whether it was applied before you send it again.'],
   });
 }
 
 /**
- * The error to report if `who` returned `error` for a command. After an unexpected failure, the command may already be
- * in the log. It certainly is if the state machine failed.
+ * Converts the error that a node returned for a command into the error to report. After an unexpected failure, the
+ * command may already be in the log. After a state machine failure, it certainly is.
  */
-export function outcomeAfter(who: string, error: RaftError): RaftError {
+export function toCommandOutcomeError(nodeLabel: string, error: RaftError): RaftError {
   if (error.code === 'machine-error') return createApplyError(error);
-  return error.code === 'unexpected' ? outcomeUnknown(`${who} failed: ${error.message}`) : error;
+  return error.code === 'unexpected'
+    ? createOutcomeUnknownError(`${nodeLabel} failed: ${error.message}`)
+    : error;
 }
 
 /**
- * The error to send to the client of a command. If `apply` failed, that is the cause: clients would send the command
- * again after `outcome-unknown`, and every server fails in the same way.
+ * Returns the error to send to a command's client. If `apply` failed, returns that failure instead of the error that
+ * wraps it: clients would retry after `outcome-unknown`, and every server would fail in the same way.
  */
-export function errorToSend(error: unknown): RaftError {
+export function toCommandClientError(error: unknown): RaftError {
   const failure = toRaftError(error);
   const { cause } = failure;
   return cause instanceof RaftError && cause.code === 'machine-error' ? cause : failure;
 }
 
-function numberIn(header: string | readonly string[] | undefined): number | undefined {
+function parseIntegerHeader(header: string | readonly string[] | undefined): number | undefined {
   if (typeof header !== 'string' || !/^[0-9]+$/.test(header)) return undefined;
   const value = Number(header);
   return Number.isSafeInteger(value) ? value : undefined;

@@ -1,3 +1,5 @@
+// The line-based format of `POST /raft/commands`: one command per request line, one JSON result per response line.
+
 import { concatBytes, encodeUtf8, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import type { RaftError } from '../../lib/errors.ts';
 import { splitLines } from '../../lib/text/lines.ts';
@@ -6,23 +8,23 @@ import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { toErrorBody } from '../../net/http/route.ts';
 import { logIndex, term } from '../../raft/model/brands.ts';
 import type { CommandResult, SeriesResult } from '../../raft/service.ts';
-import { outcomeUnknown } from './command-headers.ts';
+import { createOutcomeUnknownError } from './command-headers.ts';
 import type { CommandLine } from './schema.ts';
 
 const LINE_FEED = 0x0a;
 const LINE_END = new Uint8Array([LINE_FEED]);
 
-/** Whether a command can be sent as a line. */
-export function isLine(command: Uint8Array): boolean {
+/** Whether a command contains no line feed, and so can be sent as one line. */
+export function fitsOnOneLine(command: Uint8Array): boolean {
   return !command.includes(LINE_FEED);
 }
 
-/** The body of `POST /raft/commands`. */
-export function commandLines(commands: readonly Uint8Array[]): Uint8Array {
+/** Encodes the body of `POST /raft/commands`. */
+export function encodeCommandLines(commands: readonly Uint8Array[]): Uint8Array {
   return concatBytes(commands.flatMap((command) => [command, LINE_END]));
 }
 
-export function resultLine({ index, term, response }: CommandResult): string {
+export function formatResultLine({ index, term, response }: CommandResult): string {
   const text = tryDecodeUtf8(response);
   const line: CommandLine =
     text === undefined
@@ -31,22 +33,23 @@ export function resultLine({ index, term, response }: CommandResult): string {
   return `${JSON.stringify(line)}\n`;
 }
 
-export function errorLine(error: RaftError): string {
+export function formatCommandErrorLine(error: RaftError): string {
   return `${JSON.stringify(toErrorBody(error))}\n`;
 }
 
-/** A text without its last line if that has no end. */
-export function completeLines(text: Uint8Array): Uint8Array {
+/** Removes the last line of `text` if it does not end with a line feed. */
+export function dropIncompleteLine(text: Uint8Array): Uint8Array {
   return text.subarray(0, text.lastIndexOf(LINE_FEED) + 1);
 }
 
-/** Reads the response to `POST /raft/commands`. */
-export function seriesResultIn(body: Uint8Array): SeriesResult {
+/** Parses the response to `POST /raft/commands`, up to the first failure. */
+export function parseCommandsResponse(body: Uint8Array): SeriesResult {
   const results: CommandResult[] = [];
   for (const line of splitLines(body)) {
-    const result = resultIn(line);
+    const result = parseResultLine(line);
     if (result === undefined) {
-      const failure = parseErrorBody(line) ?? outcomeUnknown('The response is not from a Raft node.');
+      const failure =
+        parseErrorBody(line) ?? createOutcomeUnknownError('The response is not from a Raft node.');
       return { results, failure };
     }
     results.push(result);
@@ -54,7 +57,7 @@ export function seriesResultIn(body: Uint8Array): SeriesResult {
   return { results };
 }
 
-function resultIn(line: Uint8Array): CommandResult | undefined {
+function parseResultLine(line: Uint8Array): CommandResult | undefined {
   const value = tryParseJsonBytes(line);
   const index = getField(value, 'index');
   const entryTerm = getField(value, 'term');

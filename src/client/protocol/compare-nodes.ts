@@ -1,13 +1,13 @@
 import { compareNodeIds, parseNodeId } from '../../raft/model/brands.ts';
 
-interface SomeNode {
+interface SortableNode {
   readonly id: string | null;
   readonly name: string | null;
   readonly url?: string | null;
 }
 
-/** Sorts nodes by name, with `node10` after `node9`; nodes without a name by id. */
-export function compareNodes(a: SomeNode, b: SomeNode): number {
+/** Orders nodes by name (`node9` before `node10`). Falls back to the id, then to the URL. */
+export function compareNodes(a: SortableNode, b: SortableNode): number {
   if (a.name !== null && b.name !== null) return a.name.localeCompare(b.name, 'en', { numeric: true });
   const [left, right] = [parseNodeId(a.id ?? ''), parseNodeId(b.id ?? '')];
   if (left !== undefined && right !== undefined) return compareNodeIds(left, right);

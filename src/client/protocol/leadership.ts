@@ -1,12 +1,14 @@
+// Determines the leader and the current configuration from the statuses of several nodes, which may disagree.
+
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { MemberStatus, NodeStatus } from './schema.ts';
 
 /**
- * The node with the newest configuration, which is never older than one that is known to be committed. A higher term
- * takes precedence over a higher index: an isolated leader of an earlier term may have uncommitted configurations with
- * high indexes.
+ * Returns the status with the newest configuration, never one older than a configuration known to be committed. A
+ * higher term takes precedence over a higher index: an isolated leader of an earlier term may have uncommitted
+ * configurations with high indexes.
  */
-export function newestConfiguration(statuses: readonly NodeStatus[]): NodeStatus | undefined {
+export function findNewestConfiguration(statuses: readonly NodeStatus[]): NodeStatus | undefined {
   // A node that is not a member yet has no configuration.
   const known = statuses.filter(({ members }) => members.length > 0);
   const indexes = known.map(({ configuration, commitIndex }) =>
@@ -18,13 +20,16 @@ export function newestConfiguration(statuses: readonly NodeStatus[]): NodeStatus
     .toSorted((a, b) => b.term - a.term || b.configuration.index - a.configuration.index)[0];
 }
 
-/** The leader of the highest term. One that was paused may not know yet that it was replaced. */
-export function newestLeader(statuses: readonly NodeStatus[]): NodeStatus | undefined {
+/**
+ * Returns the leader with the highest term. Several nodes may claim to lead: a paused leader may not know yet that it
+ * was replaced.
+ */
+export function findNewestLeader(statuses: readonly NodeStatus[]): NodeStatus | undefined {
   return statuses.filter(({ role }) => role === 'leader').toSorted((a, b) => b.term - a.term)[0];
 }
 
-/** The leader, if every node answers and names the same one in the same term. */
-export function agreedLeader(statuses: readonly (NodeStatus | undefined)[]): NodeStatus | undefined {
+/** Returns the leader if every node responded, and all report the same leader and term. */
+export function findUnanimousLeader(statuses: readonly (NodeStatus | undefined)[]): NodeStatus | undefined {
   const leader = statuses.find((status) => status?.role === 'leader');
   if (leader === undefined) return undefined;
   const agreed = statuses.every((status) => status?.leaderId === leader.id && status.term === leader.term);
@@ -32,50 +37,53 @@ export function agreedLeader(statuses: readonly (NodeStatus | undefined)[]): Nod
 }
 
 /**
- * The leader of the highest term, if a majority of the voters follows it in that term; in a joint configuration, a
- * majority of C_old and one of C_new. An isolated leader, or one that was paused, is not followed. `mute` nodes run, but give
- * no status here: they follow a leader that hears them.
+ * Returns the leader with the highest term if a majority of the voters follows it in that term; in a joint
+ * configuration, a majority of both C_old and C_new. This rules out an isolated or paused leader.
+ *
+ * `idsWithoutStatus` are running nodes that gave us no status. They count as followers if the leader hears from them.
  */
-export function followedLeader(
+export function findLeaderWithQuorum(
   statuses: readonly NodeStatus[],
-  mute: readonly string[] = [],
+  idsWithoutStatus: readonly string[] = [],
 ): NodeStatus | undefined {
-  const leader = newestLeader(statuses);
+  const leader = findNewestLeader(statuses);
   if (leader === undefined) return undefined;
   const followers = new Set(
     statuses
       .filter((status) => status.leaderId === leader.id && status.term === leader.term)
       .map((status) => status.id),
   );
-  for (const { id, isHeard } of leader.members) if (isHeard === true && mute.includes(id)) followers.add(id);
+  for (const { id, isHeard } of leader.members)
+    if (isHeard === true && idsWithoutStatus.includes(id)) followers.add(id);
   const isFollowed = (voters: readonly MemberStatus[]): boolean =>
     voters.filter(({ id }) => followers.has(id)).length >= getQuorumSize(voters.length);
-  return voterSets(leader.members).every(isFollowed) ? leader : undefined;
+  return getVoterSets(leader.members).every(isFollowed) ? leader : undefined;
 }
 
 /**
- * The id of a leader that gives no status here, but that a majority names, with its own vote. Followers forget a leader that they
- * have not heard from for an election timeout, so it leads, whatever keeps it from answering.
+ * Returns the id of a node that gave us no status, but that a majority (counting that node) reports as the leader.
+ * Followers forget a leader that they have not heard from for an election timeout, so it does lead, whatever keeps it
+ * from responding to us.
  */
-export function namedLeader(statuses: readonly NodeStatus[]): string | undefined {
-  const members = newestConfiguration(statuses)?.members ?? [];
-  const terms = statuses.toSorted((a, b) => b.term - a.term);
+export function findLeaderNamedByQuorum(statuses: readonly NodeStatus[]): string | undefined {
+  const members = findNewestConfiguration(statuses)?.members ?? [];
+  const newestFirst = statuses.toSorted((a, b) => b.term - a.term);
   return (
-    terms.find(({ leaderId, term }) => {
+    newestFirst.find(({ leaderId, term }) => {
       if (leaderId === null || statuses.some(({ id }) => id === leaderId)) return false;
-      const names = (id: string): boolean =>
+      const supportsLeader = (id: string): boolean =>
         id === leaderId ||
         statuses.some((status) => status.id === id && status.leaderId === leaderId && status.term === term);
-      return voterSets(members).every(
-        (voters) => voters.filter(({ id }) => names(id)).length >= getQuorumSize(voters.length),
+      return getVoterSets(members).every(
+        (voters) => voters.filter(({ id }) => supportsLeader(id)).length >= getQuorumSize(voters.length),
       );
     })?.leaderId ?? undefined
   );
 }
 
-/** The voters of C_old and of C_new (§6). Both are the same unless a change is in progress. */
-export function voterSets(members: readonly MemberStatus[]): readonly (readonly MemberStatus[])[] {
-  const withParts = (...parts: readonly MemberStatus['part'][]) =>
+/** Returns the voters of C_old and of C_new (§6). The two sets are equal unless a change is in progress. */
+export function getVoterSets(members: readonly MemberStatus[]): readonly (readonly MemberStatus[])[] {
+  const filterByPart = (...parts: readonly MemberStatus['part'][]) =>
     members.filter(({ part }) => parts.includes(part));
-  return [withParts('voter', 'leaving'), withParts('voter', 'joining')];
+  return [filterByPart('voter', 'leaving'), filterByPart('voter', 'joining')];
 }

@@ -1,3 +1,5 @@
+// Computes the target membership for adding, promoting or removing a node, and the request that applies it.
+
 import { RaftError } from '../../lib/errors.ts';
 import { logIndex, type NodeId, nodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
@@ -10,19 +12,19 @@ export interface Membership {
   readonly learners: readonly PeerAddress[];
 }
 
-/** The current members, from the leader's status. Throws `change-in-progress` during a change. */
-export function membershipOf(status: NodeStatus): Membership {
+/** Returns the current members from the leader's status. Throws `change-in-progress` during a membership change. */
+export function getStableMembership(status: NodeStatus): Membership {
   const { phase } = status.configuration;
   if (phase !== 'stable') {
     throw new RaftError('change-in-progress', `A membership change is in progress (${phase}).`, {
       suggestions: ['raft config get   # shows its progress'],
     });
   }
-  return { voters: addressesOf(status, 'voter'), learners: addressesOf(status, 'learner') };
+  return { voters: listMemberAddresses(status, 'voter'), learners: listMemberAddresses(status, 'learner') };
 }
 
-/** Adds a member, or moves an existing one to this part. */
-export function withMember(
+/** Returns the membership with `member` as a voter or learner, replacing any existing member with its id. */
+export function planSetMember(
   { voters, learners }: Membership,
   member: PeerAddress,
   part: 'voter' | 'learner',
@@ -37,37 +39,40 @@ export function withMember(
 }
 
 /**
- * Adds a member, or changes the address of an existing one. A learner stays a learner: a new address must not give it a
- * vote.
+ * Returns the membership with `member` added, or with its address updated. A learner stays a learner: a new address
+ * must not give it a vote.
  */
-export function withAddress(
+export function planSetAddress(
   membership: Membership,
   member: PeerAddress,
   part: 'voter' | 'learner',
 ): Membership {
   const isLearner = membership.learners.some(({ id }) => id === member.id);
-  return withMember(membership, member, isLearner ? 'learner' : part);
+  return planSetMember(membership, member, isLearner ? 'learner' : part);
 }
 
-/** Makes a learner a voter. A voter stays one. Throws `usage` if the node is not a member. */
-export function withPromoted(membership: Membership, id: NodeId): Membership {
+/**
+ * Returns the membership with a learner promoted to voter; unchanged if the node is already a voter. Throws `usage`
+ * if it is not a member.
+ */
+export function planPromotion(membership: Membership, id: NodeId): Membership {
   const learner = membership.learners.find((member) => member.id === id);
-  if (learner !== undefined) return withMember(membership, learner, 'voter');
+  if (learner !== undefined) return planSetMember(membership, learner, 'voter');
   if (membership.voters.some((member) => member.id === id)) return membership;
-  throw noMember(id);
+  throw createNotMemberError(id);
 }
 
-/** Removes a member. Throws `usage` if the node is not a member. */
-export function withoutMember({ voters, learners }: Membership, id: NodeId): Membership {
-  if (![...voters, ...learners].some((member) => member.id === id)) throw noMember(id);
+/** Returns the membership without a node. Throws `usage` if the node is not a member. */
+export function planRemoval({ voters, learners }: Membership, id: NodeId): Membership {
+  if (![...voters, ...learners].some((member) => member.id === id)) throw createNotMemberError(id);
   return {
     voters: voters.filter((member) => member.id !== id),
     learners: learners.filter((member) => member.id !== id),
   };
 }
 
-/** Requests this membership, on the condition that the configuration is still the one in `status`. */
-export function membershipRequest(
+/** Builds a request for a membership, conditional on the configuration still being the one in `status`. */
+export function buildMembershipRequest(
   status: NodeStatus,
   { voters, learners }: Membership,
   isForced: boolean,
@@ -75,13 +80,13 @@ export function membershipRequest(
   return { voters, learners, expectIndex: logIndex(status.configuration.index), isForced };
 }
 
-function addressesOf({ members }: NodeStatus, part: MemberStatus['part']): readonly PeerAddress[] {
+function listMemberAddresses({ members }: NodeStatus, part: MemberStatus['part']): readonly PeerAddress[] {
   return members
     .filter((member) => member.part === part)
     .map(({ id, url }) => ({ id: nodeId(id), url: url ?? undefined }));
 }
 
-function noMember(id: NodeId): RaftError {
+function createNotMemberError(id: NodeId): RaftError {
   return new RaftError('usage', `Node ${id} is not a member of this cluster.`, {
     suggestions: ['raft config get   # lists the members'],
   });

@@ -2,25 +2,32 @@ import type { Denial } from '../../lib/denial.ts';
 import type { RaftError } from '../../lib/errors.ts';
 import type { NodeReport } from './schema.ts';
 
-/** The report of a node, or the reason why there is none, as a clause about the node. */
-export type PeerAnswer = { readonly type: 'report'; readonly report: NodeReport } | NoReport;
+/** The result of asking a node for its report: the report, or the reason why there is none. */
+export type NodeProbeResult = { readonly type: 'report'; readonly report: NodeReport } | NodeProbeFailure;
 
-export interface NoReport {
-  readonly type: (typeof NO_REPORT)[number];
+export interface NodeProbeFailure {
+  readonly type: (typeof PROBE_FAILURE_TYPES)[number];
+  /** A clause about the node that explains the failure. */
   readonly reason: string;
   /** For `forbidden`, if the cause has a code. Releases up to 0.2.0 send none. */
   readonly denial?: Denial;
-  /** For `forbidden`. Nodes do not pass it on. */
+  /** The underlying error, for the type `forbidden`. A node that relays the result leaves it out. */
   readonly error?: RaftError;
 }
 
 /**
- * `refused`: nothing listens there. `unresolved`: the name of its machine is not known. `unreachable`: there was no
- * connection in time. `silent`: there was one, but no response in time. `paused`: its process is on this machine, and was
- * stopped by SIGSTOP. `forbidden`: it does not accept this certificate, or the other way round. `incompatible`: a node of the
- * first release, which cannot work with this version. `stranger`: another program.
+ * Why a node gave no report:
+ * - `refused`: nothing listens at its address.
+ * - `unresolved`: its host name does not resolve.
+ * - `unreachable`: connecting timed out.
+ * - `silent`: it accepted the connection, but the response timed out.
+ * - `paused`: its process is on this host, and was stopped by SIGSTOP.
+ * - `forbidden`: one side rejects the other's certificate.
+ * - `incompatible`: it runs the release with data format 1, which cannot work with this version.
+ * - `starting`: it is still starting.
+ * - `stranger`: another program listens at its address.
  */
-export const NO_REPORT = [
+export const PROBE_FAILURE_TYPES = [
   'refused',
   'unresolved',
   'unreachable',

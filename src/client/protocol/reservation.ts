@@ -1,10 +1,12 @@
+// The JSON bodies of `POST /raft/reserve`, with which an operator reserves the right to stop a node.
+
 import { RaftError } from '../../lib/errors.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
 import type { ReservationRequest, ReservationResult } from '../../raft/service.ts';
 
-/** The body of `POST /raft/reserve`. Errors: `bad-request`. */
-export function reservationIn(body: Uint8Array): ReservationRequest {
+/** Parses the body of `POST /raft/reserve`. Throws `bad-request` if it is invalid. */
+export function parseReservationRequest(body: Uint8Array): ReservationRequest {
   const json = tryParseJsonBytes(body);
   const [text, ttlMs, owner] = ['id', 'ttlMs', 'owner'].map((name) => getField(json, name));
   const id = typeof text === 'string' ? parseNodeId(text) : undefined;
@@ -14,13 +16,13 @@ export function reservationIn(body: Uint8Array): ReservationRequest {
   throw new RaftError('bad-request', 'Expected {"id":"2","ttlMs":600000,"owner":"a name of this request"}.');
 }
 
-export function reservationResultIn(body: Uint8Array): ReservationResult {
+export function parseReservationResponse(body: Uint8Array): ReservationResult {
   const json = tryParseJsonBytes(body);
   const index = getField(json, 'index');
-  const ids = (name: string) => [getField(json, name) ?? []].flat().map(String);
+  const parseIds = (name: string) => [getField(json, name) ?? []].flat().map(String);
   return {
     index: typeof index === 'number' ? index : null,
-    reserved: ids('reserved'),
-    unready: ids('unready'),
+    reserved: parseIds('reserved'),
+    unready: parseIds('unready'),
   };
 }

@@ -1,10 +1,12 @@
+// The types of the JSON documents that a node's HTTP API returns.
+
 import type { ErrorBody } from '../../net/http/error-body.ts';
 import type { Validity } from '../../net/tls/validity.ts';
 import type { LogIndex, NodeId, Term } from '../../raft/model/brands.ts';
 import type { ServiceConfiguration, ServiceMember, ServiceStatus } from '../../raft/service.ts';
 import type { ServiceStats } from '../../raft/stats.ts';
 
-/** A type as it is in JSON: ids, indexes and terms are plain texts and numbers. */
+/** The JSON form of a type: branded ids, indexes and terms become plain strings and numbers. */
 type Json<T> = T extends NodeId
   ? string
   : T extends LogIndex | Term
@@ -14,8 +16,8 @@ type Json<T> = T extends NodeId
       : T;
 
 /**
- * `GET /raft/status`: how a node sees itself. New fields may be added; existing ones keep their meaning. `level` and
- * `levelMax` are missing in d840308, which knows 0.
+ * The response to `GET /raft/status`: a node's view of itself. New fields may be added; existing ones keep their
+ * meaning. Version 0.1.0 omits `level` and `levelMax`, and supports only level 0.
  */
 export interface NodeStatus extends Json<ServiceStatus> {
   readonly clusterId: string;
@@ -29,19 +31,22 @@ export type MemberStatus = Json<ServiceMember>;
 
 export type ConfigurationStatus = Json<ServiceConfiguration>;
 
-/** `GET /raft/stats`: a node's status, measurements and recent events. */
+/** The response to `GET /raft/stats`: a node's status, measurements and recent events. */
 export interface NodeReport {
   readonly status: NodeStatus;
   readonly stats: ServiceStats;
-  /** How long the certificate of the node is valid. Missing without TLS, and in d840308. */
+  /** The validity period of the node's certificate. Missing without TLS, and in version 0.1.0. */
   readonly certificate?: Validity;
 }
 
-/** A line of the response to `POST /raft/commands`, for one command. If the last line is an `ErrorBody`, one has failed. */
+/**
+ * The result of one command: a line of the response to `POST /raft/commands`. If a command fails, the last line is an
+ * `ErrorBody` instead.
+ */
 export interface CommandLine {
   readonly index: number;
   readonly term: number;
-  /** The response of the state machine, if it is valid UTF-8. */
+  /** The state machine's response if it is valid UTF-8. Otherwise `responseBase64` is set. */
   readonly response?: string;
   readonly responseBase64?: string;
 }
@@ -51,7 +56,10 @@ export interface CommandLine {
  */
 export type WatchLine = WatchEvent | WatchHeartbeatLine | WatchErrorLine;
 
-/** A change of a key. `index` is that of its log entry. With `more`, the next change belongs to the same entry. */
+/**
+ * A change to a key. `index` is the index of its log entry. `more` means that the next event belongs to the same
+ * entry.
+ */
 export type WatchEvent =
   | {
       readonly type: 'put';
@@ -69,15 +77,15 @@ export type WatchEvent =
     };
 
 /**
- * The node is alive, and has sent all changes up to and including `index`. A watch that moves to another node continues
- * after it.
+ * Shows that the node is alive and has sent all changes up to and including `index`. A watch that fails over to
+ * another node resumes after that index.
  */
 export interface WatchHeartbeatLine {
   readonly type: 'heartbeat';
   readonly index: number;
-  /** Null if the node knows no leader. It may then be behind the others without knowing it. */
+  /** Null if the node knows no leader, in which case it may lag behind the others without knowing it. */
   readonly leaderId: string | null;
-  /** The members' addresses. The watch can continue there if all servers that the client knows are gone. */
+  /** The members' addresses, where the watch can resume if all servers that the client knows are gone. */
   readonly members: readonly string[];
 }
 

@@ -5,7 +5,7 @@ import { prose } from '../../cli/io/prose.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { namesFrom, someNodes } from '../../cli/node/arguments.ts';
 import { changeMembers, type PlanMembers } from '../../client/admin/change-members.ts';
-import { membershipOf, withoutMember } from '../../client/protocol/membership-plan.ts';
+import { getStableMembership, planRemoval } from '../../client/protocol/membership-plan.ts';
 import { CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { foundIn } from '../../operate/found-cluster.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
@@ -68,7 +68,7 @@ you add --purge, but the cluster cannot use it again.`;
   async #removeMembers(cluster: Cluster, nodes: readonly ClusterNode[], isForced: boolean): Promise<number> {
     const plan: PlanMembers = async (_view, leader) => {
       const ids = nodes.map(({ id }) => id).filter((id) => leader.members.some((member) => member.id === id));
-      const members = ids.map(nodeId).reduce(withoutMember, membershipOf(leader));
+      const members = ids.map(nodeId).reduce(planRemoval, getStableMembership(leader));
       if (members.voters.length > 0) return members;
       throw usage('This would remove every voter.', ['To stop all nodes: raft cluster down']);
     };

@@ -4,8 +4,8 @@ import { usage } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { membersFrom, resolveAddress } from '../../cli/members/arguments.ts';
 import { changeFlags, MembershipCommand } from '../../cli/members/membership-command.ts';
-import { nameIn } from '../../client/admin/cluster-view.ts';
-import { membershipOf, withAddress } from '../../client/protocol/membership-plan.ts';
+import { getNodeNameOrId } from '../../client/admin/cluster-view.ts';
+import { getStableMembership, planSetAddress } from '../../client/protocol/membership-plan.ts';
 
 export class ConfigAdd extends MembershipCommand {
   static override summary = 'Add running nodes to a cluster.';
@@ -39,15 +39,15 @@ changes the address. On a local cluster, raft cluster add also creates and start
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ConfigAdd);
     await this.changeMembers(flags, async (view, leader) => {
-      let membership = membershipOf(leader);
+      let membership = getStableMembership(leader);
       for (const text of membersFrom(view, argv)) {
         const member = await resolveAddress(view, text);
         if (flags.learner && membership.voters.some(({ id }) => id === member.id)) {
-          throw usage(`${nameIn(view, member.id)} is a voter already.`, [
+          throw usage(`${getNodeNameOrId(view, member.id)} is a voter already.`, [
             'To make it a learner, name all members: raft config set NODE NODE --learner NODE',
           ]);
         }
-        membership = withAddress(membership, member, flags.learner ? 'learner' : 'voter');
+        membership = planSetAddress(membership, member, flags.learner ? 'learner' : 'voter');
       }
       return membership;
     });

@@ -4,7 +4,7 @@ import { serverFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { linesFor } from '../../cli/io/terminal.ts';
 import { configReport, configText } from '../../cli/members/config-report.ts';
-import { viewCluster } from '../../client/admin/cluster-view.ts';
+import { fetchClusterView } from '../../client/admin/cluster-view.ts';
 import { getExitCode, RaftError } from '../../lib/errors.ts';
 
 /** How long to wait for a leader during an election, in milliseconds. */
@@ -27,7 +27,7 @@ a leader, the command shows the newest configuration that a node knows, and the 
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ConfigGet);
-    const view = await viewCluster(await findCluster(flags), LEADER_WAIT_MS);
+    const view = await fetchClusterView(await findCluster(flags), LEADER_WAIT_MS);
     if (view.source === undefined) {
       const error = new RaftError('unreachable', `The members are not known: ${view.turnout}.`, {
         suggestions: ['raft status   # shows which nodes are down'],

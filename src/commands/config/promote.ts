@@ -2,7 +2,7 @@ import { prose } from '../../cli/io/prose.ts';
 import { resolveIds } from '../../cli/members/arguments.ts';
 import { changeFlags, MembershipCommand } from '../../cli/members/membership-command.ts';
 import { someNodes } from '../../cli/node/arguments.ts';
-import { membershipOf, withPromoted } from '../../client/protocol/membership-plan.ts';
+import { getStableMembership, planPromotion } from '../../client/protocol/membership-plan.ts';
 
 export class ConfigPromote extends MembershipCommand {
   static override summary = 'Turn learners into voters.';
@@ -21,7 +21,7 @@ export class ConfigPromote extends MembershipCommand {
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ConfigPromote);
     await this.changeMembers(flags, async (view, leader) =>
-      resolveIds(view, argv).reduce(withPromoted, membershipOf(leader)),
+      resolveIds(view, argv).reduce(planPromotion, getStableMembership(leader)),
     );
   }
 }

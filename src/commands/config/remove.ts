@@ -2,7 +2,7 @@ import { prose } from '../../cli/io/prose.ts';
 import { resolveIds } from '../../cli/members/arguments.ts';
 import { changeFlags, MembershipCommand } from '../../cli/members/membership-command.ts';
 import { someNodes } from '../../cli/node/arguments.ts';
-import { membershipOf, withoutMember } from '../../client/protocol/membership-plan.ts';
+import { getStableMembership, planRemoval } from '../../client/protocol/membership-plan.ts';
 
 export class ConfigRemove extends MembershipCommand {
   static override summary = 'Remove members from a cluster.';
@@ -23,7 +23,7 @@ can be removed, too.`;
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ConfigRemove);
     await this.changeMembers(flags, async (view, leader) =>
-      resolveIds(view, argv).reduce(withoutMember, membershipOf(leader)),
+      resolveIds(view, argv).reduce(planRemoval, getStableMembership(leader)),
     );
   }
 }

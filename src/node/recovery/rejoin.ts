@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { changeMembers, type WithProgress } from '../../client/admin/change-members.ts';
-import { type ClusterEndpoints, requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
-import { httpCall } from '../../client/http-call.ts';
+import { type ClusterEndpoints, fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
+import { sendHttpRequest } from '../../client/http-call.ts';
 import { NodeProbe } from '../../client/node-probe.ts';
-import { membershipOf, withoutMember } from '../../client/protocol/membership-plan.ts';
+import { getStableMembership, planRemoval } from '../../client/protocol/membership-plan.ts';
 import type { MemberStatus, NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError } from '../../lib/errors.ts';
 import {
@@ -60,7 +60,7 @@ export async function prepareRejoin(
 ): Promise<{ readonly kept: string; readonly join: JoinOptions }> {
   const { dataDir, id, startup, found, certificate, withProgress, lock } = options;
   await requireRejoin(found, { id, machine: startup?.machine ?? null, certificate });
-  const { members } = requireLeader(await viewCluster(found, CLIENT_TIMEOUT_MS));
+  const { members } = requireLeader(await fetchClusterView(found, CLIENT_TIMEOUT_MS));
   const member = members.find((each) => each.id === id);
   const part = (member && partOf(member)) ?? startup?.join?.part ?? 'voter';
   const joining = { servers: found.servers, part };
@@ -89,7 +89,7 @@ export async function removeStopped(
     isRelative: true,
     isForced: false,
     timeoutMs: CHANGE_TIMEOUT_MS,
-    plan: async (_view: unknown, status: NodeStatus) => withoutMember(membershipOf(status), nodeId(id)),
+    plan: async (_view: unknown, status: NodeStatus) => planRemoval(getStableMembership(status), nodeId(id)),
   };
   await changeMembers(wanted, withProgress);
   return partOf(member);
@@ -101,11 +101,11 @@ async function silentMember(found: ClusterEndpoints, id: string): Promise<Member
   const probe = new NodeProbe(found.credentials);
   try {
     for (;;) {
-      const leader = requireLeader(await viewCluster(found, CLIENT_TIMEOUT_MS));
+      const leader = requireLeader(await fetchClusterView(found, CLIENT_TIMEOUT_MS));
       const member = leader.members.find((each) => each.id === id);
       if (member?.isHeard !== true) return member;
       const elapsedMs = performance.now() - beganMs;
-      const answer = await probe.ask(leader.leaderUrl ?? '', { timeoutMs: CLIENT_TIMEOUT_MS });
+      const answer = await probe.fetchReport(leader.leaderUrl ?? '', { timeoutMs: CLIENT_TIMEOUT_MS });
       const peers = answer.type === 'report' ? answer.report.stats.peers : [];
       const contactMs = peers.find((peer) => peer.id === id)?.lastContactMs ?? Number.POSITIVE_INFINITY;
       if (leader.id === id || contactMs + HEARD_MARGIN_MS < elapsedMs)
@@ -139,7 +139,7 @@ export async function requireRejoin(found: ClusterEndpoints, node: ReturningNode
 
 /** Gives the leader time to hear a majority without this node: a new leader hears nobody before their disks have synced. */
 async function leaderWithOthers(found: ClusterEndpoints, id: string): Promise<NodeStatus> {
-  const look = async () => requireLeader(await viewCluster(found, CLIENT_TIMEOUT_MS));
+  const look = async () => requireLeader(await fetchClusterView(found, CLIENT_TIMEOUT_MS));
   let leader = await look();
   const endMs = performance.now() + CLIENT_TIMEOUT_MS;
   while (!countOthers(leader, id).isMajority && performance.now() < endMs) {
@@ -220,7 +220,7 @@ async function requireAdmission(
     stateHashes: [],
   };
   const agents = new HttpAgents({}, certificate);
-  const answer = await httpCall(agents, leader.leaderUrl ?? '', {
+  const answer = await sendHttpRequest(agents, leader.leaderUrl ?? '', {
     method: 'POST',
     path: PATHS.greeting,
     headers: { [HEADERS.hello]: encodeHello(hello) },

@@ -1,5 +1,5 @@
 import { readdir } from 'node:fs/promises';
-import { type ClusterEndpoints, requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
+import { type ClusterEndpoints, fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
@@ -94,7 +94,7 @@ async function requireMembership(
   found: ClusterEndpoints,
   own: Pick<NodeOptions, 'id' | 'join'> & { readonly clusterId: string | undefined },
 ): Promise<void> {
-  const { clusterId, members } = requireLeader(await viewCluster(found, CLIENT_TIMEOUT_MS));
+  const { clusterId, members } = requireLeader(await fetchClusterView(found, CLIENT_TIMEOUT_MS));
   const member = members.find(({ id }) => id === own.id);
   if (own.clusterId !== undefined && own.clusterId !== clusterId)
     throw new RaftError('configuration', 'They belong to another cluster.');

@@ -1,5 +1,9 @@
-import { membershipIn, setConfigurationIn, transferTargetIn } from '../../client/protocol/membership.ts';
-import { reservationIn } from '../../client/protocol/reservation.ts';
+import {
+  parseMembershipRequest,
+  parseSetConfigurationRequest,
+  parseTransferRequest,
+} from '../../client/protocol/membership.ts';
+import { parseReservationRequest } from '../../client/protocol/reservation.ts';
 import { getHttpStatus, toRaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { PATHS } from '../../net/http/paths.ts';
@@ -29,15 +33,15 @@ export function administrationRoutes(
   });
   return [
     post(PATHS.configuration, async (body, options) =>
-      buildJsonResponse(200, await service.changeConfiguration(membershipIn(body), options)),
+      buildJsonResponse(200, await service.changeConfiguration(parseMembershipRequest(body), options)),
     ),
     post(PATHS.setConfiguration, (body, options) => setConfiguration(service, body, options)),
     post(PATHS.transfer, async (body, options) =>
-      buildJsonResponse(200, await service.transferLeadership(transferTargetIn(body), options)),
+      buildJsonResponse(200, await service.transferLeadership(parseTransferRequest(body), options)),
     ),
     // Not forwarded: only the leader answers.
     post(PATHS.reserve, async (body, options) =>
-      buildJsonResponse(200, await service.reserveStop(reservationIn(body), options)),
+      buildJsonResponse(200, await service.reserveStop(parseReservationRequest(body), options)),
     ),
     post(PATHS.upgrade, async (_, options) => buildJsonResponse(200, await service.finishUpgrade(options))),
   ];
@@ -53,7 +57,7 @@ async function setConfiguration(
   options: RequestOptions,
 ): Promise<RouteResponse> {
   try {
-    await service.changeConfiguration(setConfigurationIn(body), options);
+    await service.changeConfiguration(parseSetConfigurationRequest(body), options);
     return compatibleAnswer(200, { success: true });
   } catch (thrown) {
     const error = toRaftError(thrown);

@@ -1,5 +1,5 @@
-import { errorToSend, sessionPlaceIn } from '../../client/protocol/command-headers.ts';
-import { errorLine, resultLine } from '../../client/protocol/command-lines.ts';
+import { parseSessionHeaders, toCommandClientError } from '../../client/protocol/command-headers.ts';
+import { formatCommandErrorLine, formatResultLine } from '../../client/protocol/command-lines.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
 import { readLineBatches } from '../../lib/text/lines.ts';
@@ -42,21 +42,21 @@ async function* resultsOf(
     for await (const commands of commandsIn(request)) {
       let count = 0;
       for await (const result of service.commands(commands, options)) {
-        text += resultLine(result);
+        text += formatResultLine(result);
         if (++count < commands.length && text.length < CHUNK_LENGTH) continue;
         yield text;
         text = '';
       }
     }
   } catch (error) {
-    text += errorLine(errorToSend(error));
+    text += formatCommandErrorLine(toCommandClientError(error));
   }
   if (text !== '') yield text;
 }
 
 /** The commands that have arrived, without empty lines. Those that belong to a session have successive places. */
 async function* commandsIn({ headers, chunks }: StreamRequest): AsyncGenerator<readonly ClientCommand[]> {
-  const first = sessionPlaceIn(headers);
+  const first = parseSessionHeaders(headers);
   let count = 0;
   for await (const lines of readLineBatches(chunks, {
     bytesMax: COMMAND_BYTES_MAX,

@@ -1,5 +1,9 @@
-import { callerInHeader, errorToSend, sessionPlaceIn } from '../../client/protocol/command-headers.ts';
-import type { PeerAnswer } from '../../client/protocol/peer-answer.ts';
+import {
+  parseCallerHeader,
+  parseSessionHeaders,
+  toCommandClientError,
+} from '../../client/protocol/command-headers.ts';
+import type { NodeProbeResult } from '../../client/protocol/peer-answer.ts';
 import type { NodeReport, NodeStatus } from '../../client/protocol/schema.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
@@ -29,7 +33,7 @@ import { watchRoute } from './watch-route.ts';
 export interface UserRoutesOptions {
   readonly service: RaftService;
   /** Asks another member for its report. Undefined if there is no member with this id. */
-  askPeer?(id: string): Promise<PeerAnswer> | undefined;
+  askPeer?(id: string): Promise<NodeProbeResult> | undefined;
   /** Makes sure that the report knows whether the disk takes writes. */
   checkDisk?(): Promise<void>;
   /** The part of the node's status that its service does not know. */
@@ -95,7 +99,7 @@ export function userRoutes(options: UserRoutesOptions): readonly AnyRoute[] {
 function itemStore(service: RaftService, clusterId: string): ItemStore {
   return {
     command: async (request, command) => {
-      const place = sessionPlaceIn(refuseOtherCluster(clusterId, request).headers);
+      const place = parseSessionHeaders(refuseOtherCluster(clusterId, request).headers);
       const options = {
         place,
         forwarded: false,
@@ -138,7 +142,7 @@ function handleCommand(service: RaftService, request: RouteRequest): Promise<Rou
       suggestions: ["Send its bytes as the body: curl --data-binary 'put greeting hello' URL/raft/command"],
     });
   }
-  const place = sessionPlaceIn(request.headers);
+  const place = parseSessionHeaders(request.headers);
   // It is not cancelled when the client leaves: it may be in the log already, and a signal for each takes time.
   const options = {
     place,
@@ -150,7 +154,7 @@ function handleCommand(service: RaftService, request: RouteRequest): Promise<Rou
 }
 
 function fail(error: unknown): never {
-  throw errorToSend(error);
+  throw toCommandClientError(error);
 }
 
 function answerOf({ index, term, response }: CommandResult): RouteResponse {
@@ -160,7 +164,7 @@ function answerOf({ index, term, response }: CommandResult): RouteResponse {
 
 /** As `handleCommand`, but requires the session headers. */
 async function handleSessionCommand(service: RaftService, request: RouteRequest): Promise<RouteResponse> {
-  if (sessionPlaceIn(request.headers) !== undefined) return handleCommand(service, request);
+  if (parseSessionHeaders(request.headers) !== undefined) return handleCommand(service, request);
   throw new RaftError('bad-request', 'The session headers of the command are missing.', {
     suggestions: [`Send a command without a session to ${PATHS.command}.`],
   });
@@ -195,7 +199,7 @@ function callerNameOf(request: Pick<RouteRequest, 'headers' | 'caller'>): string
   const { headers, caller } = request;
   if (caller?.role !== 'peer' || !isForwarded(request)) return caller?.name;
   const name = headers[HEADERS.caller];
-  return typeof name === 'string' ? callerInHeader(name) : undefined;
+  return typeof name === 'string' ? parseCallerHeader(name) : undefined;
 }
 
 /** Without TLS, there are no roles. The client behind a node that has not checked its role counts as a writer. */

@@ -1,4 +1,4 @@
-import { requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
+import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { createWriteError } from '../../lib/fs-errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
@@ -42,7 +42,7 @@ export interface FollowOptions {
  */
 export async function followCluster(found: FoundCluster, options: FollowOptions): Promise<void> {
   const { dir, keepMs, isOnce, report } = options;
-  const view = await viewCluster(found, CLIENT_TIMEOUT_MS);
+  const view = await fetchClusterView(found, CLIENT_TIMEOUT_MS);
   const { clusterId, commitIndex } = (isOnce === true ? undefined : view.source) ?? requireLeader(view);
   await makeDirectories(dir).catch((cause: unknown) => {
     throw createWriteError(dir, cause);

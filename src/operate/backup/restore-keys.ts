@@ -1,6 +1,6 @@
 import type { RaftClient } from '../../client/client-types.ts';
 import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
-import { otherMachine } from '../../client/kv-answer.ts';
+import { createNotKvStoreError } from '../../client/kv-answer.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/counted.ts';
@@ -46,7 +46,7 @@ export function compareKeys(saved: Snapshot, live: Snapshot, prefix: string): Ke
   const [before, now] = [decodeStore(saved), decodeStore(live)];
   if (before === undefined)
     throw new RaftError('unsupported', 'This is not a backup of the key-value store.');
-  if (now === undefined) throw otherMachine();
+  if (now === undefined) throw createNotKvStoreError();
   const leased = new Set([...before.leases, ...now.leases].flatMap(({ keys }) => keys));
   const savedItems = new Map<string, KvItem>();
   const differences = new Map<string, KeyDifference>();

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { type ClusterView, viewCluster } from '../../client/admin/cluster-view.ts';
-import { isOutage, RETRY_MS } from '../../client/coordination/store.ts';
+import { type ClusterView, fetchClusterView } from '../../client/admin/cluster-view.ts';
+import { isOutage, OUTAGE_RETRY_MS } from '../../client/coordination/store.ts';
 import { type FetchedLog, fetchLog } from '../../client/fetch-log.ts';
 import { fetchSnapshot } from '../../client/fetch-snapshot.ts';
 import { requirePresent } from '../../lib/assert.ts';
@@ -70,7 +70,7 @@ export class BackupSource {
       if (failure.code !== 'compacted' || !result.some(isOutage)) throw failure;
       this.#compactedSinceMs ??= performance.now();
       if (performance.now() - this.#compactedSinceMs >= AWAY_MS) throw failure;
-      await delay(RETRY_MS);
+      await delay(OUTAGE_RETRY_MS);
     }
   }
 
@@ -140,7 +140,7 @@ export class BackupSource {
   /** Members come and go while a backup runs. */
   async findMembers(): Promise<ClusterView> {
     const servers = [...new Set([...this.#found.servers, ...this.#servers])];
-    const view = await viewCluster({ ...this.#found, servers }, 0);
+    const view = await fetchClusterView({ ...this.#found, servers }, 0);
     if (view.leader === undefined) return view;
     this.#servers = serversIn(view);
     // The cluster may have been rolled back to an index that the backup has not passed yet.

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { isOutage, RETRY_MS } from '../../client/coordination/store.ts';
+import { isOutage, OUTAGE_RETRY_MS } from '../../client/coordination/store.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { LOG_PAGE_BYTES_MAX } from '../../lib/limits.ts';
 import { sum } from '../../lib/sum.ts';
@@ -197,7 +197,7 @@ async function retryOutages<T>(action: () => Promise<T>): Promise<T> {
   for (let attempts = 1; attempts < ATTEMPTS_MAX; attempts++) {
     const result = await action().catch(catchOutage);
     if (!(result instanceof RaftError)) return result;
-    await delay(RETRY_MS);
+    await delay(OUTAGE_RETRY_MS);
   }
   return await action();
 }

@@ -1,5 +1,5 @@
-import { ONLY_HTTP2 } from '../../client/http-call.ts';
-import { failureAt } from '../../client/node-probe.ts';
+import { HTTP2_ONLY_CODE } from '../../client/http-call.ts';
+import { classifyProbeFailure } from '../../client/node-probe.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
 import type { ExchangeResult } from '../../net/http/exchange.ts';
@@ -127,7 +127,7 @@ function failureOf(url: string, exchange: Extract<ExchangeResult, { type: 'faile
     return { type: 'forbidden', reason: 'it asks for the certificate of a client (--cert, --key)' };
   if (/BAD_CERTIFICATE|UNKNOWN_CA|CERTIFICATE_(UNKNOWN|EXPIRED|REVOKED)/.test(code))
     return { type: 'forbidden', reason: REFUSED_CERTIFICATE };
-  if (code === ONLY_HTTP2) {
+  if (code === HTTP2_ONLY_CODE) {
     const reason = `${withoutScheme(url)} answers only gRPC: give the address in its --listen-client-http-urls`;
     return { type: 'unreachable', reason };
   }
@@ -137,7 +137,7 @@ function failureOf(url: string, exchange: Extract<ExchangeResult, { type: 'faile
     const hint = url.startsWith('http:') ? ', so it may need https://' : '';
     return { type: 'forbidden', reason: `it closes the connection${hint}` };
   }
-  const { error: _, ...failure } = failureAt(url, exchange);
+  const { error: _, ...failure } = classifyProbeFailure(url, exchange);
   return failure;
 }
 

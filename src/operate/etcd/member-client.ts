@@ -1,7 +1,7 @@
 import { Agent as PlainAgent } from 'node:http';
 import { Agent, type AgentOptions } from 'node:https';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
-import { httpCall } from '../../client/http-call.ts';
+import { sendHttpRequest } from '../../client/http-call.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import type { ExchangeResult } from '../../net/http/exchange.ts';
 import { lookUpHost } from '../../net/http/name-lookup.ts';
@@ -54,11 +54,11 @@ export class MemberClient {
       timeoutMs,
       responseBytesMax: bytesMax,
     };
-    const exchange = await httpCall({ findAgent: () => agent, cluster: undefined }, url, call);
+    const exchange = await sendHttpRequest({ findAgent: () => agent, cluster: undefined }, url, call);
     // The member may have closed the connection while it was not used.
     const isBroken = exchange.type === 'failed' && exchange.code === 'ECONNRESET';
     return isBroken && request.writes !== true
-      ? httpCall({ findAgent: () => agent, cluster: undefined }, url, call)
+      ? sendHttpRequest({ findAgent: () => agent, cluster: undefined }, url, call)
       : exchange;
   }
 

@@ -1,4 +1,4 @@
-import { type Get, nameProgram } from '../../client/node-probe.ts';
+import { type HttpGet, identifyProgram } from '../../client/node-probe.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 
@@ -11,10 +11,10 @@ export interface OtherProgram {
 /** Its name may come from `get`, which accepts any certificate. Its state comes only from `getTrusted`. */
 export async function otherProgramAt(
   url: string,
-  get: Get,
-  getTrusted: Get,
+  get: HttpGet,
+  getTrusted: HttpGet,
 ): Promise<OtherProgram | undefined> {
-  const name = await nameProgram(get);
+  const name = await identifyProgram(get);
   if (name === undefined || name === 'etcd') return undefined;
   const address = quoteShellArg(url);
   const says = (state: string, ...commands: string[]) => ({

@@ -1,4 +1,4 @@
-import { ONLY_HTTP2 } from '../../client/http-call.ts';
+import { HTTP2_ONLY_CODE } from '../../client/http-call.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
@@ -95,7 +95,7 @@ async function askVersion(
     if (metrics.type === 'failed') return undefined;
     return metricsIn(decodeUtf8(metrics.body)) === undefined ? 'other' : true;
   }
-  if (exchange.code === ONLY_HTTP2) return 'grpc';
+  if (exchange.code === HTTP2_ONLY_CODE) return 'grpc';
   return exchange.sent && exchange.cause === 'connection' ? 'closed' : undefined;
 }
 

@@ -1,4 +1,4 @@
-import { voterSets } from '../../client/protocol/leadership.ts';
+import { getVoterSets } from '../../client/protocol/leadership.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import { withoutLostLogs } from './rules/lost-log-rule.ts';
@@ -33,7 +33,7 @@ export function whyNotStop(
       return 'has not confirmed the latest entries';
     return reliable.includes(voter) ? undefined : 'is not healthy';
   };
-  const sets = voterSets(leader.status.members);
+  const sets = getVoterSets(leader.status.members);
   const absent = new Map<string, string>();
   for (const voter of sets.flat().filter((each) => each.id !== id)) {
     const node = nodes.find((each) => each.id === voter.id);

@@ -1,6 +1,10 @@
 import { compareNodes } from '../../client/protocol/compare-nodes.ts';
-import { followedLeader, namedLeader, newestConfiguration } from '../../client/protocol/leadership.ts';
-import type { NoReport, PeerAnswer } from '../../client/protocol/peer-answer.ts';
+import {
+  findLeaderNamedByQuorum,
+  findLeaderWithQuorum,
+  findNewestConfiguration,
+} from '../../client/protocol/leadership.ts';
+import type { NodeProbeFailure, NodeProbeResult } from '../../client/protocol/peer-answer.ts';
 import type { MemberStatus, NodeReport, NodeStatus } from '../../client/protocol/schema.ts';
 import type { Denial } from '../../lib/denial.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
@@ -13,7 +17,7 @@ export interface AddressAnswer {
   readonly url: string;
   /** Whether it is the answer to an earlier question, and the node has not answered the last one yet. */
   readonly isLate?: boolean;
-  readonly answer: PeerAnswer | ProbeFailure;
+  readonly answer: NodeProbeResult | ProbeFailure;
   /** When it last answered with a report, in milliseconds since 1970. */
   readonly answeredAtMs?: number | undefined;
   /** Undefined without a report. */
@@ -25,7 +29,7 @@ export interface AddressAnswer {
  * a node of another cluster answers at its address.
  */
 export interface ProbeFailure {
-  readonly type: NoReport['type'] | 'stopped' | 'foreign';
+  readonly type: NodeProbeFailure['type'] | 'stopped' | 'foreign';
   /** A clause about the node. */
   readonly reason: string;
   /** The cause of `forbidden`. Releases up to 0.2.0 send none, so rules read it with `findDenial`. */
@@ -44,7 +48,7 @@ export interface ProbeFailure {
 export interface PeerProbe {
   readonly from: string;
   readonly to: string;
-  readonly answer: PeerAnswer | ProbeFailure;
+  readonly answer: NodeProbeResult | ProbeFailure;
 }
 
 /** A node, listed once even if it has several addresses. */
@@ -129,7 +133,7 @@ export function observe(
   );
   const nodes = new Map<string, ObservedNode>();
   const copies: NodeCopy[] = [];
-  const current = newestConfiguration(
+  const current = findNewestConfiguration(
     own.flatMap(({ answer }) => (answer.type === 'report' ? answer.report.status : [])),
   );
   const isAtItsAddress = ({ url, answer }: AddressAnswer): boolean =>
@@ -166,8 +170,8 @@ export function observe(
   const reports = [...nodes.values()].flatMap(({ report }) => report ?? []);
   const statuses = reports.map(({ status }) => status);
   const mute = [...nodes.values()].filter((node) => isMute(node, peerProbes)).flatMap(({ id }) => id ?? []);
-  const leader = followedLeader(statuses, mute);
-  const source = leader ?? newestConfiguration(statuses) ?? null;
+  const leader = findLeaderWithQuorum(statuses, mute);
+  const source = leader ?? findNewestConfiguration(statuses) ?? null;
   for (const { id, url } of source?.members ?? []) {
     // Another member may have been given the same address.
     const there = [...nodes.values()].find((node) => node.url === url);
@@ -177,7 +181,7 @@ export function observe(
     const node = { id, name, url, report: null, probeFailure, state: stateOf(null, probeFailure) };
     nodes.set(id, { ...node, isLate: false, answeredAtMs: undefined, clock: undefined });
   }
-  const named = namedLeader([...nodes.values()].flatMap(lastingStatus));
+  const named = findLeaderNamedByQuorum([...nodes.values()].flatMap(lastingStatus));
   const silentLeader = [...nodes.values()].find((node) => node.id === named && mayLead(node));
   return {
     atMs,

@@ -1,4 +1,4 @@
-import { voterSets } from '../../client/protocol/leadership.ts';
+import { getVoterSets } from '../../client/protocol/leadership.ts';
 import type { MemberStatus } from '../../client/protocol/schema.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import { isAccepted } from './links.ts';
@@ -65,7 +65,7 @@ export function largestGroup(observation: Observation): readonly ObservedNode[] 
 
 /** Whether a group of nodes has a majority; in a joint configuration (§6), one of C_old and one of C_new. */
 export function isMajority(group: readonly ObservedNode[], members: readonly MemberStatus[]): boolean {
-  return voterSets(members).every(
+  return getVoterSets(members).every(
     (voters) =>
       voters.filter(({ id }) => group.some((node) => node.id === id)).length >= getQuorumSize(voters.length),
   );

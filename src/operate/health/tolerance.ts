@@ -1,4 +1,4 @@
-import { voterSets } from '../../client/protocol/leadership.ts';
+import { getVoterSets } from '../../client/protocol/leadership.ts';
 import type { MemberStatus } from '../../client/protocol/schema.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import { isAccepted } from './links.ts';
@@ -24,7 +24,7 @@ const TRIED_MAX = 2 ** 9;
 /** How many more voters can fail, whichever they are, before writes stop. */
 export function toleratedFailures(observation: Observation): number {
   const members = observation.leader?.status.members ?? [];
-  return mostFailures(candidatesIn(observation), voterSets(members));
+  return mostFailures(candidatesIn(observation), getVoterSets(members));
 }
 
 /** Whether the others could elect a leader if the present one failed. */
@@ -34,7 +34,7 @@ export function canReplaceLeader(observation: Observation): boolean {
 
 /** Whether one of the others could lead without these nodes. */
 export function canLose(observation: Observation, ids: ReadonlySet<string>): boolean {
-  const sets = voterSets(observation.leader?.status.members ?? []);
+  const sets = getVoterSets(observation.leader?.status.members ?? []);
   return candidatesIn(observation).some((candidate) => spareOf(candidate, ids, sets) >= 0);
 }
 
@@ -46,7 +46,7 @@ export function reliableVoters(observation: Observation): readonly string[] {
 /** Whether another node could lead while the present leader still votes for it. */
 export function canHandOver(observation: Observation): boolean {
   const { id, members } = observation.leader?.status ?? { id: '', members: [] };
-  const sets = voterSets(members);
+  const sets = getVoterSets(members);
   return candidatesIn(observation).some(
     (candidate) => candidate.id !== id && spareOf(candidate, new Set(), sets) >= 0,
   );

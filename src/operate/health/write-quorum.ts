@@ -1,4 +1,4 @@
-import { voterSets } from '../../client/protocol/leadership.ts';
+import { getVoterSets } from '../../client/protocol/leadership.ts';
 import type { MemberStatus, NodeReport } from '../../client/protocol/schema.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
@@ -74,7 +74,7 @@ function hasQuorumOf(
   isAble: (node: ObservedNode | undefined) => boolean,
 ): boolean {
   if (leader === null) return false;
-  return voterSets(leader.status.members).every((voters) => {
+  return getVoterSets(leader.status.members).every((voters) => {
     const able = voters.filter((member) => {
       const node = nodes.find(({ id }) => id === member.id);
       return isAble(node) && canConfirm(member, node, leader);

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { askStatuses } from '../../client/ask-statuses.ts';
-import { followedLeader } from '../../client/protocol/leadership.ts';
+import { fetchNodeStatuses } from '../../client/ask-statuses.ts';
+import { findLeaderWithQuorum } from '../../client/protocol/leadership.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { dirFlag } from './names.ts';
 import { findProcess, type NodeState } from './node-process.ts';
@@ -60,7 +60,9 @@ async function clusterRow(node: ClusterNode): Promise<Omit<ClusterRow, 'removed'
 async function removedAmong(stopped: readonly ClusterNode[], cluster: Cluster): Promise<readonly string[]> {
   const processes = await Promise.all(cluster.nodes.map((node) => findProcess(node)));
   const urls = processes.flatMap((process) => (process.state === 'running' ? process.url : []));
-  const leader = followedLeader((await askStatuses(urls, cluster)).filter((status) => status !== undefined));
+  const leader = findLeaderWithQuorum(
+    (await fetchNodeStatuses(urls, cluster)).filter((status) => status !== undefined),
+  );
   if (leader === undefined) return [];
   // A node that is not established is just being added.
   return stopped

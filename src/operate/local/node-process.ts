@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { askIdentity } from '../../client/node-identity.ts';
+import { fetchNodeIdentity } from '../../client/node-identity.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import type { ProcessIdentity } from '../../raft/ports.ts';
@@ -78,7 +78,7 @@ export async function signalNode(
 }
 
 function idAt(url: string): Promise<string | undefined> {
-  return askIdentity(url, undefined, PROBE_TIMEOUT_MS).then(
+  return fetchNodeIdentity(url, undefined, PROBE_TIMEOUT_MS).then(
     ({ id }) => id,
     () => undefined,
   );

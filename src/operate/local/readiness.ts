@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
-import { askServers } from '../../client/ask-statuses.ts';
-import { agreedLeader, newestLeader } from '../../client/protocol/leadership.ts';
+import { fetchServerReports } from '../../client/ask-statuses.ts';
+import { findNewestLeader, findUnanimousLeader } from '../../client/protocol/leadership.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
@@ -75,9 +75,12 @@ interface LeaderAgreement {
 }
 
 function agreementIn(answers: readonly ChildStatus[]): LeaderAgreement | undefined {
-  const leader = newestLeader(answers.flatMap(({ status }) => status ?? []));
+  const leader = findNewestLeader(answers.flatMap(({ status }) => status ?? []));
   if (leader === undefined) return undefined;
-  return { leader, absent: answers.filter(({ status }) => agreedLeader([leader, status]) === undefined) };
+  return {
+    leader,
+    absent: answers.filter(({ status }) => findUnanimousLeader([leader, status]) === undefined),
+  };
 }
 
 /** Waits until each new process answers, which needs no leader. Errors: those of `whileStarting`. */
@@ -147,7 +150,7 @@ interface ChildStatus {
 
 async function ask(children: readonly Child[]): Promise<readonly ChildStatus[]> {
   const urls = children.map(({ node }) => node.url);
-  const reports = await askServers(urls, { credentials: children[0]?.credentials });
+  const reports = await fetchServerReports(urls, { credentials: children[0]?.credentials });
   return children.map((child, position) => {
     const report = reports[position];
     const status = report?.type === 'status' && report.status.pid === child.pid ? report.status : undefined;

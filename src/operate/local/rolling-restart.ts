@@ -1,5 +1,5 @@
-import { requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
-import { askStatuses } from '../../client/ask-statuses.ts';
+import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
+import { fetchNodeStatuses } from '../../client/ask-statuses.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
@@ -29,7 +29,7 @@ export async function* restartInTurn(
   waitMs: number,
   signal: AbortSignal,
 ): AsyncGenerator<ClusterNode, void> {
-  const view = await viewCluster(foundIn(cluster), CLIENT_TIMEOUT_MS);
+  const view = await fetchClusterView(foundIn(cluster), CLIENT_TIMEOUT_MS);
   const { id: leaderId, members } = requireLeader(view);
   const voters = members.filter(({ part }) => part !== 'learner');
   if (voters.length < VOTERS_MIN && nodes.some(({ id }) => voters.some((voter) => voter.id === id)))
@@ -79,8 +79,8 @@ function reserve(cluster: Cluster, { id }: ClusterNode, options: StopOptions): P
 async function caughtUp(cluster: Cluster, { name, url }: ClusterNode, waitMs: number): Promise<void> {
   let wanted: number | undefined;
   const check = async () => {
-    wanted ??= (await viewCluster(foundIn(cluster), 0)).leader?.commitIndex;
-    const [status] = await askStatuses([url], cluster);
+    wanted ??= (await fetchClusterView(foundIn(cluster), 0)).leader?.commitIndex;
+    const [status] = await fetchNodeStatuses([url], cluster);
     return wanted !== undefined && status?.leaderId != null && status.lastApplied >= wanted
       ? status
       : undefined;

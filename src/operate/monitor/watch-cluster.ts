@@ -216,7 +216,7 @@ class ClusterWatcher implements Watcher {
     const process = node && (await findProcess(node).catch(toRaftError));
     const isPaused = process !== undefined && 'state' in process && process.state === 'paused';
     const askedMs = performance.now();
-    const answer = await this.#probe.ask(url, { timeoutMs: ANSWER_TIMEOUT_MS });
+    const answer = await this.#probe.fetchReport(url, { timeoutMs: ANSWER_TIMEOUT_MS });
     if (answer.type === 'report') {
       const clock = clockReading(answer.report.stats.atMs, askedMs, performance.now());
       return { url, answer, clock };
@@ -237,7 +237,7 @@ class ClusterWatcher implements Watcher {
     }
     if (found.url === url) return { url, answer: { type: 'starting', reason: 'it does not listen yet' } };
     // It has moved. The node itself reports which members know its new address.
-    const there = await this.#probe.ask(found.url, { timeoutMs: ANSWER_TIMEOUT_MS });
+    const there = await this.#probe.fetchReport(found.url, { timeoutMs: ANSWER_TIMEOUT_MS });
     if (there.type === 'report') return { url: found.url, answer: there };
     const moved: ProbeFailure = { type: 'refused', reason: `it listens at ${found.url} now` };
     return { url, answer: moved };
@@ -249,7 +249,7 @@ class ClusterWatcher implements Watcher {
       key: `${from} ${to}`,
       initial: undefined,
       send: async () => {
-        const answer = await this.#probe.askThrough(url, to, { timeoutMs: ANSWER_TIMEOUT_MS });
+        const answer = await this.#probe.fetchReportVia(url, to, { timeoutMs: ANSWER_TIMEOUT_MS });
         return answer === undefined ? undefined : { from, to, answer };
       },
     }));

@@ -131,7 +131,7 @@ export async function measureOptimum(
   if (written === null) return null;
   const roundTripMs = await measureRoundTripMs(url, credentials);
   const probe = new NodeProbe(credentials);
-  const answer = await probe.ask(url, { timeoutMs: REPORT_TIMEOUT_MS });
+  const answer = await probe.fetchReport(url, { timeoutMs: REPORT_TIMEOUT_MS });
   probe.close();
   if (answer.type !== 'report') return null;
   const { latencies, peers } = answer.report.stats;

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { changeMembers } from '../../client/admin/change-members.ts';
-import { requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
-import { askStatuses } from '../../client/ask-statuses.ts';
+import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
+import { fetchNodeStatuses } from '../../client/ask-statuses.ts';
 import { createClient } from '../../client/client.ts';
-import { agreedLeader } from '../../client/protocol/leadership.ts';
-import { type Membership, membershipOf } from '../../client/protocol/membership-plan.ts';
+import { findUnanimousLeader } from '../../client/protocol/leadership.ts';
+import { getStableMembership, type Membership } from '../../client/protocol/membership-plan.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
@@ -113,7 +113,7 @@ export class Chaos {
   /** Errors: `no-leader` if the cluster does not work before the first fault. */
   async run(): Promise<ChaosReport> {
     const { cluster, stop, durationMs } = this.#options;
-    const members = membershipOf(requireLeader(await viewCluster(foundIn(cluster), 5_000)));
+    const members = getStableMembership(requireLeader(await fetchClusterView(foundIn(cluster), 5_000)));
     const noFaults = new AbortController();
     stop.addEventListener('abort', () => noFaults.abort());
     const timer = setTimeout(() => noFaults.abort(), durationMs);
@@ -202,7 +202,10 @@ export class Chaos {
     }
     if (problems.length > 0) return problems[0];
     const urls = cluster.nodes.map(({ url }) => url);
-    const leader = await until(async () => agreedLeader(await askStatuses(urls, cluster)), RECOVERY_MS_MAX);
+    const leader = await until(
+      async () => findUnanimousLeader(await fetchNodeStatuses(urls, cluster)),
+      RECOVERY_MS_MAX,
+    );
     if (leader !== undefined) return undefined;
     const seconds = RECOVERY_MS_MAX / 1_000;
     return new RaftError(

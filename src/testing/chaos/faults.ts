@@ -1,5 +1,5 @@
 import { changeMembers, type PlanMembers } from '../../client/admin/change-members.ts';
-import { membershipOf, withMember } from '../../client/protocol/membership-plan.ts';
+import { getStableMembership, planSetMember } from '../../client/protocol/membership-plan.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { type LinkFaults, NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { nextInteger, type Prng } from '../../lib/prng.ts';
@@ -122,7 +122,7 @@ async function chooseNodes({ cluster, prng, turn }: FaultContext): Promise<reado
 
 async function movePart(cluster: Cluster, node: ClusterNode, part: 'voter' | 'learner'): Promise<void> {
   const member = { id: nodeId(node.id), url: node.url };
-  const plan: PlanMembers = async (_view, leader) => withMember(membershipOf(leader), member, part);
+  const plan: PlanMembers = async (_view, leader) => planSetMember(getStableMembership(leader), member, part);
   const wanted = { found: foundIn(cluster), plan, isRelative: true, isForced: false };
   await changeMembers({ ...wanted, timeoutMs: CHANGE_TIMEOUT_MS }, (_client, _view, change) => change());
 }

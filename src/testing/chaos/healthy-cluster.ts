@@ -1,7 +1,7 @@
-import { requireLeader, viewCluster } from '../../client/admin/cluster-view.ts';
-import { askStatuses } from '../../client/ask-statuses.ts';
-import { agreedLeader } from '../../client/protocol/leadership.ts';
-import { membershipOf } from '../../client/protocol/membership-plan.ts';
+import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
+import { fetchNodeStatuses } from '../../client/ask-statuses.ts';
+import { findUnanimousLeader } from '../../client/protocol/leadership.ts';
+import { getStableMembership } from '../../client/protocol/membership-plan.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { foundIn } from '../../operate/found-cluster.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
@@ -21,16 +21,16 @@ export async function healthyCluster(cluster: Cluster): Promise<Cluster> {
     throw new RaftError('configuration', `Chaos needs the key-value store, not "${cluster.machine}".`, {
       suggestions: ['Create another cluster in a new directory: --dir DIR --base-port 0'],
     });
-  const leader = requireLeader(await viewCluster(foundIn(cluster), TIMEOUT_MS));
-  const { voters } = membershipOf(leader);
+  const leader = requireLeader(await fetchClusterView(foundIn(cluster), TIMEOUT_MS));
+  const { voters } = getStableMembership(leader);
   if (voters.length < VOTERS_MIN)
     throw new RaftError('configuration', `Chaos needs at least ${VOTERS_MIN} voters, so that one may fail.`, {
       suggestions: ['raft cluster add -n 2'],
     });
   const nodes = cluster.nodes.filter(({ id }) => leader.members.some((member) => member.id === id));
   const isHealthy = async () =>
-    agreedLeader(
-      await askStatuses(
+    findUnanimousLeader(
+      await fetchNodeStatuses(
         nodes.map(({ url }) => url),
         cluster,
       ),

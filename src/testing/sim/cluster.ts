@@ -268,7 +268,7 @@ export class SimCluster {
             from: address,
             clock,
             carry: (...packet) => this.#carry(...packet),
-            urlOf: (id) => transport.findMemberUrl(id) ?? undefined,
+            findMemberUrl: (id) => transport.findMemberUrl(id) ?? undefined,
             serverAt: (url) => this.#at(url)?.server,
           }),
           setMembers: (members) => transport.setMembers(members),

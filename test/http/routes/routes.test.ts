@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { callerHeader } from '../../../src/client/protocol/command-headers.ts';
+import { buildCallerHeader } from '../../../src/client/protocol/command-headers.ts';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
 import { COMMAND_BYTES_MAX, SMALL_BODY_BYTES_MAX } from '../../../src/lib/limits.ts';
@@ -290,7 +290,7 @@ it('only another node may say whose command it forwards', async () => {
   const node = { clusterId: 'a', incarnation: 'b', version: '1', pid: 1, machine: 'kv' };
   const route = userRoutes({ service, node }).find(({ path }) => path === '/raft/command');
   if (route === undefined || !('handle' in route)) throw new Error('There is no such route');
-  const headers = { 'raft-forwarded': '1', ...callerHeader('ann') };
+  const headers = { 'raft-forwarded': '1', ...buildCallerHeader('ann') };
   const rest = { body: encodeUtf8('c'), query: new URLSearchParams(), signal: new AbortController().signal };
   for (const caller of [
     { name: '7', role: 'peer' },

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { voterSets } from '../../../src/client/protocol/leadership.ts';
+import { getVoterSets } from '../../../src/client/protocol/leadership.ts';
 import type { MemberStatus } from '../../../src/client/protocol/schema.ts';
 import { type Candidate, mostFailures } from '../../../src/operate/health/tolerance.ts';
 import { getQuorumSize } from '../../../src/raft/model/configuration.ts';
@@ -28,7 +28,7 @@ function byTrial(candidates: readonly Candidate[], members: readonly MemberStatu
     const runs = (id: string): boolean => ((bits >> Number(id)) & 1) === 0;
     const leads = ({ id, followers }: Candidate): boolean =>
       runs(id) &&
-      voterSets(members).every(
+      getVoterSets(members).every(
         (voters) =>
           voters.filter((voter) => runs(voter.id) && followers.has(voter.id)).length >=
           getQuorumSize(voters.length),
@@ -43,7 +43,7 @@ describe('how many voters may fail', () => {
     const members = membersOf(Array.from({ length: count }, () => 'voter'));
     const found = mostFailures(
       candidatesOf(count, () => true),
-      voterSets(members),
+      getVoterSets(members),
     );
     expect(found).toBe(Math.ceil(count / 2) - 1);
   });
@@ -51,7 +51,7 @@ describe('how many voters may fail', () => {
   it('is none if only one of them reaches the others', () => {
     const members = membersOf(['voter', 'voter', 'voter']);
     const candidates = candidatesOf(3, (from, to) => from === 0 || to === 0);
-    expect(mostFailures(candidates, voterSets(members))).toBe(0);
+    expect(mostFailures(candidates, getVoterSets(members))).toBe(0);
   });
 
   it('is what trying every set of failed nodes finds, also while members change', () => {
@@ -66,7 +66,7 @@ describe('how many voters may fail', () => {
       );
       const candidates = candidatesOf(parts.length, (from, to) => !broken.has(`${from} ${to}`));
       expect(
-        mostFailures(candidates, voterSets(members)),
+        mostFailures(candidates, getVoterSets(members)),
         JSON.stringify({ parts, broken: [...broken] }),
       ).toBe(byTrial(candidates, members));
     }
@@ -76,7 +76,7 @@ describe('how many voters may fail', () => {
     const dice = new Dice('links');
     const members = membersOf(Array.from({ length: 99 }, () => 'voter'));
     const candidates = candidatesOf(99, () => dice.chance(0.9));
-    const found = mostFailures(candidates, voterSets(members));
+    const found = mostFailures(candidates, getVoterSets(members));
     expect(found).toBeGreaterThan(20);
     expect(found).toBeLessThan(50);
   });

@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { agreedLeader } from '../../../src/client/protocol/leadership.ts';
+import { findUnanimousLeader } from '../../../src/client/protocol/leadership.ts';
 import type { NodeStatus } from '../../../src/client/protocol/schema.ts';
 import { readCluster } from '../../../src/operate/local/cluster-file.ts';
 import { freePorts, isPortFree } from '../../../src/operate/local/free-ports.ts';
@@ -108,10 +108,10 @@ describe('the agreed leader', () => {
   it('is named by every node, in the same term', () => {
     const all = [status('1', '2', 3), status('2', '2', 3), status('3', '2', 3)];
 
-    expect(agreedLeader(all)?.id).toBe('2');
-    expect(agreedLeader([...all.slice(1), status('1', null, 3)])).toBeUndefined();
-    expect(agreedLeader([...all.slice(1), status('1', '2', 2)])).toBeUndefined();
-    expect(agreedLeader([...all.slice(1), undefined])).toBeUndefined();
-    expect(agreedLeader([])).toBeUndefined();
+    expect(findUnanimousLeader(all)?.id).toBe('2');
+    expect(findUnanimousLeader([...all.slice(1), status('1', null, 3)])).toBeUndefined();
+    expect(findUnanimousLeader([...all.slice(1), status('1', '2', 2)])).toBeUndefined();
+    expect(findUnanimousLeader([...all.slice(1), undefined])).toBeUndefined();
+    expect(findUnanimousLeader([])).toBeUndefined();
   });
 });

@@ -1,4 +1,4 @@
-import type { NoReport, PeerAnswer } from '../../../client/protocol/peer-answer.ts';
+import type { NodeProbeFailure, NodeProbeResult } from '../../../client/protocol/peer-answer.ts';
 import type {
   CommandLine,
   MemberStatus,
@@ -191,7 +191,7 @@ export const nodeReport = object<NodeReport>({
   certificate: optional(object({ startsMs: integer, endsMs: integer })),
 });
 
-type SentAnswer = Exclude<PeerAnswer, NoReport> | Omit<NoReport, 'error'>;
+type SentAnswer = Exclude<NodeProbeResult, NodeProbeFailure> | Omit<NodeProbeFailure, 'error'>;
 
 export const peerAnswer = object<SentAnswer>({
   type: about('`report`, or the kind of failure.', string),

@@ -1,4 +1,4 @@
-import { voterSets } from '../../../client/protocol/leadership.ts';
+import { getVoterSets } from '../../../client/protocol/leadership.ts';
 import type { MemberStatus, NodeReport } from '../../../client/protocol/schema.ts';
 import { MINUTE_MS } from '../../../lib/time.ts';
 import { getQuorumSize } from '../../../raft/model/configuration.ts';
@@ -132,7 +132,7 @@ function smallestSet(
 ): readonly MemberStatus[] {
   const lacks = (voters: readonly MemberStatus[]): boolean =>
     voters.filter(({ id }) => group.some((node) => node.id === id)).length < getQuorumSize(voters.length);
-  return voterSets(members).find(lacks) ?? [];
+  return getVoterSets(members).find(lacks) ?? [];
 }
 
 export function tryConnection([from]: readonly ObservedNode[], [to]: readonly ObservedNode[]): Suggestion {

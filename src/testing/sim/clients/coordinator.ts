@@ -1,5 +1,5 @@
 import { Coordinator } from '../../../client/coordination/coordinator.ts';
-import type { StoreOptions } from '../../../client/coordination/store.ts';
+import type { KvCallOptions } from '../../../client/coordination/store.ts';
 import type { RaftError } from '../../../lib/errors.ts';
 import { createNotUpgradedError } from '../../../lib/not-upgraded.ts';
 import type { Server } from '../../../raft/server.ts';
@@ -26,11 +26,11 @@ export class SimCoordinator extends Coordinator {
     return this.#ask((server) => server.command(command), TIMEOUT_MS);
   }
 
-  query(query: Uint8Array, { delayMs = 0 }: StoreOptions = {}): Promise<Uint8Array> {
+  query(query: Uint8Array, { delayMs = 0 }: KvCallOptions = {}): Promise<Uint8Array> {
     return this.#ask((server) => server.query(query, 'linearizable'), TIMEOUT_MS + delayMs);
   }
 
-  protected async upgradeNeeded(): Promise<RaftError> {
+  protected async createUpgradeNeededError(): Promise<RaftError> {
     return createNotUpgradedError(['the leader']);
   }
 

@@ -21,7 +21,7 @@ export interface ForwardParts {
   readonly from: string;
   readonly clock: Clock;
   readonly carry: SendPacket;
-  urlOf(id: NodeId): string | undefined;
+  findMemberUrl(id: NodeId): string | undefined;
   serverAt(url: string): Server | undefined;
 }
 
