@@ -7,35 +7,43 @@ import type { StateMachine } from '../raft/state-machine.ts';
 import { acquireLock } from '../raft/storage/lock.ts';
 import { DEFAULT_TIMING, type Timing } from '../raft/timing.ts';
 import { createDisk, openDataDirectory } from './data-directory.ts';
-import { makeServer } from './make-server.ts';
+import { createSystemServer } from './make-server.ts';
 
 /**
- * Applies one committed command and returns the response (ApplyFunc in peterbourgon/raft). Calls do not overlap, and
- * `index` always rises. When the server starts again, it applies the log again from the start.
+ * Applies one committed command and returns the response (ApplyFunc in peterbourgon/raft). Calls never overlap, and
+ * `index` strictly increases. After a restart, the server replays the log from the beginning.
  */
 export type ApplyFunction = (index: LogIndex, command: Uint8Array) => Uint8Array;
 
 export interface CreateServerOptions {
   /** An integer from 1 to 2^64-1 in decimal, unique in the cluster. */
   readonly id: string;
-  /** For people. Default: the id. */
+  /** A display name. Default: the id. */
   readonly name?: string;
   /** The directory for the log and the vote. It is created if it is missing. */
   readonly dataDir: string;
   /** A function that applies commands, or a state machine that also answers queries. */
   readonly apply: ApplyFunction | StateMachine;
-  /** Default: derived from the initial configuration. */
+  /** The id that all members share. Default: derived from the initial configuration. */
   readonly clusterId?: string;
   readonly timing?: Timing;
-  /** Default: no messages. */
+  /** Default: nothing is logged. */
   readonly logger?: Logger;
 }
 
-const SILENT: Logger = { info: () => {}, warn: () => {} };
+const NOOP_LOGGER: Logger = { info: () => {}, warn: () => {} };
 
 /**
  * Creates a server (NewServer in peterbourgon/raft). Set its members with `setConfiguration`, connect it with
  * `httpTransport` or a `LocalHub`, and then call `start`. Errors: `usage` for an invalid id.
+ *
+ * @example
+ * ```ts
+ * const server = createServer({ id: '1', dataDir: './data/1', apply: (index, command) => command });
+ * const url = await httpTransport(server, { port: 7701 });
+ * server.setConfiguration([await httpPeer(url)]);
+ * await server.start();
+ * ```
  */
 export function createServer(options: CreateServerOptions): Server {
   const id = parseNodeId(options.id);
@@ -46,17 +54,17 @@ export function createServer(options: CreateServerOptions): Server {
     );
   }
   const { dataDir: directory, name = id, clusterId } = options;
-  return makeServer({
+  return createSystemServer({
     id,
     name,
-    machine: machineOf(options.apply),
-    logger: options.logger ?? SILENT,
+    machine: toStateMachine(options.apply),
+    logger: options.logger ?? NOOP_LOGGER,
     timing: options.timing ?? DEFAULT_TIMING,
     openStore: async (members) => {
       const disk = await createDisk(directory);
       const lock = await acquireLock(directory, createSystemProcessTable(), { id });
       try {
-        const nodeData = {
+        const directoryOptions = {
           disk,
           directory,
           id,
@@ -65,7 +73,7 @@ export function createServer(options: CreateServerOptions): Server {
           blankDirectory: 'initialize',
           lock,
         } as const;
-        return await openDataDirectory(nodeData, members);
+        return await openDataDirectory(directoryOptions, members);
       } catch (error) {
         await lock.release();
         throw error;
@@ -74,7 +82,7 @@ export function createServer(options: CreateServerOptions): Server {
   });
 }
 
-function machineOf(apply: ApplyFunction | StateMachine): StateMachine {
+function toStateMachine(apply: ApplyFunction | StateMachine): StateMachine {
   if (typeof apply !== 'function') return apply;
   return {
     apply,

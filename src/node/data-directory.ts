@@ -15,25 +15,30 @@ import { openStorage } from '../raft/storage/open-storage.ts';
 import { readSmallFile } from '../raft/storage/small-file.ts';
 import { checkClusterId, deriveClusterId } from './cluster-id.ts';
 
-/** In `node.json`, the address of a peer in the same process. */
-const IN_PROCESS = 'local:';
+/** The placeholder URL in `node.json` for a peer in the same process. */
+const IN_PROCESS_URL = 'local:';
 
 export interface DataDirectoryOptions {
   readonly disk: Disk;
-  /** Its path, as the user gave it. */
+  /** The path of the directory, as the user gave it. */
   readonly directory: string;
   readonly id: NodeId;
   readonly name: string;
-  /** Undefined to derive it from the initial configuration. */
+  /** Undefined to derive the id from the initial configuration. */
   readonly clusterId: string | undefined;
   readonly blankDirectory: 'initialize' | 'refuse';
-  /** The lock of the directory, which the store releases when it is closed. Not needed for one that is only prepared. */
+  /**
+   * The directory lock, which the store releases when it closes. Not needed if the directory is only being prepared.
+   */
   readonly lock?: HeldLock | undefined;
-  /** Asks the cluster that the node joins for its id. Called only if the data directory is empty. */
+  /** Fetches the id of the cluster that the node joins. Called only if the data directory is empty. */
   readonly findCluster?: (() => Promise<string>) | undefined;
 }
 
-/** Opens a data directory, and creates it if it is missing. Errors: `not-permitted`, `cannot-create`. */
+/**
+ * Returns the `Disk` for a data directory, creating the directory if it is missing. Errors: `not-permitted`,
+ * `cannot-create`.
+ */
 export async function createDisk(directory: string): Promise<NodeDisk> {
   try {
     return await NodeDisk.create(directory);
@@ -51,46 +56,46 @@ export async function createDisk(directory: string): Promise<NodeDisk> {
 }
 
 /**
- * Opens a node's data directory. Without `members`, uses those that the directory was
- * created with. Errors: as `openStorage`, and `usage` for an invalid cluster id.
+ * Opens the storage in a node's data directory. Without `members`, uses those that the directory was created with.
+ * Errors: those of `openStorage`, and `usage` for an invalid cluster id.
  */
 export async function openDataDirectory(
   options: DataDirectoryOptions,
   members: readonly PeerAddress[] | undefined,
 ): Promise<OpenedStore> {
   const { disk, directory, id, name, blankDirectory, lock } = options;
-  // Every message has it in a header.
+  // The cluster id is sent in a header of every message, so it must be valid there.
   if (options.clusterId !== undefined) checkClusterId(options.clusterId);
-  const isNew = await isBlank(disk);
+  const isNew = await isUninitialized(disk);
   const joins = options.findCluster !== undefined && isNew;
-  const peers = members?.map((member) => ({ id: member.id, url: member.url ?? IN_PROCESS }));
-  // After a recovery, the id no longer follows from the initial members.
+  const peers = members?.map((member) => ({ id: member.id, url: member.url ?? IN_PROCESS_URL }));
+  // Derive the id only for a new directory: after a recovery, it no longer matches the initial members.
   const clusterId = joins
     ? await options.findCluster?.()
-    : (options.clusterId ?? (isNew ? derived(members) : undefined));
+    : (options.clusterId ?? (isNew ? deriveIdIfMembersKnown(members) : undefined));
   const { identity, ...opened } = await openStorage(disk, {
     directory,
     identity: { id, name, incarnation: randomUUID(), joins, clusterId, peers },
     blankDirectory,
     lock,
   });
-  const known = identity.peers.map((peer) => ({
+  const storedMembers = identity.peers.map((peer) => ({
     id: peer.id,
-    url: peer.url === IN_PROCESS ? undefined : peer.url,
+    url: peer.url === IN_PROCESS_URL ? undefined : peer.url,
   }));
-  return { ...opened, self: identity, members: known };
+  return { ...opened, self: identity, members: storedMembers };
 }
 
-function derived(members: readonly PeerAddress[] | undefined): string | undefined {
+function deriveIdIfMembersKnown(members: readonly PeerAddress[] | undefined): string | undefined {
   return members === undefined ? undefined : deriveClusterId(members);
 }
 
-async function isBlank(disk: Disk): Promise<boolean> {
+async function isUninitialized(disk: Disk): Promise<boolean> {
   return (await readSmallFile(disk, NODE_FILE, SMALL_BODY_BYTES_MAX)) === undefined;
 }
 
-/** The identity of the node in a data directory; undefined if its `node.json` is lost or damaged. */
-export async function identityIn(dataDir: string): Promise<NodeIdentity | undefined> {
+/** Reads the identity from a data directory. Returns undefined if `node.json` is missing or damaged. */
+export async function readNodeIdentity(dataDir: string): Promise<NodeIdentity | undefined> {
   const bytes = await readFile(join(dataDir, NODE_FILE)).catch(() => undefined);
   const identity = bytes === undefined ? undefined : decodeIdentity(bytes);
   return identity?.type === 'value' ? identity.value : undefined;

@@ -4,13 +4,15 @@ import type { Logger } from '../lib/logger.ts';
 import { pluralize } from '../lib/text/counted.ts';
 import type { FaultyLinks } from '../raft/transport/faulty-links.ts';
 
-/** Applies the `network.json` of a local cluster, and each change of it, as long as this process runs. */
-export function followLinkFaults(file: string, links: FaultyLinks, logger: Logger): void {
-  let before = '';
-  const read = (): void => {
-    const text = textOf(file);
-    if (text === before) return;
-    before = text;
+/**
+ * Applies the simulated network faults in a local cluster's `network.json`, and reloads the file whenever it changes.
+ */
+export function watchLinkFaults(file: string, links: FaultyLinks, logger: Logger): void {
+  let previousText = '';
+  const reload = (): void => {
+    const text = readFileOrEmpty(file);
+    if (text === previousText) return;
+    previousText = text;
     const faults = text === '' ? NO_LINK_FAULTS : parseLinkFaults(text);
     if (faults === undefined) {
       logger.warn(`${file} is damaged, and was ignored`);
@@ -18,17 +20,19 @@ export function followLinkFaults(file: string, links: FaultyLinks, logger: Logge
     }
     links.set(faults);
     const { cuts, delayMs } = faults;
-    const news = [
+    const activeFaults = [
       ...(cuts.length > 0 ? [`${pluralize(cuts.length, 'link is', 'links are')} cut`] : []),
       ...(delayMs > 0 ? [`messages take ${delayMs} ms longer`] : []),
     ];
-    logger.info(`for a test: ${news.length === 0 ? 'the network is whole again' : news.join(', ')}`);
+    logger.info(
+      `for a test: ${activeFaults.length === 0 ? 'the network is whole again' : activeFaults.join(', ')}`,
+    );
   };
-  watchFile(file, { interval: LINK_FAULTS_POLL_MS, persistent: false }, read);
-  read();
+  watchFile(file, { interval: LINK_FAULTS_POLL_MS, persistent: false }, reload);
+  reload();
 }
 
-function textOf(file: string): string {
+function readFileOrEmpty(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch {

@@ -2,32 +2,35 @@ import type { Logger } from '../lib/logger.ts';
 import type { Validity } from '../net/tls/validity.ts';
 import type { Server } from '../raft/server.ts';
 
-const CHECK_INTERVAL_MS = 5_000;
-/** Early enough that another node leads when the certificate expires. */
-const BEFORE_END_MS = 2 * CHECK_INTERVAL_MS;
+const CERTIFICATE_CHECK_INTERVAL_MS = 5_000;
+/** How long before its certificate expires a leader transfers leadership, so that the transfer completes in time. */
+const CERTIFICATE_EXPIRY_MARGIN_MS = 2 * CERTIFICATE_CHECK_INTERVAL_MS;
 
 /**
- * A leader hands over before its certificate expires: the others keep their connections to it, but no client can open a new
- * one. It does so once for each certificate, because theirs may expire, too.
+ * Transfers leadership shortly before this node's certificate expires: its peers would keep their connections, but no
+ * client could open a new one. Transfers only once per certificate, because those of the peers may be expiring too.
  */
-export function handOverBeforeExpiry(
+export function transferBeforeCertificateExpiry(
   server: Server,
-  validity: () => Validity | undefined,
+  getValidity: () => Validity | undefined,
   logger: Logger,
 ): void {
-  let handedOverMs: number | undefined;
+  let handledExpiryMs: number | undefined;
   const timer = setInterval(() => {
-    const { endsMs } = validity() ?? {};
-    const expires = endsMs !== undefined && endsMs < Date.now() + BEFORE_END_MS && endsMs !== handedOverMs;
-    if (!expires || !server.isRunning || server.status().role !== 'leader') return;
+    const { endsMs } = getValidity() ?? {};
+    const expiresSoon =
+      endsMs !== undefined &&
+      endsMs < Date.now() + CERTIFICATE_EXPIRY_MARGIN_MS &&
+      endsMs !== handledExpiryMs;
+    if (!expiresSoon || !server.isRunning || server.status().role !== 'leader') return;
     logger.warn('The certificate of this node expires, so it hands over the leadership.');
-    // If no other node can lead now, it tries again.
+    // If the transfer fails, the next check retries it.
     server.transferLeadership(null).then(
       () => {
-        handedOverMs = endsMs;
+        handledExpiryMs = endsMs;
       },
       () => {},
     );
-  }, CHECK_INTERVAL_MS).unref();
+  }, CERTIFICATE_CHECK_INTERVAL_MS).unref();
   void server.stopped.then(() => clearInterval(timer));
 }

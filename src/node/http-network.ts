@@ -28,57 +28,57 @@ import {
 import { PeerTransport, type PeerTransportOptions } from '../raft/transport/peer-transport.ts';
 import { createSocketDialer, wrapSocket } from '../raft/transport/socket-stream.ts';
 import { StreamWire, serveStream } from '../raft/transport/stream-wire.ts';
-import { withDescription } from './routes/openapi/document.ts';
-import { liveRoute, userRoutes } from './routes/routes.ts';
+import { addOpenApiRoute } from './routes/openapi/document.ts';
+import { createClientRoutes, createLivenessRoute } from './routes/routes.ts';
 
-/** How long requests in progress may take when a node stops, in milliseconds. */
+/** How long requests in progress may continue when the node stops. */
 const CLOSE_GRACE_MS = 1_000;
 
-/** Shorter than a client waits for the answer, in milliseconds. */
+/** Timeout for probing a peer on behalf of a client. Shorter than the client's own timeout. */
 const PEER_REPORT_TIMEOUT_MS = 1_500;
 
 export interface HttpNetworkOptions
   extends Pick<PeerTransportOptions, 'machine' | 'logger' | 'moved' | 'dataDir'> {
-  /** Default: 127.0.0.1, so that other machines can reach a node only if its user wants that. */
+  /** The address to listen on. Default: 127.0.0.1, so that a node is exposed to other hosts only on request. */
   readonly host?: string | undefined;
   /** 0 selects a free port. */
   readonly port: number;
   readonly version: string;
   /**
-   * How this node sends messages to the others. With `http`, each is a request in JSON, for proxies that pass nothing
-   * else. Nodes accept both. Default: `stream`.
+   * How this node sends messages to its peers. With `http`, each message is a JSON request, for proxies that allow
+   * nothing else. Nodes accept both. Default: `stream`.
    */
   readonly protocol?: 'stream' | 'http' | undefined;
-  /** Default: no TLS, and no roles. */
+  /** Default: no TLS and no access control. */
   readonly tls?: TlsOptions | undefined;
-  /** Whether simple requests of clients take a shorter way than through `node:http`. Default: true. */
+  /** Whether simple client requests use the fast path that bypasses `node:http`. Default: true. */
   readonly quickHttp?: boolean | undefined;
-  /** For tests. It does not affect `http`. */
+  /** Simulated network faults, for tests. They do not affect the `http` protocol. */
   readonly links?: FaultyLinks | undefined;
 }
 
 /**
- * A node's HTTP server, for peers and users. At first, it only returns the node's id, as peterbourgon/raft does, and
- * answers the liveness probe. It serves the rest when the node has read its identity from disk.
+ * A node's HTTP server, for peers and clients. Until the node has read its identity from disk, it serves only the
+ * node id, as peterbourgon/raft does, and the liveness probe.
  */
 export class HttpNetwork implements Network {
   readonly #server: Server;
   readonly #options: HttpNetworkOptions;
   readonly #http: HttpServer;
-  #url: Promise<string> | undefined;
-  /** The same, when it is known. */
-  #listensAt: string | undefined;
+  #listening: Promise<string> | undefined;
+  /** The base URL, once the server is listening. */
+  #listenUrl: string | undefined;
   #forward: HttpForward | undefined;
-  /** Asks other members for their reports. */
+  /** Fetches the reports of other members. */
   #probe: NodeProbe | undefined;
-  /** The address of a member. */
-  #urlOf: (id: NodeId) => string | null | undefined = () => undefined;
+  /** Returns the URL of a member: null if it has none, undefined if the id is unknown. */
+  #findMemberUrl: (id: NodeId) => string | null | undefined = () => undefined;
 
   constructor(server: Server, options: HttpNetworkOptions) {
     this.#server = server;
     this.#options = options;
     this.#http = new HttpServer({
-      routes: [createIdRoute(server.id), liveRoute()],
+      routes: [createIdRoute(server.id), createLivenessRoute()],
       headers: {},
       logger: options.logger,
       tls: options.tls,
@@ -86,10 +86,13 @@ export class HttpNetwork implements Network {
     });
   }
 
-  /** Listens, if it does not yet, and resolves with the base URL. Errors: `address-in-use`, `cannot-create`. */
+  /**
+   * Starts listening, unless it already is, and resolves with the base URL. Errors: `address-in-use`,
+   * `cannot-create`.
+   */
   listen(): Promise<string> {
-    this.#url ??= this.#listen();
-    return this.#url;
+    this.#listening ??= this.#listen();
+    return this.#listening;
   }
 
   async open(node: NetworkNode): Promise<Connection> {
@@ -100,14 +103,14 @@ export class HttpNetwork implements Network {
     if (tls !== undefined && protocol === 'http')
       throw new RaftError('unsupported', 'TLS needs streams between nodes, not the protocol "http".');
     const warnings = new RateLimitedLog(logger);
-    const refused = new Set<string>();
-    const sockets = createSocketDialer(tls, (url, problem, cause) => {
-      // Unknown senders name their own addresses.
-      if (refused.size >= MEMBERS_MAX) refused.clear();
-      if (isCertificateProblem(cause)) refused.add(url);
+    const tlsRejectedUrls = new Set<string>();
+    const directDial = createSocketDialer(tls, (url, problem, cause) => {
+      // Bound the set: unknown peers can announce any number of addresses.
+      if (tlsRejectedUrls.size >= MEMBERS_MAX) tlsRejectedUrls.clear();
+      if (isCertificateProblem(cause)) tlsRejectedUrls.add(url);
       warnings.warn(`Could not connect to ${url}: ${problem}.`);
     });
-    const dial = links === undefined ? sockets : links.wrapDial(sockets, () => this.#listensAt ?? '');
+    const dial = links === undefined ? directDial : links.wrapDial(directDial, () => this.#listenUrl ?? '');
     const wire = protocol === 'http' ? new HttpWire() : new StreamWire({ dial, clock: systemClock });
     const transport = new PeerTransport({
       ...node,
@@ -120,26 +123,26 @@ export class HttpNetwork implements Network {
       wire,
       format: IDENTITY_FORMAT_VERSION,
       run: randomUUID(),
-      listensAt: () => this.#listensAt,
-      isRefused: (url) => refused.has(url),
+      listensAt: () => this.#listenUrl,
+      isRefused: (url) => tlsRejectedUrls.has(url),
     });
-    this.#urlOf = (id) => transport.findMemberUrl(id);
+    this.#findMemberUrl = (id) => transport.findMemberUrl(id);
     const { clusterId, incarnation } = self;
     const forward = new HttpForward({
       clusterId,
       credentials,
-      findMemberUrl: (id) => this.#reachable(transport.findMemberUrl(id)),
+      findMemberUrl: (id) => this.#filterReachableUrl(transport.findMemberUrl(id)),
     });
     this.#forward = forward;
     const receive: WireMessageHandler = (parcel, reply) => transport.receive(parcel, reply);
     const refuse = createFormat1PeerGuard(
       self,
       (id) => transport.findMemberUrl(id),
-      (sentence) => warnings.warn(sentence),
+      (message) => warnings.warn(message),
     );
     const peers = createPeerRoutes(self.id, receive, refuse);
     this.#http.serve(
-      withDescription([...peers, ...this.#userRoutes(self)], this.#options.version),
+      addOpenApiRoute([...peers, ...this.#buildUserRoutes(self)], this.#options.version),
       {
         [HEADERS.clusterId]: clusterId,
         [HEADERS.nodeId]: self.id,
@@ -157,45 +160,46 @@ export class HttpNetwork implements Network {
       transport,
       forward,
       setMembers: (members) => transport.setMembers(members),
-      identify: (address) => identify(address, credentials),
+      identify: (address) => identifyPeer(address, credentials),
       askUptime: async (id) => {
-        const answer = await this.#askPeer(id);
-        return answer?.type === 'report' ? answer.report.stats.uptimeMs : undefined;
+        const result = await this.#probePeer(id);
+        return result?.type === 'report' ? result.report.stats.uptimeMs : undefined;
       },
     };
   }
 
-  /** Requests in progress may still finish, including those that are forwarded to the leader. */
+  /** Closes the server. Requests in progress get a grace period, including those forwarded to the leader. */
   async close(): Promise<void> {
     await this.#http.close(CLOSE_GRACE_MS);
     await this.#forward?.close();
     this.#probe?.close();
   }
 
-  #reachable(url: string | null | undefined): string | undefined {
+  /** Returns `url`, or undefined if a simulated partition or the TLS settings forbid connecting to it. */
+  #filterReachableUrl(url: string | null | undefined): string | undefined {
     const { links, tls } = this.#options;
-    const isCut =
-      links?.isBlocked(this.#listensAt ?? '', url ?? '') === true || isPlaintextForbidden(url ?? '', tls);
-    return isCut ? undefined : (url ?? undefined);
+    const isBlocked =
+      links?.isBlocked(this.#listenUrl ?? '', url ?? '') === true || isPlaintextForbidden(url ?? '', tls);
+    return isBlocked ? undefined : (url ?? undefined);
   }
 
-  #userRoutes(self: LocalIdentity) {
+  #buildUserRoutes(self: LocalIdentity) {
     const { machine, version, tls } = this.#options;
     const { clusterId, incarnation } = self;
-    return userRoutes({
+    return createClientRoutes({
       service: this.#server,
-      askPeer: (id) => this.#askPeer(id),
+      askPeer: (id) => this.#probePeer(id),
       checkDisk: () => this.#server.checkDisk(),
       certificate: () => tls?.credentials.validity,
       node: { clusterId, incarnation, version, pid: process.pid, machine: machine ?? 'embedded' },
     });
   }
 
-  #askPeer(text: string): Promise<NodeProbeResult> | undefined {
-    const id = parseNodeId(text);
-    const known = id === undefined || id === this.#server.id ? undefined : this.#urlOf(id);
-    if (known === undefined) return undefined;
-    const url = this.#reachable(known);
+  #probePeer(idText: string): Promise<NodeProbeResult> | undefined {
+    const id = parseNodeId(idText);
+    const memberUrl = id === undefined || id === this.#server.id ? undefined : this.#findMemberUrl(id);
+    if (memberUrl === undefined) return undefined;
+    const url = this.#filterReachableUrl(memberUrl);
     if (url === undefined)
       return Promise.resolve({ type: 'unreachable', reason: 'there is no connection to it' });
     this.#probe ??= new NodeProbe(this.#options.tls?.credentials);
@@ -207,12 +211,12 @@ export class HttpNetwork implements Network {
       port: this.#options.port,
       ...(this.#options.host === undefined ? {} : { host: this.#options.host }),
     });
-    this.#listensAt = `${this.#options.tls === undefined ? 'http' : 'https'}://${host.includes(':') ? `[${host}]` : host}:${port}`;
-    return this.#listensAt;
+    this.#listenUrl = `${this.#options.tls === undefined ? 'http' : 'https'}://${host.includes(':') ? `[${host}]` : host}:${port}`;
+    return this.#listenUrl;
   }
 }
 
-async function identify(
+async function identifyPeer(
   { id, url }: PeerAddress,
   credentials: Credentials | undefined,
 ): Promise<IdentifiedNode> {

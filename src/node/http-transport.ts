@@ -10,23 +10,30 @@ import { HttpNetwork } from './http-network.ts';
 import { VERSION } from './version.ts';
 
 export interface HttpTransportOptions {
-  /** Default: 127.0.0.1. */
+  /** The address to listen on. Default: 127.0.0.1. */
   readonly host?: string;
   /** 0 selects a free port. */
   readonly port: number;
   readonly logger?: Logger;
-  /** Default: no TLS, and no roles. */
+  /** Default: no TLS and no access control. */
   readonly tls?: TlsOptions;
-  /** See `HttpNetworkOptions`. */
+  /** How to send messages to peers: over a persistent stream (the default), or as one JSON request each. */
   readonly protocol?: 'stream' | 'http';
-  /** See `HttpNetworkOptions`. */
+  /** Whether simple client requests use the fast path that bypasses `node:http`. Default: true. */
   readonly quickHttp?: boolean;
 }
 
 /**
- * Gives a server an HTTP server of its own (HTTPTransport in peterbourgon/raft), and resolves with the base URL. Call
- * it before `start`. It returns the server's id immediately, and serves the rest after `start`. Errors:
+ * Starts an HTTP server for `server` (HTTPTransport in peterbourgon/raft), and resolves with its base URL. Call it
+ * before `start`. The HTTP server serves the node id immediately, and everything else after `start`. Errors:
  * `address-in-use`, `cannot-create`.
+ *
+ * @example
+ * ```ts
+ * const url = await httpTransport(server, { port: 7701 });
+ * server.setConfiguration([await httpPeer(url)]);
+ * await server.start();
+ * ```
  */
 export async function httpTransport(server: Server, options: HttpTransportOptions): Promise<string> {
   const network = new HttpNetwork(server, {
@@ -40,15 +47,29 @@ export async function httpTransport(server: Server, options: HttpTransportOption
 }
 
 /**
- * A peer at a base URL (NewHTTPPeer in peterbourgon/raft), which is asked for its id. Errors: `usage`, `unreachable`,
- * and `configuration` if it is not a Raft node.
+ * Fetches the id of the node at a base URL, and returns its peer address (NewHTTPPeer in peterbourgon/raft). Errors:
+ * `usage`, `unreachable`, and `configuration` if it is not a Raft node.
+ *
+ * @example
+ * ```ts
+ * const peers = await Promise.all(urls.map((url) => httpPeer(url)));
+ * server.setConfiguration(peers);
+ * ```
  */
 export async function httpPeer(url: string, credentials?: Credentials): Promise<PeerAddress> {
   const base = parseBaseUrl(url, getDefaultScheme(credentials));
   return { id: (await fetchNodeIdentity(base, credentials)).id, url: base };
 }
 
-/** A peer in this process, connected through a `LocalHub`. */
+/**
+ * Returns the peer address of a server in this process, which is connected through a `LocalHub`.
+ *
+ * @example
+ * ```ts
+ * const peers = servers.map((server) => localPeer(server));
+ * for (const server of servers) server.setConfiguration(peers);
+ * ```
+ */
 export function localPeer(server: { readonly id: NodeId }): PeerAddress {
   return { id: server.id, url: undefined };
 }

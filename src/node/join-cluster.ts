@@ -15,35 +15,41 @@ import type { Credentials } from '../net/tls/credentials.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { MembershipRequest, MembershipResult } from '../raft/service.ts';
 
-/** How long to wait between two attempts, in milliseconds. */
+/** The pause between two attempts. */
 const RETRY_MS = 500;
 
-/** For a while, a leader counts a stopped process as running. After this many attempts, it really runs. */
-const HEARD_ATTEMPTS = 10;
+/**
+ * A leader counts a stopped process as alive for a while. If it still does after this many attempts, another process
+ * really runs with this node's id.
+ */
+const DUPLICATE_NODE_ATTEMPTS_MAX = 10;
 
 export interface JoinOptions {
   /** Base URLs of members. */
   readonly servers: readonly string[];
-  /** `none`: the node does not ask to join, but waits until it is added. */
+  /** The role to join as. With `none`, the node does not request to join, but waits until it is added. */
   readonly part: 'voter' | 'learner' | 'none';
 }
 
 export interface JoinContext {
   readonly dataDir: string;
-  /** Of the data directory. */
+  /** The random id of this data directory, assigned when it was created. */
   readonly incarnation: string;
   readonly credentials?: Credentials | undefined;
   readonly logger: Logger;
   /** Whether the node has ever been a member, as far as it knows. */
   hasBeenMember(): boolean;
-  /** Whether it was a member when it started. Before it asks, the leader may still send it the log of its predecessor. */
+  /**
+   * Whether the node was a member at startup. `hasBeenMember` can turn true before the node requests to join, because
+   * the leader may send it the log meant for an earlier node with the same id.
+   */
   readonly wasMember: boolean;
   /** Whether the node has stopped. */
   isOver(): boolean;
 }
 
-/** Asks members for the id of their cluster. Errors: `unreachable`, `unsupported`. */
-export async function findClusterId(
+/** Fetches the cluster id from the first member that reports one. Errors: `unreachable`, `unsupported`. */
+export async function fetchClusterId(
   { servers }: JoinOptions,
   credentials: Credentials | undefined,
 ): Promise<string> {
@@ -55,7 +61,7 @@ export async function findClusterId(
       for (const report of reports) if (report.type === 'status') return report.status.clusterId;
       // A starting member answers, but does not report its cluster yet.
       const starting = reports.find((report) => report.type === 'no-status');
-      // They may have been started together with this one.
+      // Retry until the deadline: the members may have been started at the same time as this node.
       if (performance.now() > deadlineMs)
         throw (
           starting?.error ??
@@ -71,10 +77,10 @@ export async function findClusterId(
 }
 
 /**
- * Adds a node to the cluster, unless it is a member already: first as a learner, and as a voter once it has caught up.
- * Retries during other changes, and while there is no leader or no answer, until the node stops. A node that was
- * removed does not ask again. Errors: those of `RaftService.changeConfiguration`, `removed`, `configuration` if the data
- * of the member is lost, and `already-running`.
+ * Adds a node to the cluster, unless it is already a member: first as a learner, then as a voter once it has caught
+ * up. Until the node stops, retries while another change is in progress or no leader responds. A node that was
+ * removed does not rejoin. Errors: those of `RaftService.changeConfiguration`, `removed`, `configuration` if the
+ * member's data is lost, and `already-running`.
  */
 export async function joinCluster(
   { servers, part }: JoinOptions,
@@ -82,33 +88,33 @@ export async function joinCluster(
   context: JoinContext,
 ): Promise<void> {
   if (part === 'none') {
-    const place = `--server ${servers.join(',')}${formatTlsFlag(context.credentials?.files)}`;
-    context.logger.info(`waiting to be added: raft config add ${self.url} ${place}`);
+    const flags = `--server ${servers.join(',')}${formatTlsFlag(context.credentials?.files)}`;
+    context.logger.info(`waiting to be added: raft config add ${self.url} ${flags}`);
     return;
   }
   const client = createClient({ servers, credentials: context.credentials });
   const attempts = new JoinAttempts(client, { servers, part }, self, context);
   try {
-    const step = await untilDecided(attempts, context);
-    if (step === 'left-out') attempts.endLeftOut();
+    const result = await retryJoin(attempts, context);
+    if (result === 'left-out') attempts.throwIfNeverMember();
   } finally {
     client.close();
   }
 }
 
-async function untilDecided(attempts: JoinAttempts, context: JoinContext): Promise<JoinResult> {
-  let isTold = false;
+async function retryJoin(attempts: JoinAttempts, context: JoinContext): Promise<JoinResult> {
+  let hasWarned = false;
   for (;;) {
     try {
       return await attempts.tryOnce();
     } catch (error) {
-      if (!isPassing(error) || context.isOver()) throw error;
-      if (error.code === 'unreachable' && !isTold) {
+      if (!isTransientError(error) || context.isOver()) throw error;
+      if (error.code === 'unreachable' && !hasWarned) {
         context.logger.warn(`${error.message} This node keeps trying to join.`);
-        isTold = true;
+        hasWarned = true;
       }
       await sleep(RETRY_MS);
-      // The node may have learnt of its removal meanwhile, and stopped.
+      // The node may have learned of its removal in the meantime, and stopped.
       if (context.isOver()) throw error;
     }
   }
@@ -124,16 +130,18 @@ class JoinAttempts {
   readonly #part: 'voter' | 'learner';
   readonly #self: PeerAddress;
   readonly #context: JoinContext;
-  /** The index of the configuration at the first attempt whose outcome is unknown. */
-  #inDoubtSince: number | undefined;
-  #hasAsked = false;
-  /** Whether a leader has reported a committed configuration with the node. */
-  #wasSeen = false;
-  /** The cluster has given up adding the node, because it was too slow. So it is no member, but was not removed. */
+  /** The configuration index at the time of the first attempt whose outcome is unknown. */
+  #unknownOutcomeIndex: number | undefined;
+  #hasRequestedJoin = false;
+  /** Whether a leader has reported a committed configuration that includes this node. */
+  #wasSeenAsMember = false;
+  /**
+   * Whether the cluster gave up adding this node because it caught up too slowly. Its absence is then not a removal.
+   */
   #wasTooSlow = false;
   /** The index of the last configuration that a leader has reported. */
-  #latest = 0;
-  #heardElsewhere = 0;
+  #configurationIndex = 0;
+  #duplicateSightings = 0;
 
   constructor(
     client: RaftClient,
@@ -152,24 +160,24 @@ class JoinAttempts {
     const { logger } = this.#context;
     const { url } = await this.#client.leader();
     const status = await this.#client.status(url);
-    const known = status.members.find(({ id }) => id === this.#self.id);
-    if (known !== undefined) this.#requireOwnData(known);
-    if (known?.part === 'voter' && !this.#context.hasBeenMember()) this.#warnWithoutVote(known);
-    if (known?.part === this.#part) return 'done';
+    const member = status.members.find(({ id }) => id === this.#self.id);
+    if (member !== undefined) this.#requireOwnData(member);
+    if (member?.part === 'voter' && !this.#context.hasBeenMember()) this.#warnInitialMemberCannotVote(member);
+    if (member?.part === this.#part) return 'done';
     const wanted = planSetMember(getStableMembership(status), this.#self, this.#part);
     // No change is in progress, so this configuration is committed.
-    this.#latest = status.configuration.index;
-    if (known !== undefined) this.#wasSeen = true;
+    this.#configurationIndex = status.configuration.index;
+    if (member !== undefined) this.#wasSeenAsMember = true;
     else if (this.#mayHaveBeenRemoved()) return 'left-out';
     logger.info(`asking ${url} to make this node a ${this.#part}`);
-    const { index } = await this.#ask(buildMembershipRequest(status, wanted, false));
+    const { index } = await this.#requestChange(buildMembershipRequest(status, wanted, false));
     logger.info(`this node is now a ${this.#part} (configuration ${index})`);
     return 'done';
   }
 
   /**
-   * Refuses if the member with the node's id has another data directory: its votes are lost, or it runs elsewhere. Only the
-   * operator knows, because a disk may not be mounted.
+   * Throws if the member with this node's id has a different data directory: either its votes are lost, or it runs
+   * elsewhere. Only the operator can decide, because the disk may just not be mounted.
    */
   #requireOwnData({ id, url, incarnation, isHeard }: MemberStatus): void {
     const { dataDir } = this.#context;
@@ -181,12 +189,12 @@ class JoinAttempts {
         {
           suggestions: [
             'Restore the data directory, if it was moved or not mounted.',
-            `Or copy everything from the other nodes: ${this.#rejoin()}`,
+            `Or copy everything from the other nodes: ${this.#suggestRejoin()}`,
           ],
         },
       );
     }
-    const isRunning = ++this.#heardElsewhere > HEARD_ATTEMPTS;
+    const isRunning = ++this.#duplicateSightings > DUPLICATE_NODE_ATTEMPTS_MAX;
     throw new RaftError(
       isRunning ? 'already-running' : 'answered-no',
       `Another process runs as node ${id} at ${url}.`,
@@ -194,32 +202,35 @@ class JoinAttempts {
     );
   }
 
-  /** A voter of the initial configuration that has never run is expected to know that configuration. */
-  #warnWithoutVote({ id }: MemberStatus): void {
+  /**
+   * Warns if an initial voter was first started with `--join`. The cluster expects it to know the initial
+   * configuration, so it cannot vote.
+   */
+  #warnInitialMemberCannotVote({ id }: MemberStatus): void {
     this.#context.logger.warn(
-      `Node ${id} is an initial member, but was started with --join, not with --peers. It has no vote until it joins as a new member. Stop it, then: ${this.#rejoin()}`,
+      `Node ${id} is an initial member, but was started with --join, not with --peers. It has no vote until it joins as a new member. Stop it, then: ${this.#suggestRejoin()}`,
     );
   }
 
-  #rejoin(): string {
+  #suggestRejoin(): string {
     return `raft node rejoin --data-dir ${quoteShellArg(this.#context.dataDir)} --server ${this.#servers.join(',')}`;
   }
 
   /**
-   * A node that knows it was a member learns of its removal from the others. A node without data never would, so it
-   * stops here.
+   * Handles `left-out`. A node that knows that it was a member learns of its removal from its peers. A node without
+   * data never would, so this throws to stop it.
    */
-  endLeftOut(): void {
+  throwIfNeverMember(): void {
     if (this.#context.hasBeenMember()) return;
-    if (this.#wasSeen) {
+    if (this.#wasSeenAsMember) {
       throw new RaftError(
         'removed',
-        `This node was removed from the cluster by the configuration at index ${this.#latest}.`,
+        `This node was removed from the cluster by the configuration at index ${this.#configurationIndex}.`,
       );
     }
     throw new RaftError(
       'outcome-unknown',
-      `The outcome of the join is unknown, and this node is not in the configuration at index ${this.#latest}. It may have been removed.`,
+      `The outcome of the join is unknown, and this node is not in the configuration at index ${this.#configurationIndex}. It may have been removed.`,
       {
         suggestions: ['raft config get   # lists the members', 'To join again, start the node again.'],
       },
@@ -227,35 +238,37 @@ class JoinAttempts {
   }
 
   /**
-   * If the outcome of an earlier attempt is unknown, it certainly had no effect only while the configuration is still
-   * the same.
+   * Whether this node is missing from the configuration because it may have been removed. An attempt with an unknown
+   * outcome certainly had no effect only if the configuration index is unchanged.
    */
   #mayHaveBeenRemoved(): boolean {
     if (this.#wasTooSlow) return false;
-    if (this.#wasSeen) return true;
-    if (this.#inDoubtSince !== undefined) return this.#inDoubtSince !== this.#latest;
-    return this.#hasAsked ? this.#context.hasBeenMember() : this.#context.wasMember;
+    if (this.#wasSeenAsMember) return true;
+    if (this.#unknownOutcomeIndex !== undefined)
+      return this.#unknownOutcomeIndex !== this.#configurationIndex;
+    return this.#hasRequestedJoin ? this.#context.hasBeenMember() : this.#context.wasMember;
   }
 
-  async #ask(request: MembershipRequest): Promise<MembershipResult> {
+  async #requestChange(request: MembershipRequest): Promise<MembershipResult> {
     this.#wasTooSlow = false;
-    this.#hasAsked = true;
+    this.#hasRequestedJoin = true;
     try {
       return await this.#client.changeConfiguration(request);
     } catch (error) {
       this.#wasTooSlow = error instanceof RaftError && error.code === 'unreachable';
-      if (error instanceof RaftError && error.code === 'outcome-unknown') this.#inDoubtSince ??= this.#latest;
+      if (error instanceof RaftError && error.code === 'outcome-unknown')
+        this.#unknownOutcomeIndex ??= this.#configurationIndex;
       throw error;
     }
   }
 }
 
 /**
- * Errors after which to try again: another change is in progress, the leader was lost during the request, or no member
- * answers because the whole cluster is starting. The address is right in that case: a node with an empty directory has
- * checked it before.
+ * Error codes worth retrying: another change is in progress, the leader was lost during the request, or no member
+ * responds because the whole cluster is starting. `unreachable` does not mean a wrong address here: a node with an
+ * empty directory has already checked it.
  */
-const PASSING: ReadonlySet<RaftErrorCode> = new Set([
+const TRANSIENT_CODES: ReadonlySet<RaftErrorCode> = new Set([
   'change-in-progress',
   'answered-no',
   'outcome-unknown',
@@ -265,6 +278,6 @@ const PASSING: ReadonlySet<RaftErrorCode> = new Set([
   'unreachable',
 ]);
 
-function isPassing(error: unknown): error is RaftError {
-  return error instanceof RaftError && PASSING.has(error.code);
+function isTransientError(error: unknown): error is RaftError {
+  return error instanceof RaftError && TRANSIENT_CODES.has(error.code);
 }

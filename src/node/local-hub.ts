@@ -9,11 +9,21 @@ import type { Server } from '../raft/server.ts';
 import { LocalNetwork } from '../raft/transport/local-wire.ts';
 import { PeerTransport } from '../raft/transport/peer-transport.ts';
 
-/** Connects the servers of one process without sockets, for tests and for embedding. */
+/**
+ * Connects the servers of one process without sockets, for tests and for embedding.
+ *
+ * @example
+ * ```ts
+ * const hub = new LocalHub();
+ * for (const server of servers) hub.connect(server);
+ * for (const server of servers) server.setConfiguration(servers.map(localPeer));
+ * await Promise.all(servers.map((server) => server.start()));
+ * ```
+ */
 export class LocalHub {
   readonly #network = new LocalNetwork(systemClock);
   readonly #servers = new Map<NodeId, Server>();
-  readonly #selves = new Map<NodeId, IdentifiedNode>();
+  readonly #identities = new Map<NodeId, IdentifiedNode>();
 
   /** Connects a server to all others of this hub. Call it before `start`. */
   connect(server: Server): void {
@@ -21,7 +31,7 @@ export class LocalHub {
     this.#servers.set(id, server);
     server.connect({
       open: async (node) => {
-        this.#selves.set(id, { ...node.self, levelMax: node.levelMax });
+        this.#identities.set(id, { ...node.self, levelMax: node.levelMax });
         const transport = new PeerTransport({
           ...node,
           clock: systemClock,
@@ -35,9 +45,9 @@ export class LocalHub {
         this.#network.connect(id, (parcel, reply) => transport.receive(parcel, reply));
         return {
           transport,
-          forward: this.#forward(),
+          forward: this.#createForward(),
           setMembers: (members) => transport.setMembers(members),
-          identify: async (address) => this.#selfOf(address.id),
+          identify: async (address) => this.#requireIdentity(address.id),
           askUptime: async (peer) => {
             const found = this.#servers.get(peer);
             return found?.isRunning === true ? found.stats().uptimeMs : undefined;
@@ -47,41 +57,41 @@ export class LocalHub {
       close: async () => {
         this.#network.disconnect(id);
         this.#servers.delete(id);
-        this.#selves.delete(id);
+        this.#identities.delete(id);
       },
     });
   }
 
-  #forward(): Forwarder {
+  #createForward(): Forwarder {
     return {
       commands: async (leader, commands, signal) => {
         const { command, place, caller } = requirePresent(commands[0], 'first command');
         const options = { signal, place, caller, forwarded: true };
-        return { results: [await this.#find(leader).command(command, options)] };
+        return { results: [await this.#requireServer(leader).command(command, options)] };
       },
       query: async (leader, query, signal) =>
-        this.#find(leader).query(query, 'linearizable', { signal, forwarded: true }),
-      readIndex: async (leader, signal) => this.#find(leader).readIndex({ signal, forwarded: true }),
+        this.#requireServer(leader).query(query, 'linearizable', { signal, forwarded: true }),
+      readIndex: async (leader, signal) => this.#requireServer(leader).readIndex({ signal, forwarded: true }),
       changeConfiguration: async (leader, request, signal) =>
-        this.#find(leader).changeConfiguration(request, { signal, forwarded: true }),
+        this.#requireServer(leader).changeConfiguration(request, { signal, forwarded: true }),
       transferLeadership: async (leader, target, signal) =>
-        this.#find(leader).transferLeadership(target, { signal, forwarded: true }),
+        this.#requireServer(leader).transferLeadership(target, { signal, forwarded: true }),
     };
   }
 
-  #find(id: NodeId): Server {
+  #requireServer(id: NodeId): Server {
     const server = this.#servers.get(id);
-    if (server === undefined) throw notHere(id);
+    if (server === undefined) throw createNotRunningError(id);
     return server;
   }
 
-  #selfOf(id: NodeId): IdentifiedNode {
-    const self = this.#selves.get(id);
-    if (self === undefined) throw notHere(id);
+  #requireIdentity(id: NodeId): IdentifiedNode {
+    const self = this.#identities.get(id);
+    if (self === undefined) throw createNotRunningError(id);
     return self;
   }
 }
 
-function notHere(id: NodeId): RaftError {
+function createNotRunningError(id: NodeId): RaftError {
   return new RaftError('unreachable', `Server ${id} is not running in this process.`);
 }

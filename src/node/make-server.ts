@@ -6,17 +6,17 @@ import { readProcessUsage } from '../raft/processes.ts';
 import type { ServerOptions } from '../raft/runtime/server-options.ts';
 import { Server } from '../raft/server.ts';
 
-const SEEDS = 2 ** 47;
+const SEED_RANGE = 2 ** 47;
 
 const stateBytesMax = computeStateLimit(getHeapStatistics().heap_size_limit);
 
-/** A server with the real clock and a random seed. */
-export function makeServer(options: Omit<ServerOptions, 'clock' | 'usage' | 'seed'>): Server {
+/** Creates a server with the system clock, this process's resource usage and a random seed. */
+export function createSystemServer(options: Omit<ServerOptions, 'clock' | 'usage' | 'seed'>): Server {
   return new Server({
     stateBytesMax,
     ...options,
     clock: systemClock,
     usage: readProcessUsage,
-    seed: randomInt(SEEDS),
+    seed: randomInt(SEED_RANGE),
   });
 }

@@ -7,18 +7,21 @@ import type { NodeId } from '../raft/model/brands.ts';
 export interface NodeTls {
   /** PEM files with the private key and certificate of the node, and the certificate authorities to trust. */
   readonly files: readonly string[];
-  /** Also accept connections without TLS, and let them do everything, while a cluster is moved to TLS. */
+  /** Whether to also accept plaintext connections, with full access, while a cluster migrates to TLS. */
   readonly acceptsPlain: boolean;
 }
 
-/** Errors: `no-such-file`, `not-permitted`, and `configuration` if the certificate is not that of this node. */
-export function openTls(
+/**
+ * Loads the TLS files of a node, if it uses TLS. Errors: `no-such-file`, `not-permitted`, and `configuration` if the
+ * certificate was not issued for this node.
+ */
+export function loadNodeTls(
   tls: NodeTls | undefined,
   { id, logger }: { readonly id: NodeId; readonly logger: Logger },
 ): TlsOptions | undefined {
   if (tls === undefined) return undefined;
   const { files, acceptsPlain } = tls;
-  const check = ({ caller }: Identity): void => {
+  const checkIdentity = ({ caller }: Identity): void => {
     if (caller?.role === 'peer' && caller.name === id) return;
     const owner =
       caller === undefined
@@ -28,7 +31,10 @@ export function openTls(
       suggestions: [`raft tls issue --node ${id}   # creates one`],
     });
   };
-  const credentials = new Credentials(files, { check, warn: (message) => logger.warn(message) });
+  const credentials = new Credentials(files, {
+    check: checkIdentity,
+    warn: (message) => logger.warn(message),
+  });
   if (acceptsPlain)
     logger.warn(
       'Without TLS, anyone can read and change everything, until a restart without --accept-plain.',

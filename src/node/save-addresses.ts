@@ -4,59 +4,59 @@ import type { NodeId } from '../raft/model/brands.ts';
 import type { Server } from '../raft/server.ts';
 import type { MembershipRequest, ServiceStatus } from '../raft/service.ts';
 
-const POLL_MS = 500;
+const ADDRESS_POLL_MS = 500;
 
-/** A leader may have been started with the same addresses, and save them itself. Other nodes give it this long. */
-const LEADER_FIRST_MS = 3_000;
+/** How long a follower waits before it proposes new addresses: the leader may have been started with the same ones. */
+const LEADER_HEAD_START_MS = 3_000;
 
-/** A leader should have been elected by then. */
-const PATIENCE_MS = 15_000;
+/** How long to wait for a leader before logging a warning. */
+const NO_LEADER_WARNING_MS = 15_000;
 
 /**
- * Puts new addresses of members into the configuration, as soon as there is a leader. Resolves when the configuration has
- * them, or the server has stopped.
+ * Commits the new addresses of moved members to the configuration as soon as there is a leader. Resolves when the
+ * configuration contains them, or the server has stopped.
  */
-export async function saveAddresses(
+export async function commitMovedAddresses(
   server: Server,
   moved: ReadonlyMap<NodeId, string>,
   logger: Logger,
 ): Promise<void> {
-  let ledForMs = 0;
-  let problem = '';
+  let leaderKnownForMs = 0;
+  let lastWarning = '';
   const startedMs = performance.now();
-  const warn = (sentence: string) => {
-    if (sentence !== problem) logger.warn(sentence);
-    problem = sentence;
+  const warnOnce = (message: string) => {
+    if (message !== lastWarning) logger.warn(message);
+    lastWarning = message;
   };
   while (server.isRunning) {
     const status = server.status();
     const { role, leaderId, members, configuration } = status;
     if (members.every(({ id, url }) => (moved.get(id) ?? url) === url)) return;
-    ledForMs = leaderId === null ? 0 : ledForMs + POLL_MS;
-    const isTurn = role === 'leader' || ledForMs > LEADER_FIRST_MS;
-    if (isTurn && configuration.phase === 'stable') {
-      await server.changeConfiguration(withAddresses(status, moved)).then(
+    leaderKnownForMs = leaderId === null ? 0 : leaderKnownForMs + ADDRESS_POLL_MS;
+    const shouldPropose = role === 'leader' || leaderKnownForMs > LEADER_HEAD_START_MS;
+    if (shouldPropose && configuration.phase === 'stable') {
+      await server.changeConfiguration(buildAddressChange(status, moved)).then(
         ({ index }) => logger.info(`the new addresses are in the configuration (${index})`),
-        (error: unknown) => warn(`The new addresses are not in the configuration yet: ${String(error)}`),
+        (error: unknown) => warnOnce(`The new addresses are not in the configuration yet: ${String(error)}`),
       );
-    } else if (leaderId === null && performance.now() - startedMs > PATIENCE_MS) {
-      warn('There is no leader yet. Start the other nodes; those that run 0.1.0 need the same --moved.');
+    } else if (leaderId === null && performance.now() - startedMs > NO_LEADER_WARNING_MS) {
+      warnOnce('There is no leader yet. Start the other nodes; those that run 0.1.0 need the same --moved.');
     }
-    await delay(POLL_MS);
+    await delay(ADDRESS_POLL_MS);
   }
 }
 
-function withAddresses(
+function buildAddressChange(
   { members, configuration }: ServiceStatus,
   moved: ReadonlyMap<NodeId, string>,
 ): MembershipRequest {
-  const of = (part: ServiceStatus['members'][number]['part']) =>
+  const listWithRole = (part: ServiceStatus['members'][number]['part']) =>
     members
       .filter((member) => member.part === part)
       .map(({ id, url }) => ({ id, url: moved.get(id) ?? url ?? undefined }));
   return {
-    voters: of('voter'),
-    learners: of('learner'),
+    voters: listWithRole('voter'),
+    learners: listWithRole('learner'),
     expectIndex: configuration.index,
     isForced: false,
   };

@@ -12,30 +12,32 @@ import type { Server } from '../raft/server.ts';
 import type { Disk } from '../raft/storage/disk.ts';
 import { acquireLock, type HeldLock } from '../raft/storage/lock.ts';
 import { FaultyLinks } from '../raft/transport/faulty-links.ts';
-import { createDisk, identityIn, openDataDirectory } from './data-directory.ts';
-import { followLinkFaults } from './follow-link-faults.ts';
-import { handOverBeforeExpiry } from './hand-over-before-expiry.ts';
+import { createDisk, openDataDirectory, readNodeIdentity } from './data-directory.ts';
+import { watchLinkFaults } from './follow-link-faults.ts';
+import { transferBeforeCertificateExpiry } from './hand-over-before-expiry.ts';
 import { HttpNetwork } from './http-network.ts';
-import { findClusterId, joinCluster } from './join-cluster.ts';
-import { makeServer } from './make-server.ts';
-import { openTls } from './node-tls.ts';
-import { saveAddresses } from './save-addresses.ts';
-import { type Startup, saveStartup } from './startup.ts';
+import { fetchClusterId, joinCluster } from './join-cluster.ts';
+import { createSystemServer } from './make-server.ts';
+import { loadNodeTls } from './node-tls.ts';
+import { commitMovedAddresses } from './save-addresses.ts';
+import { type StartupSettings, saveStartupSettings } from './startup.ts';
 import { VERSION } from './version.ts';
 
-export interface NodeOptions extends Startup {
-  /** Undefined to derive it from the peers. */
+export interface NodeOptions extends StartupSettings {
+  /** Undefined to derive the id from `peers`. */
   readonly clusterId: string | undefined;
   readonly dataDir: string;
   /** The initial configuration, including this node; undefined to read it from the data directory. */
   readonly peers: readonly PeerAddress[] | undefined;
-  /** New addresses of members, if they have moved while no node ran. */
+  /** New addresses of members that moved while the whole cluster was down. */
   readonly moved?: readonly PeerAddress[] | undefined;
-  /** `refuse` if the node has had data before: then an empty directory means that the data was lost. */
+  /**
+   * What to do with an empty data directory. Pass `refuse` if the node has had data before, so that empty means lost.
+   */
   readonly blankDirectory?: 'initialize' | 'refuse';
-  /** See `HttpNetworkOptions`. */
+  /** Whether simple client requests use the fast path that bypasses `node:http`. Default: true. */
   readonly quickHttp?: boolean;
-  /** The `network.json` of a local cluster, with faults of its network. */
+  /** The path of a local cluster's `network.json`, which lists simulated network faults. */
   readonly networkFile?: string | undefined;
   readonly logger: Logger;
 }
@@ -45,18 +47,18 @@ export interface RunningNode {
   readonly id: NodeId;
   /** The base URL of the address that it listens on. */
   readonly url: string;
-  /** Resolves when the node has stopped: with the reason if it stopped by itself, else with null. */
+  /** Resolves when the node has stopped: with the error if it stopped by itself, or with null after `stop`. */
   readonly stopped: Promise<RaftError | null>;
   /**
-   * Resolves when the node is a member, which is immediately if it does not have to join. Rejects if the cluster
-   * refuses it, with the errors of `RaftService.changeConfiguration`.
+   * Resolves when the node is a member: immediately if it does not have to join. Rejects with the errors of
+   * `RaftService.changeConfiguration` if the cluster does not admit it.
    */
   readonly joined: Promise<void>;
   stop(): Promise<void>;
 }
 
 /**
- * Runs one node: locks the data directory, listens, reads the log and takes part in the cluster. Errors:
+ * Starts one node: locks the data directory, listens, reads the log and takes part in the cluster. Errors:
  * `already-running`, `address-in-use`, `damaged`, `configuration`, `cannot-create`, `not-permitted`, `disk-full`,
  * `disk-failed`.
  */
@@ -65,24 +67,24 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const disk = await createDisk(dataDir);
   const lock = await acquireLock(dataDir, createSystemProcessTable(), { id });
   try {
-    return await startLocked(options, disk, lock);
+    return await startWithLock(options, disk, lock);
   } catch (error) {
     await lock.release();
     throw error;
   }
 }
 
-async function startLocked(options: NodeOptions, disk: Disk, lock: HeldLock): Promise<RunningNode> {
-  const tls = openTls(options.tls, options);
+async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): Promise<RunningNode> {
+  const tls = loadNodeTls(options.tls, options);
   let hasEntries = false;
-  const server = serverOf(options, disk, lock, {
+  const server = createNodeServer(options, disk, lock, {
     credentials: tls?.credentials,
-    opened: ({ recovered }) => {
+    onStoreOpened: ({ recovered }) => {
       hasEntries = recovered.lastIndex > 0;
     },
   });
   const { machine, logger, networkFile } = options;
-  const moved = movedIn(options);
+  const moved = toMovedUrlMap(options);
   const links = networkFile === undefined ? undefined : new FaultyLinks(systemClock);
   const network = new HttpNetwork(server, {
     ...options.listen,
@@ -95,24 +97,25 @@ async function startLocked(options: NodeOptions, disk: Disk, lock: HeldLock): Pr
     links,
     moved,
   });
-  if (links !== undefined && networkFile !== undefined) followLinkFaults(networkFile, links, logger);
+  if (links !== undefined && networkFile !== undefined) watchLinkFaults(networkFile, links, logger);
   try {
     if (options.peers !== undefined) server.setConfiguration(options.peers);
     server.connect(network);
     const url = await network.listen();
     await lock.update({ url });
     await server.start();
-    await saveStartup(disk, startupOf(options));
-    if (tls !== undefined) handOverBeforeExpiry(server, () => tls.credentials.validity, logger);
-    if (moved.size > 0) void saveAddresses(server, moved, logger);
-    const joined = join(server, options, options.advertise ?? url, {
+    await saveStartupSettings(disk, toStartupSettings(options));
+    if (tls !== undefined) transferBeforeCertificateExpiry(server, () => tls.credentials.validity, logger);
+    if (moved.size > 0) void commitMovedAddresses(server, moved, logger);
+    const joined = joinIfNeeded(server, options, options.advertise ?? url, {
       credentials: tls?.credentials,
       hasEntries,
     }).then(async () => {
-      // From now on, only the cluster changes the node's part. A restart must not ask for the first one again.
-      if (options.join !== undefined) await saveStartup(disk, startupOf({ ...options, join: undefined }));
+      // After the join, only the cluster changes the node's role. A restart must not request the original role again.
+      if (options.join !== undefined)
+        await saveStartupSettings(disk, toStartupSettings({ ...options, join: undefined }));
     });
-    // The caller may ignore `joined`. Then the node continues on its own.
+    // Avoid an unhandled rejection if the caller ignores `joined`. The node keeps running.
     joined.catch(() => {});
     return { id: options.id, url, stopped: server.stopped, joined, stop: () => server.stop() };
   } catch (error) {
@@ -121,25 +124,36 @@ async function startLocked(options: NodeOptions, disk: Disk, lock: HeldLock): Pr
   }
 }
 
-function movedIn({ moved = [] }: NodeOptions): ReadonlyMap<NodeId, string> {
+function toMovedUrlMap({ moved = [] }: NodeOptions): ReadonlyMap<NodeId, string> {
   return new Map(moved.flatMap(({ id, url }) => (url === undefined ? [] : [[id, url] as const])));
 }
 
-/** What is saved for the next start. */
-export function startupOf(options: NodeOptions): Startup {
+/** Extracts the options that are saved for the next start. */
+export function toStartupSettings(options: NodeOptions): StartupSettings {
   const { id, name, machine, listen, advertise, join, tls, insecure, electionTimeoutMs, heartbeatMs } =
     options;
   return { id, name, machine, listen, advertise, join, tls, insecure, electionTimeoutMs, heartbeatMs };
 }
 
-interface JoinStart {
+interface JoinStartState {
   readonly credentials: Credentials | undefined;
-  /** Whether the node had a log when it started. Before it asks, the leader may send it the log of its predecessor. */
+  /**
+   * Whether the node had log entries at startup. Checking later would mislead: before the node requests to join, the
+   * leader may send it the log meant for an earlier node with the same id.
+   */
   readonly hasEntries: boolean;
 }
 
-/** Joins the cluster if necessary. If the server stops meanwhile, its own reason is the one to report. */
-async function join(server: Server, options: NodeOptions, url: string, start: JoinStart): Promise<void> {
+/**
+ * Joins the cluster if necessary. If the server stops in the meantime, throws its stop reason instead of the join
+ * error.
+ */
+async function joinIfNeeded(
+  server: Server,
+  options: NodeOptions,
+  url: string,
+  start: JoinStartState,
+): Promise<void> {
   try {
     await joinUnlessMember(server, options, url, start);
   } catch (error) {
@@ -148,41 +162,44 @@ async function join(server: Server, options: NodeOptions, url: string, start: Jo
 }
 
 /**
- * If a node had a log when it started, and knows any members, it has been a member. If it was removed, it must not join
- * again by itself. If it is still a learner, it asks again to become a voter.
+ * Joins unless the node has been a member, which is the case if it started with a log and knows any members. A
+ * removed node must not rejoin by itself. A node that is still a learner requests its promotion again.
  */
 async function joinUnlessMember(
   server: Server,
   { join, dataDir, logger }: NodeOptions,
   url: string,
-  { credentials, hasEntries }: JoinStart,
+  { credentials, hasEntries }: JoinStartState,
 ): Promise<void> {
   if (join === undefined) return;
   const { members } = server.status();
-  const own = members.find(({ id }) => id === server.id);
-  if (hasEntries && (own === undefined ? members.length > 0 : own.part !== 'learner')) return;
-  const identity = requirePresent(await identityIn(dataDir), 'the identity of a running node');
+  const ownMember = members.find(({ id }) => id === server.id);
+  if (hasEntries && (ownMember === undefined ? members.length > 0 : ownMember.part !== 'learner')) return;
+  const identity = requirePresent(await readNodeIdentity(dataDir), 'the identity of a running node');
   const context = {
     dataDir,
     incarnation: identity.incarnation,
     logger,
     credentials,
     hasBeenMember: () => server.status().members.length > 0,
-    wasMember: hasEntries && own !== undefined,
+    wasMember: hasEntries && ownMember !== undefined,
     isOver: () => !server.isRunning,
   };
   await joinCluster(join, { id: server.id, url }, context);
 }
 
-function serverOf(
+function createNodeServer(
   options: NodeOptions,
   disk: Disk,
   lock: HeldLock,
-  { credentials, opened }: Pick<JoinStart, 'credentials'> & { opened(store: OpenedStore): void },
+  {
+    credentials,
+    onStoreOpened,
+  }: Pick<JoinStartState, 'credentials'> & { onStoreOpened(store: OpenedStore): void },
 ): Server {
   const { id, name, clusterId, dataDir: directory, logger, blankDirectory = 'initialize' } = options;
   const { electionTimeoutMs, heartbeatMs, join } = options;
-  const nodeData = {
+  const directoryOptions = {
     disk,
     directory,
     id,
@@ -190,9 +207,9 @@ function serverOf(
     clusterId,
     blankDirectory,
     lock,
-    findCluster: join && (() => findClusterId(join, credentials)),
+    findCluster: join && (() => fetchClusterId(join, credentials)),
   };
-  return makeServer({
+  return createSystemServer({
     id,
     name,
     machine: createMachine(options.machine),
@@ -203,8 +220,8 @@ function serverOf(
       heartbeatMs,
     },
     openStore: async (members) => {
-      const store = await openDataDirectory(nodeData, members);
-      opened(store);
+      const store = await openDataDirectory(directoryOptions, members);
+      onStoreOpened(store);
       return store;
     },
   });

@@ -10,44 +10,52 @@ import type { NodeTls } from './node-tls.ts';
 
 export const STARTUP_FILE = 'startup.json';
 
-/** How a node was last started. Its data directory keeps this, so that a restart needs no flags. */
-export interface Startup {
+/**
+ * The settings with which a node was last started. They are saved in its data directory, so that a restart needs no
+ * flags.
+ */
+export interface StartupSettings {
   readonly id: NodeId;
   readonly name: string;
-  /** One of `MACHINE_NAMES`. The log means nothing to another machine, so this never changes. */
+  /**
+   * The state machine: one of `MACHINE_NAMES`. It never changes, because no other state machine could apply the log.
+   */
   readonly machine: string;
   readonly listen: { readonly host: string; readonly port: number };
   /** The node's base URL for the other nodes. Default: the address that it listens on. */
   readonly advertise?: string | undefined;
   /** How to join a running cluster; undefined for an initial member. */
   readonly join?: JoinOptions | undefined;
-  /** Default: no TLS, and every request is allowed. */
+  /** Default: no TLS and no access control. */
   readonly tls?: NodeTls | undefined;
-  /** Whether its user accepts that other machines can connect without TLS. It only matters for the next start. */
+  /** Whether the user allows other hosts to connect without TLS. Only the next start checks it. */
   readonly insecure?: boolean | undefined;
-  /** The minimum; the maximum is twice that. */
+  /** The minimum election timeout. The maximum is twice as long. */
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;
 }
 
-/** How the node of a data directory was last started; undefined if it never ran. Errors: `configuration`. */
-export async function readStartup(directory: string): Promise<Startup | undefined> {
+/**
+ * Reads the saved settings from a data directory. Returns undefined if the node never ran. Errors: `configuration` if
+ * the file is damaged.
+ */
+export async function readStartupSettings(directory: string): Promise<StartupSettings | undefined> {
   const path = join(directory, STARTUP_FILE);
   const text = await readFile(path, 'utf8').catch(() => undefined);
   if (text === undefined) return undefined;
   try {
-    const { checksum, ...startup }: Startup & { readonly checksum?: unknown } = JSON.parse(text);
+    const { checksum, ...startup }: StartupSettings & { readonly checksum?: unknown } = JSON.parse(text);
     if (checksum === computeJsonChecksum(startup)) return startup;
   } catch {
-    // Reported below.
+    // Invalid JSON is reported below, like a wrong checksum.
   }
   throw new RaftError('configuration', `${path} is damaged.`, {
     suggestions: [`rm ${path}   # then start the node with all its flags again`],
   });
 }
 
-/** Saves how a node was started, for `readStartup`. The caller must hold the lock of the directory. */
-export async function saveStartup(disk: Disk, startup: Startup): Promise<void> {
+/** Saves the settings for `readStartupSettings`. The caller must hold the directory lock. */
+export async function saveStartupSettings(disk: Disk, startup: StartupSettings): Promise<void> {
   await replaceFile(
     disk,
     STARTUP_FILE,

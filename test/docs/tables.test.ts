@@ -5,8 +5,8 @@ import { getExitCode, getHttpStatus, isRaftErrorCode, type RaftErrorCode } from 
 import * as limits from '../../src/lib/limits.ts';
 import { STREAM_ROUTE } from '../../src/net/http/http-server.ts';
 import { ROLES } from '../../src/net/tls/roles.ts';
-import { withDescription } from '../../src/node/routes/openapi/document.ts';
-import { userRoutes } from '../../src/node/routes/routes.ts';
+import { addOpenApiRoute } from '../../src/node/routes/openapi/document.ts';
+import { createClientRoutes } from '../../src/node/routes/routes.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { createPeerRoutes } from '../../src/raft/transport/http-wire.ts';
 import { MAY_IMPORT, ROOMS, type Room } from '../support/rooms.ts';
@@ -72,8 +72,8 @@ describe('the limits of docs/REFERENCE.md', () => {
 /** The requests that a node serves, by the role that they need. */
 function requestsByRole(): ReadonlyMap<string, readonly string[]> {
   const node = { clusterId: '', incarnation: '', version: '', pid: 0, machine: 'kv' };
-  const users = userRoutes({ service: fakeService({}), node });
-  const served = withDescription([...createPeerRoutes(nodeId('1'), () => {}), ...users], '');
+  const users = createClientRoutes({ service: fakeService({}), node });
+  const served = addOpenApiRoute([...createPeerRoutes(nodeId('1'), () => {}), ...users], '');
   const routes = [...served, STREAM_ROUTE];
   const roles = new Map<string, string[]>();
   for (const { method, path, role } of routes) {

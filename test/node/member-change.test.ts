@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { createServer, httpPeer, httpTransport, KvMachine } from '../../src/index.ts';
 import { startNode } from '../../src/node/start-node.ts';
-import { readStartup } from '../../src/node/startup.ts';
+import { readStartupSettings } from '../../src/node/startup.ts';
 import { INDEX_ZERO, nodeId } from '../../src/raft/model/brands.ts';
 import { DEFAULT_TIMING } from '../../src/raft/timing.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -32,8 +32,8 @@ it('a node that joins gets the log and takes commands, and stops when it is remo
   onTestFinished(() => second.stop());
   await second.joined;
   // A restart must not ask again for a part that the cluster may have changed since.
-  expect(await readStartup(join(directory, '2'))).toMatchObject({ id: '2', machine: 'kv' });
-  expect(await readStartup(join(directory, '2'))).not.toHaveProperty('join');
+  expect(await readStartupSettings(join(directory, '2'))).toMatchObject({ id: '2', machine: 'kv' });
+  expect(await readStartupSettings(join(directory, '2'))).not.toHaveProperty('join');
   // Two of two voters have to have it.
   await first.command(Buffer.from('put color blue'));
   const removal = { voters, learners: [], isForced: false };

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { requirePresent } from '../../src/lib/assert.ts';
-import { requireRejoin } from '../../src/node/recovery/rejoin.ts';
+import { requireCanRejoin } from '../../src/node/recovery/rejoin.ts';
 import { eventually } from '../support/eventually.ts';
 import { RealCluster, STEADY_LEADER } from '../support/real-cluster.ts';
 
@@ -13,7 +13,7 @@ it('a rejoin waits for a voter that runs but is not heard yet, and refuses witho
     requirePresent(followers[1], 'another one'),
   ];
   const found = { servers: cluster.nodes.map(({ url }) => url), cluster: undefined, credentials: undefined };
-  const check = () => requireRejoin(found, { id: returning.id, machine: null, certificate: undefined });
+  const check = () => requireCanRejoin(found, { id: returning.id, machine: null, certificate: undefined });
   const untilMissed = () =>
     eventually('the leader does not hear the voter', async () => {
       const { members } = await cluster.client.status(leader.url);

@@ -7,7 +7,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { createDisk, openDataDirectory } from '../../src/node/data-directory.ts';
 import { HttpNetwork } from '../../src/node/http-network.ts';
-import { makeServer } from '../../src/node/make-server.ts';
+import { createSystemServer } from '../../src/node/make-server.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import type { Configuration } from '../../src/raft/model/configuration.ts';
@@ -74,7 +74,7 @@ function failing(store: LogStore): LogStore {
   };
 }
 
-const server = makeServer({
+const server = createSystemServer({
   id: nodeId(id),
   name: `node${id}`,
   machine: new KvMachine(),

@@ -1,6 +1,6 @@
 import { afterEach } from 'vitest';
 import { HttpServer } from '../../src/net/http/http-server.ts';
-import { userRoutes } from '../../src/node/routes/routes.ts';
+import { createClientRoutes } from '../../src/node/routes/routes.ts';
 import type { Request, Response } from '../../src/raft/core/messages.ts';
 import { INDEX_ZERO, nodeId, TERM_ZERO } from '../../src/raft/model/brands.ts';
 import type { LocalIdentity } from '../../src/raft/ports.ts';
@@ -62,7 +62,7 @@ export async function startNode({
     pid: 1,
     machine: 'kv',
   };
-  const routes = [...createPeerRoutes(hello.id, receive), ...userRoutes({ service, node })];
+  const routes = [...createPeerRoutes(hello.id, receive), ...createClientRoutes({ service, node })];
   server.serve(routes, { 'raft-cluster-id': hello.clusterId }, ({ socket, head }) =>
     serveStream(wrapSocket(socket, head, undefined), receive),
   );

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { RaftError } from '../../lib/errors.ts';
 import { isWildcardUrl } from '../../lib/peer-url.ts';
 import type { NodeOptions } from '../../node/start-node.ts';
-import type { Startup } from '../../node/startup.ts';
+import type { StartupSettings } from '../../node/startup.ts';
 import { MACHINE_NAMES } from '../../raft/create-machine.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
@@ -13,13 +13,13 @@ import { DEFAULT_TIMING } from '../../raft/timing.ts';
 import { type HostPort, hostPortOf, refusePlain, usage } from '../flags/values.ts';
 
 /** `advertise` is undefined if it was not given. */
-type Settings = Startup & Pick<NodeOptions, 'peers'>;
+type Settings = StartupSettings & Pick<NodeOptions, 'peers'>;
 
 /** The flags of `raft node run`. Each is valid by itself. */
 export type NodeFlags = { readonly [Key in keyof Settings]?: Settings[Key] | undefined };
 
 /** Completes the flags of a node by those of its last start. Errors: `usage`, `configuration`. */
-export function nodeSettings(flags: NodeFlags, last: Startup | undefined, dataDir: string): Settings {
+export function nodeSettings(flags: NodeFlags, last: StartupSettings | undefined, dataDir: string): Settings {
   const id = flags.id ?? last?.id;
   if (id === undefined) throw usage('A new node needs an id.', ['Add --id 1, or another number.']);
   const machine = flags.machine ?? last?.machine ?? MACHINE_NAMES[0];
@@ -69,7 +69,7 @@ function urlsIn({ advertise, peers = [], join }: NodeFlags): readonly string[] {
 
 function timing(
   flags: NodeFlags,
-  last: Startup | undefined,
+  last: StartupSettings | undefined,
 ): Pick<Settings, 'electionTimeoutMs' | 'heartbeatMs'> {
   const electionTimeoutMs =
     flags.electionTimeoutMs ?? last?.electionTimeoutMs ?? DEFAULT_TIMING.electionTimeoutMsMin;

@@ -11,10 +11,10 @@ import { joinCommand } from '../../cli/node/start.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
-import { identityIn } from '../../node/data-directory.ts';
-import { prepareRejoin, removeStopped, requireRejoin } from '../../node/recovery/rejoin.ts';
-import { setDataAside } from '../../node/recovery/set-aside.ts';
-import { readStartup } from '../../node/startup.ts';
+import { readNodeIdentity } from '../../node/data-directory.ts';
+import { prepareRejoin, removeStoppedMember, requireCanRejoin } from '../../node/recovery/rejoin.ts';
+import { moveDataAside } from '../../node/recovery/set-aside.ts';
+import { readStartupSettings } from '../../node/startup.ts';
 import { foundIn } from '../../operate/found-cluster.ts';
 import { editCluster, readCluster, requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { clusterDocument } from '../../operate/local/cluster-status.ts';
@@ -63,10 +63,10 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     if (node === undefined) return;
     const found = foundIn(cluster);
     const certificate = await credentialsIn(isSecure(node) ? [certificateOf(cluster, node)] : undefined);
-    await requireRejoin(found, { id: node.id, machine: cluster.machine, certificate });
+    await requireCanRejoin(found, { id: node.id, machine: cluster.machine, certificate });
     await stopNodes([node]);
-    const part = (await removeStopped(found, node.id, this.withProgress)) ?? node.joins ?? 'voter';
-    this.note(`The old data is in ${await setDataAside(node.dataDir, node.id)}.`);
+    const part = (await removeStoppedMember(found, node.id, this.withProgress)) ?? node.joins ?? 'voter';
+    this.note(`The old data is in ${await moveDataAside(node.dataDir, node.id)}.`);
     const blank = { ...node, joins: part, established: false };
     const after = await editCluster(cluster, async (before) => ({
       ...before,
@@ -88,7 +88,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
       this.foundBy({ dir: cluster.dir });
       return this.#rejoinLocal(own.name, cluster.dir);
     }
-    const startup = await readStartup(dataDir);
+    const startup = await readStartupSettings(dataDir);
     if (startup === undefined) {
       throw usage(`${dataDir} has no data of a node that has run.`, [
         'raft config remove ID   # on another node',
@@ -144,6 +144,6 @@ async function othersOf(
 
 /** The other initial members, as far as the data directory still knows them. */
 async function initialPeers(dataDir: string, id: NodeId): Promise<readonly string[]> {
-  const { peers = [] } = (await identityIn(dataDir)) ?? {};
+  const { peers = [] } = (await readNodeIdentity(dataDir)) ?? {};
   return peers.filter((peer) => peer.id !== id).map(({ url }) => url);
 }

@@ -22,10 +22,10 @@ import { createLineLogger } from '../../lib/sys/line-logger.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { IdentityPeer } from '../../logfmt/identity.ts';
 import { checkClusterId } from '../../node/cluster-id.ts';
-import { identityIn } from '../../node/data-directory.ts';
+import { readNodeIdentity } from '../../node/data-directory.ts';
 import type { JoinOptions } from '../../node/join-cluster.ts';
 import type { NodeOptions } from '../../node/start-node.ts';
-import { readStartup } from '../../node/startup.ts';
+import { readStartupSettings } from '../../node/startup.ts';
 import { limitOutput } from '../../operate/local/output.ts';
 import { MACHINE_NAMES } from '../../raft/create-machine.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
@@ -189,7 +189,7 @@ if the configuration is inconsistent.`;
     };
     // Who gives everything does not need the file, so it may be damaged.
     const isComplete = flags.id !== undefined && flags.listen !== undefined && flags.machine !== undefined;
-    const last = await readStartup(dataDir).catch((error) => {
+    const last = await readStartupSettings(dataDir).catch((error) => {
       if (!isComplete) throw error;
       return undefined;
     });
@@ -224,7 +224,7 @@ if the configuration is inconsistent.`;
     const reason = await runNode(options, {
       signal: stop.signal,
       keepsDamaged: flags['keep-damaged'],
-      started: ({ url }) => {
+      onStarted: ({ url }) => {
         logger.info(`${settings.name} (${settings.id}) listens on ${url}, its data is in ${dataDir}`);
         notifyReady(logger);
       },
@@ -272,7 +272,7 @@ if the configuration is inconsistent.`;
 
 /** The first members of the cluster. A node that has joined a running one does not know them. */
 async function initialPeers(dataDir: string): Promise<readonly IdentityPeer[]> {
-  return (await identityIn(dataDir))?.peers ?? [];
+  return (await readNodeIdentity(dataDir))?.peers ?? [];
 }
 
 function partOf(flags: { readonly learner: boolean; readonly standby: boolean }): JoinOptions['part'] {

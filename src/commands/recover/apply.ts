@@ -9,7 +9,7 @@ import { prose } from '../../cli/io/prose.ts';
 import { joinCommand } from '../../cli/node/start.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
-import { setDataAside } from '../../node/recovery/set-aside.ts';
+import { moveDataAside } from '../../node/recovery/set-aside.ts';
 import { editCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { findProcess } from '../../operate/local/node-process.ts';
@@ -129,7 +129,7 @@ async function letOthersJoin(cluster: Cluster, { identity }: Survivor, clusterId
     ),
   }));
   for (const { id, dataDir } of cluster.nodes)
-    if (id !== identity.id && existsSync(dataDir)) await setDataAside(dataDir, id);
+    if (id !== identity.id && existsSync(dataDir)) await moveDataAside(dataDir, id);
 }
 
 function urlOf({ identity, configuration }: Survivor): string {

@@ -1,3 +1,6 @@
+// Lets a node that has lost or damaged data rejoin its cluster: checks that this is safe, removes the node from the
+// members, and moves its data aside.
+
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { changeMembers, type WithProgress } from '../../client/admin/change-members.ts';
@@ -27,88 +30,91 @@ import type { HeldLock } from '../../raft/storage/lock.ts';
 import type { AdmissionProblem } from '../../raft/transport/admission.ts';
 import { encodeHello } from '../../raft/transport/hello-header.ts';
 import type { JoinOptions } from '../join-cluster.ts';
-import type { Startup } from '../startup.ts';
-import { setDataAside } from './set-aside.ts';
+import type { StartupSettings } from '../startup.ts';
+import { moveDataAside } from './set-aside.ts';
 
-const HEARD_POLL_MS = 100;
+const LEADER_POLL_MS = 100;
 
-/** What was on its way when the node stopped may arrive after that. */
-const HEARD_MARGIN_MS = 500;
+/** Messages that were in flight when the node stopped may still arrive for this long. */
+const IN_FLIGHT_MARGIN_MS = 500;
 
-export type Part = 'voter' | 'learner';
+export type MemberRole = 'voter' | 'learner';
 
 export interface RejoinOptions {
   readonly dataDir: string;
   readonly id: string;
   /** How the node was last started; undefined if that is not known. */
-  readonly startup: Startup | undefined;
-  /** The other nodes. */
+  readonly startup: StartupSettings | undefined;
+  /** How to reach the other nodes. */
   readonly found: ClusterEndpoints;
   /** The node's own certificate; undefined without TLS. */
   readonly certificate: Credentials | undefined;
   readonly withProgress: WithProgress;
-  /** See `SetAsideOptions`. */
+  /** The directory lock, if this process already holds it. */
   readonly lock?: HeldLock;
 }
 
 /**
- * Removes a node that has stopped from the members, and moves its data into a subdirectory, so that it can join again.
- * Returns that subdirectory, and how to join. Errors: those of `requireRejoin`.
+ * Removes a stopped node from the members and moves its data into a subdirectory, so that it can join again. Returns
+ * that subdirectory as `kept`, and the join options. Errors: those of `requireCanRejoin`.
  */
 export async function prepareRejoin(
   options: RejoinOptions,
 ): Promise<{ readonly kept: string; readonly join: JoinOptions }> {
   const { dataDir, id, startup, found, certificate, withProgress, lock } = options;
-  await requireRejoin(found, { id, machine: startup?.machine ?? null, certificate });
+  await requireCanRejoin(found, { id, machine: startup?.machine ?? null, certificate });
   const { members } = requireLeader(await fetchClusterView(found, CLIENT_TIMEOUT_MS));
   const member = members.find((each) => each.id === id);
-  const part = (member && partOf(member)) ?? startup?.join?.part ?? 'voter';
-  const joining = { servers: found.servers, part };
-  // If this is interrupted, the next start continues it.
-  const kept = await setDataAside(dataDir, id, {
-    startup: startup && { ...startup, join: joining },
-    beforeMoving: () => removeStopped(found, id, withProgress),
+  const part = (member && toMemberRole(member)) ?? startup?.join?.part ?? 'voter';
+  const joinOptions = { servers: found.servers, part };
+  // The join options are saved first, so that the next start resumes an interrupted rejoin.
+  const kept = await moveDataAside(dataDir, id, {
+    startup: startup && { ...startup, join: joinOptions },
+    beforeMoving: () => removeStoppedMember(found, id, withProgress),
     lock,
   });
-  return { kept, join: joining };
+  return { kept, join: joinOptions };
 }
 
 /**
- * Removes a node that has stopped from the members. Returns its part until then; undefined if it was not a member. Throws
- * `already-running` if the leader still hears the node: then the data here is only a copy.
+ * Removes a stopped node from the members. Returns its former role, or undefined if it was not a member. Throws
+ * `already-running` if the leader still hears from the node, which means that the local data is only a copy.
  */
-export async function removeStopped(
+export async function removeStoppedMember(
   found: ClusterEndpoints,
   id: string,
   withProgress: WithProgress,
-): Promise<Part | undefined> {
-  const member = await silentMember(found, id);
+): Promise<MemberRole | undefined> {
+  const member = await waitUntilMemberDown(found, id);
   if (member === undefined) return undefined;
-  const wanted = {
+  const change = {
     found,
     isRelative: true,
     isForced: false,
     timeoutMs: CHANGE_TIMEOUT_MS,
     plan: async (_view: unknown, status: NodeStatus) => planRemoval(getStableMembership(status), nodeId(id)),
   };
-  await changeMembers(wanted, withProgress);
-  return partOf(member);
+  await changeMembers(change, withProgress);
+  return toMemberRole(member);
 }
 
-/** Waits until the leader no longer hears a member that has just stopped. That takes up to two election timeouts. */
-async function silentMember(found: ClusterEndpoints, id: string): Promise<MemberStatus | undefined> {
-  const beganMs = performance.now();
+/**
+ * Waits until the leader no longer hears from a member that has just stopped, which takes up to two election
+ * timeouts. Returns undefined if `id` is not a member.
+ */
+async function waitUntilMemberDown(found: ClusterEndpoints, id: string): Promise<MemberStatus | undefined> {
+  const startedMs = performance.now();
   const probe = new NodeProbe(found.credentials);
   try {
     for (;;) {
       const leader = requireLeader(await fetchClusterView(found, CLIENT_TIMEOUT_MS));
       const member = leader.members.find((each) => each.id === id);
       if (member?.isHeard !== true) return member;
-      const elapsedMs = performance.now() - beganMs;
-      const answer = await probe.fetchReport(leader.leaderUrl ?? '', { timeoutMs: CLIENT_TIMEOUT_MS });
-      const peers = answer.type === 'report' ? answer.report.stats.peers : [];
+      const elapsedMs = performance.now() - startedMs;
+      const result = await probe.fetchReport(leader.leaderUrl ?? '', { timeoutMs: CLIENT_TIMEOUT_MS });
+      const peers = result.type === 'report' ? result.report.stats.peers : [];
       const contactMs = peers.find((peer) => peer.id === id)?.lastContactMs ?? Number.POSITIVE_INFINITY;
-      if (leader.id === id || contactMs + HEARD_MARGIN_MS < elapsedMs)
+      if (leader.id === id || contactMs + IN_FLIGHT_MARGIN_MS < elapsedMs)
         throw new RaftError(
           'already-running',
           `Another process runs as node ${id} at ${member.url}, so the data here is only a copy. The node stays a member.`,
@@ -116,60 +122,63 @@ async function silentMember(found: ClusterEndpoints, id: string): Promise<Member
             suggestions: ['Delete the copy. If it is the other process that must go, stop that one first.'],
           },
         );
-      await delay(HEARD_POLL_MS);
+      await delay(LEADER_POLL_MS);
     }
   } finally {
     probe.close();
   }
 }
 
-function partOf({ part }: Pick<MemberStatus, 'part'>): Part {
+function toMemberRole({ part }: Pick<MemberStatus, 'part'>): MemberRole {
   return part === 'learner' ? 'learner' : 'voter';
 }
 
 /**
- * Refuses if a node that leaves could not join again, because the others have no majority without it (`no-leader`), or
+ * Throws if the node could not join again after leaving: the others have no majority without it (`no-leader`), or
  * would not admit it (`unsupported`, `unreachable`).
  */
-export async function requireRejoin(found: ClusterEndpoints, node: ReturningNode): Promise<void> {
-  const leader = await leaderWithOthers(found, node.id);
-  requireOthers(leader, node.id);
+export async function requireCanRejoin(found: ClusterEndpoints, node: RejoiningNode): Promise<void> {
+  const leader = await waitForQuorumWithout(found, node.id);
+  requireQuorumWithout(leader, node.id);
   await requireAdmission(leader, node);
 }
 
-/** Gives the leader time to hear a majority without this node: a new leader hears nobody before their disks have synced. */
-async function leaderWithOthers(found: ClusterEndpoints, id: string): Promise<NodeStatus> {
-  const look = async () => requireLeader(await fetchClusterView(found, CLIENT_TIMEOUT_MS));
-  let leader = await look();
-  const endMs = performance.now() + CLIENT_TIMEOUT_MS;
-  while (!countOthers(leader, id).isMajority && performance.now() < endMs) {
-    await delay(HEARD_POLL_MS);
-    leader = await look();
+/**
+ * Waits a limited time for the leader to hear from a majority without the node `id`, and returns the leader's status.
+ * A new leader hears from no follower until that follower's disk has synced.
+ */
+async function waitForQuorumWithout(found: ClusterEndpoints, id: string): Promise<NodeStatus> {
+  const fetchLeader = async () => requireLeader(await fetchClusterView(found, CLIENT_TIMEOUT_MS));
+  let leader = await fetchLeader();
+  const deadlineMs = performance.now() + CLIENT_TIMEOUT_MS;
+  while (!countOtherVoters(leader, id).isMajority && performance.now() < deadlineMs) {
+    await delay(LEADER_POLL_MS);
+    leader = await fetchLeader();
   }
   return leader;
 }
 
-/** The voters that a leader hears besides one node. It hears itself. */
-interface OtherVoters {
+/** How many voters a leader hears from, counting itself but not the rejoining node. */
+interface OtherVoterCount {
   readonly heard: number;
-  /** With that node. */
+  /** The number of all voters, including the rejoining node. */
   readonly voters: number;
   readonly isMajority: boolean;
 }
 
-function countOthers({ members }: NodeStatus, id: string): OtherVoters {
+function countOtherVoters({ members }: NodeStatus, id: string): OtherVoterCount {
   const voters = members.filter(({ part }) => part === 'voter');
   const heard = voters.filter((voter) => voter.id !== id && voter.isHeard === true).length;
   return { heard, voters: voters.length, isMajority: heard >= getQuorumSize(voters.length) };
 }
 
-function requireOthers(leader: NodeStatus, id: string): void {
+function requireQuorumWithout(leader: NodeStatus, id: string): void {
   if (leader.configuration.phase !== 'stable')
     throw new RaftError('change-in-progress', 'The members are being changed. Nothing was changed.', {
       suggestions: ['raft config get   # shows the progress'],
     });
-  const { heard, voters, isMajority } = countOthers(leader, id);
-  // A sole voter has nobody to copy the data from.
+  const { heard, voters, isMajority } = countOtherVoters(leader, id);
+  // This also rejects a sole voter, which has no peer to copy the data from.
   if (isMajority) return;
   throw new RaftError(
     'no-leader',
@@ -184,25 +193,28 @@ function requireOthers(leader: NodeStatus, id: string): void {
 }
 
 /** A node that is going to leave its cluster and join it again. */
-export interface ReturningNode {
+export interface RejoiningNode {
   readonly id: string;
   /** The name of its state machine; null if it is not known. */
   readonly machine: string | null;
-  /** Its own; undefined without TLS. */
+  /** The node's own certificate; undefined without TLS. */
   readonly certificate: Credentials | undefined;
 }
 
-/** The problem that a leader reports for a node that it will never admit. The other problems end when the node joins again. */
-const FINAL: AdmissionProblem = 'foreign';
+/**
+ * The handshake problem that a leader reports for a node that it will never admit. Rejoining resolves all other
+ * problems.
+ */
+const PERMANENT_REJECTION: AdmissionProblem = 'foreign';
 
 /**
- * Asks the leader whether it would admit a node that joined again with this program and no data. Call it before the node
- * leaves: otherwise it could be left outside. Errors: `unsupported` if the leader refuses it, `unreachable` if the leader
- * does not answer.
+ * Checks with a trial handshake that the leader would admit this node with this release and no data. Call it before
+ * the node leaves, or the node could be locked out. Errors: `unsupported` if the leader rejects it, `unreachable` if
+ * the leader does not respond.
  */
 async function requireAdmission(
   leader: Pick<NodeStatus, 'clusterId' | 'leaderUrl'>,
-  { id, machine, certificate }: ReturningNode,
+  { id, machine, certificate }: RejoiningNode,
 ): Promise<void> {
   const hello: Hello = {
     id: nodeId(id),
@@ -220,7 +232,7 @@ async function requireAdmission(
     stateHashes: [],
   };
   const agents = new HttpAgents({}, certificate);
-  const answer = await sendHttpRequest(agents, leader.leaderUrl ?? '', {
+  const result = await sendHttpRequest(agents, leader.leaderUrl ?? '', {
     method: 'POST',
     path: PATHS.greeting,
     headers: { [HEADERS.hello]: encodeHello(hello) },
@@ -228,9 +240,9 @@ async function requireAdmission(
     responseBytesMax: PEER_RESPONSE_BYTES_MAX,
   });
   agents.destroy();
-  const isAnswered = answer.type === 'answered' && answer.headers[HEADERS.hello] !== undefined;
-  if (isAnswered && answer.headers[HEADERS.refused] !== FINAL) return;
-  const reason = answer.type === 'failed' ? `${answer.reason}.` : parseErrorBody(answer.body)?.message;
+  const isAnswered = result.type === 'answered' && result.headers[HEADERS.hello] !== undefined;
+  if (isAnswered && result.headers[HEADERS.refused] !== PERMANENT_REJECTION) return;
+  const reason = result.type === 'failed' ? `${result.reason}.` : parseErrorBody(result.body)?.message;
   throw new RaftError(
     isAnswered ? 'unsupported' : 'unreachable',
     `The leader ${isAnswered ? 'would refuse this node' : 'did not confirm that it would accept this node'} if it joined again. Nothing was changed. ${reason ?? ''}`.trim(),

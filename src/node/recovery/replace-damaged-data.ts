@@ -10,20 +10,20 @@ import { LOG_DIRECTORY, NODE_FILE, STATE_FILE } from '../../raft/storage/layout.
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import { NodeDisk } from '../../raft/storage/node-disk.ts';
 import { readLastMembers } from '../../raft/storage/scan-log.ts';
-import { identityIn } from '../data-directory.ts';
-import { type NodeOptions, startupOf } from '../start-node.ts';
+import { readNodeIdentity } from '../data-directory.ts';
+import { type NodeOptions, toStartupSettings } from '../start-node.ts';
 import { prepareRejoin } from './rejoin.ts';
 
-/** The other nodes may be starting, too. They get this long to find a leader, in milliseconds. */
-const OTHERS_WAIT_MS = 30_000;
+/** How long to wait for the other nodes to elect a leader: they may be starting too. */
+const LEADER_WAIT_MS = 30_000;
 const RETRY_MS = 1_000;
 
-/** What `raft status` shows of a node that cannot copy its data yet. */
-const WAITS = 'its log is damaged, so it waits for a leader to copy it from';
+/** The reason that `raft status` shows for a node that cannot copy its data yet. */
+const WAITING_REASON = 'its log is damaged, so it waits for a leader to copy it from';
 
 /**
- * Sets the damaged data of a node aside, and returns how the node joins again to copy everything from the others; null if it was
- * asked to stop. Throws `damage` if the others cannot replace the data.
+ * Moves a node's damaged data aside, and returns the options with which it rejoins and copies everything from its
+ * peers. Returns null if `signal` is aborted. Throws `damage` if the peers cannot replace the data.
  */
 export async function replaceDamagedData(
   options: NodeOptions,
@@ -32,30 +32,30 @@ export async function replaceDamagedData(
 ): Promise<NodeOptions | null> {
   const { dataDir, id } = options;
   // An empty directory may be a disk that is not mounted, so leave it to the operator.
-  if (await isBlank(dataDir)) throw damage;
-  const lock = await acquireLock(dataDir, createSystemProcessTable(), { id, waits: WAITS });
+  if (await hasNoNodeFiles(dataDir)) throw damage;
+  const lock = await acquireLock(dataDir, createSystemProcessTable(), { id, waits: WAITING_REASON });
   try {
-    return await rejoin(options, damage, signal, lock);
+    return await retryRejoin(options, damage, signal, lock);
   } finally {
     await lock.release();
   }
 }
 
-async function rejoin(
+async function retryRejoin(
   options: NodeOptions,
   damage: RaftError,
   signal: AbortSignal,
   lock: HeldLock,
 ): Promise<NodeOptions | null> {
   const { dataDir, id, logger } = options;
-  const identity = await identityIn(dataDir);
-  const servers = await othersOf(options, identity);
+  const identity = await readNodeIdentity(dataDir);
+  const servers = await collectPeerUrls(options, identity);
   if (servers.length === 0) throw damage;
   logger.warn(`${damage.message} This node will copy everything again from the others.`);
-  let isTold = false;
+  let hasLoggedWait = false;
   const credentials = options.tls === undefined ? undefined : new Credentials(options.tls.files);
   const found = { servers, cluster: undefined, credentials };
-  const endMs = performance.now() + OTHERS_WAIT_MS;
+  const deadlineMs = performance.now() + LEADER_WAIT_MS;
   while (!signal.aborted) {
     try {
       await requireMembership(found, { id, clusterId: identity?.clusterId, join: options.join });
@@ -64,7 +64,7 @@ async function rejoin(
         id,
         found,
         certificate: credentials,
-        startup: startupOf(options),
+        startup: toStartupSettings(options),
         lock,
         withProgress: (_client, _view, change) => change(),
       });
@@ -72,7 +72,7 @@ async function rejoin(
       return { ...options, peers: undefined, clusterId: undefined, blankDirectory: 'initialize', join };
     } catch (error) {
       const { code, message } = toRaftError(error);
-      if (performance.now() > endMs || code === 'unsupported')
+      if (performance.now() > deadlineMs || code === 'unsupported')
         throw new RaftError(
           damage.code,
           `${damage.message} It cannot be copied from the others: ${message}`,
@@ -81,34 +81,34 @@ async function rejoin(
             cause: damage,
           },
         );
-      if (!isTold) logger.info(`waiting for the other nodes: ${message}`);
-      isTold = true;
+      if (!hasLoggedWait) logger.info(`waiting for the other nodes: ${message}`);
+      hasLoggedWait = true;
     }
     await sleep(RETRY_MS, signal);
   }
   return null;
 }
 
-/** Refuses if the cluster that was found is another one, or has removed this node. */
+/** Throws if the reachable cluster has a different id, or has removed this node. */
 async function requireMembership(
   found: ClusterEndpoints,
-  own: Pick<NodeOptions, 'id' | 'join'> & { readonly clusterId: string | undefined },
+  self: Pick<NodeOptions, 'id' | 'join'> & { readonly clusterId: string | undefined },
 ): Promise<void> {
   const { clusterId, members } = requireLeader(await fetchClusterView(found, CLIENT_TIMEOUT_MS));
-  const member = members.find(({ id }) => id === own.id);
-  if (own.clusterId !== undefined && own.clusterId !== clusterId)
+  const member = members.find(({ id }) => id === self.id);
+  if (self.clusterId !== undefined && self.clusterId !== clusterId)
     throw new RaftError('configuration', 'They belong to another cluster.');
-  if (member === undefined && own.join === undefined)
+  if (member === undefined && self.join === undefined)
     throw new RaftError('removed', 'They have removed this node from the members.');
 }
 
-async function isBlank(dataDir: string): Promise<boolean> {
+async function hasNoNodeFiles(dataDir: string): Promise<boolean> {
   const names = await readdir(dataDir);
   return !names.some((name) => name === LOG_DIRECTORY || name === STATE_FILE || name === NODE_FILE);
 }
 
-/** The addresses of the other nodes: those that the user gave, and those in the readable part of the data. */
-async function othersOf(
+/** Collects the URLs of the other nodes from the flags and from the readable part of the data directory. */
+async function collectPeerUrls(
   options: NodeOptions,
   identity: NodeIdentity | undefined,
 ): Promise<readonly string[]> {

@@ -5,58 +5,61 @@ import { createSystemProcessTable } from '../../raft/processes.ts';
 import { LOCK_FILE, LOG_DIRECTORY, NODE_FILE } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import { createDisk } from '../data-directory.ts';
-import { STARTUP_FILE, type Startup, saveStartup } from '../startup.ts';
+import { STARTUP_FILE, type StartupSettings, saveStartupSettings } from '../startup.ts';
 
-export interface SetAsideOptions {
+export interface MoveAsideOptions {
   /** Replaces the saved flags of the node. */
-  readonly startup?: Startup | undefined;
-  /** Called when they are saved, and nothing has been moved yet. */
+  readonly startup?: StartupSettings | undefined;
+  /** Called after `startup` is saved, and before any file is moved. */
   beforeMoving?(): Promise<unknown>;
-  /** The lock of the directory, if this process holds it already. */
+  /** The directory lock, if this process already holds it. */
   readonly lock?: HeldLock | undefined;
 }
 
 /**
- * Empties a data directory, so that its node can begin again. Moves the content to a subdirectory, and returns the path of
- * that. The last three of these are kept. Errors: `already-running`, `not-permitted`, `disk-full`.
+ * Empties a data directory by moving its contents into a numbered subdirectory, and returns that path. Retains the
+ * last three such subdirectories. Errors: `already-running`, `not-permitted`, `disk-full`.
  */
-export async function setDataAside(
+export async function moveDataAside(
   directory: string,
   id: string,
-  { startup, beforeMoving, lock: held }: SetAsideOptions = {},
+  { startup, beforeMoving, lock: heldLock }: MoveAsideOptions = {},
 ): Promise<string> {
   const disk = await createDisk(directory);
-  const lock = held ?? (await acquireLock(directory, createSystemProcessTable(), { id }));
+  const lock = heldLock ?? (await acquireLock(directory, createSystemProcessTable(), { id }));
   try {
-    if (startup !== undefined) await saveStartup(disk, startup);
+    if (startup !== undefined) await saveStartupSettings(disk, startup);
     await beforeMoving?.();
     const names = await readdir(directory);
-    const numbers = names.flatMap((name) => (name.startsWith(KEPT) ? Number(name.slice(KEPT.length)) : []));
+    const numbers = names.flatMap((name) =>
+      name.startsWith(OLD_DATA_PREFIX) ? Number(name.slice(OLD_DATA_PREFIX.length)) : [],
+    );
     const last = Math.max(0, ...numbers);
-    const kept = join(directory, `${KEPT}${last + 1}`);
-    await makeDirectory(kept);
-    const moved = names.filter((name) => !STAYS.some((start) => name.startsWith(start)));
-    // A log without a `node.json` counts as damaged, wherever this is interrupted.
-    for (const name of moved.toSorted((a, b) => orderOf(a) - orderOf(b)))
-      await rename(join(directory, name), join(kept, name));
-    // A disk that damages data again and again must not become full.
+    const oldDataDir = join(directory, `${OLD_DATA_PREFIX}${last + 1}`);
+    await makeDirectory(oldDataDir);
+    const moved = names.filter((name) => !UNMOVED_PREFIXES.some((prefix) => name.startsWith(prefix)));
+    // Move `node.json` first and the log last: after an interruption, a log without `node.json` is detected as damaged.
+    for (const name of moved.toSorted((a, b) => getMoveOrder(a) - getMoveOrder(b)))
+      await rename(join(directory, name), join(oldDataDir, name));
+    // Delete the oldest copies, so that repeated damage does not fill the disk.
     for (const number of numbers)
-      if (number <= last + 1 - KEPT_MAX) await rm(join(directory, `${KEPT}${number}`), { recursive: true });
-    return kept;
+      if (number <= last + 1 - OLD_DATA_DIRS_MAX)
+        await rm(join(directory, `${OLD_DATA_PREFIX}${number}`), { recursive: true });
+    return oldDataDir;
   } finally {
-    if (held === undefined) await lock.release();
+    if (heldLock === undefined) await lock.release();
   }
 }
 
-function orderOf(name: string): number {
+function getMoveOrder(name: string): number {
   if (name === NODE_FILE) return 0;
   return name === LOG_DIRECTORY ? 2 : 1;
 }
 
-const KEPT = 'before-rejoin-';
-const KEPT_MAX = 3;
+const OLD_DATA_PREFIX = 'before-rejoin-';
+const OLD_DATA_DIRS_MAX = 3;
 
-/** What `recoverNode` prepares for the directory. */
-export const PREPARED = 'prepared';
+/** The subdirectory in which `recoverNode` builds the new data. */
+export const STAGING_DIRECTORY = 'prepared';
 
-const STAYS: readonly string[] = [STARTUP_FILE, LOCK_FILE, KEPT, PREPARED];
+const UNMOVED_PREFIXES: readonly string[] = [STARTUP_FILE, LOCK_FILE, OLD_DATA_PREFIX, STAGING_DIRECTORY];

@@ -16,12 +16,15 @@ import {
 } from '../../net/http/route.ts';
 import type { RaftService, RequestOptions } from '../../raft/service.ts';
 
-/** The routes that change the members or the leader. `optionsOf` throws for requests that must be refused. */
-export function administrationRoutes(
+/**
+ * Creates the admin routes: membership change, leadership transfer, stop reservation and upgrade. `toRequestOptions`
+ * throws to reject a request.
+ */
+export function createAdministrationRoutes(
   service: RaftService,
-  optionsOf: (request: RouteRequest) => RequestOptions,
+  toRequestOptions: (request: RouteRequest) => RequestOptions,
 ): readonly Route[] {
-  const post = (
+  const createPostRoute = (
     path: string,
     handle: (body: Uint8Array, options: RequestOptions) => Promise<RouteResponse>,
   ): Route => ({
@@ -29,46 +32,51 @@ export function administrationRoutes(
     path,
     role: 'admin',
     bodyBytesMax: SMALL_BODY_BYTES_MAX,
-    handle: (request) => handle(request.body, optionsOf(request)),
+    handle: (request) => handle(request.body, toRequestOptions(request)),
   });
   return [
-    post(PATHS.configuration, async (body, options) =>
+    createPostRoute(PATHS.configuration, async (body, options) =>
       buildJsonResponse(200, await service.changeConfiguration(parseMembershipRequest(body), options)),
     ),
-    post(PATHS.setConfiguration, (body, options) => setConfiguration(service, body, options)),
-    post(PATHS.transfer, async (body, options) =>
+    createPostRoute(PATHS.setConfiguration, (body, options) =>
+      handleSetConfiguration(service, body, options),
+    ),
+    createPostRoute(PATHS.transfer, async (body, options) =>
       buildJsonResponse(200, await service.transferLeadership(parseTransferRequest(body), options)),
     ),
-    // Not forwarded: only the leader answers.
-    post(PATHS.reserve, async (body, options) =>
+    // This request is not forwarded: only the leader accepts it.
+    createPostRoute(PATHS.reserve, async (body, options) =>
       buildJsonResponse(200, await service.reserveStop(parseReservationRequest(body), options)),
     ),
-    post(PATHS.upgrade, async (_, options) => buildJsonResponse(200, await service.finishUpgrade(options))),
+    createPostRoute(PATHS.upgrade, async (_, options) =>
+      buildJsonResponse(200, await service.finishUpgrade(options)),
+    ),
   ];
 }
 
 /**
- * peterbourgon/raft takes gob here, which never worked. This body is `{"peers":[{"id","url"}]}`, with all voters of the
- * new configuration. The response is the same as there: `{"success":true}` or `{"error"}`.
+ * Handles `POST /raft/setconfiguration`. peterbourgon/raft expects a gob body here, which never worked; ours is
+ * `{"peers":[{"id","url"}]}` with all voters of the new configuration. The response matches peterbourgon/raft:
+ * `{"success":true}` or `{"error"}`.
  */
-async function setConfiguration(
+async function handleSetConfiguration(
   service: RaftService,
   body: Uint8Array,
   options: RequestOptions,
 ): Promise<RouteResponse> {
   try {
     await service.changeConfiguration(parseSetConfigurationRequest(body), options);
-    return compatibleAnswer(200, { success: true });
+    return buildLegacyResponse(200, { success: true });
   } catch (thrown) {
     const error = toRaftError(thrown);
-    const form =
+    const formatHint =
       error.code === 'bad-request'
         ? ' Expected {"peers":[{"id":"1","url":"http://127.0.0.1:7001"}]}, with every member.'
         : '';
-    return compatibleAnswer(getHttpStatus(error.code), { error: `${error.message}${form}` });
+    return buildLegacyResponse(getHttpStatus(error.code), { error: `${error.message}${formatHint}` });
   }
 }
 
-function compatibleAnswer(status: number, body: unknown): RouteResponse {
+function buildLegacyResponse(status: number, body: unknown): RouteResponse {
   return { status, contentType: TEXT_TYPE, body: `${JSON.stringify(body)}\n` };
 }

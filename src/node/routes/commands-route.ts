@@ -8,16 +8,19 @@ import { NDJSON_TYPE, type StreamRequest, type StreamRoute } from '../../net/htt
 import type { SessionPlace } from '../../raft/model/session-command.ts';
 import type { ClientCommand, RaftService, RequestOptions } from '../../raft/service.ts';
 
-/** As many commands are replicated together at most. */
-const COMMANDS_MAX = 1024;
+/** The most commands that are replicated in one batch. */
+const BATCH_COMMANDS_MAX = 1024;
 
-/** Responses are sent together up to this length, in characters. */
+/** Result lines are buffered up to this many characters before they are sent. */
 const CHUNK_LENGTH = 64 * 1024;
 
-/** `POST /raft/commands`: each line of the body is a command, and each line of the response is the result of one. */
-export function commandsRoute(
+/**
+ * Creates `POST /raft/commands`: each line of the body is a command, and each line of the response is one command's
+ * result.
+ */
+export function createCommandsRoute(
   service: RaftService,
-  optionsOf: (request: StreamRequest) => RequestOptions,
+  toRequestOptions: (request: StreamRequest) => RequestOptions,
 ): StreamRoute {
   return {
     method: 'POST',
@@ -26,20 +29,20 @@ export function commandsRoute(
     handleStream: (request) => ({
       status: 200,
       contentType: NDJSON_TYPE,
-      chunks: resultsOf(service, request, optionsOf(request)),
+      chunks: streamResults(service, request, toRequestOptions(request)),
     }),
   };
 }
 
-/** Ends at the first command that fails, with its error as the last line. */
-async function* resultsOf(
+/** Submits the commands and yields their result lines. Stops at the first failure, whose error is the last line. */
+async function* streamResults(
   service: RaftService,
   request: StreamRequest,
   options: RequestOptions,
 ): AsyncGenerator<string, void> {
   let text = '';
   try {
-    for await (const commands of commandsIn(request)) {
+    for await (const commands of readCommandBatches(request)) {
       let count = 0;
       for await (const result of service.commands(commands, options)) {
         text += formatResultLine(result);
@@ -54,8 +57,14 @@ async function* resultsOf(
   if (text !== '') yield text;
 }
 
-/** The commands that have arrived, without empty lines. Those that belong to a session have successive places. */
-async function* commandsIn({ headers, chunks }: StreamRequest): AsyncGenerator<readonly ClientCommand[]> {
+/**
+ * Yields batches of commands as they arrive, skipping empty lines. In a session, the commands get consecutive
+ * sequence numbers.
+ */
+async function* readCommandBatches({
+  headers,
+  chunks,
+}: StreamRequest): AsyncGenerator<readonly ClientCommand[]> {
   const first = parseSessionHeaders(headers);
   let count = 0;
   for await (const lines of readLineBatches(chunks, {
@@ -64,16 +73,17 @@ async function* commandsIn({ headers, chunks }: StreamRequest): AsyncGenerator<r
   })) {
     const commands = lines
       .filter((line) => line.length > 0)
-      .map((command) => ({ command, place: placeAfter(first, count++) }));
-    for (let at = 0; at < commands.length; at += COMMANDS_MAX) yield commands.slice(at, at + COMMANDS_MAX);
+      .map((command) => ({ command, place: advanceSequence(first, count++) }));
+    for (let at = 0; at < commands.length; at += BATCH_COMMANDS_MAX)
+      yield commands.slice(at, at + BATCH_COMMANDS_MAX);
   }
 }
 
-function placeAfter(first: SessionPlace | undefined, count: number): SessionPlace | undefined {
+function advanceSequence(first: SessionPlace | undefined, count: number): SessionPlace | undefined {
   return first === undefined ? undefined : { ...first, sequence: first.sequence + count };
 }
 
-function tooLong(line: number): RaftError {
+function createLineTooLongError(line: number): RaftError {
   return new RaftError(
     'too-large',
     `Line ${line} is longer than ${COMMAND_BYTES_MAX} bytes, the limit for a command.`,

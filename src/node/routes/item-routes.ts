@@ -13,9 +13,9 @@ import {
 } from '../../net/http/route.ts';
 import type { KvAnswer, KvRequest } from '../../raft/kv/protocol.ts';
 
-/** The key-value store behind the service, for requests with their options. The answers are those of the store. */
+/** Runs key-value commands and queries on behalf of an HTTP request, and returns the store's parsed JSON responses. */
 export interface ItemStore {
-  command(
+  sendCommand(
     request: RouteRequest,
     command: KvRequest,
   ): Promise<{ readonly index: number; readonly answer: unknown }>;
@@ -30,15 +30,19 @@ const PRECONDITION_FAILED = 412;
 const NOT_MODIFIED = 304;
 
 /**
- * Query parameters, in lower case, that are a condition or an expiry in Consul, etcd or a transaction. A write that ignored
- * one would do more than its sender means. Others are ignored, such as Consul's `token` and `dc`.
+ * Query parameters (in lower case) that express a condition or an expiry in Consul, etcd or our transactions. They
+ * are rejected, because a write that ignored one would do more than its sender intended. Other parameters, such as
+ * Consul's `token` and `dc`, are ignored.
  */
 const CONDITION_PARAMETER =
   /^(cas|acquire|release|prev(exist|value|index)|conditions|value|index|exists|lock|if(-(index|exists|absent|lock))?)$/;
 const EXPIRY_PARAMETER = /^(ttl|ttlms|lease|ignore_lease)$/;
 
-/** `/kv/KEY`: items as resources of the web, with their index as the entity tag. `/kv/` lists them. */
-export function itemRoutes(store: ItemStore): readonly Route[] {
+/**
+ * Creates the REST routes of the key-value store. `/kv/KEY` is an item, with the index of its last write as its ETag;
+ * `/kv/` lists items.
+ */
+export function createItemRoutes(store: ItemStore): readonly Route[] {
   const path = PATHS.items;
   return [
     {
@@ -47,7 +51,7 @@ export function itemRoutes(store: ItemStore): readonly Route[] {
       role: 'read',
       asksForToken: true,
       bodyBytesMax: SMALL_BODY_BYTES_MAX,
-      handle: (request) => (request.rest === '' ? list(store, request) : read(store, request)),
+      handle: (request) => (request.rest === '' ? handleList(store, request) : handleRead(store, request)),
     },
     {
       method: 'PUT',
@@ -55,7 +59,7 @@ export function itemRoutes(store: ItemStore): readonly Route[] {
       role: 'write',
       asksForToken: true,
       bodyBytesMax: COMMAND_BYTES_MAX,
-      handle: (request) => write(store, request, valueIn(request)),
+      handle: (request) => handleWrite(store, request, parseValue(request)),
     },
     {
       method: 'DELETE',
@@ -63,22 +67,22 @@ export function itemRoutes(store: ItemStore): readonly Route[] {
       role: 'write',
       asksForToken: true,
       bodyBytesMax: SMALL_BODY_BYTES_MAX,
-      handle: (request) => write(store, request, null),
+      handle: (request) => handleWrite(store, request, null),
     },
   ];
 }
 
-async function read(store: ItemStore, request: RouteRequest): Promise<RouteResponse> {
+async function handleRead(store: ItemStore, request: RouteRequest): Promise<RouteResponse> {
   const { headers } = request;
-  const key = keyIn(request);
+  const key = parseKey(request);
   const answer = (await store.query(request, { op: 'get', key })) as Answer<'get'>;
   const { index, value } = answer?.found === true ? answer : {};
-  if (!allowsReading(headers, index)) return otherVersion(key, index);
-  if (index === undefined) return missing(key);
+  if (!passesIfMatch(headers, index)) return buildPreconditionFailed(key, index);
+  if (index === undefined) return buildNotFoundResponse(key);
   const body = Buffer.from(String(value));
-  // A cache may keep it, but has to ask each time.
-  const common = { etag: tagOf(index), 'cache-control': 'no-cache' };
-  if (hasVersion(headers, index))
+  // Caches may store the value, but must revalidate it on every use.
+  const common = { etag: formatEtag(index), 'cache-control': 'no-cache' };
+  if (isNotModified(headers, index))
     return {
       status: NOT_MODIFIED,
       contentType: TEXT_TYPE,
@@ -88,11 +92,11 @@ async function read(store: ItemStore, request: RouteRequest): Promise<RouteRespo
   return { status: 200, contentType: TEXT_TYPE, body, headers: common };
 }
 
-async function list(store: ItemStore, request: RouteRequest): Promise<RouteResponse> {
+async function handleList(store: ItemStore, request: RouteRequest): Promise<RouteResponse> {
   const { query } = request;
   const prefix = query.get('prefix') ?? '';
   const after = query.get('after');
-  const limit = limitIn(query);
+  const limit = parseLimit(query);
   const page = (await store.query(request, { op: 'list', prefix, limit, after })) as Answer<'list'>;
   const items = page?.items;
   const last = items?.at(-1)?.key;
@@ -101,36 +105,42 @@ async function list(store: ItemStore, request: RouteRequest): Promise<RouteRespo
 }
 
 /** Writes an item, or deletes it if the value is null. */
-async function write(store: ItemStore, request: RouteRequest, value: string | null): Promise<RouteResponse> {
-  const key = keyIn(request);
-  refuseUnsupportedParameters(request.query);
-  const condition = conditionIn(request.headers);
-  if (condition.type === 'never') return otherVersion(key, undefined);
-  const command = commandFor(key, value, condition);
-  const { index, answer } = await store.command(request, command);
+async function handleWrite(
+  store: ItemStore,
+  request: RouteRequest,
+  value: string | null,
+): Promise<RouteResponse> {
+  const key = parseKey(request);
+  throwIfUnsupportedParameter(request.query);
+  const condition = parseWritePrecondition(request.headers);
+  if (condition.type === 'never') return buildPreconditionFailed(key, undefined);
+  const command = buildWriteCommand(key, value, condition);
+  const { index, answer } = await store.sendCommand(request, command);
   const rejection = findRejection(key, command.op, answer);
   if (rejection !== undefined) return rejection;
   const written = buildJsonResponse(200, { index });
-  return value === null ? written : { ...written, headers: { etag: tagOf(index) } };
+  return value === null ? written : { ...written, headers: { etag: formatEtag(index) } };
 }
 
 /** Returns the error response if the store has not made the change. */
 function findRejection(key: string, op: KvRequest['op'], answer: unknown): RouteResponse | undefined {
   switch (op) {
     case 'delete':
-      return (answer as Answer<'delete'>)?.found === true ? undefined : missing(key);
+      return (answer as Answer<'delete'>)?.found === true ? undefined : buildNotFoundResponse(key);
     case 'cas':
-      return (answer as Answer<'cas'>)?.swapped === true ? undefined : otherVersion(key, undefined);
+      return (answer as Answer<'cas'>)?.swapped === true
+        ? undefined
+        : buildPreconditionFailed(key, undefined);
     case 'replace': {
       const result = answer as Answer<'replace'>;
-      return result?.replaced === true ? undefined : otherVersion(key, result?.index);
+      return result?.replaced === true ? undefined : buildPreconditionFailed(key, result?.index);
     }
     default:
       return undefined;
   }
 }
 
-function refuseUnsupportedParameters(query: URLSearchParams): void {
+function throwIfUnsupportedParameter(query: URLSearchParams): void {
   for (const name of query.keys()) {
     const isCondition = CONDITION_PARAMETER.test(name.toLowerCase());
     if (!isCondition && !EXPIRY_PARAMETER.test(name.toLowerCase())) continue;
@@ -143,25 +153,26 @@ function refuseUnsupportedParameters(query: URLSearchParams): void {
   }
 }
 
-function commandFor(key: string, value: string | null, condition: Condition): KvRequest {
+/** Builds the store command for a write, or for a delete if `value` is null. */
+function buildWriteCommand(key: string, value: string | null, condition: WritePrecondition): KvRequest {
   if (condition.type === 'index') return { op: 'replace', key, index: condition.index, value };
   if (condition.type !== 'absent') return value === null ? { op: 'delete', key } : { op: 'put', key, value };
   if (value !== null) return { op: 'cas', key, expect: null, value };
   throw new RaftError('bad-request', 'If-None-Match: * creates a key, so it cannot delete one.');
 }
 
-/** The key in the path: percent-encoded, or as plain UTF-8. */
-function keyIn({ rest = '' }: RouteRequest): string {
-  const isEncoded = !/%(?![0-9a-f]{2})/i.test(rest);
+/** Returns the key in the request path, which may be percent-encoded or plain UTF-8. */
+function parseKey({ rest = '' }: RouteRequest): string {
+  const hasValidEscapes = !/%(?![0-9a-f]{2})/i.test(rest);
   const bytes = rest.replace(/%(..)/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
-  const key = isEncoded ? tryDecodeUtf8(Buffer.from(bytes, 'latin1')) : undefined;
+  const key = hasValidEscapes ? tryDecodeUtf8(Buffer.from(bytes, 'latin1')) : undefined;
   if (key === undefined)
     throw new RaftError('bad-request', 'The key in the path is not valid UTF-8 in percent-encoding.');
   if (key === '') throw new RaftError('bad-request', `The key is missing: ${PATHS.items}KEY.`);
   return key;
 }
 
-function valueIn({ body }: RouteRequest): string {
+function parseValue({ body }: RouteRequest): string {
   const value = tryDecodeUtf8(body);
   if (value !== undefined) return value;
   throw new RaftError('bad-request', 'The value is not UTF-8. The key-value store holds text only.', {
@@ -169,36 +180,41 @@ function valueIn({ body }: RouteRequest): string {
   });
 }
 
-function limitIn(query: URLSearchParams): number {
+function parseLimit(query: URLSearchParams): number {
   const text = query.get('limit') ?? String(LIST_ITEMS_MAX);
   if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
   throw new RaftError('bad-request', `"limit" must be a positive integer, not "${text}".`);
 }
 
-function missing(key: string): RouteResponse {
+function buildNotFoundResponse(key: string): RouteResponse {
   return buildErrorResponse(new RaftError('answered-no', `There is no key "${key}".`), NOT_FOUND);
 }
 
-/** `index` is that of the present item, if there is one and it is known. */
-function otherVersion(key: string, index: number | undefined): RouteResponse {
-  const now = index === undefined ? '' : ` It has the ETag ${tagOf(index)} now.`;
+/** Builds a 412 response. `index` is the item's current index; undefined if that is unknown or there is no item. */
+function buildPreconditionFailed(key: string, index: number | undefined): RouteResponse {
+  const now = index === undefined ? '' : ` It has the ETag ${formatEtag(index)} now.`;
   const error = new RaftError('answered-no', `The condition for "${key}" does not hold.${now}`);
   const answer = buildErrorResponse(error, PRECONDITION_FAILED);
-  return index === undefined ? answer : { ...answer, headers: { etag: tagOf(index) } };
+  return index === undefined ? answer : { ...answer, headers: { etag: formatEtag(index) } };
 }
 
-/** What a write demands of the item (RFC 9110, section 13.1). `index`: that it was written there; null if it must only exist. */
-export type Condition =
+/**
+ * The precondition of a write (RFC 9110, section 13.1). `absent`: the item must not exist. `never`: the condition
+ * cannot hold. `index`: the item was last written at that index or, if it is null, merely exists.
+ */
+export type WritePrecondition =
   | { readonly type: 'none' | 'absent' | 'never' }
   | { readonly type: 'index'; readonly index: number | null };
 
-/** An index as an entity tag. */
-function tagOf(index: number): string {
+function formatEtag(index: number): string {
   return `"${index}"`;
 }
 
-/** Throws `bad-request` for conditions that one command cannot express. */
-function conditionIn(headers: IncomingHttpHeaders): Condition {
+/**
+ * Parses `If-Match` and `If-None-Match` for a write. Throws `bad-request` for conditions that a single command cannot
+ * express.
+ */
+function parseWritePrecondition(headers: IncomingHttpHeaders): WritePrecondition {
   const [match, noneMatch] = [headers['if-match']?.trim(), headers['if-none-match']?.trim()];
   if (match !== undefined && noneMatch !== undefined)
     throw new RaftError('bad-request', 'Use If-Match or If-None-Match, not both.');
@@ -208,28 +224,30 @@ function conditionIn(headers: IncomingHttpHeaders): Condition {
   }
   if (match === undefined) return { type: 'none' };
   if (match === '*') return { type: 'index', index: null };
-  if (tagsIn(match).length !== 1) throw new RaftError('bad-request', 'If-Match takes one ETag, or *.');
+  if (parseEtags(match).length !== 1) throw new RaftError('bad-request', 'If-Match takes one ETag, or *.');
   const index = /^"([1-9]\d{0,15})"$/.exec(match)?.[1];
-  // A weak tag or one of another server never matches.
+  // A weak ETag, or one from another kind of server, never matches.
   return index === undefined ? { type: 'never' } : { type: 'index', index: Number(index) };
 }
 
-/** Whether a client that reads has this version of the item already. */
-function hasVersion({ 'if-none-match': noneMatch }: IncomingHttpHeaders, index: number): boolean {
-  return noneMatch !== undefined && (noneMatch.trim() === '*' || tagsIn(noneMatch).includes(tagOf(index)));
+/** Whether `If-None-Match` shows that the client already has this version of the item. */
+function isNotModified({ 'if-none-match': noneMatch }: IncomingHttpHeaders, index: number): boolean {
+  return (
+    noneMatch !== undefined && (noneMatch.trim() === '*' || parseEtags(noneMatch).includes(formatEtag(index)))
+  );
 }
 
-/** Whether the condition of a read holds for an item; undefined if there is no item. */
-function allowsReading({ 'if-match': match }: IncomingHttpHeaders, index: number | undefined): boolean {
+/** Whether a read satisfies `If-Match`. `index` is undefined if the item does not exist. */
+function passesIfMatch({ 'if-match': match }: IncomingHttpHeaders, index: number | undefined): boolean {
   if (match === undefined) return true;
-  return index !== undefined && (match.trim() === '*' || strongTagsIn(match).includes(tagOf(index)));
+  return index !== undefined && (match.trim() === '*' || parseStrongEtags(match).includes(formatEtag(index)));
 }
 
-function strongTagsIn(header: string): readonly string[] {
-  return tagsIn(header.replace(/W\/"[^"]*"/g, ''));
+function parseStrongEtags(header: string): readonly string[] {
+  return parseEtags(header.replace(/W\/"[^"]*"/g, ''));
 }
 
-/** Weak tags count like strong ones. */
-function tagsIn(header: string): readonly string[] {
+/** Returns the ETags in a header, treating weak ones as strong. */
+function parseEtags(header: string): readonly string[] {
   return header.match(/"[^"]*"/g) ?? [];
 }

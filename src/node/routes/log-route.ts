@@ -6,15 +6,18 @@ import type { Route, RouteRequest } from '../../net/http/route.ts';
 import { logIndex } from '../../raft/model/brands.ts';
 import type { RaftService } from '../../raft/service.ts';
 
-/** `GET /raft/log?from=INDEX`: committed entries as frames, for backups. */
-export function logRoute(service: RaftService, check: (request: RouteRequest) => RouteRequest): Route {
+/** Creates `GET /raft/log?from=INDEX`, which returns committed entries as log frames, for backups. */
+export function createLogRoute(
+  service: RaftService,
+  checkRequest: (request: RouteRequest) => RouteRequest,
+): Route {
   return {
     method: 'GET',
     path: PATHS.log,
     role: 'read',
     bodyBytesMax: SMALL_BODY_BYTES_MAX,
     handle: async (request) => {
-      const from = check(request).query.get('from') ?? '1';
+      const from = checkRequest(request).query.get('from') ?? '1';
       if (!/^[1-9]\d{0,14}$/.test(from))
         throw new RaftError('bad-request', `"from" must be an index, not "${from}".`);
       const { entries, commitIndex, stateHash } = await service.readLog(logIndex(Number(from)));

@@ -2,149 +2,162 @@ import type { NodeReport } from '../../client/protocol/schema.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
 import { LATENCY_BOUNDS_MS, type Latency, type ServiceStats } from '../../raft/stats.ts';
 
-/** The Prometheus text format, which compatible tools read too. */
-export const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
+/** The content type of the Prometheus text format. */
+export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
 type Labels = Readonly<Record<string, string>>;
 type Sample = readonly [value: number | null, labels?: Labels];
 
-/** `GET /metrics`. Names end with their unit, and with `_total` for values that only rise until the process ends. */
-export function metricsText({ status, stats, certificate }: NodeReport): string {
+/**
+ * Renders the body of `GET /metrics`. Metric names end with their unit, or with `_total` for counters, which reset
+ * only when the process exits.
+ */
+export function renderPrometheusMetrics({ status, stats, certificate }: NodeReport): string {
   const { totals, latencies, queues, peers, differences } = stats;
-  // People and Prometheus identify a node by its address.
-  const peerOf = (id: string): Labels => {
+  // Label peers by address, which is how operators and Prometheus identify a node.
+  const getPeerLabels = (id: string): Labels => {
     const url = status.members.find((member) => member.id === id)?.url;
     return { peer: url == null ? id : withoutScheme(url) };
   };
   const peersOnLeader = status.members.filter(({ id, isHeard }) => id !== status.id && isHeard !== null);
   return [
-    gauge('raft_is_leader', 'Whether this node is the leader.', [[status.role === 'leader' ? 1 : 0]]),
-    gauge('raft_has_leader', 'Whether this node knows a leader.', [[status.leaderId === null ? 0 : 1]]),
-    gauge('raft_term', 'The current term.', [[status.term]]),
-    gauge('raft_log_last_index', 'Index of the last entry in the log.', [[status.lastIndex]]),
-    gauge('raft_commit_index', 'Index of the last entry known to be committed.', [[status.commitIndex]]),
-    gauge('raft_applied_index', 'Index of the last entry applied to the state machine.', [
+    renderGauge('raft_is_leader', 'Whether this node is the leader.', [[status.role === 'leader' ? 1 : 0]]),
+    renderGauge('raft_has_leader', 'Whether this node knows a leader.', [[status.leaderId === null ? 0 : 1]]),
+    renderGauge('raft_term', 'The current term.', [[status.term]]),
+    renderGauge('raft_log_last_index', 'Index of the last entry in the log.', [[status.lastIndex]]),
+    renderGauge('raft_commit_index', 'Index of the last entry known to be committed.', [
+      [status.commitIndex],
+    ]),
+    renderGauge('raft_applied_index', 'Index of the last entry applied to the state machine.', [
       [status.lastApplied],
     ]),
-    ...sizeMetrics(stats),
-    ...leaseMetrics(stats),
-    counter('raft_commands_total', 'Client commands answered by this node as the leader.', totals.commands),
-    counter('raft_refused_total', 'Requests refused because too many were waiting.', totals.refused),
-    counter('raft_applied_entries_total', 'Entries applied to the state machine.', totals.applied),
-    counter(
+    ...renderSizeMetrics(stats),
+    ...renderLeaseMetrics(stats),
+    renderCounter(
+      'raft_commands_total',
+      'Client commands answered by this node as the leader.',
+      totals.commands,
+    ),
+    renderCounter('raft_refused_total', 'Requests refused because too many were waiting.', totals.refused),
+    renderCounter('raft_applied_entries_total', 'Entries applied to the state machine.', totals.applied),
+    renderCounter(
       'raft_applied_bytes_total',
       'Bytes of the entries applied to the state machine.',
       totals.appliedBytes,
     ),
-    counter('raft_elections_total', 'Elections started by this node.', totals.elections),
-    counter('raft_leader_changes_total', 'Leaders seen by this node.', totals.leaderChanges),
-    histogram('raft_disk_write_seconds', 'Duration of a write to the log with its sync.', latencies.disk),
-    histogram(
+    renderCounter('raft_elections_total', 'Elections started by this node.', totals.elections),
+    renderCounter('raft_leader_changes_total', 'Leaders seen by this node.', totals.leaderChanges),
+    renderHistogram(
+      'raft_disk_write_seconds',
+      'Duration of a write to the log with its sync.',
+      latencies.disk,
+    ),
+    renderHistogram(
       'raft_commit_seconds',
       'Time until a majority has written a command to disk.',
       latencies.commit,
     ),
-    histogram(
+    renderHistogram(
       'raft_apply_seconds',
       'Time from commit until the state machine has applied a command.',
       latencies.apply,
     ),
-    histogram('raft_event_loop_delay_seconds', 'Delay of timers.', latencies.loopDelay),
-    gauge('raft_pending', 'Commands, reads and entries that wait on this node.', [
+    renderHistogram('raft_event_loop_delay_seconds', 'Delay of timers.', latencies.loopDelay),
+    renderGauge('raft_pending', 'Commands, reads and entries that wait on this node.', [
       [queues.proposals, { what: 'proposals' }],
       [queues.reads, { what: 'reads' }],
       [queues.applies, { what: 'applies' }],
     ]),
-    gauge(
+    renderGauge(
       'raft_peer_is_alive',
       'On the leader, whether the peer answered within the last election timeout.',
-      peersOnLeader.map(({ id, isHeard }) => [isHeard === true ? 1 : 0, peerOf(id)]),
+      peersOnLeader.map(({ id, isHeard }) => [isHeard === true ? 1 : 0, getPeerLabels(id)]),
     ),
-    gauge(
+    renderGauge(
       'raft_peer_lag_seconds',
       'On the leader, the age of the first entry that the peer lacks.',
-      peers.map(({ id, lagMs }) => [lagMs === null ? null : lagMs / 1000, peerOf(id)]),
+      peers.map(({ id, lagMs }) => [lagMs === null ? null : lagMs / 1000, getPeerLabels(id)]),
     ),
-    gauge(
+    renderGauge(
       'raft_peer_last_contact_seconds',
       'Time since the last message from the peer.',
-      peers.map(({ id, lastContactMs }) => [lastContactMs / 1000, peerOf(id)]),
+      peers.map(({ id, lastContactMs }) => [lastContactMs / 1000, getPeerLabels(id)]),
     ),
-    gauge(
+    renderGauge(
       'raft_peer_state_differs_index',
       'First index at which the state of the peer was seen to differ from that of this node; else 0.',
       status.members
         .filter(({ id }) => id !== status.id)
-        .map(({ id }) => [differences.find((each) => each.id === id)?.through ?? 0, peerOf(id)]),
+        .map(({ id }) => [differences.find((each) => each.id === id)?.through ?? 0, getPeerLabels(id)]),
     ),
-    gauge('raft_certificate_expires_seconds', "Time until this node's certificate expires.", [
+    renderGauge('raft_certificate_expires_seconds', "Time until this node's certificate expires.", [
       [certificate === undefined ? null : Math.round((certificate.endsMs - stats.atMs) / 1000)],
     ]),
-    ...processMetrics(stats),
+    ...renderProcessMetrics(stats),
   ].join('');
 }
 
-function sizeMetrics({ disk, state }: ServiceStats): readonly string[] {
+function renderSizeMetrics({ disk, state }: ServiceStats): readonly string[] {
   return [
-    gauge('raft_log_bytes', 'Size of the log on disk.', [[disk.logBytes]]),
-    gauge('raft_disk_free_bytes', 'Free space of the disk.', [[disk.freeBytes]]),
-    gauge('raft_state_bytes', 'Estimated memory of the state.', [[state?.bytes ?? null]]),
-    gauge('raft_state_max_bytes', 'With a larger state, the leader accepts only deletes.', [
+    renderGauge('raft_log_bytes', 'Size of the log on disk.', [[disk.logBytes]]),
+    renderGauge('raft_disk_free_bytes', 'Free space of the disk.', [[disk.freeBytes]]),
+    renderGauge('raft_state_bytes', 'Estimated memory of the state.', [[state?.bytes ?? null]]),
+    renderGauge('raft_state_max_bytes', 'With a larger state, the leader accepts only deletes.', [
       [state?.bytesMax ?? null],
     ]),
   ];
 }
 
-/** None if the system does not tell. */
-function processMetrics({ process, atMs, uptimeMs }: ServiceStats): readonly string[] {
+/** Renders the standard `process_*` metrics, or nothing if the OS does not provide them. */
+function renderProcessMetrics({ process, atMs, uptimeMs }: ServiceStats): readonly string[] {
   if (process === null) return [];
   return [
-    counter('process_cpu_seconds_total', 'Processor time used.', process.cpuMs / 1000),
-    gauge('process_resident_memory_bytes', 'Memory in use.', [[process.memoryBytes]]),
-    gauge('process_start_time_seconds', 'Start time since 1970.', [[(atMs - uptimeMs) / 1000]]),
+    renderCounter('process_cpu_seconds_total', 'Processor time used.', process.cpuMs / 1000),
+    renderGauge('process_resident_memory_bytes', 'Memory in use.', [[process.memoryBytes]]),
+    renderGauge('process_start_time_seconds', 'Start time since 1970.', [[(atMs - uptimeMs) / 1000]]),
   ];
 }
 
-function counter(name: string, help: string, value: number): string {
-  return family(name, 'counter', help, [line(name, value)]);
+function renderCounter(name: string, help: string, value: number): string {
+  return renderFamily(name, 'counter', help, [formatSample(name, value)]);
 }
 
-function gauge(name: string, help: string, samples: readonly Sample[]): string {
-  return family(
+function renderGauge(name: string, help: string, samples: readonly Sample[]): string {
+  return renderFamily(
     name,
     'gauge',
     help,
-    samples.flatMap(([value, labels]) => (value === null ? [] : [line(name, value, labels)])),
+    samples.flatMap(([value, labels]) => (value === null ? [] : [formatSample(name, value, labels)])),
   );
 }
 
-function histogram(name: string, help: string, { buckets, count, sumMs }: Latency): string {
-  let below = 0;
+function renderHistogram(name: string, help: string, { buckets, count, sumMs }: Latency): string {
+  let cumulativeCount = 0;
   const lines = LATENCY_BOUNDS_MS.map((boundMs, i) => {
-    below += buckets[i] ?? 0;
-    return line(`${name}_bucket`, below, { le: String(boundMs / 1000) });
+    cumulativeCount += buckets[i] ?? 0;
+    return formatSample(`${name}_bucket`, cumulativeCount, { le: String(boundMs / 1000) });
   });
-  return family(name, 'histogram', help, [
+  return renderFamily(name, 'histogram', help, [
     ...lines,
-    line(`${name}_bucket`, count, { le: '+Inf' }),
-    line(`${name}_sum`, sumMs / 1000),
-    line(`${name}_count`, count),
+    formatSample(`${name}_bucket`, count, { le: '+Inf' }),
+    formatSample(`${name}_sum`, sumMs / 1000),
+    formatSample(`${name}_count`, count),
   ]);
 }
 
-function family(name: string, type: string, help: string, lines: readonly string[]): string {
+function renderFamily(name: string, type: string, help: string, lines: readonly string[]): string {
   return lines.length === 0 ? '' : `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${lines.join('')}`;
 }
 
 /** Label values are addresses, ids and fixed words, so they need no escaping. */
-function line(name: string, value: number, labels: Labels = {}): string {
+function formatSample(name: string, value: number, labels: Labels = {}): string {
   const text = Object.entries(labels).map(([label, each]) => `${label}="${each}"`);
   return `${name}${text.length === 0 ? '' : `{${text.join(',')}}`} ${value}\n`;
 }
 
-function leaseMetrics({ leases = 0, locks }: NodeReport['stats']): readonly string[] {
+function renderLeaseMetrics({ leases = 0, locks }: NodeReport['stats']): readonly string[] {
   return [
-    gauge('raft_leases', 'Leases of the key-value store.', [[leases]]),
-    gauge('raft_locks', 'Locks that are held.', [[locks?.count ?? 0]]),
+    renderGauge('raft_leases', 'Leases of the key-value store.', [[leases]]),
+    renderGauge('raft_locks', 'Locks that are held.', [[locks?.count ?? 0]]),
   ];
 }

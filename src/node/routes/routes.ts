@@ -1,3 +1,5 @@
+// The HTTP routes for clients and operators. The routes for messages between nodes are in the transport.
+
 import {
   parseCallerHeader,
   parseSessionHeaders,
@@ -22,29 +24,30 @@ import {
 import { includesRole, type Role } from '../../net/tls/roles.ts';
 import type { Validity } from '../../net/tls/validity.ts';
 import type { CommandResult, Consistency, RaftService, RequestOptions } from '../../raft/service.ts';
-import { administrationRoutes } from './administration-routes.ts';
-import { commandsRoute } from './commands-route.ts';
-import { type ItemStore, itemRoutes } from './item-routes.ts';
-import { logRoute } from './log-route.ts';
-import { METRICS_TYPE, metricsText } from './metrics.ts';
-import { snapshotRoutes } from './snapshot-route.ts';
-import { watchRoute } from './watch-route.ts';
+import { createAdministrationRoutes } from './administration-routes.ts';
+import { createCommandsRoute } from './commands-route.ts';
+import { createItemRoutes, type ItemStore } from './item-routes.ts';
+import { createLogRoute } from './log-route.ts';
+import { METRICS_CONTENT_TYPE, renderPrometheusMetrics } from './metrics.ts';
+import { createSnapshotRoutes } from './snapshot-route.ts';
+import { createWatchRoute } from './watch-route.ts';
 
-export interface UserRoutesOptions {
+export interface ClientRoutesOptions {
   readonly service: RaftService;
-  /** Asks another member for its report. Undefined if there is no member with this id. */
+  /** Fetches another member's report. Returns undefined if no member has this id. */
   askPeer?(id: string): Promise<NodeProbeResult> | undefined;
-  /** Makes sure that the report knows whether the disk takes writes. */
+  /** Checks whether the disk accepts writes, so that the next report is up to date. */
   checkDisk?(): Promise<void>;
-  /** The part of the node's status that its service does not know. */
+  /** The fields of the node's status that `RaftService` does not know. */
   readonly node: Pick<NodeStatus, 'clusterId' | 'incarnation' | 'version' | 'pid' | 'machine'>;
-  /** How long the certificate of the node is valid; undefined without TLS. */
+  /** Returns the validity period of the node's certificate; undefined without TLS. */
   certificate?(): Validity | undefined;
 }
 
-export function userRoutes(options: UserRoutesOptions): readonly AnyRoute[] {
+export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRoute[] {
   const { service, node } = options;
-  const optionsHere = (request: RouteRequest) => optionsOf(refuseOtherCluster(node.clusterId, request));
+  const toCheckedOptions = (request: RouteRequest) =>
+    toRequestOptions(requireSameCluster(node.clusterId, request));
   return [
     {
       method: 'POST',
@@ -52,7 +55,7 @@ export function userRoutes(options: UserRoutesOptions): readonly AnyRoute[] {
       path: PATHS.command,
       role: 'write',
       bodyBytesMax: COMMAND_BYTES_MAX,
-      handle: (request) => handleCommand(service, refuseOtherCluster(node.clusterId, request)),
+      handle: (request) => handleCommand(service, requireSameCluster(node.clusterId, request)),
     },
     {
       method: 'POST',
@@ -60,11 +63,11 @@ export function userRoutes(options: UserRoutesOptions): readonly AnyRoute[] {
       path: PATHS.sessionCommand,
       role: 'write',
       bodyBytesMax: COMMAND_BYTES_MAX,
-      handle: (request) => handleSessionCommand(service, refuseOtherCluster(node.clusterId, request)),
+      handle: (request) => handleSessionCommand(service, requireSameCluster(node.clusterId, request)),
     },
-    commandsRoute(service, (request) => ({
-      forwarded: isForwarded(refuseOtherCluster(node.clusterId, request)),
-      caller: callerNameOf(request),
+    createCommandsRoute(service, (request) => ({
+      forwarded: isForwarded(requireSameCluster(node.clusterId, request)),
+      caller: getCallerName(request),
       lacksAdmin: lacksAdmin(request),
     })),
     {
@@ -73,62 +76,66 @@ export function userRoutes(options: UserRoutesOptions): readonly AnyRoute[] {
       path: PATHS.query,
       role: 'read',
       bodyBytesMax: SMALL_BODY_BYTES_MAX,
-      handle: (request) => handleQuery(service, refuseOtherCluster(node.clusterId, request)),
+      handle: (request) => handleQuery(service, requireSameCluster(node.clusterId, request)),
     },
-    ...administrationRoutes(service, optionsHere),
-    ...snapshotRoutes(service, optionsHere),
-    ...(node.machine === 'kv' ? itemRoutes(itemStore(service, node.clusterId)) : []),
-    logRoute(service, (request) => refuseOtherCluster(node.clusterId, request)),
-    watchRoute(service, (request) => refuseOtherCluster(node.clusterId, request)),
-    get(PATHS.status, 'read', () => buildJsonResponse(200, statusOf(options))),
-    get(PATHS.stats, 'read', async () => {
+    ...createAdministrationRoutes(service, toCheckedOptions),
+    ...createSnapshotRoutes(service, toCheckedOptions),
+    ...(node.machine === 'kv' ? createItemRoutes(createItemStore(service, node.clusterId)) : []),
+    createLogRoute(service, (request) => requireSameCluster(node.clusterId, request)),
+    createWatchRoute(service, (request) => requireSameCluster(node.clusterId, request)),
+    createGetRoute(PATHS.status, 'read', () => buildJsonResponse(200, buildNodeStatus(options))),
+    createGetRoute(PATHS.stats, 'read', async () => {
       await options.checkDisk?.();
-      return buildJsonResponse(200, reportOf(options));
+      return buildJsonResponse(200, buildNodeReport(options));
     }),
-    get(PATHS.peer, 'read', (request) => peerAnswer(options, request)),
-    get(PATHS.metrics, 'read', () => ({
+    createGetRoute(PATHS.peer, 'read', (request) => handlePeerProbe(options, request)),
+    createGetRoute(PATHS.metrics, 'read', () => ({
       status: 200,
-      contentType: METRICS_TYPE,
-      body: metricsText(reportOf(options)),
+      contentType: METRICS_CONTENT_TYPE,
+      body: renderPrometheusMetrics(buildNodeReport(options)),
     })),
-    liveRoute(),
-    get(PATHS.ready, null, () => readiness(service)),
+    createLivenessRoute(),
+    createGetRoute(PATHS.ready, null, () => handleReadiness(service)),
   ];
 }
 
-function itemStore(service: RaftService, clusterId: string): ItemStore {
+function createItemStore(service: RaftService, clusterId: string): ItemStore {
   return {
-    command: async (request, command) => {
-      const place = parseSessionHeaders(refuseOtherCluster(clusterId, request).headers);
+    sendCommand: async (request, command) => {
+      const place = parseSessionHeaders(requireSameCluster(clusterId, request).headers);
       const options = {
         place,
         forwarded: false,
-        caller: callerNameOf(request),
+        caller: getCallerName(request),
         lacksAdmin: lacksAdmin(request),
       };
       const { index, response } = await service
         .command(encodeUtf8(JSON.stringify(command)), options)
-        .catch(fail);
+        .catch(throwCommandError);
       const answer = tryParseJsonBytes(response);
-      const refusal = getField(getField(answer, 'error'), 'message');
-      if (typeof refusal === 'string') throw new RaftError('bad-request', `Nothing was written: ${refusal}.`);
+      const errorMessage = getField(getField(answer, 'error'), 'message');
+      if (typeof errorMessage === 'string')
+        throw new RaftError('bad-request', `Nothing was written: ${errorMessage}.`);
       return { index, answer };
     },
     query: async (request, query) => {
-      const options = optionsOf(refuseOtherCluster(clusterId, request));
+      const options = toRequestOptions(requireSameCluster(clusterId, request));
       return tryParseJsonBytes(
-        await service.query(encodeUtf8(JSON.stringify(query)), consistencyOf(request), options),
+        await service.query(encodeUtf8(JSON.stringify(query)), parseConsistency(request), options),
       );
     },
   };
 }
 
-/** Succeeds whenever the process responds: a restart would not help a node that is still starting or has no leader. */
-export function liveRoute(): Route {
-  return get(PATHS.live, null, () => ({ status: 200, contentType: TEXT_TYPE, body: 'ok\n' }));
+/**
+ * Creates `GET /livez`, which succeeds whenever the process responds: a restart would not help a node that is still
+ * starting or has no leader.
+ */
+export function createLivenessRoute(): Route {
+  return createGetRoute(PATHS.live, null, () => ({ status: 200, contentType: TEXT_TYPE, body: 'ok\n' }));
 }
 
-function get(
+function createGetRoute(
   path: string,
   role: Role | null,
   handle: (request: RouteRequest) => RouteResponse | Promise<RouteResponse>,
@@ -143,26 +150,27 @@ function handleCommand(service: RaftService, request: RouteRequest): Promise<Rou
     });
   }
   const place = parseSessionHeaders(request.headers);
-  // It is not cancelled when the client leaves: it may be in the log already, and a signal for each takes time.
+  // Pass no abort signal: the command may already be in the log when its client disconnects, and a signal per command
+  // is costly.
   const options = {
     place,
     forwarded: isForwarded(request),
-    caller: callerNameOf(request),
+    caller: getCallerName(request),
     lacksAdmin: lacksAdmin(request),
   };
-  return service.command(request.body, options).then(answerOf, fail);
+  return service.command(request.body, options).then(buildCommandResponse, throwCommandError);
 }
 
-function fail(error: unknown): never {
+function throwCommandError(error: unknown): never {
   throw toCommandClientError(error);
 }
 
-function answerOf({ index, term, response }: CommandResult): RouteResponse {
+function buildCommandResponse({ index, term, response }: CommandResult): RouteResponse {
   const headers = { [HEADERS.index]: String(index), [HEADERS.term]: String(term) };
-  return { status: 200, contentType: contentTypeOf(response), body: response, headers };
+  return { status: 200, contentType: detectContentType(response), body: response, headers };
 }
 
-/** As `handleCommand`, but requires the session headers. */
+/** Like `handleCommand`, but requires the session headers. */
 async function handleSessionCommand(service: RaftService, request: RouteRequest): Promise<RouteResponse> {
   if (parseSessionHeaders(request.headers) !== undefined) return handleCommand(service, request);
   throw new RaftError('bad-request', 'The session headers of the command are missing.', {
@@ -171,13 +179,16 @@ async function handleSessionCommand(service: RaftService, request: RouteRequest)
 }
 
 async function handleQuery(service: RaftService, request: RouteRequest): Promise<RouteResponse> {
-  const options = { ...optionsOf(request), isReadOnly: request.caller?.role === 'read' };
-  const response = await service.query(request.body, consistencyOf(request), options);
-  return { status: 200, contentType: contentTypeOf(response), body: response };
+  const options = { ...toRequestOptions(request), isReadOnly: request.caller?.role === 'read' };
+  const response = await service.query(request.body, parseConsistency(request), options);
+  return { status: 200, contentType: detectContentType(response), body: response };
 }
 
-/** A forwarded request names its cluster: its address may belong to the leader of another cluster by now. */
-function refuseOtherCluster<R extends Pick<RouteRequest, 'headers'>>(clusterId: string, request: R): R {
+/**
+ * Returns `request`, or throws if it names another cluster. A forwarded request names its cluster, because the
+ * leader's address may since have been taken over by another cluster.
+ */
+function requireSameCluster<R extends Pick<RouteRequest, 'headers'>>(clusterId: string, request: R): R {
   const other = request.headers[HEADERS.clusterId];
   if (other === undefined || other === clusterId) return request;
   throw new RaftError(
@@ -186,7 +197,7 @@ function refuseOtherCluster<R extends Pick<RouteRequest, 'headers'>>(clusterId: 
   );
 }
 
-function optionsOf(request: RouteRequest): RequestOptions {
+function toRequestOptions(request: RouteRequest): RequestOptions {
   return { signal: request.signal, forwarded: isForwarded(request), lacksAdmin: lacksAdmin(request) };
 }
 
@@ -194,30 +205,36 @@ function isForwarded(request: Pick<RouteRequest, 'headers'>): boolean {
   return request.headers[HEADERS.forwarded] !== undefined;
 }
 
-/** The client that sent a command. A node that forwards it says who that was. */
-function callerNameOf(request: Pick<RouteRequest, 'headers' | 'caller'>): string | undefined {
+/**
+ * Returns the name of the client that sent a command. For a forwarded command, the forwarding node supplies it in a
+ * header.
+ */
+function getCallerName(request: Pick<RouteRequest, 'headers' | 'caller'>): string | undefined {
   const { headers, caller } = request;
   if (caller?.role !== 'peer' || !isForwarded(request)) return caller?.name;
   const name = headers[HEADERS.caller];
   return typeof name === 'string' ? parseCallerHeader(name) : undefined;
 }
 
-/** Without TLS, there are no roles. The client behind a node that has not checked its role counts as a writer. */
+/**
+ * Whether the client lacks the `admin` role. Always false without TLS, which has no roles. If a forwarding node has
+ * not checked its client's role, the client counts as `write`.
+ */
 function lacksAdmin(request: Pick<RouteRequest, 'headers' | 'caller'>): boolean {
   const { headers, caller } = request;
   if (caller?.role === 'peer') return isForwarded(request) && headers[HEADERS.roleChecked] === undefined;
   return caller !== undefined && !includesRole(caller.role, 'admin');
 }
 
-function consistencyOf(request: RouteRequest): Consistency {
-  const wanted = request.query.get('consistency') ?? 'linearizable';
-  if (wanted === 'linearizable' || wanted === 'stale') return wanted;
-  throw new RaftError('bad-request', `Unknown consistency "${wanted}".`, {
+function parseConsistency(request: RouteRequest): Consistency {
+  const requested = request.query.get('consistency') ?? 'linearizable';
+  if (requested === 'linearizable' || requested === 'stale') return requested;
+  throw new RaftError('bad-request', `Unknown consistency "${requested}".`, {
     suggestions: ['Use linearizable (the default) or stale.'],
   });
 }
 
-async function readiness(service: RaftService): Promise<RouteResponse> {
+async function handleReadiness(service: RaftService): Promise<RouteResponse> {
   try {
     await service.ready({ timeoutMs: READY_TIMEOUT_MS });
     return { status: 200, contentType: TEXT_TYPE, body: 'ready\n' };
@@ -226,19 +243,22 @@ async function readiness(service: RaftService): Promise<RouteResponse> {
   }
 }
 
-function reportOf(options: UserRoutesOptions): NodeReport {
+function buildNodeReport(options: ClientRoutesOptions): NodeReport {
   const certificate = options.certificate?.();
   return {
-    status: statusOf(options),
+    status: buildNodeStatus(options),
     stats: options.service.stats(),
     ...(certificate && { certificate }),
   };
 }
 
-async function peerAnswer(options: UserRoutesOptions, { query }: RouteRequest): Promise<RouteResponse> {
+async function handlePeerProbe(
+  options: ClientRoutesOptions,
+  { query }: RouteRequest,
+): Promise<RouteResponse> {
   const id = query.get('id') ?? '';
-  const report = reportOf(options);
-  // Behind a load balancer, the request for one member can reach this node.
+  const report = buildNodeReport(options);
+  // Behind a load balancer, the requested member may be this node itself.
   const isSelf = report.status.id === id;
   const answer = isSelf ? { type: 'report' as const, report } : await options.askPeer?.(id);
   if (answer === undefined) throw new RaftError('bad-request', `There is no member with the id "${id}".`);
@@ -246,24 +266,24 @@ async function peerAnswer(options: UserRoutesOptions, { query }: RouteRequest): 
   return buildJsonResponse(200, { type: answer.type, reason: answer.reason, denial: answer.denial });
 }
 
-function statusOf({ service, node }: UserRoutesOptions): NodeStatus {
+function buildNodeStatus({ service, node }: ClientRoutesOptions): NodeStatus {
   return { ...service.status(), ...node };
 }
 
-/** Go examines this many bytes. */
+/** How many leading bytes Go examines to detect a content type. */
 const SNIFFED_BYTES = 512;
 
 /**
- * The content type that Go's server would detect: text, unless one of the first bytes is a control character that does
- * not occur in text. HTML and images are not detected, because no response here is for a browser.
+ * Returns the content type that Go's HTTP server would detect: text, unless one of the first bytes is a control
+ * character that does not occur in text. HTML and images are not detected, because no response here is for a browser.
  */
-function contentTypeOf(bytes: Uint8Array): string {
+function detectContentType(bytes: Uint8Array): string {
   const length = Math.min(bytes.length, SNIFFED_BYTES);
   for (let i = 0; i < length; i++) if (isBinary(bytes[i] ?? 0)) return 'application/octet-stream';
   return TEXT_TYPE;
 }
 
-/** A "binary data byte" of the WHATWG MIME sniffing standard, which Go implements. */
+/** Whether `byte` is a "binary data byte" in the WHATWG MIME sniffing standard, which Go implements. */
 function isBinary(byte: number): boolean {
   return byte <= 0x08 || byte === 0x0b || (byte >= 0x0e && byte <= 0x1a) || (byte >= 0x1c && byte <= 0x1f);
 }

@@ -5,12 +5,14 @@ import { buildJsonResponse, type Route, type RouteRequest } from '../../net/http
 import type { RaftService, RequestOptions } from '../../raft/service.ts';
 
 /**
- * `GET /raft/snapshot`: the state as a snapshot file, with every command acknowledged before the request.
- * `POST /raft/readindex`: what another node asks the leader for this.
+ * Creates two routes:
+ * - `GET /raft/snapshot` returns the state as a snapshot file that includes every command acknowledged before the
+ *   request.
+ * - `POST /raft/readindex` gives a follower the leader's read index, which it needs for that guarantee.
  */
-export function snapshotRoutes(
+export function createSnapshotRoutes(
   service: RaftService,
-  optionsOf: (request: RouteRequest) => RequestOptions,
+  toRequestOptions: (request: RouteRequest) => RequestOptions,
 ): readonly Route[] {
   return [
     {
@@ -19,7 +21,7 @@ export function snapshotRoutes(
       role: 'read',
       bodyBytesMax: SMALL_BODY_BYTES_MAX,
       handle: async (request) => {
-        const { info, state } = await service.snapshot(optionsOf(request));
+        const { info, state } = await service.snapshot(toRequestOptions(request));
         return { status: 200, contentType: 'application/octet-stream', chunks: encodeSnapshot(info, state) };
       },
     },
@@ -29,7 +31,7 @@ export function snapshotRoutes(
       role: 'peer',
       bodyBytesMax: SMALL_BODY_BYTES_MAX,
       handle: async (request) =>
-        buildJsonResponse(200, { index: await service.readIndex(optionsOf(request)) }),
+        buildJsonResponse(200, { index: await service.readIndex(toRequestOptions(request)) }),
     },
   ];
 }

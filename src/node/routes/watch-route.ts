@@ -14,14 +14,17 @@ import { type LogIndex, logIndex } from '../../raft/model/brands.ts';
 import type { RaftService, Watch, WatchNews } from '../../raft/service.ts';
 import type { ChangeSelector } from '../../raft/state-machine.ts';
 
-/** `GET /raft/watch`: a line for each change as it happens, and heartbeats in between. */
-export function watchRoute(service: RaftService, check: (request: RouteRequest) => RouteRequest): Route {
+/** Creates `GET /raft/watch`, which streams a JSON line for each change, with heartbeats in between. */
+export function createWatchRoute(
+  service: RaftService,
+  checkRequest: (request: RouteRequest) => RouteRequest,
+): Route {
   return {
     method: 'GET',
     path: PATHS.watch,
     role: 'read',
     bodyBytesMax: SMALL_BODY_BYTES_MAX,
-    handle: (request) => handleWatch(service, check(request)),
+    handle: (request) => handleWatch(service, checkRequest(request)),
   };
 }
 
@@ -29,50 +32,50 @@ async function handleWatch(
   service: RaftService,
   { query, signal, headersOnly }: RouteRequest,
 ): Promise<RouteStream> {
-  const from = fromOf(query);
+  const from = parseStartIndex(query);
   const together = query.get('together') === 'true';
-  const watch = await service.watch(selectorOf(query), {
+  const watch = await service.watch(parseSelector(query), {
     signal,
     together,
     ...(from === undefined ? {} : { from }),
   });
   if (signal.aborted || headersOnly) watch.close();
   else signal.addEventListener('abort', () => watch.close(), { once: true });
-  return { status: 200, contentType: NDJSON_TYPE, chunks: linesOf(watch, service) };
+  return { status: 200, contentType: NDJSON_TYPE, chunks: streamWatchLines(watch, service) };
 }
 
-/** Ends when the watch is closed. If the watch fails, the last line is its error. */
-async function* linesOf(watch: Watch, service: RaftService): AsyncGenerator<string, void> {
+/** Yields response lines until the watch is closed. If the watch fails, the last line is its error. */
+async function* streamWatchLines(watch: Watch, service: RaftService): AsyncGenerator<string, void> {
   try {
-    for (let news = await watch.next(); news !== undefined; news = await watch.next())
-      yield textOf(news, memberUrls(service));
+    for (let update = await watch.next(); update !== undefined; update = await watch.next())
+      yield formatWatchUpdate(update, listMemberUrls(service));
   } catch (error) {
-    yield lineOf({ type: 'error', ...toErrorBody(toRaftError(error)) });
+    yield formatWatchLine({ type: 'error', ...toErrorBody(toRaftError(error)) });
   } finally {
     watch.close();
   }
 }
 
-function textOf({ changes, index, leader }: WatchNews, members: readonly string[]): string {
+function formatWatchUpdate({ changes, index, leader }: WatchNews, members: readonly string[]): string {
   const lines = changes.map((change, at) =>
-    lineOf(changes[at + 1]?.index === change.index ? { ...change, more: true } : change),
+    formatWatchLine(changes[at + 1]?.index === change.index ? { ...change, more: true } : change),
   );
   if (lines.length > 0) return lines.join('');
-  return lineOf({ type: 'heartbeat', index, leaderId: leader?.id ?? null, members });
+  return formatWatchLine({ type: 'heartbeat', index, leaderId: leader?.id ?? null, members });
 }
 
-function memberUrls(service: RaftService): readonly string[] {
+function listMemberUrls(service: RaftService): readonly string[] {
   return service
     .status()
     .members.map(({ url }) => url)
     .filter((url) => url !== null);
 }
 
-function lineOf(line: WatchLine): string {
+function formatWatchLine(line: WatchLine): string {
   return `${JSON.stringify(line)}\n`;
 }
 
-function selectorOf(query: URLSearchParams): ChangeSelector {
+function parseSelector(query: URLSearchParams): ChangeSelector {
   const key = query.get('key');
   const prefix = query.get('prefix');
   const text = key ?? prefix ?? '';
@@ -86,7 +89,7 @@ function selectorOf(query: URLSearchParams): ChangeSelector {
   return key === null ? { type: 'prefix', prefix: text } : { type: 'key', key };
 }
 
-function fromOf(query: URLSearchParams): LogIndex | undefined {
+function parseStartIndex(query: URLSearchParams): LogIndex | undefined {
   const text = query.get('from');
   if (text === null) return undefined;
   const value = /^[0-9]{1,16}$/.test(text) ? Number(text) : 0;

@@ -1,8 +1,8 @@
 import { readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { makeDirectories } from '../../lib/sys/owner.ts';
-import { PREPARED, setDataAside } from '../../node/recovery/set-aside.ts';
-import { readStartup } from '../../node/startup.ts';
+import { moveDataAside, STAGING_DIRECTORY } from '../../node/recovery/set-aside.ts';
+import { readStartupSettings } from '../../node/startup.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { beginCluster } from './begin-cluster.ts';
 import type { Survivor } from './read-survivor.ts';
@@ -14,12 +14,12 @@ import type { Survivor } from './read-survivor.ts';
 export async function recoverNode(survivor: Survivor, url: string, clusterId: string): Promise<string> {
   const { directory, identity } = survivor;
   // Inside the directory, because its parent may have another owner, or be on another disk.
-  const fresh = join(directory, PREPARED);
+  const fresh = join(directory, STAGING_DIRECTORY);
   await rm(fresh, { recursive: true, force: true });
   await makeDirectories(fresh);
   await beginCluster({ from: survivor, to: fresh, url, clusterId });
-  const startup = await readStartup(directory);
-  const kept = await setDataAside(directory, identity.id, {
+  const startup = await readStartupSettings(directory);
+  const kept = await moveDataAside(directory, identity.id, {
     startup: startup && { ...startup, join: undefined },
   });
   for (const name of (await readdir(fresh)).filter((each) => each !== NODE_FILE))

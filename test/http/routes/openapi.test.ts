@@ -3,9 +3,9 @@ import { pathToFileURL } from 'node:url';
 import { createClient } from '@hey-api/openapi-ts';
 import { Validator } from '@seriousme/openapi-schema-validator';
 import { expect, it, onTestFinished } from 'vitest';
-import { describeRoutes, withDescription } from '../../../src/node/routes/openapi/document.ts';
+import { addOpenApiRoute, renderOpenApiDocument } from '../../../src/node/routes/openapi/document.ts';
 import { OPERATIONS } from '../../../src/node/routes/openapi/operations.ts';
-import { userRoutes } from '../../../src/node/routes/routes.ts';
+import { createClientRoutes } from '../../../src/node/routes/routes.ts';
 import { type RunningNode, startNode } from '../../../src/node/start-node.ts';
 import { freePorts } from '../../../src/operate/local/free-ports.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
@@ -19,12 +19,12 @@ import { DescribedAnswers, type Description, requestsIn } from './described-answ
 /** The routes of a node with this state machine. */
 function routesOf(machine: string) {
   const node = { clusterId: '', incarnation: '', version: '', pid: 0, machine };
-  const users = userRoutes({ service: fakeService({}), node });
-  return withDescription([...createPeerRoutes(nodeId('1'), () => {}), ...users], '0.2.7');
+  const users = createClientRoutes({ service: fakeService({}), node });
+  return addOpenApiRoute([...createPeerRoutes(nodeId('1'), () => {}), ...users], '0.2.7');
 }
 
 function descriptionOf(machine: string): Description {
-  return JSON.parse(describeRoutes(routesOf(machine), '0.2.7'));
+  return JSON.parse(renderOpenApiDocument(routesOf(machine), '0.2.7'));
 }
 
 it('the description is valid OpenAPI, and does not tell strangers which patch is installed', async () => {

@@ -3,7 +3,7 @@ import { buildCallerHeader } from '../../../src/client/protocol/command-headers.
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
 import { COMMAND_BYTES_MAX, SMALL_BODY_BYTES_MAX } from '../../../src/lib/limits.ts';
-import { userRoutes } from '../../../src/node/routes/routes.ts';
+import { createClientRoutes } from '../../../src/node/routes/routes.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import type { MembershipRequest, RaftService } from '../../../src/raft/service.ts';
 import { RawClient } from '../../support/raw-client.ts';
@@ -288,7 +288,7 @@ it('only another node may say whose command it forwards', async () => {
     },
   });
   const node = { clusterId: 'a', incarnation: 'b', version: '1', pid: 1, machine: 'kv' };
-  const route = userRoutes({ service, node }).find(({ path }) => path === '/raft/command');
+  const route = createClientRoutes({ service, node }).find(({ path }) => path === '/raft/command');
   if (route === undefined || !('handle' in route)) throw new Error('There is no such route');
   const headers = { 'raft-forwarded': '1', ...buildCallerHeader('ann') };
   const rest = { body: encodeUtf8('c'), query: new URLSearchParams(), signal: new AbortController().signal };

@@ -1,9 +1,9 @@
 import type { RaftErrorCode } from '../../../lib/errors.ts';
 import { HEADERS } from '../../../net/http/paths.ts';
 import { NDJSON_TYPE } from '../../../net/http/route.ts';
-import { bytes, choice, integer, type Schema, string } from './schema.ts';
+import { bytes, enumeration, integer, type Schema, string } from './schema.ts';
 
-/** One request of the API. Its route has the rest, such as the role of the caller. */
+/** The OpenAPI description of one method and path. Other details, such as the required role, come from its route. */
 export interface Operation {
   /** The name of the function in a generated client. */
   readonly id: string;
@@ -12,14 +12,14 @@ export interface Operation {
   readonly isDeprecated?: true;
   readonly parameters?: readonly Parameter[];
   readonly body?: Content;
-  /** The answer with status 200. */
+  /** The body of the 200 response. */
   readonly answer: Content;
   readonly answerHeaders?: readonly string[];
-  /** The errors that a client should expect. Each has the status of its code. */
+  /** The error codes that a client should expect. Each code determines its HTTP status. */
   readonly errors: readonly RaftErrorCode[];
-  /** Other statuses, and what they mean. All but 304 have an `ErrorBody`. */
+  /** Descriptions of further status codes. All except 304 have an `ErrorBody`. */
   readonly statuses?: Readonly<Record<number, string>>;
-  /** What the route answers with an error, if not an `ErrorBody`. */
+  /** The body of an error response, for a route that does not send an `ErrorBody`. */
   readonly failure?: Content;
 }
 
@@ -31,43 +31,57 @@ export interface Parameter {
   readonly schema: Schema<never>;
 }
 
-/** What a request or a response can contain, by media type. */
+/** The schemas of a request or response body, by media type. */
 export type Content = Readonly<Record<string, { readonly schema: Schema<never> }>>;
 
 export const TEXT_CONTENT: Content = { 'text/plain': { schema: string } };
 
 export const BYTES_CONTENT: Content = { 'application/octet-stream': { schema: bytes } };
 
-/** What the state machine takes and answers. That of the key-value store is text. */
+/** The body of a state machine command or response: text for the key-value store, otherwise arbitrary bytes. */
 export const MACHINE_CONTENT: Content = { ...TEXT_CONTENT, ...BYTES_CONTENT };
 
-export function json(schema: Schema<never>): Content {
+export function toJsonContent(schema: Schema<never>): Content {
   return { 'application/json': { schema } };
 }
 
-/** A JSON document per line. OpenAPI 3.0 has no word for it, so the schema of a line is in an extension. */
-export function lines(line: Schema<never>): Content {
+/**
+ * Describes a body with one JSON document per line. OpenAPI 3.0 cannot express this, so the line's schema goes in the
+ * extension `x-line`.
+ */
+export function toNdjsonContent(line: Schema<never>): Content {
   return { [NDJSON_TYPE]: { schema: { ...string, 'x-line': line } } };
 }
 
-export function query(name: string, description: string, schema: Schema<never> = string): Parameter {
+export function defineQueryParameter(
+  name: string,
+  description: string,
+  schema: Schema<never> = string,
+): Parameter {
   return { name, in: 'query', description, schema };
 }
 
-export function header(name: string, description: string, schema: Schema<never> = string): Parameter {
+export function defineHeaderParameter(
+  name: string,
+  description: string,
+  schema: Schema<never> = string,
+): Parameter {
   return { name, in: 'header', description, schema };
 }
 
-export const CONSISTENCY = query(
+export const CONSISTENCY_PARAMETER = defineQueryParameter(
   'consistency',
   '`stale` reads what this node has applied.',
-  choice('linearizable', 'stale'),
+  enumeration('linearizable', 'stale'),
 );
 
-/** The session headers of a command. With them it is applied once, even if it is sent again. */
-export const SESSION: readonly Parameter[] = [
-  header(HEADERS.session, 'The id of a session: 32 hexadecimal digits. Send all four headers or none.'),
-  header(HEADERS.sequence, 'The number of the command in its session, from 1.', integer),
-  header(HEADERS.acknowledged, 'The lowest number without a response so far.', integer),
-  header(HEADERS.sessionOpened, '`lastApplied` of a node when the session began.', integer),
+/** The session headers, which ensure that a command is applied only once even if it is retried. */
+export const SESSION_PARAMETERS: readonly Parameter[] = [
+  defineHeaderParameter(
+    HEADERS.session,
+    'The id of a session: 32 hexadecimal digits. Send all four headers or none.',
+  ),
+  defineHeaderParameter(HEADERS.sequence, 'The number of the command in its session, from 1.', integer),
+  defineHeaderParameter(HEADERS.acknowledged, 'The lowest number without a response so far.', integer),
+  defineHeaderParameter(HEADERS.sessionOpened, '`lastApplied` of a node when the session began.', integer),
 ];

@@ -2,16 +2,16 @@ import type { RaftErrorCode } from '../../../lib/errors.ts';
 import { HEADERS } from '../../../net/http/paths.ts';
 import {
   BYTES_CONTENT,
-  CONSISTENCY,
-  header,
-  json,
-  lines,
+  CONSISTENCY_PARAMETER,
+  defineHeaderParameter,
+  defineQueryParameter,
   MACHINE_CONTENT,
   type Operation,
   type Parameter,
-  query,
-  SESSION,
+  SESSION_PARAMETERS,
   TEXT_CONTENT,
+  toJsonContent,
+  toNdjsonContent,
 } from './operation.ts';
 import { integer, string } from './schema.ts';
 import {
@@ -20,24 +20,24 @@ import {
   membership,
   nodeReport,
   nodeStatus,
-  peerAnswer,
-  peers,
+  probeResult,
   reservation,
   reservationResult,
-  transfer,
-  transferred,
-  upgraded,
+  setConfigurationRequest,
+  transferRequest,
+  transferResult,
+  upgradeResult,
   watchLine,
-  written,
+  writeResult,
 } from './schemas.ts';
 
-/** Errors of every request that the leader handles. */
-const LEADER: readonly RaftErrorCode[] = ['no-leader', 'not-leader', 'too-many', 'unreachable'];
+/** The errors that any request handled by the leader can return. */
+const LEADER_ERRORS: readonly RaftErrorCode[] = ['no-leader', 'not-leader', 'too-many', 'unreachable'];
 
-const READ: readonly RaftErrorCode[] = [...LEADER, 'bad-request', 'machine-error'];
+const READ_ERRORS: readonly RaftErrorCode[] = [...LEADER_ERRORS, 'bad-request', 'machine-error'];
 
-const WRITE: readonly RaftErrorCode[] = [
-  ...READ,
+const WRITE_ERRORS: readonly RaftErrorCode[] = [
+  ...READ_ERRORS,
   'too-large',
   'session-expired',
   'outcome-unknown',
@@ -46,8 +46,8 @@ const WRITE: readonly RaftErrorCode[] = [
   'disk-full',
 ];
 
-const CHANGE: readonly RaftErrorCode[] = [
-  ...LEADER,
+const MEMBERSHIP_CHANGE_ERRORS: readonly RaftErrorCode[] = [
+  ...LEADER_ERRORS,
   'bad-request',
   'usage',
   'answered-no',
@@ -58,7 +58,7 @@ const CHANGE: readonly RaftErrorCode[] = [
   'outcome-unknown',
 ];
 
-const KEY: Parameter = {
+const KEY_PARAMETER: Parameter = {
   name: 'key',
   in: 'path',
   required: true,
@@ -66,41 +66,53 @@ const KEY: Parameter = {
   schema: string,
 };
 
-const IF_MATCH = header('If-Match', 'Only if the item still has this `ETag`; `*`: only if there is an item.');
+const IF_MATCH = defineHeaderParameter(
+  'If-Match',
+  'Only if the item still has this `ETag`; `*`: only if there is an item.',
+);
 
-const COMMAND = {
+const COMMAND_OPERATION = {
   tag: 'commands',
   body: MACHINE_CONTENT,
   answer: MACHINE_CONTENT,
   answerHeaders: [HEADERS.index, HEADERS.term],
-  errors: WRITE,
+  errors: WRITE_ERRORS,
 };
 
-const BAD_WRITE = '`bad-request`, also for a condition or an expiry in the query, such as `cas` or `ttl`.';
+const BAD_WRITE_DESCRIPTION =
+  '`bad-request`, also for a condition or an expiry in the query, such as `cas` or `ttl`.';
 
-/** All requests but those between nodes. A parameter at the end of a path takes the rest of it. */
+/**
+ * Every operation of the client API, by method and path; messages between nodes are left out. A parameter at the end
+ * of a path matches the entire rest of the path.
+ */
 export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'GET /kv': {
     id: 'listItems',
     tag: 'items',
     summary: 'List items in the order of their keys.',
     parameters: [
-      query('prefix', 'Only keys that begin with this.'),
-      query('after', 'Only keys after this one.'),
-      query('limit', 'The maximum number of items.', integer),
-      CONSISTENCY,
+      defineQueryParameter('prefix', 'Only keys that begin with this.'),
+      defineQueryParameter('after', 'Only keys after this one.'),
+      defineQueryParameter('limit', 'The maximum number of items.', integer),
+      CONSISTENCY_PARAMETER,
     ],
-    answer: json(itemPage),
-    errors: READ,
+    answer: toJsonContent(itemPage),
+    errors: READ_ERRORS,
   },
   'GET /kv/{key}': {
     id: 'getItem',
     tag: 'items',
     summary: 'Read the value of an item.',
-    parameters: [KEY, CONSISTENCY, IF_MATCH, header('If-None-Match', 'Only if the item has another `ETag`.')],
+    parameters: [
+      KEY_PARAMETER,
+      CONSISTENCY_PARAMETER,
+      IF_MATCH,
+      defineHeaderParameter('If-None-Match', 'Only if the item has another `ETag`.'),
+    ],
     answer: TEXT_CONTENT,
     answerHeaders: ['ETag'],
-    errors: READ,
+    errors: READ_ERRORS,
     statuses: {
       304: 'The item still has the `ETag` of `If-None-Match`.',
       404: 'There is no such key.',
@@ -111,67 +123,75 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     id: 'putItem',
     tag: 'items',
     summary: 'Write an item.',
-    parameters: [KEY, IF_MATCH, header('If-None-Match', '`*`: only if there is no item.'), ...SESSION],
+    parameters: [
+      KEY_PARAMETER,
+      IF_MATCH,
+      defineHeaderParameter('If-None-Match', '`*`: only if there is no item.'),
+      ...SESSION_PARAMETERS,
+    ],
     body: TEXT_CONTENT,
-    answer: json(written),
+    answer: toJsonContent(writeResult),
     answerHeaders: ['ETag'],
-    errors: WRITE,
-    statuses: { 400: BAD_WRITE, 412: 'The condition does not hold. Nothing was written.' },
+    errors: WRITE_ERRORS,
+    statuses: { 400: BAD_WRITE_DESCRIPTION, 412: 'The condition does not hold. Nothing was written.' },
   },
   'DELETE /kv/{key}': {
     id: 'deleteItem',
     tag: 'items',
     summary: 'Delete an item.',
-    parameters: [KEY, IF_MATCH, ...SESSION],
-    answer: json(written),
-    errors: WRITE,
+    parameters: [KEY_PARAMETER, IF_MATCH, ...SESSION_PARAMETERS],
+    answer: toJsonContent(writeResult),
+    errors: WRITE_ERRORS,
     statuses: {
-      400: BAD_WRITE,
+      400: BAD_WRITE_DESCRIPTION,
       404: 'There is no such key.',
       412: 'The condition does not hold. Nothing was deleted.',
     },
   },
   'POST /raft/command': {
-    ...COMMAND,
+    ...COMMAND_OPERATION,
     id: 'sendCommand',
     summary: 'Apply a command, and return the response of the state machine.',
-    parameters: SESSION,
+    parameters: SESSION_PARAMETERS,
   },
   'POST /raft/sessioncommand': {
-    ...COMMAND,
+    ...COMMAND_OPERATION,
     id: 'sendSessionCommand',
     summary: 'The same in a session, so that it is safe to repeat.',
-    parameters: SESSION.map((parameter) => ({ ...parameter, required: true })),
+    parameters: SESSION_PARAMETERS.map((parameter) => ({ ...parameter, required: true })),
   },
   'POST /raft/commands': {
     id: 'sendCommands',
     tag: 'commands',
     summary: 'Apply many commands, one per line.',
-    parameters: SESSION,
+    parameters: SESSION_PARAMETERS,
     body: TEXT_CONTENT,
-    answer: lines(commandLine),
+    answer: toNdjsonContent(commandLine),
     errors: [],
   },
   'POST /raft/query': {
     id: 'sendQuery',
     tag: 'commands',
     summary: 'Query the state machine.',
-    parameters: [CONSISTENCY],
+    parameters: [CONSISTENCY_PARAMETER],
     body: MACHINE_CONTENT,
     answer: MACHINE_CONTENT,
-    errors: [...READ, 'too-large'],
+    errors: [...READ_ERRORS, 'too-large'],
   },
   'GET /raft/watch': {
     id: 'watchKeys',
     tag: 'commands',
     summary: 'Watch a key, or all keys with a prefix. The response is a stream that does not end.',
     parameters: [
-      query('key', 'Either this or `prefix`.'),
-      query('prefix', 'Either this or `key`.'),
-      query('from', 'The first index to report. Required on nodes that do not lead.', integer),
-      query('together', '`true`: accept several changes with the same index. All but the last have `more`.'),
+      defineQueryParameter('key', 'Either this or `prefix`.'),
+      defineQueryParameter('prefix', 'Either this or `key`.'),
+      defineQueryParameter('from', 'The first index to report. Required on nodes that do not lead.', integer),
+      defineQueryParameter(
+        'together',
+        '`true`: accept several changes with the same index. All but the last have `more`.',
+      ),
     ],
-    answer: lines(watchLine),
+    answer: toNdjsonContent(watchLine),
     errors: ['bad-request', 'no-leader', 'not-leader', 'too-many', 'compacted', 'unsupported'],
   },
   'GET /raft/snapshot': {
@@ -179,13 +199,13 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     tag: 'cluster',
     summary: 'The state as a snapshot file.',
     answer: BYTES_CONTENT,
-    errors: [...LEADER, 'unsupported'],
+    errors: [...LEADER_ERRORS, 'unsupported'],
   },
   'GET /raft/log': {
     id: 'getLog',
     tag: 'cluster',
     summary: 'Committed entries of this node, as frames.',
-    parameters: [query('from', 'The first index. Default: 1.', integer)],
+    parameters: [defineQueryParameter('from', 'The first index. Default: 1.', integer)],
     answer: BYTES_CONTENT,
     errors: ['bad-request', 'compacted'],
   },
@@ -193,22 +213,22 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     id: 'getStatus',
     tag: 'cluster',
     summary: 'The status of the node, and the cluster from its point of view.',
-    answer: json(nodeStatus),
+    answer: toJsonContent(nodeStatus),
     errors: [],
   },
   'GET /raft/stats': {
     id: 'getStats',
     tag: 'cluster',
     summary: 'The same, with measurements and recent events.',
-    answer: json(nodeReport),
+    answer: toJsonContent(nodeReport),
     errors: [],
   },
   'GET /raft/peer': {
     id: 'getPeer',
     tag: 'cluster',
     summary: 'The stats of another member, as this node receives them.',
-    parameters: [{ ...query('id', 'The id of the member.'), required: true }],
-    answer: json(peerAnswer),
+    parameters: [{ ...defineQueryParameter('id', 'The id of the member.'), required: true }],
+    answer: toJsonContent(probeResult),
     errors: ['bad-request'],
   },
   'GET /raft/id': {
@@ -222,42 +242,49 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     id: 'setMembers',
     tag: 'cluster',
     summary: 'Replace the members of the cluster. The response is sent when the new members are in effect.',
-    body: json(membership),
-    answer: json(written),
-    errors: CHANGE,
+    body: toJsonContent(membership),
+    answer: toJsonContent(writeResult),
+    errors: MEMBERSHIP_CHANGE_ERRORS,
   },
   'POST /raft/setconfiguration': {
     id: 'setConfiguration',
     tag: 'cluster',
     summary: 'The same for programs of peterbourgon/raft. Errors are text.',
     isDeprecated: true,
-    body: json(peers),
+    body: toJsonContent(setConfigurationRequest),
     answer: TEXT_CONTENT,
-    errors: CHANGE,
+    errors: MEMBERSHIP_CHANGE_ERRORS,
     failure: TEXT_CONTENT,
   },
   'POST /raft/transfer': {
     id: 'transferLeadership',
     tag: 'cluster',
     summary: 'Make another node the leader.',
-    body: json(transfer),
-    answer: json(transferred),
-    errors: [...LEADER, 'bad-request', 'usage', 'change-in-progress', 'unsupported', 'outcome-unknown'],
+    body: toJsonContent(transferRequest),
+    answer: toJsonContent(transferResult),
+    errors: [
+      ...LEADER_ERRORS,
+      'bad-request',
+      'usage',
+      'change-in-progress',
+      'unsupported',
+      'outcome-unknown',
+    ],
   },
   'POST /raft/upgrade': {
     id: 'finishUpgrade',
     tag: 'cluster',
     summary: 'Finish an upgrade. Only the leader accepts this.',
-    answer: json(upgraded),
+    answer: toJsonContent(upgradeResult),
     errors: ['not-leader', 'unsupported', 'outcome-unknown'],
   },
   'POST /raft/reserve': {
     id: 'reserveStop',
     tag: 'cluster',
     summary: 'Reserve the stop of a node. Only the leader accepts this.',
-    body: json(reservation),
-    answer: json(reservationResult),
-    errors: [...LEADER, 'bad-request', 'usage', 'unsupported', 'outcome-unknown'],
+    body: toJsonContent(reservation),
+    answer: toJsonContent(reservationResult),
+    errors: [...LEADER_ERRORS, 'bad-request', 'usage', 'unsupported', 'outcome-unknown'],
   },
   'GET /metrics': {
     id: 'getMetrics',
@@ -285,7 +312,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     id: 'getDescription',
     tag: 'monitoring',
     summary: 'This description.',
-    answer: json({ type: 'object' }),
+    answer: toJsonContent({ type: 'object' }),
     errors: [],
   },
 };

@@ -1,10 +1,13 @@
+// Type-checked builders for OpenAPI schemas. They are named after the schema that they build, so that a definition
+// reads like a type.
+
 /**
- * A schema of OpenAPI 3.0 that accepts every value of type T. The compiler checks this, so a change of an API type
- * requires a change of its description.
+ * An OpenAPI 3.0 schema that accepts every value of type `T`. The compiler checks this, so an API type cannot change
+ * without its schema.
  */
 export interface Schema<in T> {
   readonly [keyword: string]: unknown;
-  /** Only for the compiler. */
+  /** A phantom member that ties the schema to `T`. It is never set. */
   readonly accepts?: (value: T) => void;
 }
 
@@ -23,15 +26,15 @@ type Properties<T> = {
 };
 
 export const string: Schema<string> = { type: 'string' };
-export const flag: Schema<boolean> = { type: 'boolean' };
+export const boolean: Schema<boolean> = { type: 'boolean' };
 /** A count, an index or a term. */
 export const integer: Schema<number> = { type: 'integer', format: 'int64' };
 /** A measurement. */
 export const number: Schema<number> = { type: 'number' };
-/** Any bytes. */
+/** Arbitrary binary data. */
 export const bytes: Schema<string> = { type: 'string', format: 'binary' };
 
-export function choice<const V extends string>(...values: readonly V[]): Schema<V> {
+export function enumeration<const V extends string>(...values: readonly V[]): Schema<V> {
   return { type: 'string', enum: values };
 }
 
@@ -40,7 +43,7 @@ export function nullable<T>(schema: Schema<T>): Schema<T | null> {
   return { ...keywords, nullable: true };
 }
 
-export function list<T>(items: Schema<T>): Schema<readonly T[]> {
+export function array<T>(items: Schema<T>): Schema<readonly T[]> {
   return { type: 'array', items };
 }
 
@@ -48,21 +51,21 @@ export function optional<T>(schema: Schema<T>): Optional<T> {
   return { optional: schema };
 }
 
-/** The same schema with a sentence about the value. */
-export function about<T>(description: string, schema: Schema<T>): Schema<T> {
+/** Returns the schema with a description added. */
+export function annotate<T>(description: string, schema: Schema<T>): Schema<T> {
   return { ...schema, description };
 }
 
 /**
- * An object with these properties; later versions may add others. A union is one object, too, in which the properties that
- * not all of its types have are optional: generators make better code of this than of `oneOf`.
+ * Builds an object schema; later versions may add properties. A union also becomes a single object, in which
+ * properties that some variants lack are optional: client generators produce better code from this than from `oneOf`.
  */
 export function object<T>(properties: Properties<T>): Schema<T> {
   const all = Object.entries<Schema<never> | Optional<never>>(properties);
   const required = all.flatMap(([name, property]) => (isOptional(property) ? [] : [name]));
   return {
     type: 'object',
-    // An empty list is not allowed.
+    // OpenAPI does not allow an empty `required` list.
     ...(required.length === 0 ? {} : { required }),
     properties: Object.fromEntries(
       all.map(([name, property]) => [name, isOptional(property) ? property.optional : property]),

@@ -1,3 +1,5 @@
+// The OpenAPI schemas of the request and response bodies of the HTTP API.
+
 import type { NodeProbeFailure, NodeProbeResult } from '../../../client/protocol/peer-answer.ts';
 import type {
   CommandLine,
@@ -23,31 +25,42 @@ import type {
   ServiceEvent,
   ServiceStats,
 } from '../../../raft/stats.ts';
-import { about, choice, flag, integer, list, nullable, number, object, optional, string } from './schema.ts';
+import {
+  annotate,
+  array,
+  boolean,
+  enumeration,
+  integer,
+  nullable,
+  number,
+  object,
+  optional,
+  string,
+} from './schema.ts';
 
-/** The id of a node. Many are above 2^53, so it is not a number. */
-const id = about('An integer up to 2^64-1 in decimal.', string);
+/** A node id. It is a string, because many ids exceed 2^53. */
+const id = annotate('An integer up to 2^64-1 in decimal.', string);
 
 const lockState = object<LockState>({
   name: string,
   slots: integer,
-  holders: list(object({ owner: string, lease: integer, slot: integer, token: integer, sinceMs: integer })),
+  holders: array(object({ owner: string, lease: integer, slot: integer, token: integer, sinceMs: integer })),
   waiting: integer,
 });
 
-const denial = about(
+const denial = annotate(
   'Why TLS, a certificate or a token was not accepted.',
   object<Denial>({
-    cause: about('Later versions may have other causes.', string),
-    limitMs: optional(about('When the validity ends or begins, in milliseconds since 1970.', integer)),
+    cause: annotate('Later versions may have other causes.', string),
+    limitMs: optional(annotate('When the validity ends or begins, in milliseconds since 1970.', integer)),
   }),
 );
 
 const error = object<ErrorBody['error']>({
-  code: about('Stable, unlike the message. Later versions may have other codes.', string),
+  code: annotate('Stable, unlike the message. Later versions may have other codes.', string),
   message: string,
-  suggestions: about('What to do next, one line each.', list(string)),
-  leader: optional(about('Missing if no leader is known.', object({ id, url: optional(string) }))),
+  suggestions: annotate('What to do next, one line each.', array(string)),
+  leader: optional(annotate('Missing if no leader is known.', object({ id, url: optional(string) }))),
   denial: optional(denial),
 });
 
@@ -56,12 +69,12 @@ export const errorBody = object<ErrorBody>({ error });
 const member = object<MemberStatus>({
   id,
   url: nullable(string),
-  part: choice('voter', 'learner', 'joining', 'leaving'),
-  isHeard: about('Null on all nodes but the leader.', nullable(flag)),
-  matchIndex: about('Null on all nodes but the leader.', nullable(integer)),
+  part: enumeration('voter', 'learner', 'joining', 'leaving'),
+  isHeard: annotate('Null on all nodes but the leader.', nullable(boolean)),
+  matchIndex: annotate('Null on all nodes but the leader.', nullable(integer)),
   incarnation: nullable(string),
-  dialect: optional(choice('extended')),
-  mayBeOriginal: optional(flag),
+  dialect: optional(enumeration('extended')),
+  mayBeOriginal: optional(boolean),
 });
 
 export const nodeStatus = object<NodeStatus>({
@@ -71,7 +84,7 @@ export const nodeStatus = object<NodeStatus>({
   incarnation: string,
   version: string,
   pid: integer,
-  role: choice('follower', 'pre-candidate', 'candidate', 'leader'),
+  role: enumeration('follower', 'pre-candidate', 'candidate', 'leader'),
   term: integer,
   votedFor: nullable(id),
   leaderId: nullable(id),
@@ -81,15 +94,15 @@ export const nodeStatus = object<NodeStatus>({
   lastApplied: integer,
   logTimeMs: optional(integer),
   machine: string,
-  isOutdated: flag,
+  isOutdated: boolean,
   outdatedBy: optional(id),
   level: optional(integer),
   levelMax: optional(integer),
-  members: list(member),
+  members: array(member),
   configuration: object({
     index: integer,
-    phase: choice('stable', 'adjusting', 'catching-up', 'joint', 'new'),
-    waitsFor: list(id),
+    phase: enumeration('stable', 'adjusting', 'catching-up', 'joint', 'new'),
+    waitsFor: array(id),
   }),
 });
 
@@ -103,7 +116,7 @@ const recentLatency = object<RecentLatency>({
 const latency = object<Latency>({
   count: integer,
   sumMs: number,
-  buckets: list(integer),
+  buckets: array(integer),
   recent: recentLatency,
 });
 
@@ -130,22 +143,22 @@ const linkStats = object<LinkStats>({
   acceptedMs: nullable(number),
 });
 
-const role = choice('follower', 'pre-candidate', 'candidate', 'leader');
+const role = enumeration('follower', 'pre-candidate', 'candidate', 'leader');
 
 const serviceEvent = object<ServiceEvent>({
   atMs: number,
-  type: choice('started', 'role', 'leader', 'configuration', 'caughtUp', 'outdated', 'removed', 'slow'),
+  type: enumeration('started', 'role', 'leader', 'configuration', 'caughtUp', 'outdated', 'removed', 'slow'),
   role: optional(role),
   previous: optional(role),
   term: optional(integer),
   reason: optional(string),
   leaderId: optional(string),
   index: optional(integer),
-  voters: optional(list(string)),
-  oldVoters: optional(nullable(list(string))),
-  learners: optional(list(string)),
+  voters: optional(array(string)),
+  oldVoters: optional(nullable(array(string))),
+  learners: optional(array(string)),
   by: optional(string),
-  what: optional(choice('disk', 'process')),
+  what: optional(enumeration('disk', 'process')),
   tookMs: optional(number),
 });
 
@@ -165,24 +178,24 @@ const serviceStats = object<ServiceStats>({
   queues: object({ proposals: integer, reads: integer, applies: integer, refused: integer }),
   writingForMs: number,
   writes: optional(object({ count: integer, entries: integer, bytes: integer })),
-  peers: list(peerStats),
-  links: optional(list(linkStats)),
+  peers: array(peerStats),
+  links: optional(array(linkStats)),
   watches: optional(integer),
   leases: optional(integer),
-  locks: optional(object({ count: integer, first: list(lockState) })),
+  locks: optional(object({ count: integer, first: array(lockState) })),
   electionTimeoutMs: optional(number),
-  differences: list(object({ id: string, after: integer, through: integer })),
-  history: object({ commandsPerSecond: list(number), commitP99Ms: list(nullable(number)) }),
+  differences: array(object({ id: string, after: integer, through: integer })),
+  history: object({ commandsPerSecond: array(number), commitP99Ms: array(nullable(number)) }),
   disk: object({
     logBytes: integer,
     freeBytes: nullable(integer),
-    isAlmostFull: flag,
-    isLogLost: optional(flag),
+    isAlmostFull: boolean,
+    isLogLost: optional(boolean),
     failure: optional(string),
   }),
   state: optional(object({ bytes: integer, bytesMax: integer })),
   process: nullable(object({ cpuMs: number, cpu: number, memoryBytes: integer })),
-  events: list(serviceEvent),
+  events: array(serviceEvent),
 });
 
 export const nodeReport = object<NodeReport>({
@@ -191,16 +204,16 @@ export const nodeReport = object<NodeReport>({
   certificate: optional(object({ startsMs: integer, endsMs: integer })),
 });
 
-type SentAnswer = Exclude<NodeProbeResult, NodeProbeFailure> | Omit<NodeProbeFailure, 'error'>;
+type RelayedProbeResult = Exclude<NodeProbeResult, NodeProbeFailure> | Omit<NodeProbeFailure, 'error'>;
 
-export const peerAnswer = object<SentAnswer>({
-  type: about('`report`, or the kind of failure.', string),
+export const probeResult = object<RelayedProbeResult>({
+  type: annotate('`report`, or the kind of failure.', string),
   report: optional(nodeReport),
   reason: optional(string),
   denial: optional(denial),
 });
 
-/** A line of the answer to `POST /raft/commands`. */
+/** A line of the response to `POST /raft/commands`. */
 export const commandLine = object<CommandLine | ErrorBody>({
   index: optional(integer),
   term: optional(integer),
@@ -211,65 +224,65 @@ export const commandLine = object<CommandLine | ErrorBody>({
 
 /** A line of `GET /raft/watch`. */
 export const watchLine = object<WatchLine>({
-  type: about('`put`, `delete`, `heartbeat` or `error`. Ignore lines with another type.', string),
+  type: annotate('`put`, `delete`, `heartbeat` or `error`. Ignore lines with another type.', string),
   index: optional(integer),
   key: optional(string),
   value: optional(nullable(string)),
-  more: optional(flag),
+  more: optional(boolean),
   leaderId: optional(nullable(id)),
-  members: optional(list(string)),
+  members: optional(array(string)),
   error: optional(error),
 });
 
 export const itemPage = object({
-  items: list(object({ key: string, value: string, index: integer, lease: optional(integer) })),
-  next: about('The address of the next page, if there is one.', nullable(string)),
+  items: array(object({ key: string, value: string, index: integer, lease: optional(integer) })),
+  next: annotate('The address of the next page, if there is one.', nullable(string)),
 });
 
-export const written = object({ index: about('The index of the command in the log.', integer) });
+export const writeResult = object({ index: annotate('The index of the command in the log.', integer) });
 
 const address = object({ id, url: string });
 
 /** The body of `POST /raft/configuration`. */
 export const membership = object({
-  voters: list(address),
-  learners: optional(list(address)),
+  voters: array(address),
+  learners: optional(array(address)),
   expect: optional(nullable(integer)),
-  force: optional(flag),
-  dryRun: optional(flag),
+  force: optional(boolean),
+  dryRun: optional(boolean),
 });
 
 /** The body of `POST /raft/setconfiguration`. */
-export const peers = object({ peers: list(address) });
+export const setConfigurationRequest = object({ peers: array(address) });
 
-export const transfer = object({ target: about('Null for the best candidate.', nullable(id)) });
+export const transferRequest = object({ target: annotate('Null for the best candidate.', nullable(id)) });
 
-export const transferred = object<TransferResult>({ leaderId: id });
+export const transferResult = object<TransferResult>({ leaderId: id });
 
 export const reservation = object<ReservationRequest>({
   id,
   ttlMs: integer,
   owner: string,
-  isShared: optional(flag),
+  isShared: optional(boolean),
 });
 
 export const reservationResult = object<ReservationResult>({
-  index: about('Null if it is refused.', nullable(integer)),
-  reserved: list(id),
-  unready: list(id),
+  index: annotate('Null if it is refused.', nullable(integer)),
+  reserved: array(id),
+  unready: array(id),
 });
 
-export const upgraded = object<UpgradeResult>({ level: integer, isRaised: flag });
+export const upgradeResult = object<UpgradeResult>({ level: integer, isRaised: boolean });
 
-/** By the names that generated clients give to their types. */
+/** The named schemas. Generated clients use these keys as type names. */
 export const SCHEMAS = {
   ErrorBody: errorBody,
   ItemPage: itemPage,
-  Written: written,
+  Written: writeResult,
   NodeStatus: nodeStatus,
   Member: member,
   NodeReport: nodeReport,
-  PeerAnswer: peerAnswer,
+  PeerAnswer: probeResult,
   CommandLine: commandLine,
   WatchLine: watchLine,
   Membership: membership,

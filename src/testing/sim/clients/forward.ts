@@ -9,7 +9,7 @@ import {
   type RouteResponse,
   type RouteStream,
 } from '../../../net/http/route.ts';
-import { userRoutes } from '../../../node/routes/routes.ts';
+import { createClientRoutes } from '../../../node/routes/routes.ts';
 import type { NodeId } from '../../../raft/model/brands.ts';
 import type { Clock, Forwarder } from '../../../raft/ports.ts';
 import type { Server } from '../../../raft/server.ts';
@@ -64,7 +64,7 @@ function exchange(
 
 async function serve(service: Server, clusterId: string, request: ExchangeRequest): Promise<ExchangeResult> {
   const node = { clusterId, incarnation: '', version: '', pid: 0, machine: 'simulated' };
-  const routes = routesOf.get(service) ?? userRoutes({ service, node });
+  const routes = routesOf.get(service) ?? createClientRoutes({ service, node });
   routesOf.set(service, routes);
   const route = requirePresent(
     routes.find(({ path }) => path === request.path),
