@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { cp, open, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { readContents } from '../../src/inspect/browse/row-content.ts';
+import { readRowContents } from '../../src/inspect/browse/row-content.ts';
 import { dumpLog } from '../../src/inspect/entry/rows.ts';
 import { Secrets } from '../../src/inspect/entry/secrets.ts';
 import { Selection, type SelectionRequest } from '../../src/inspect/entry/selection.ts';
@@ -68,10 +68,10 @@ describe('the log of a deposed leader of etcd', () => {
   it('shows them in the inspector too', async () => {
     const indexer = new ForeignIndexer(await locateAnyLog(join(FIXTURES, 'etcd/deposed')));
     await indexer.update();
-    const rows = Array.from({ length: indexer.index.rowCount }, (_, row) => indexer.index.rowAt(row));
+    const rows = Array.from({ length: indexer.index.rowCount }, (_, row) => indexer.index.getRow(row));
     const overwritten = rows.filter((row) => row.type === 'entry' && row.isOverwritten === true);
     expect(
-      (await readContents(overwritten, new Secrets(true))).map(
+      (await readRowContents(overwritten, new Secrets(true))).map(
         (content) => 'preview' in content && content.preview,
       ),
     ).toEqual(['3', '4', '1', '2', '5'].map((key) => `put "lost/${key}" = "never"`));

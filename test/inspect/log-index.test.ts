@@ -1,7 +1,7 @@
 import { appendFile, readdir, rename, truncate, writeFile } from 'node:fs/promises';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { IndexedRow, LogIndex } from '../../src/inspect/browse/log-index.ts';
+import type { IndexedRow, RowIndex } from '../../src/inspect/browse/log-index.ts';
 import { LogIndexer } from '../../src/inspect/browse/log-indexer.ts';
 import { selectedItems } from '../../src/inspect/entry/rows.ts';
 import { MatchCount, Selection } from '../../src/inspect/entry/selection.ts';
@@ -27,11 +27,11 @@ function rowOf({ segment, item }: SegmentItem): IndexedRow {
   return { type: 'damage', segment, offset, length, kind, detail, fatal };
 }
 
-function rowsOf(index: LogIndex): IndexedRow[] {
-  return Array.from({ length: index.rowCount }, (_, row) => index.rowAt(row));
+function rowsOf(index: RowIndex): IndexedRow[] {
+  return Array.from({ length: index.rowCount }, (_, row) => index.getRow(row));
 }
 
-async function indexOf(location: LogLocation): Promise<LogIndex> {
+async function indexOf(location: LogLocation): Promise<RowIndex> {
   const indexer = new LogIndexer(location);
   await indexer.update();
   return indexer.index;
@@ -45,7 +45,7 @@ async function expectAsReadLog(location: LogLocation): Promise<void> {
 }
 
 /** Every lookup, from every row, against a plain search. */
-function expectLookups(index: LogIndex, rows: readonly IndexedRow[]): void {
+function expectLookups(index: RowIndex, rows: readonly IndexedRow[]): void {
   const damages = rows.flatMap((row, i) => (row.type === 'damage' && !isPreallocated(row) ? [i] : []));
   const changes = rows.flatMap((row, i) => {
     const before = rows.slice(0, i).findLast(({ type }) => type === 'entry');
@@ -53,16 +53,16 @@ function expectLookups(index: LogIndex, rows: readonly IndexedRow[]): void {
   });
   const step = Math.max(1, Math.floor(rows.length / 12));
   for (let i = 0; i < rows.length; i += step) {
-    expect(index.nextDamage(i)).toBe(damages.find((row) => row > i));
-    expect(index.previousDamage(i)).toBe(damages.findLast((row) => row < i));
-    expect(index.nextTermChange(i)).toBe(changes.find((row) => row > i));
-    expect(index.previousTermChange(i)).toBe(changes.findLast((row) => row < i));
+    expect(index.findNextDamage(i)).toBe(damages.find((row) => row > i));
+    expect(index.findPreviousDamage(i)).toBe(damages.findLast((row) => row < i));
+    expect(index.findNextTermChange(i)).toBe(changes.find((row) => row > i));
+    expect(index.findPreviousTermChange(i)).toBe(changes.findLast((row) => row < i));
     const row = rows[i];
     if (row?.type !== 'entry') continue;
     const first = rows.findIndex((other) => other.type === 'entry' && other.index === row.index);
-    expect(index.rowOfIndex(row.index)).toEqual({ row: first, isExact: true });
-    expect(index.rowOfOffset(row.offset, i)).toBe(i);
-    expect(index.rowOfOffset(row.offset + 1, i)).toBe(i);
+    expect(index.findRowByIndex(row.index)).toEqual({ row: first, isExact: true });
+    expect(index.findRowByOffset(row.offset, i)).toBe(i);
+    expect(index.findRowByOffset(row.offset + 1, i)).toBe(i);
   }
   expect(index.damageCount).toBe(damages.length);
   expect(index.extent.offset).toBe(Math.max(0, ...rows.map(({ offset }) => offset)));
@@ -96,22 +96,22 @@ describe('the index of a log', () => {
 
   it('finds the damage that stands in place of an index, the next entry above it, and the last', async () => {
     const missing = await indexOf(await locateLog(fixturePath('damaged-log/bitflip-command.log')));
-    const damage = missing.nextDamage(-1) ?? -1;
-    const before = missing.rowAt(damage - 1);
+    const damage = missing.findNextDamage(-1) ?? -1;
+    const before = missing.getRow(damage - 1);
     const lost = before.type === 'entry' ? before.index + 1n : 0n;
-    expect(missing.rowOfIndex(lost)).toEqual({ row: damage, isExact: false });
-    expect(missing.rowOfIndex(lost + 1n)).toEqual({ row: damage + 1, isExact: true });
-    expect(missing.rowOfIndex(0n)).toEqual({ row: 0, isExact: false });
-    expect(missing.rowOfIndex(2n ** 64n - 1n)).toEqual({ row: missing.rowCount - 1, isExact: false });
+    expect(missing.findRowByIndex(lost)).toEqual({ row: damage, isExact: false });
+    expect(missing.findRowByIndex(lost + 1n)).toEqual({ row: damage + 1, isExact: true });
+    expect(missing.findRowByIndex(0n)).toEqual({ row: 0, isExact: false });
+    expect(missing.findRowByIndex(2n ** 64n - 1n)).toEqual({ row: missing.rowCount - 1, isExact: false });
   });
 
   it('of an empty log has no rows, and finds none', async () => {
     const index = await indexOf(await locateLog(fixturePath('damaged-log/empty.log')));
     expect(index.rowCount).toBe(0);
-    expect(index.rowOfIndex(1n)).toBeUndefined();
-    expect(index.rowOfOffset(0, 0)).toBeUndefined();
-    expect(index.nextDamage(0)).toBeUndefined();
-    expect(index.previousTermChange(0)).toBeUndefined();
+    expect(index.findRowByIndex(1n)).toBeUndefined();
+    expect(index.findRowByOffset(0, 0)).toBeUndefined();
+    expect(index.findNextDamage(0)).toBeUndefined();
+    expect(index.findPreviousTermChange(0)).toBeUndefined();
   });
 
   it('has the entries alone that were chosen, and all damage between them', async () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { readContents } from '../../src/inspect/browse/row-content.ts';
-import { findRow } from '../../src/inspect/browse/search.ts';
+import { readRowContents } from '../../src/inspect/browse/row-content.ts';
+import { findNearestMatch } from '../../src/inspect/browse/search.ts';
 import { Secrets } from '../../src/inspect/entry/secrets.ts';
 import { ForeignIndexer } from '../../src/inspect/source/foreign/indexer.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
@@ -33,8 +33,8 @@ it('the inspector shows and finds the key of a command in several entries, also 
   await dir.write(`raft/wal/${segmentFile(3, 1)}`, second);
   const indexer = new ForeignIndexer(await locateAnyLog(dir.path));
   await indexer.update();
-  const rows = [0, 1, 2, 3].map((row) => indexer.index.rowAt(row));
-  const contents = await readContents(rows, new Secrets(false));
+  const rows = [0, 1, 2, 3].map((row) => indexer.index.getRow(row));
+  const contents = await readRowContents(rows, new Secrets(false));
   expect(contents.map((content) => content.type === 'entry' && content.preview)).toEqual([
     'part 1 of 2 of a command',
     'part 1 of 2 of a command',
@@ -42,7 +42,7 @@ it('the inspector shows and finds the key of a command in several entries, also 
     COMMAND,
   ]);
   const search = { pattern: 'large', direction: 'forward', fromRow: -1 } as const;
-  expect(await findRow(indexer.index, search, { signal: new AbortController().signal })).toBe(2);
+  expect(await findNearestMatch(indexer.index, search, { signal: new AbortController().signal })).toBe(2);
 });
 
 it('an entry of raft-boltdb is read together with the earlier parts of its command', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { LogIndex } from '../../src/inspect/browse/log-index.ts';
+import type { RowIndex } from '../../src/inspect/browse/log-index.ts';
 import { LogIndexer } from '../../src/inspect/browse/log-indexer.ts';
-import { findRow } from '../../src/inspect/browse/search.ts';
+import { findNearestMatch } from '../../src/inspect/browse/search.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { entriesOf, NOOP } from './entries.ts';
@@ -10,7 +10,7 @@ import { segmentName, TempDir } from './temp-dir.ts';
 const { signal } = new AbortController();
 
 /** Two segments, and a frame longer than what is read at once in the first. */
-async function searched(dir: TempDir): Promise<LogIndex> {
+async function searched(dir: TempDir): Promise<RowIndex> {
   const entries = entriesOf(
     Array.from({ length: 6_000 }, (_, i) => [
       1,
@@ -29,7 +29,7 @@ describe('a search in a log', () => {
     await using dir = await TempDir.make();
     const log = await searched(dir);
     const find = (pattern: string, direction: 'forward' | 'backward', fromRow: number) =>
-      findRow(log, { pattern, direction, fromRow }, { signal });
+      findNearestMatch(log, { pattern, direction, fromRow }, { signal });
     expect(await find('key5500 ', 'forward', 0)).toBe(5_500);
     expect(await find('key39 ', 'backward', 5_999)).toBe(39);
     expect(await find('key\\d9 ', 'forward', 39)).toBe(49);
@@ -62,7 +62,7 @@ describe('a search in a log', () => {
       const rows: number[] = [];
       let fromRow: number | undefined = direction === 'forward' ? -1 : log.rowCount;
       while (fromRow !== undefined) {
-        fromRow = await findRow(log, { pattern, direction, fromRow }, { signal });
+        fromRow = await findNearestMatch(log, { pattern, direction, fromRow }, { signal });
         if (fromRow !== undefined) rows.push(fromRow);
       }
       return rows;
@@ -91,7 +91,7 @@ describe('a search in a log', () => {
     const ending = new AbortController();
     const request = { pattern: 'nowhere', direction: 'forward', fromRow: -1 } as const;
     let steps = 0;
-    const found = await findRow(log, request, {
+    const found = await findNearestMatch(log, request, {
       signal: ending.signal,
       onProgress: () => {
         steps++;
@@ -105,7 +105,8 @@ describe('a search in a log', () => {
   it('refuses what is no expression, and one that would take longer than anybody lives', async () => {
     await using dir = await TempDir.make();
     const log = await searched(dir);
-    const find = (pattern: string) => findRow(log, { pattern, direction: 'forward', fromRow: 0 }, { signal });
+    const find = (pattern: string) =>
+      findNearestMatch(log, { pattern, direction: 'forward', fromRow: 0 }, { signal });
     await expect(find('(')).rejects.toMatchObject({ code: 'usage' });
     await expect(find('(x+)+y')).rejects.toMatchObject({ message: expect.stringContaining('too long') });
   });

@@ -106,7 +106,7 @@ describe.each(Object.entries(SECRETS))('the secrets in %s', (path, secrets) => {
     const location = await locateAnyLog(join(FIXTURES, path));
     const indexer = sourceOf(location).indexer();
     await indexer.update();
-    const rows = Array.from({ length: indexer.index.rowCount }, (_, row) => indexer.index.rowAt(row));
+    const rows = Array.from({ length: indexer.index.rowCount }, (_, row) => indexer.index.getRow(row));
     const copied = await Promise.all(
       rows.map((row) => copiedFrom(row, { areSecretsMasked: true, keyNumber: 0 })),
     );

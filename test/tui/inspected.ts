@@ -17,9 +17,9 @@ import { placeOfChange, StoryLoader } from '../../src/cli/tui/inspector/story-lo
 import { type Line, textOfLine } from '../../src/cli/tui/screen/line.ts';
 import type { Size } from '../../src/cli/tui/screen/size.ts';
 import { FilteredLog } from '../../src/inspect/browse/filtered-log.ts';
-import { findTime } from '../../src/inspect/browse/find-time.ts';
+import { findRowByTime } from '../../src/inspect/browse/find-time.ts';
 import { LogIndexer } from '../../src/inspect/browse/log-indexer.ts';
-import { findRow } from '../../src/inspect/browse/search.ts';
+import { findNearestMatch } from '../../src/inspect/browse/search.ts';
 import type { Selection, SelectionWords } from '../../src/inspect/entry/selection.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
 import { RaftError } from '../../src/lib/errors.ts';
@@ -104,7 +104,7 @@ export class Inspected {
 
   #isFiltering(): boolean {
     const { rows } = this.#rows;
-    return rows instanceof FilteredLog && !rows.isWhole;
+    return rows instanceof FilteredLog && !rows.isFullyScanned;
   }
 
   #isReading(): boolean {
@@ -131,13 +131,13 @@ export class Inspected {
       const { signal } = new AbortController();
       const found =
         'time' in search
-          ? await findTime(
+          ? await findRowByTime(
               this.#location,
               this.#rows.rows,
               { timeMs: (near) => timeNear(search.time, near), fromRow: search.fromRow },
               signal,
             )
-          : await findRow(this.#rows.rows, search, { signal }).then((row) =>
+          : await findNearestMatch(this.#rows.rows, search, { signal }).then((row) =>
               row === undefined ? undefined : { row },
             );
       const outcome =
@@ -159,7 +159,7 @@ export class Inspected {
 
   #shown(): InspectorData {
     const log = this.#rows.rows;
-    const inWhole = { ...this.state, cursor: log.placeOf(this.state.cursor) };
+    const inWhole = { ...this.state, cursor: log.toUnfilteredRow(this.state.cursor) };
     return {
       log,
       name: this.#name,
@@ -183,7 +183,7 @@ export class Inspected {
 
   /** The index of the entry that one is at, or the kind of damage. */
   get at(): string {
-    const row = this.#rows.rows.rowAt(this.state.cursor);
+    const row = this.#rows.rows.getRow(this.state.cursor);
     return row.type === 'entry' ? String(row.index) : row.kind;
   }
 }

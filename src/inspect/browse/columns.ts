@@ -1,3 +1,5 @@
+// Compact column storage, for indexing logs with millions of rows.
+
 import { assert, requirePresent } from '../../lib/assert.ts';
 
 /** Any typed array. */
@@ -5,11 +7,12 @@ interface Page<T> {
   [position: number]: T;
 }
 
-/** A column grows by a page of this many values, and never copies the values that it has. */
+/** The number of values in a page. A column grows a page at a time, so existing values are never copied. */
 const PAGE_VALUES = 65_536;
 
 /**
- * A list of numbers in typed arrays. Seven million offsets take 56 MB, and several times that in an array of objects.
+ * A growable list of numbers, stored in typed arrays. Seven million offsets take 56 MB; an array of objects would
+ * take several times as much.
  */
 export class Column<T extends number | bigint> {
   readonly #makePage: (length: number) => Page<T>;
@@ -45,52 +48,51 @@ export class Column<T extends number | bigint> {
   }
 }
 
-/** For numbers up to 2^53. */
-export function numberColumn(): Column<number> {
+/** Creates a column for integers up to 2^53. */
+export function createNumberColumn(): Column<number> {
   return new Column((length) => new Float64Array(length));
 }
 
-/** Values that are the same for many consecutive rows, such as terms. Only the start of each run is stored. */
-export class Runs {
-  readonly #rows = numberColumn();
+/** A run-length encoded column, for values that repeat over many consecutive rows, such as terms. */
+export class RunLengthColumn {
+  readonly #rows = createNumberColumn();
   readonly #values = new Column<bigint>((length) => new BigUint64Array(length));
 
   get length(): number {
     return this.#rows.length;
   }
 
-  /** The first row of a run. */
-  rowOf(run: number): number {
+  getFirstRow(run: number): number {
     return this.#rows.at(run);
   }
 
-  valueOf(run: number): bigint {
+  getValue(run: number): bigint {
     return this.#values.at(run);
   }
 
-  /** The run of a row; -1 before the first run. */
-  runAt(row: number): number {
-    return partition(this.#rows.length, (run) => this.#rows.at(run) <= row) - 1;
+  /** Returns the number of the run that contains `row`, or -1 if `row` is before the first run. */
+  findRun(row: number): number {
+    return findPartitionPoint(this.#rows.length, (run) => this.#rows.at(run) <= row) - 1;
   }
 
-  start(row: number, value: bigint): void {
+  startRun(row: number, value: bigint): void {
     this.#rows.push(row);
     this.#values.push(value);
   }
 
   /** Removes the runs that begin at `row` or later. */
   truncate(row: number): void {
-    const length = this.runAt(row - 1) + 1;
+    const length = this.findRun(row - 1) + 1;
     this.#rows.truncate(length);
     this.#values.truncate(length);
   }
 }
 
 /**
- * Binary search: the first of `length` positions for which `isBefore` is false. It must be false for all later ones
- * too.
+ * Returns the first position in [0, `length`) for which `isBefore` is false, or `length` if there is none. This is a
+ * binary search, so `isBefore` must also be false for all later positions.
  */
-export function partition(length: number, isBefore: (position: number) => boolean): number {
+export function findPartitionPoint(length: number, isBefore: (position: number) => boolean): number {
   let low = 0;
   let high = length;
   while (low < high) {

@@ -1,128 +1,135 @@
-import { numberColumn, partition } from './columns.ts';
-import type { Extent, FoundIndex, IndexedRow, LogIndex, LogLookup } from './log-index.ts';
-import { Pattern } from './pattern.ts';
-import { matchingRows, STEP_ROWS } from './search.ts';
+import { createNumberColumn, findPartitionPoint } from './columns.ts';
+import type { IndexedRow, IndexMatch, RowExtent, RowIndex, RowLookup } from './log-index.ts';
+import { TimeLimitedPattern } from './pattern.ts';
+import { findMatchingRows, SEARCH_BATCH_ROWS } from './search.ts';
 
-/** What was found in a part of the log. It counts once it is added. */
-export interface FoundRows {
-  /** The part that was looked at. */
+/** The result of one `FilteredLog.scan`. It takes effect only when it is passed to `FilteredLog.add`. */
+export interface FilterScanResult {
+  /** The range of positions scanned so far: [`from`, `to`). */
   readonly from: number;
   readonly to: number;
-  /** The places of the rows above those that were there, the nearest first, and of those below. */
+  /** The positions of new matches above and below the known rows, nearest first. */
   readonly above: readonly number[];
   readonly below: readonly number[];
-  readonly cuts: number;
+  /** The truncation count when the scan started. The result is stale if the count has changed since. */
+  readonly truncations: number;
 }
 
 /**
- * The rows of a log that match a pattern, and its damage, so that nobody overlooks that. They are found step by step, from a
- * row on in both directions. `place` is the number of a row in the whole log.
+ * A view of a log with only the rows that match a pattern, plus all damaged rows so that damage is not overlooked.
+ * The log is scanned incrementally, in both directions from a starting row. A `row` is a row number in this view; a
+ * `position` is a row number in the full log.
  */
-export class FilteredLog implements LogLookup {
-  /** The place where it began. */
+export class FilteredLog implements RowLookup {
+  /** The position at which the scan started. */
   readonly start: number;
-  readonly #log: LogIndex;
-  readonly #pattern: Pattern;
-  /** The places of the rows that were found: those above the start, the nearest first, and those below. */
-  #above = numberColumn();
-  readonly #below = numberColumn();
-  /** All between these places was looked at. */
+  readonly #log: RowIndex;
+  readonly #pattern: TimeLimitedPattern;
+  /** The positions of the matches above and below `start`, nearest first. */
+  #above = createNumberColumn();
+  readonly #below = createNumberColumn();
+  /** The range of positions that has been scanned and added: [`#from`, `#to`). */
   #from: number;
   #to: number;
-  /** A step may have looked further. */
-  #seenTo: number;
-  /** How often rows that were looked at were replaced. */
-  #cuts = 0;
-  readonly #damages = new Set<number>();
-  readonly #forget = (rowCount: number) => this.#cut(rowCount);
+  /** The end of the range that the latest scan has read. It can exceed `#to` until the result is added. */
+  #pendingTo: number;
+  /** The number of log truncations that removed scanned rows. */
+  #truncations = 0;
+  readonly #damagedPositions = new Set<number>();
+  readonly #onTruncate = (rowCount: number) => this.#handleTruncation(rowCount);
 
-  /** Errors: `usage` for an invalid expression. */
-  constructor(log: LogIndex, pattern: string, start: number) {
+  /** Throws `usage` if `pattern` is invalid. */
+  constructor(log: RowIndex, pattern: string, start: number) {
     this.#log = log;
-    this.#pattern = new Pattern(pattern);
+    this.#pattern = new TimeLimitedPattern(pattern);
     this.#from = Math.min(start, log.rowCount);
     this.#to = this.#from;
-    this.#seenTo = this.#from;
+    this.#pendingTo = this.#from;
     this.start = this.#from;
-    log.onCut.add(this.#forget);
+    log.onCut.add(this.#onTruncate);
   }
 
-  /** Ends the connection with the whole log. */
+  /** Unsubscribes from truncations of the full log. */
   close(): void {
-    this.#log.onCut.delete(this.#forget);
+    this.#log.onCut.delete(this.#onTruncate);
   }
 
-  /** The part of the log that was looked at, from 0 to 1. */
-  get done(): number {
+  /** The fraction of the log that has been scanned, from 0 to 1. */
+  get scannedFraction(): number {
     const { rowCount } = this.#log;
     return rowCount === 0 ? 1 : (this.#to - this.#from) / rowCount;
   }
 
-  /** Whether the whole log was looked at. */
-  get isWhole(): boolean {
+  get isFullyScanned(): boolean {
     return this.#from === 0 && this.#to === this.#log.rowCount;
   }
 
-  /** Looks at the next rows in both directions for some milliseconds. Errors: as `findRow`. */
-  async find(limitMs: number): Promise<FoundRows> {
-    const [untilMs, cuts] = [performance.now() + limitMs, this.#cuts];
+  /** Scans further rows in both directions for about `limitMs`. Throws the same errors as `findNearestMatch`. */
+  async scan(limitMs: number): Promise<FilterScanResult> {
+    const [untilMs, cuts] = [performance.now() + limitMs, this.#truncations];
     let [from, to] = [this.#from, this.#to];
     const above: number[] = [];
     const below: number[] = [];
     do {
-      const next = Math.min(this.#log.rowCount, to + STEP_ROWS);
-      this.#seenTo = next;
-      below.push(...(await this.#look(to, next)));
-      if (this.#cuts !== cuts) break;
+      const next = Math.min(this.#log.rowCount, to + SEARCH_BATCH_ROWS);
+      this.#pendingTo = next;
+      below.push(...(await this.#scanRange(to, next)));
+      if (this.#truncations !== cuts) break;
       to = next;
-      const previous = Math.max(0, from - STEP_ROWS);
-      above.push(...(await this.#look(previous, from)).toReversed());
+      const previous = Math.max(0, from - SEARCH_BATCH_ROWS);
+      above.push(...(await this.#scanRange(previous, from)).toReversed());
       from = previous;
-    } while (this.#cuts === cuts && performance.now() < untilMs && (from > 0 || to < this.#log.rowCount));
-    return { from, to, above, below, cuts };
+    } while (
+      this.#truncations === cuts &&
+      performance.now() < untilMs &&
+      (from > 0 || to < this.#log.rowCount)
+    );
+    return { from, to, above, below, truncations: cuts };
   }
 
-  /** The places of the rows to show from `from` to before `to`. */
-  async #look(from: number, to: number): Promise<readonly number[]> {
-    const matching = await matchingRows(this.#log, this.#pattern, { from, to });
+  /** Returns the positions of the matching and the damaged rows in [`from`, `to`). */
+  async #scanRange(from: number, to: number): Promise<readonly number[]> {
+    const matching = await findMatchingRows(this.#log, this.#pattern, { from, to });
     if (!this.#log.hasDamage(from, to)) return matching;
-    const damaged = Array.from({ length: to - from }, (_, i) => from + i).filter((place) =>
-      this.#isDamaged(place),
+    const damaged = Array.from({ length: to - from }, (_, i) => from + i).filter((position) =>
+      this.#isDamaged(position),
     );
     return [...matching, ...damaged].sort((a, b) => a - b);
   }
 
-  #isDamaged(place: number): boolean {
-    return this.#log.hasDamage(place, place + 1);
+  #isDamaged(position: number): boolean {
+    return this.#log.hasDamage(position, position + 1);
   }
 
-  /** Shows the rows that were found. Returns how many are above those that were there. */
-  add({ from, to, above, below, cuts }: FoundRows): number {
-    // Rows were replaced in the meantime: they are looked at again.
-    if (cuts !== this.#cuts) return 0;
-    for (const place of above) this.#above.push(place);
-    for (const place of below) this.#below.push(place);
-    for (const place of [...above, ...below]) if (this.#isDamaged(place)) this.#damages.add(place);
+  /** Adds the rows of a scan to the view. Returns how many were inserted above the existing rows. */
+  add({ from, to, above, below, truncations }: FilterScanResult): number {
+    // The log was truncated during the scan, so discard the result. The next scan repeats the range.
+    if (truncations !== this.#truncations) return 0;
+    for (const position of above) this.#above.push(position);
+    for (const position of below) this.#below.push(position);
+    for (const position of [...above, ...below])
+      if (this.#isDamaged(position)) this.#damagedPositions.add(position);
     [this.#from, this.#to] = [from, to];
     return above.length;
   }
 
-  /** The log keeps this many rows. Others may take the place of the rest. */
-  #cut(rowCount: number): void {
-    if (rowCount >= Math.max(this.#to, this.#seenTo)) return;
-    this.#cuts++;
-    this.#seenTo = rowCount;
+  /** Discards scan results from position `rowCount` on, because the log was truncated there. */
+  #handleTruncation(rowCount: number): void {
+    if (rowCount >= Math.max(this.#to, this.#pendingTo)) return;
+    this.#truncations++;
+    this.#pendingTo = rowCount;
     if (rowCount >= this.#to) return;
-    for (const place of this.#damages) if (place >= rowCount) this.#damages.delete(place);
+    for (const position of this.#damagedPositions)
+      if (position >= rowCount) this.#damagedPositions.delete(position);
     if (rowCount < this.#from || (this.#above.length > 0 && this.#above.at(0) >= rowCount)) {
-      this.#above = numberColumn();
+      this.#above = createNumberColumn();
       this.#from = 0;
       this.#to = 0;
       this.#below.truncate(0);
-      this.#damages.clear();
+      this.#damagedPositions.clear();
       return;
     }
-    this.#below.truncate(partition(this.#below.length, (i) => this.#below.at(i) < rowCount));
+    this.#below.truncate(findPartitionPoint(this.#below.length, (i) => this.#below.at(i) < rowCount));
     this.#to = rowCount;
   }
 
@@ -131,14 +138,14 @@ export class FilteredLog implements LogLookup {
   }
 
   get entryCount(): number {
-    return this.rowCount - this.#damages.size;
+    return this.rowCount - this.#damagedPositions.size;
   }
 
   get readCount(): number {
     return this.#log.entryCount;
   }
 
-  get passedCount(): number {
+  get skippedCount(): number {
     return this.readCount - this.entryCount;
   }
 
@@ -146,69 +153,72 @@ export class FilteredLog implements LogLookup {
     return this.#log.damageCount;
   }
 
-  get extent(): Extent {
+  get extent(): RowExtent {
     return this.#log.extent;
   }
 
-  placeOf(row: number): number {
+  toUnfilteredRow(row: number): number {
     const above = this.#above.length;
     if (row < 0) return -1;
     if (row >= this.rowCount) return this.#log.rowCount;
     return row < above ? this.#above.at(above - 1 - row) : this.#below.at(row - above);
   }
 
-  /** The first row at a place or after it. It can be `rowCount`. */
-  rowFrom(place: number): number {
-    return partition(this.rowCount, (row) => this.placeOf(row) < place);
+  /** Returns the first row at or after a position of the full log, or `rowCount` if there is none. */
+  fromUnfilteredRow(position: number): number {
+    return findPartitionPoint(this.rowCount, (row) => this.toUnfilteredRow(row) < position);
   }
 
-  rowAt(row: number): IndexedRow {
-    return this.#log.rowAt(this.placeOf(row));
+  getRow(row: number): IndexedRow {
+    return this.#log.getRow(this.toUnfilteredRow(row));
   }
 
   hasDamage(from: number, to: number): boolean {
-    return (this.nextDamage(from - 1) ?? to) < to;
+    return (this.findNextDamage(from - 1) ?? to) < to;
   }
 
-  termAt(row: number): bigint | undefined {
-    return this.#log.termAt(this.placeOf(row));
+  getTerm(row: number): bigint | undefined {
+    return this.#log.getTerm(this.toUnfilteredRow(row));
   }
 
-  rowOfIndex(index: bigint): FoundIndex | undefined {
-    const found = this.#log.rowOfIndex(index);
+  findRowByIndex(index: bigint): IndexMatch | undefined {
+    const found = this.#log.findRowByIndex(index);
     if (found === undefined || this.rowCount === 0) return undefined;
-    const row = Math.min(this.rowFrom(found.row), this.rowCount - 1);
-    return { row, isExact: found.isExact && this.placeOf(row) === found.row };
+    const row = Math.min(this.fromUnfilteredRow(found.row), this.rowCount - 1);
+    return { row, isExact: found.isExact && this.toUnfilteredRow(row) === found.row };
   }
 
-  rowOfOffset(offset: number, nearRow: number): number | undefined {
+  findRowByOffset(offset: number, nearRow: number): number | undefined {
     if (this.rowCount === 0) return undefined;
-    const place = this.#log.rowOfOffset(offset, this.placeOf(Math.min(nearRow, this.rowCount - 1)));
-    return place === undefined ? undefined : Math.min(this.rowFrom(place), this.rowCount - 1);
+    const position = this.#log.findRowByOffset(
+      offset,
+      this.toUnfilteredRow(Math.min(nearRow, this.rowCount - 1)),
+    );
+    return position === undefined ? undefined : Math.min(this.fromUnfilteredRow(position), this.rowCount - 1);
   }
 
-  nextDamage(row: number): number | undefined {
-    return this.#rowIfShown(this.#log.nextDamage(this.placeOf(row)));
+  findNextDamage(row: number): number | undefined {
+    return this.#findShownRow(this.#log.findNextDamage(this.toUnfilteredRow(row)));
   }
 
-  previousDamage(row: number): number | undefined {
-    return this.#rowIfShown(this.#log.previousDamage(this.placeOf(row)));
+  findPreviousDamage(row: number): number | undefined {
+    return this.#findShownRow(this.#log.findPreviousDamage(this.toUnfilteredRow(row)));
   }
 
-  nextTermChange(row: number): number | undefined {
-    const place = this.#log.nextTermChange(this.placeOf(row));
-    const next = place === undefined ? this.rowCount : this.rowFrom(place);
+  findNextTermChange(row: number): number | undefined {
+    const position = this.#log.findNextTermChange(this.toUnfilteredRow(row));
+    const next = position === undefined ? this.rowCount : this.fromUnfilteredRow(position);
     return next < this.rowCount ? next : undefined;
   }
 
-  previousTermChange(row: number): number | undefined {
+  findPreviousTermChange(row: number): number | undefined {
     if (row <= 0) return undefined;
-    const place = this.#log.previousTermChange(this.placeOf(row - 1) + 1);
-    return place === undefined ? undefined : this.rowFrom(place);
+    const position = this.#log.findPreviousTermChange(this.toUnfilteredRow(row - 1) + 1);
+    return position === undefined ? undefined : this.fromUnfilteredRow(position);
   }
 
-  #rowIfShown(place: number | undefined): number | undefined {
-    const row = place === undefined ? this.rowCount : this.rowFrom(place);
-    return this.placeOf(row) === place ? row : undefined;
+  #findShownRow(position: number | undefined): number | undefined {
+    const row = position === undefined ? this.rowCount : this.fromUnfilteredRow(position);
+    return this.toUnfilteredRow(row) === position ? row : undefined;
   }
 }

@@ -2,26 +2,26 @@ import { RaftError } from '../../lib/errors.ts';
 import { payloadOf, timeOf } from '../entry/payload.ts';
 import type { LogLocation } from '../source/locate.ts';
 import { sourceOf } from '../source/source-of.ts';
-import type { LogLookup } from './log-index.ts';
-import { entryIn, readEntries } from './row-content.ts';
+import type { RowLookup } from './log-index.ts';
+import { decodeRowEntry, readEntryExcerpts } from './row-content.ts';
 
 export interface TimeRequest {
-  /** The time that is looked for, in milliseconds since 1970. `nearMs` is that of the entry where the user is, if it is known. */
+  /** Returns the time to search for, in Unix milliseconds. `nearMs` is the time of the selected entry, if known. */
   readonly timeMs: (nearMs: number | undefined) => number;
   readonly fromRow: number;
 }
 
 export interface FoundTime {
   readonly row: number;
-  /** What to know about it, if the entries have no times. */
+  /** A caveat for the user, if the entries have no timestamps and the row is an estimate. */
   readonly note?: string;
 }
 
-/** Most entries have a time, so few are read at first. */
+/** The size of the first batch of rows to read. It is small because most entries have a timestamp. */
 const PROBE_ROWS_MIN = 8;
 const PROBE_ROWS_MAX = 1_000;
 
-const WITHOUT_TIMES = 'These entries have no times. This is the first one that can be from then.';
+const ESTIMATED_TIME_NOTE = 'These entries have no times. This is the first one that can be from then.';
 
 interface TimedRow {
   readonly row: number;
@@ -29,37 +29,41 @@ interface TimedRow {
 }
 
 /**
- * The first row that was written at a time or later; undefined if there is none yet. Few entries are read, so where times go
- * back from one entry to the next, it is one of those places. Errors: `usage` if nothing says when the entries were written;
- * `not-permitted`, `disk-failed`.
+ * Finds the first row written at or after a time; undefined if there is none yet. This is a binary search, so if
+ * timestamps go backwards it finds any one of the rows at which they cross that time. Errors: `usage` if the log has
+ * no time information; `not-permitted`, `disk-failed`.
  */
-export async function findTime(
+export async function findRowByTime(
   location: LogLocation,
-  log: LogLookup,
+  log: RowLookup,
   { timeMs: timeNear, fromRow }: TimeRequest,
   signal: AbortSignal,
 ): Promise<FoundTime | undefined> {
   const times = await sourceOf(location).times();
   if (times === undefined) {
-    const near = await timedRow(log, fromRow, Math.min(log.rowCount, fromRow + PROBE_ROWS_MAX), signal);
-    const row = await firstSince(log, timeNear(near?.timeMs), signal);
+    const near = await findTimedRow(log, fromRow, Math.min(log.rowCount, fromRow + PROBE_ROWS_MAX), signal);
+    const row = await findFirstRowSince(log, timeNear(near?.timeMs), signal);
     return row === undefined ? undefined : { row };
   }
-  if (!times.areKnown) throw withoutTimes();
-  const here = fromRow < log.rowCount ? log.rowAt(fromRow) : undefined;
+  if (!times.areKnown) throw createNoTimesError();
+  const here = fromRow < log.rowCount ? log.getRow(fromRow) : undefined;
   const near = here?.type === 'entry' ? times.timeOf(here.index) : undefined;
   const { from } = times.between(timeNear(near?.timeMs), Number.POSITIVE_INFINITY);
-  const found = from > log.extent.index ? undefined : log.rowOfIndex(from);
-  return found && { row: found.row, note: WITHOUT_TIMES };
+  const found = from > log.extent.index ? undefined : log.findRowByIndex(from);
+  return found && { row: found.row, note: ESTIMATED_TIME_NOTE };
 }
 
-async function firstSince(log: LogLookup, timeMs: number, signal: AbortSignal): Promise<number | undefined> {
+async function findFirstRowSince(
+  log: RowLookup,
+  timeMs: number,
+  signal: AbortSignal,
+): Promise<number | undefined> {
   let [low, high] = [0, log.rowCount];
   let first: number | undefined;
   let hasTimes = false;
   while (low < high && !signal.aborted) {
     const middle = Math.floor((low + high) / 2);
-    const timed = await timedRow(log, middle, high, signal);
+    const timed = await findTimedRow(log, middle, high, signal);
     hasTimes ||= timed !== undefined;
     if (timed !== undefined && timed.timeMs < timeMs) {
       low = timed.row + 1;
@@ -68,13 +72,13 @@ async function firstSince(log: LogLookup, timeMs: number, signal: AbortSignal): 
       high = middle;
     }
   }
-  if (!hasTimes && !signal.aborted && log.rowCount > 0) throw withoutTimes();
+  if (!hasTimes && !signal.aborted && log.rowCount > 0) throw createNoTimesError();
   return first;
 }
 
-/** The first entry with a time from a row on. */
-async function timedRow(
-  log: LogLookup,
+/** Finds the first entry with a timestamp in the rows [`from`, `to`). */
+async function findTimedRow(
+  log: RowLookup,
   from: number,
   to: number,
   signal: AbortSignal,
@@ -82,10 +86,10 @@ async function timedRow(
   let count = PROBE_ROWS_MIN;
   for (let at = from; at < to && !signal.aborted; count = Math.min(2 * count, PROBE_ROWS_MAX)) {
     const start = at;
-    const rows = Array.from({ length: Math.min(count, to - at) }, (_, i) => log.rowAt(start + i));
+    const rows = Array.from({ length: Math.min(count, to - at) }, (_, i) => log.getRow(start + i));
     at += rows.length;
-    for await (const found of readEntries(rows)) {
-      const entry = entryIn(found);
+    for await (const found of readEntryExcerpts(rows)) {
+      const entry = decodeRowEntry(found);
       const timeMs = entry && timeOf(payloadOf(entry));
       if (timeMs !== undefined) return { row: start + rows.indexOf(found.row), timeMs };
     }
@@ -93,6 +97,6 @@ async function timedRow(
   return undefined;
 }
 
-function withoutTimes(): RaftError {
+function createNoTimesError(): RaftError {
   return new RaftError('usage', 'Nothing in this log says when its entries were written.');
 }

@@ -1,12 +1,14 @@
+// The inspector's in-memory table of a log. Each entry and each damaged byte range is one "row", numbered from 0.
+
 import { requirePresent } from '../../lib/assert.ts';
 import { DAMAGES_DESCRIBED_MAX } from '../../lib/limits.ts';
 import { isPreallocated, type Problem, type ProblemKind } from '../../logfmt/damage.ts';
 import { decodeFrameUnchecked, type Position } from '../../logfmt/frame.ts';
 import { Overwrites } from '../entry/overwrites.ts';
 import type { SegmentFile } from '../source/locate.ts';
-import { Column, numberColumn, partition, Runs } from './columns.ts';
+import { Column, createNumberColumn, findPartitionPoint, RunLengthColumn } from './columns.ts';
 
-/** One row of a log: an entry without its command, or a damaged place. */
+/** One row of a log: an entry without its command, or a damaged byte range. */
 export type IndexedRow = IndexedEntry | IndexedDamage;
 
 export interface IndexedEntry extends Position {
@@ -14,14 +16,14 @@ export interface IndexedEntry extends Position {
   readonly segment: SegmentFile;
   /** Bytes from the start of the segment. */
   readonly offset: number;
-  /** Only in logs of other systems: a later entry has replaced it. */
+  /** Set if a later entry has replaced this one. Only foreign logs retain such entries. */
   readonly isOverwritten?: true;
-  /** Only of the last part of a command that is in several entries. */
-  readonly earlierParts?: readonly RowPlace[];
+  /** The locations of the earlier parts, if this entry is the last part of a command that spans several entries. */
+  readonly earlierParts?: readonly RecordLocation[];
 }
 
-/** Where the record of an entry begins. */
-export type RowPlace = Pick<IndexedEntry, 'segment' | 'offset'>;
+/** The file and offset at which an entry's record starts. */
+export type RecordLocation = Pick<IndexedEntry, 'segment' | 'offset'>;
 
 export interface IndexedDamage {
   readonly type: 'damage';
@@ -33,20 +35,20 @@ export interface IndexedDamage {
   readonly fatal: boolean;
 }
 
-export interface FoundIndex {
+export interface IndexMatch {
   readonly row: number;
-  /** False if the log has no such index; then `row` is where it would be. */
+  /** False if the log does not contain the index; `row` is then the nearest row. */
   readonly isExact: boolean;
 }
 
-/** The largest offset of a row, and the index and term of the last entry. */
-export interface Extent extends Position {
+/** The largest offset of any row, and the index and term of the last entry. */
+export interface RowExtent extends Position {
   readonly offset: number;
 }
 
-/** A log index without the methods that change it. */
-export type LogLookup = Omit<
-  LogIndex,
+/** A read-only view of a `RowIndex`. */
+export type RowLookup = Omit<
+  RowIndex,
   'startSegment' | 'addEntry' | 'addForeign' | 'passEntry' | 'addDamage' | 'truncate' | 'onCut'
 >;
 
@@ -61,31 +63,31 @@ interface DamagedRow {
 }
 
 /**
- * The position of every entry and damaged place in a log, one row each, counted from 0. Commands stay in the file, so
- * an entry takes 16 bytes of memory.
+ * The location of every entry and damaged range in a log. Commands stay in the file, so an entry takes 16 bytes of
+ * memory.
  */
-export class LogIndex {
-  readonly #offsets = numberColumn();
-  /** The index of each entry. A damaged row repeats the index before it, so that the column can be searched. */
+export class RowIndex {
+  readonly #offsets = createNumberColumn();
+  /** The Raft index of each row. A damaged row repeats the preceding index, so that binary search still works. */
   readonly #indexes = new Column<bigint>((length) => new BigUint64Array(length));
-  /** Whether every index is higher than the one before. */
-  #isRising = true;
-  readonly #terms = new Runs();
+  /** Whether every index is higher than the preceding one, which allows binary search. */
+  #areIndexesAscending = true;
+  readonly #terms = new RunLengthColumn();
   #damages: DamagedRow[] = [];
-  /** The damage that is counted and can be searched: all but preallocated zeros. */
+  /** The damage that is counted and that searches find: everything except preallocated zeros. */
   #countedDamages: DamagedRow[] = [];
   #segments: SegmentRows[] = [];
   readonly #overwrites = new Overwrites();
   #offsetMax = 0;
   /** Whether the entries of each segment are in the order of their offsets. */
-  #areOffsetsRising = true;
-  /** Of the last row in the current segment; 0 if it has none. */
+  #areOffsetsAscending = true;
+  /** The offset of the last row in the current segment; 0 if the segment has no rows. */
   #lastOffset = 0;
-  #passed = 0;
-  /** By the row of the last part. */
-  readonly #earlierParts = new Map<number, readonly RowPlace[]>();
+  #skippedCount = 0;
+  /** The earlier parts of multi-entry commands, keyed by the row of the last part. */
+  readonly #earlierParts = new Map<number, readonly RecordLocation[]>();
 
-  /** Called before `truncate` with the number of rows that stay. */
+  /** Listeners that `truncate` calls first, with the number of rows that will remain. */
   readonly onCut = new Set<(rowCount: number) => void>();
 
   get rowCount(): number {
@@ -96,34 +98,34 @@ export class LogIndex {
     return this.rowCount - this.#damages.length;
   }
 
-  /** The number of entries that were read, including those that the selection left out. */
+  /** The number of entries read, including those that the selection skipped. */
   get readCount(): number {
-    return this.entryCount + this.#passed;
+    return this.entryCount + this.#skippedCount;
   }
 
-  /** The number of entries that the selection left out. */
-  get passedCount(): number {
-    return this.#passed;
+  /** The number of entries that the selection skipped. */
+  get skippedCount(): number {
+    return this.#skippedCount;
   }
 
   get damageCount(): number {
     return this.#countedDamages.length;
   }
 
-  get extent(): Extent {
+  get extent(): RowExtent {
     const last = this.rowCount - 1;
     if (last < 0) return { offset: 0, index: 0n, term: 0n };
-    return { offset: this.#offsetMax, index: this.#indexes.at(last), term: this.termAt(last) ?? 0n };
+    return { offset: this.#offsetMax, index: this.#indexes.at(last), term: this.getTerm(last) ?? 0n };
   }
 
-  /** Following rows belong to this segment. */
+  /** Assigns all rows that are added from here on to `segment`. */
   startSegment(segment: SegmentFile): void {
     if (this.#segments.at(-1)?.segment.path === segment.path) return;
     this.#segments.push({ segment, firstRow: this.rowCount });
     this.#lastOffset = 0;
   }
 
-  /** Takes the arguments of `ScanVisitor.frame`. */
+  /** Adds an entry of a native log. The parameters are those of `ScanVisitor.frame`. */
   addEntry(offset: number, index: number, term: number, bytes: Uint8Array, at: number): void {
     const isSafe = index <= Number.MAX_SAFE_INTEGER && term <= Number.MAX_SAFE_INTEGER;
     this.#add(
@@ -132,7 +134,10 @@ export class LogIndex {
     );
   }
 
-  /** Adds or counts an entry of another system. It can replace earlier ones, even if the selection leaves it out. */
+  /**
+   * Adds an entry of a foreign log, or only counts it if the selection skips it. Even a skipped entry can overwrite
+   * earlier ones.
+   */
   addForeign(
     entry: Position & { readonly offset: number },
     { isShown, earlierParts }: { readonly isShown: boolean } & Pick<IndexedEntry, 'earlierParts'>,
@@ -145,15 +150,15 @@ export class LogIndex {
 
   #add(offset: number, exact: Position): void {
     const row = this.rowCount;
-    this.#isRising &&= row === 0 || exact.index > this.#indexes.at(row - 1);
+    this.#areIndexesAscending &&= row === 0 || exact.index > this.#indexes.at(row - 1);
     const runs = this.#terms.length;
-    if (runs === 0 || this.#terms.valueOf(runs - 1) !== exact.term) this.#terms.start(row, exact.term);
+    if (runs === 0 || this.#terms.getValue(runs - 1) !== exact.term) this.#terms.startRun(row, exact.term);
     this.#addRow(offset, exact.index);
   }
 
-  /** Counts an entry that the selection leaves out. */
+  /** Counts an entry that the selection skips, without adding a row. */
   passEntry(): void {
-    this.#passed++;
+    this.#skippedCount++;
   }
 
   addDamage(problem: Problem): void {
@@ -165,9 +170,11 @@ export class LogIndex {
     this.#addRow(problem.offset, damage.row === 0 ? 0n : this.#indexes.at(damage.row - 1));
   }
 
-  /** Keeps the first `rowCount` rows, of a log of which `passed` entries were left out up to there. */
-  truncate(rowCount: number, passed: number): void {
-    for (const cut of this.onCut) cut(rowCount);
+  /**
+   * Keeps only the first `rowCount` rows. `skippedCount` is the number of entries that were skipped up to that point.
+   */
+  truncate(rowCount: number, skippedCount: number): void {
+    for (const listener of this.onCut) listener(rowCount);
     this.#offsets.truncate(rowCount);
     this.#indexes.truncate(rowCount);
     this.#terms.truncate(rowCount);
@@ -175,28 +182,28 @@ export class LogIndex {
     this.#countedDamages = this.#countedDamages.filter(({ row }) => row < rowCount);
     this.#segments = this.#segments.filter(({ firstRow }) => firstRow < rowCount);
     for (const row of this.#earlierParts.keys()) if (row >= rowCount) this.#earlierParts.delete(row);
-    this.#passed = passed;
+    this.#skippedCount = skippedCount;
     this.#lastOffset = rowCount === 0 ? 0 : this.#offsets.at(rowCount - 1);
   }
 
-  /** The number of a row in the whole log. It differs where only some rows are shown, as in `FilteredLog`. */
-  placeOf(row: number): number {
+  /** Converts a row number to its number in the unfiltered log. The two differ only in `FilteredLog`. */
+  toUnfilteredRow(row: number): number {
     return row;
   }
 
-  /** The first row at a place in the whole log or after it. */
-  rowFrom(place: number): number {
-    return place;
+  /** Returns the first row at or after a row number of the unfiltered log. */
+  fromUnfilteredRow(unfilteredRow: number): number {
+    return unfilteredRow;
   }
 
-  rowAt(row: number): IndexedRow {
-    const { segment } = requirePresent(this.#segments[this.#segmentNumberAt(row)], 'the segment of a row');
-    const damage = this.#damages[damagesBefore(this.#damages, row)];
+  getRow(row: number): IndexedRow {
+    const { segment } = requirePresent(this.#segments[this.#findSegmentNumber(row)], 'the segment of a row');
+    const damage = this.#damages[countDamagesBefore(this.#damages, row)];
     if (damage?.row === row) {
       const { offset, length, kind, detail, fatal } = damage.problem;
       return { type: 'damage', segment, offset, length, kind, detail, fatal };
     }
-    const term = requirePresent(this.termAt(row), 'the term of an entry');
+    const term = requirePresent(this.getTerm(row), 'the term of an entry');
     const offset = this.#offsets.at(row);
     const index = this.#indexes.at(row);
     const isOverwritten = this.#overwrites.isOverwritten(row, index);
@@ -212,72 +219,75 @@ export class LogIndex {
     };
   }
 
-  /** Whether there is counted damage in the rows from `from` to before `to`. */
+  /** Whether any row in `[from, to)` is damaged. Preallocated zeros do not count. */
   hasDamage(from: number, to: number): boolean {
-    return (this.nextDamage(from - 1) ?? to) < to;
+    return (this.findNextDamage(from - 1) ?? to) < to;
   }
 
-  /** The term of an entry, or of the last entry before damage; undefined before the first entry. */
-  termAt(row: number): bigint | undefined {
-    const run = this.#terms.runAt(row);
-    return run < 0 ? undefined : this.#terms.valueOf(run);
+  /** Returns the term of a row. A damaged row has the term of the preceding entry, or undefined if there is none. */
+  getTerm(row: number): bigint | undefined {
+    const run = this.#terms.findRun(row);
+    return run < 0 ? undefined : this.#terms.getValue(run);
   }
 
   /**
-   * The row of an index. If the log does not have it: the damage in its place, the next higher entry, or the last row.
-   * Undefined if there are no rows.
+   * Finds the row of a Raft index. If the index is missing, returns the damage in its position, else the next higher
+   * entry, else the last row. Returns undefined if there are no rows.
    */
-  rowOfIndex(index: bigint): FoundIndex | undefined {
+  findRowByIndex(index: bigint): IndexMatch | undefined {
     if (this.rowCount === 0) return undefined;
-    const exact = this.#isRising ? undefined : this.#searchAllRows(index);
+    const exact = this.#areIndexesAscending ? undefined : this.#scanForIndex(index);
     if (exact !== undefined) return { row: exact, isExact: true };
-    const row = partition(this.rowCount, (each) => this.#indexes.at(each) < index);
+    const row = findPartitionPoint(this.rowCount, (each) => this.#indexes.at(each) < index);
     if (row < this.rowCount && this.#indexes.at(row) === index && !this.#isDamage(row))
       return { row, isExact: true };
     const isInDamage = row > 0 && this.#isDamage(row - 1);
     return { row: isInDamage ? row - 1 : Math.min(row, this.rowCount - 1), isExact: false };
   }
 
-  /** The row that contains an offset of the segment in which `nearRow` is. */
-  rowOfOffset(offset: number, nearRow: number): number | undefined {
+  /** Finds the row that contains a byte offset, within the segment of `nearRow`. */
+  findRowByOffset(offset: number, nearRow: number): number | undefined {
     if (this.rowCount === 0) return undefined;
-    const number = this.#segmentNumberAt(nearRow);
-    if (!this.#areOffsetsRising) return this.#nearestBefore(offset);
+    const number = this.#findSegmentNumber(nearRow);
+    if (!this.#areOffsetsAscending) return this.#scanForOffset(offset);
     const first = this.#segments[number]?.firstRow ?? 0;
     const end = this.#segments[number + 1]?.firstRow ?? this.rowCount;
-    const after = first + partition(end - first, (i) => this.#offsets.at(first + i) <= offset);
+    const after = first + findPartitionPoint(end - first, (i) => this.#offsets.at(first + i) <= offset);
     return Math.max(first, after - 1);
   }
 
-  nextDamage(row: number): number | undefined {
-    return this.#countedDamages[damagesBefore(this.#countedDamages, row + 1)]?.row;
+  findNextDamage(row: number): number | undefined {
+    return this.#countedDamages[countDamagesBefore(this.#countedDamages, row + 1)]?.row;
   }
 
-  previousDamage(row: number): number | undefined {
-    return this.#countedDamages[damagesBefore(this.#countedDamages, row) - 1]?.row;
+  findPreviousDamage(row: number): number | undefined {
+    return this.#countedDamages[countDamagesBefore(this.#countedDamages, row) - 1]?.row;
   }
 
-  /** The next entry whose term differs from that of the entry before it. */
-  nextTermChange(row: number): number | undefined {
-    const run = this.#terms.runAt(row) + 1;
-    return run < this.#terms.length ? this.#terms.rowOf(run) : undefined;
+  /** Finds the next row that starts a new term. */
+  findNextTermChange(row: number): number | undefined {
+    const run = this.#terms.findRun(row) + 1;
+    return run < this.#terms.length ? this.#terms.getFirstRow(run) : undefined;
   }
 
-  previousTermChange(row: number): number | undefined {
-    const run = this.#terms.runAt(row - 1);
-    return run >= 0 ? this.#terms.rowOf(run) : undefined;
+  findPreviousTermChange(row: number): number | undefined {
+    const run = this.#terms.findRun(row - 1);
+    return run >= 0 ? this.#terms.getFirstRow(run) : undefined;
   }
 
   #addRow(offset: number, index: bigint): void {
-    this.#areOffsetsRising &&= offset >= this.#lastOffset;
+    this.#areOffsetsAscending &&= offset >= this.#lastOffset;
     this.#lastOffset = offset;
     this.#offsets.push(offset);
     this.#indexes.push(index);
     this.#offsetMax = Math.max(this.#offsetMax, offset);
   }
 
-  /** In a file whose entries are not in the order of their offsets: the row with the highest offset up to this one. */
-  #nearestBefore(offset: number): number {
+  /**
+   * Finds the row with the highest offset up to `offset` by linear search, for files whose entries are not in offset
+   * order.
+   */
+  #scanForOffset(offset: number): number {
     let nearest = 0;
     let nearestOffset = -1;
     for (let row = 0; row < this.rowCount; row++) {
@@ -288,11 +298,14 @@ export class LogIndex {
   }
 
   #isDamage(row: number): boolean {
-    return this.#damages[damagesBefore(this.#damages, row)]?.row === row;
+    return this.#damages[countDamagesBefore(this.#damages, row)]?.row === row;
   }
 
-  /** Finds an index in a log whose indexes fall somewhere: the entry that is in force. */
-  #searchAllRows(index: bigint): number | undefined {
+  /**
+   * Finds the entry with this index that has not been overwritten, by linear search, for logs whose indexes are not
+   * ascending.
+   */
+  #scanForIndex(index: bigint): number | undefined {
     for (let row = 0; row < this.rowCount; row++) {
       const isFound = this.#indexes.at(row) === index && !this.#isDamage(row);
       if (isFound && !this.#overwrites.isOverwritten(row, index)) return row;
@@ -300,11 +313,11 @@ export class LogIndex {
     return undefined;
   }
 
-  #segmentNumberAt(row: number): number {
-    return partition(this.#segments.length, (i) => (this.#segments[i]?.firstRow ?? 0) <= row) - 1;
+  #findSegmentNumber(row: number): number {
+    return findPartitionPoint(this.#segments.length, (i) => (this.#segments[i]?.firstRow ?? 0) <= row) - 1;
   }
 }
 
-function damagesBefore(damages: readonly DamagedRow[], row: number): number {
-  return partition(damages.length, (i) => (damages[i]?.row ?? 0) < row);
+function countDamagesBefore(damages: readonly DamagedRow[], row: number): number {
+  return findPartitionPoint(damages.length, (i) => (damages[i]?.row ?? 0) < row);
 }

@@ -18,10 +18,10 @@ import {
   type ReadOptions,
   segmentOptions,
 } from '../source/read-log.ts';
-import { LogIndex } from './log-index.ts';
+import { RowIndex } from './log-index.ts';
 
 export interface IndexOptions extends ReadOptions {
-  /** Which entries become rows; all by default. Damage is selected as in `Selector`. */
+  /** The entries that become rows. Default: all. `Selector` decides which damage is included. */
   readonly selection?: Selection;
 }
 
@@ -32,103 +32,109 @@ export interface IndexProgress {
 
 export interface UpdateOptions {
   readonly signal?: AbortSignal;
-  /** Called after each chunk. The next one is read when this resolves. */
+  /** Called after each chunk. The next chunk is not read until the promise resolves. */
   readonly onProgress?: (progress: IndexProgress) => Promise<void>;
 }
 
-/** Keeps the index of a log up to date. */
+/** Keeps the `RowIndex` of a log up to date. */
 export interface Indexer {
-  readonly index: LogIndex;
-  /** Indexes what is new; false if nothing is. Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
+  readonly index: RowIndex;
+  /** Indexes new data and returns whether there was any. Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
   update(options?: UpdateOptions): Promise<boolean>;
 }
 
-/** The state after the last valid entry. Everything after it is scanned again when the file changes. */
+/** The indexer's state after the last valid entry. When the file changes, scanning resumes from here. */
 interface Checkpoint {
-  /** The end of that entry in its segment; 0 if the segment has none. */
+  /** The end offset of the last valid entry; 0 if the segment has none. */
   readonly offset: number;
   readonly rowCount: number;
-  readonly passedCount: number;
+  readonly skippedCount: number;
   readonly continuity: Continuity;
-  /** Where that entry begins; undefined if the segment has none. */
+  /** The start offset of the last valid entry; undefined if the segment has none. */
   readonly lastOffset: number | undefined;
 }
 
-const EMPTY: Checkpoint = { offset: 0, rowCount: 0, passedCount: 0, continuity: {}, lastOffset: undefined };
+const EMPTY_CHECKPOINT: Checkpoint = {
+  offset: 0,
+  rowCount: 0,
+  skippedCount: 0,
+  continuity: {},
+  lastOffset: undefined,
+};
 
-/** Builds the index of a log, and updates it when the log grows, gets another segment, or is truncated by its node. */
+/** Indexes a native log, and updates the rows when the log grows, gains a segment or is truncated by its node. */
 export class LogIndexer implements Indexer {
-  readonly index = new LogIndex();
+  readonly index = new RowIndex();
   readonly #options: IndexOptions;
   readonly #fold = BatchCrcChecker.create();
   #location: LogLocation;
   #selector: Selector | undefined;
-  /** The position of the current segment in the location. */
-  #at = 0;
-  #checkpoint = EMPTY;
-  /** The path, role, length and time of the file that was scanned last: if they are the same, so is the file. */
+  /** The position of the current segment in `#location.segments`. */
+  #segmentNumber = 0;
+  #checkpoint = EMPTY_CHECKPOINT;
+  /** The path, role, size and modification time of the last scanned file, used to skip an unchanged file. */
   #scannedVersion = '';
-  /** The selected range of indexes has ended. */
-  #isOver = false;
+  /** Whether the scan has passed the end of the selected index range. */
+  #isPastRange = false;
 
   constructor(location: LogLocation, options: IndexOptions = {}) {
     this.#options = options;
     this.#location = options.selection?.segmentsOf(location) ?? location;
-    this.#beginAnew();
+    this.#reset();
   }
 
   async update({ signal, onProgress }: UpdateOptions = {}): Promise<boolean> {
-    if (this.#isOver) return false;
-    await this.#findSegments();
-    if (await this.#wasTruncated()) this.#beginAnew();
+    if (this.#isPastRange) return false;
+    await this.#refreshSegments();
+    if (await this.#wasTruncated()) this.#reset();
     const sizes: number[] = [];
     for (const { path } of this.#location.segments) sizes.push(await fileBytes(path));
     const onBytes = async (bytes: number) => {
-      const doneBytes = sum(sizes.slice(0, this.#at)) + bytes;
+      const doneBytes = sum(sizes.slice(0, this.#segmentNumber)) + bytes;
       await onProgress?.({ doneBytes, totalBytes: Math.max(doneBytes, sum(sizes)) });
     };
     let isChanged = false;
     for (;;) {
       if (await this.#updateSegment(onBytes, signal)) isChanged = true;
-      const isLast = this.#at + 1 >= this.#location.segments.length;
-      if (isLast || this.#isOver || signal?.aborted === true) return isChanged;
-      this.#at++;
-      const { rowCount, passedCount } = this.index;
-      this.#checkpoint = { ...this.#checkpoint, offset: 0, lastOffset: undefined, rowCount, passedCount };
+      const isLast = this.#segmentNumber + 1 >= this.#location.segments.length;
+      if (isLast || this.#isPastRange || signal?.aborted === true) return isChanged;
+      this.#segmentNumber++;
+      const { rowCount, skippedCount } = this.index;
+      this.#checkpoint = { ...this.#checkpoint, offset: 0, lastOffset: undefined, rowCount, skippedCount };
     }
   }
 
-  /** Scans the current segment from the checkpoint on; false if the file has not changed. */
+  /** Scans the current segment from the checkpoint. Returns false if the file has not changed. */
   async #updateSegment(
     onBytes: (bytes: number) => Promise<void>,
     signal: AbortSignal | undefined,
   ): Promise<boolean> {
     const segment = this.#segment;
-    const { offset: startOffset, rowCount, passedCount, continuity } = this.#checkpoint;
-    // An unreadable hint does not matter here: only `raft log verify` gives a verdict.
+    const { offset: startOffset, rowCount, skippedCount, continuity } = this.#checkpoint;
+    // Ignore an unreadable commit hint: only `raft log verify` has to report it.
     const hint = await hintFor(this.#location, segment).catch(() => 0n);
     const scanOptions = segmentOptions(this.#location, segment, continuity);
     await using file = await LogFile.open(segment.path);
     const { bytes, modifiedMs } = await file.version();
     const version = `${segment.path} ${scanOptions.segment} ${bytes} ${modifiedMs}`;
     if (version === this.#scannedVersion) return false;
-    this.index.truncate(rowCount, passedCount);
+    this.index.truncate(rowCount, skippedCount);
     this.index.startSegment(segment);
     const last = { offset: 0, end: 0, rowCount };
-    const visitor = this.#visitor(last, hint);
+    const visitor = this.#createVisitor(last, hint);
     const scan = scanLog({ ...scanOptions, fold: this.#fold, startOffset, fileBytes: bytes }, visitor);
     let step = scan.next();
     while (!step.done) {
       const { position, length } = step.value;
       step = scan.next(await file.read(position, length));
       await onBytes(position + Math.min(length, SCAN_CHUNK_BYTES));
-      if (this.#isOver || signal?.aborted === true) return true;
+      if (this.#isPastRange || signal?.aborted === true) return true;
     }
     if (step.value.last !== undefined)
       this.#checkpoint = {
         offset: last.end,
         rowCount: last.rowCount,
-        passedCount: this.index.passedCount,
+        skippedCount: this.index.skippedCount,
         continuity: continuityAfter(continuity, step.value),
         lastOffset: last.offset,
       };
@@ -138,25 +144,28 @@ export class LogIndexer implements Indexer {
     return true;
   }
 
-  /** Makes rows of what a scan finds, and notes the last valid entry in `last`. */
-  #visitor(last: { offset: number; end: number; rowCount: number }, hint: bigint): Required<ScanVisitor> {
+  /** Creates a scan visitor that adds rows and records the last valid entry in `last`. */
+  #createVisitor(
+    last: { offset: number; end: number; rowCount: number },
+    hint: bigint,
+  ): Required<ScanVisitor> {
     return {
       frame: (offset, index, term, size, bytes, at) => {
-        if (this.#isOver) return;
+        if (this.#isPastRange) return;
         const verdict = this.#selector?.see({
           type: 'entry',
           frame: decodeFrameUnchecked(bytes, at, offset),
         });
-        this.#isOver = verdict?.isOver === true;
+        this.#isPastRange = verdict?.isOver === true;
         if (verdict?.isShown !== false) this.index.addEntry(offset, index, term, bytes, at);
-        else if (!this.#isOver) this.index.passEntry();
+        else if (!this.#isPastRange) this.index.passEntry();
         last.offset = offset;
         last.end = offset + FRAME_HEADER_BYTES + size;
         last.rowCount = this.index.rowCount;
       },
       problem: (found) => {
         const problem = judgedByHint(found, hint);
-        if (this.#isOver || (this.#options.writer === 'running' && isUnfinishedTail(problem))) return;
+        if (this.#isPastRange || (this.#options.writer === 'running' && isUnfinishedTail(problem))) return;
         if (this.#selector?.see({ type: 'problem', problem }).isShown !== false)
           this.index.addDamage(problem);
       },
@@ -164,15 +173,16 @@ export class LogIndexer implements Indexer {
   }
 
   get #segment(): SegmentFile {
-    return requirePresent(this.#location.segments[this.#at], 'the segment that is indexed');
+    return requirePresent(this.#location.segments[this.#segmentNumber], 'the segment that is indexed');
   }
 
-  async #findSegments(): Promise<void> {
+  /** Lists the segment files again, and starts over if one that was already indexed is gone. */
+  async #refreshSegments(): Promise<void> {
     if (this.#location.kind === 'file') return;
     const [first, ...later] = await segmentsFrom(this.#location.segments[0]);
     if (first === undefined) return;
-    const known = this.#location.segments.slice(0, this.#at + 1);
-    // A node deletes a segment only if a snapshot has its entries.
+    const known = this.#location.segments.slice(0, this.#segmentNumber + 1);
+    // A node deletes a segment only after a snapshot covers its entries.
     const before = (first.firstIndex ?? 1n) - 1n;
     const { snapshotIndex = 0n } = this.#location;
     this.#location = {
@@ -180,19 +190,19 @@ export class LogIndexer implements Indexer {
       segments: [first, ...later],
       snapshotIndex: before > snapshotIndex ? before : snapshotIndex,
     };
-    if (known.some(({ name }, i) => this.#location.segments[i]?.name !== name)) this.#beginAnew();
+    if (known.some(({ name }, i) => this.#location.segments[i]?.name !== name)) this.#reset();
   }
 
-  #beginAnew(): void {
+  #reset(): void {
     this.index.truncate(0, 0);
-    this.#at = 0;
+    this.#segmentNumber = 0;
     this.#scannedVersion = '';
-    this.#checkpoint = EMPTY;
+    this.#checkpoint = EMPTY_CHECKPOINT;
     const { selection } = this.#options;
     this.#selector = selection === undefined ? undefined : new Selector(selection, this.#location);
   }
 
-  /** Whether the last valid entry is gone: a new leader has overwritten it. */
+  /** Whether the last valid entry is gone, because a new leader has overwritten it. */
   async #wasTruncated(): Promise<boolean> {
     const { lastOffset, continuity } = this.#checkpoint;
     if (lastOffset === undefined || continuity.firstIndex === undefined) return false;

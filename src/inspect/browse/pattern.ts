@@ -1,22 +1,25 @@
 import { type Context, createContext, Script } from 'node:vm';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 
-/** Where a match begins in a text, and where it ends. */
+/** The start and end offsets of a match in a text. */
 export type MatchRange = readonly [from: number, to: number];
 
-const MATCHING = new Script(
+const FIND_MATCHING_SCRIPT = new Script(
   `items.flatMap((texts, i) => (texts.some((text) => pattern.test(text)) ? [i] : []))`,
 );
 
-const RANGES = new Script(
+const FIND_RANGES_SCRIPT = new Script(
   `items.map((text) => Array.from(text.matchAll(everywhere), (match) => [match.index, match.index + match[0].length]))`,
 );
 
-/** A regular expression with a time limit: some would block the program for ever. */
-export class Pattern {
+/**
+ * A regular expression that runs in a `vm` context with a timeout, because some patterns would block the process
+ * forever.
+ */
+export class TimeLimitedPattern {
   readonly #scope: Context;
 
-  /** Errors: `usage` for an invalid expression. */
+  /** Throws `usage` if the expression is invalid. */
   constructor(source: string) {
     try {
       this.#scope = createContext({
@@ -29,14 +32,14 @@ export class Pattern {
     }
   }
 
-  /** The positions of the items that have a matching text. Errors: `usage` if it takes longer than `limitMs`. */
-  matching(items: readonly (readonly string[])[], limitMs: number): readonly number[] {
-    return this.#run(MATCHING, items, limitMs);
+  /** Returns the positions of the items with at least one matching text. Throws `usage` after `limitMs`. */
+  findMatching(items: readonly (readonly string[])[], limitMs: number): readonly number[] {
+    return this.#run(FIND_MATCHING_SCRIPT, items, limitMs);
   }
 
-  /** All matches in each text. Errors: `usage` if it takes longer than `limitMs`. */
-  rangesIn(items: readonly string[], limitMs: number): readonly (readonly MatchRange[])[] {
-    return this.#run(RANGES, items, limitMs);
+  /** Returns all matches in each text. Throws `usage` after `limitMs`. */
+  findRanges(items: readonly string[], limitMs: number): readonly (readonly MatchRange[])[] {
+    return this.#run(FIND_RANGES_SCRIPT, items, limitMs);
   }
 
   #run<Result>(script: Script, items: unknown, timeout: number): Result {
@@ -52,7 +55,7 @@ export class Pattern {
   }
 }
 
-/** The error comes from another context, so `instanceof` does not recognize it. */
+/** Whether a script timed out. The error comes from another `vm` context, so `instanceof` does not work. */
 function isTimeout(error: unknown): boolean {
   return (
     typeof error === 'object' &&

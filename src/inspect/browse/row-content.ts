@@ -1,3 +1,5 @@
+// Reads the bytes of indexed rows from disk on demand, because the `RowIndex` stores only their locations.
+
 import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 import { EXCERPT_BYTES_MAX, FRAME_COMMAND_BYTES_MAX } from '../../lib/limits.ts';
 import { decodeFrame, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
@@ -9,10 +11,10 @@ import { headerOf } from '../source/frame-at.ts';
 import type { SegmentFile } from '../source/locate.ts';
 import { readBytes } from '../source/log-file.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
-import type { IndexedEntry, IndexedRow, RowPlace } from './log-index.ts';
+import type { IndexedEntry, IndexedRow, RecordLocation } from './log-index.ts';
 
-/** What the inspector's list shows of an entry besides its position. */
-export interface EntryContent {
+/** The columns that the inspector's list shows for an entry, besides its position. */
+export interface EntryRowContent {
   readonly type: 'entry';
   readonly row: IndexedEntry;
   readonly kind: PayloadKind;
@@ -22,13 +24,13 @@ export interface EntryContent {
   readonly preview: string;
 }
 
-/** The entry was replaced after the log was indexed. */
-export interface ChangedContent {
+/** A row whose entry was replaced after the log was indexed. */
+export interface StaleRowContent {
   readonly type: 'changed';
   readonly row: IndexedEntry;
 }
 
-export type RowContent = EntryContent | ChangedContent;
+export type RowContent = EntryRowContent | StaleRowContent;
 
 export interface RowBytes<Row extends IndexedRow = IndexedRow> {
   readonly row: Row;
@@ -37,28 +39,29 @@ export interface RowBytes<Row extends IndexedRow = IndexedRow> {
   readonly earlier?: readonly Uint8Array[];
 }
 
-/** Enough to tell the length of any entry. */
-const HEAD_BYTES = 32;
+/** Enough bytes to determine the length of any entry. */
+const LENGTH_PREFIX_BYTES_MAX = 32;
 
-/** No terminal is wider. */
-export const PREVIEW_CHARACTERS_MAX = 400;
+/** The longest preview in a row. No terminal is wider. */
+export const ROW_PREVIEW_CHARACTERS_MAX = 400;
 
-/** Reads the list's columns of some rows. Damaged rows have none. Errors: `not-permitted`, `disk-failed`. */
-export async function readContents(
+/** Reads the list columns of the given rows, skipping damaged ones. Errors: `not-permitted`, `disk-failed`. */
+export async function readRowContents(
   rows: readonly IndexedRow[],
   secrets: Secrets,
-  previewMax = PREVIEW_CHARACTERS_MAX,
+  previewMax = ROW_PREVIEW_CHARACTERS_MAX,
 ): Promise<readonly RowContent[]> {
   const contents: RowContent[] = [];
-  for await (const found of readEntries(rows)) contents.push(contentOf(found, secrets, previewMax));
+  for await (const found of readEntryExcerpts(rows))
+    contents.push(buildRowContent(found, secrets, previewMax));
   return contents;
 }
 
 /**
- * Reads the entries among some rows, in the order of the log. Of a long one of this program, only the first
- * `EXCERPT_BYTES_MAX` bytes are read. Errors: `not-permitted`, `disk-failed`.
+ * Reads the entries of the given rows in log order, skipping damaged rows. A long native entry is truncated to
+ * `EXCERPT_BYTES_MAX` bytes. Errors: `not-permitted`, `disk-failed`.
  */
-export async function* readEntries(
+export async function* readEntryExcerpts(
   rows: readonly IndexedRow[],
 ): AsyncGenerator<RowBytes<IndexedEntry>, void> {
   let block: RowBytes | undefined;
@@ -68,55 +71,59 @@ export async function* readEntries(
       block?.row.segment.path === row.segment.path
         ? block.bytes.subarray(row.offset - block.row.offset)
         : EMPTY_BYTES;
-    if (bytes.length < Math.max(HEAD_BYTES, excerptBytes(row.segment, bytes))) {
-      bytes = await readStart(row, (read) => excerptBytes(row.segment, read));
+    if (bytes.length < Math.max(LENGTH_PREFIX_BYTES_MAX, getExcerptLength(row.segment, bytes))) {
+      bytes = await readUntilEnough(row, (read) => getExcerptLength(row.segment, read));
       block = { row, bytes };
     }
-    yield { row, bytes: bytes.subarray(0, excerptBytes(row.segment, bytes)), ...(await readEarlier(row)) };
+    yield {
+      row,
+      bytes: bytes.subarray(0, getExcerptLength(row.segment, bytes)),
+      ...(await readEarlierParts(row)),
+    };
   }
 }
 
-/** The bytes of a row: a whole entry, or the first `EXCERPT_BYTES_MAX` of a damaged range. */
+/** Reads the bytes of a row: a complete entry, or the first `EXCERPT_BYTES_MAX` bytes of a damaged range. */
 export async function readRowBytes(row: IndexedRow): Promise<RowBytes> {
   const { segment, offset } = row;
   if (row.type === 'damage')
     return { row, bytes: await readBytes(segment.path, offset, Math.min(row.length, EXCERPT_BYTES_MAX)) };
-  return { row, bytes: await readRecord(row), ...(await readEarlier(row)) };
+  return { row, bytes: await readRecord(row), ...(await readEarlierParts(row)) };
 }
 
-async function readEarlier({ earlierParts }: IndexedEntry): Promise<Pick<RowBytes, 'earlier'>> {
+async function readEarlierParts({ earlierParts }: IndexedEntry): Promise<Pick<RowBytes, 'earlier'>> {
   return earlierParts === undefined ? {} : { earlier: await Promise.all(earlierParts.map(readRecord)) };
 }
 
-async function readRecord(place: RowPlace): Promise<Uint8Array> {
-  const bytes = await readStart(place, (read) => storedLength(place.segment, read));
-  return bytes.subarray(0, storedLength(place.segment, bytes));
+async function readRecord(location: RecordLocation): Promise<Uint8Array> {
+  const bytes = await readUntilEnough(location, (read) => getRecordLength(location.segment, read));
+  return bytes.subarray(0, getRecordLength(location.segment, bytes));
 }
 
-/** Reads from the start of an entry, until the bytes that are there show that they are enough. */
-async function readStart(
-  { segment, offset }: RowPlace,
-  wanted: (read: Uint8Array) => number,
+/** Reads from the start of a record until it has as many bytes as `getNeededBytes` asks for, or the file ends. */
+async function readUntilEnough(
+  { segment, offset }: RecordLocation,
+  getNeededBytes: (read: Uint8Array) => number,
 ): Promise<Uint8Array> {
   let length = EXCERPT_BYTES_MAX;
   for (;;) {
     const bytes = await readBytes(segment.path, offset, length);
-    const more = wanted(bytes);
-    if (more <= bytes.length || bytes.length < length) return bytes;
-    length = more;
+    const neededBytes = getNeededBytes(bytes);
+    if (neededBytes <= bytes.length || bytes.length < length) return bytes;
+    length = neededBytes;
   }
 }
 
-/** An entry in the bytes of its row. Of a long command, only the start may be there. */
-export interface FoundEntry extends Pick<LogEntry, 'command' | 'foreign'> {
-  /** The length of the command. */
+/** An entry decoded from the bytes of its row. A long command may be truncated. */
+export interface RowEntry extends Pick<LogEntry, 'command' | 'foreign'> {
+  /** The full length of the command in bytes. */
   readonly size: number;
-  /** Undefined if the format has none. */
+  /** The checksum; undefined if the log format has none. */
   readonly crc: number | undefined;
 }
 
-/** Undefined if the bytes are not that entry any more. */
-export function entryIn({ row, bytes, earlier }: RowBytes<IndexedEntry>): FoundEntry | undefined {
+/** Decodes the entry of a row. Returns undefined if the bytes no longer contain the entry that was indexed. */
+export function decodeRowEntry({ row, bytes, earlier }: RowBytes<IndexedEntry>): RowEntry | undefined {
   const { format } = row.segment;
   if (format !== undefined) {
     const entry = format.entryAt(bytes, row.offset, earlier);
@@ -131,34 +138,38 @@ export function entryIn({ row, bytes, earlier }: RowBytes<IndexedEntry>): FoundE
   }
   const header = headerOf(bytes);
   if (header?.index !== row.index || header.term !== row.term) return undefined;
-  const isWhole = bytes.length >= FRAME_HEADER_BYTES + header.size;
-  if (isWhole && decodeFrame(bytes).type !== 'frame') return undefined;
+  const isComplete = bytes.length >= FRAME_HEADER_BYTES + header.size;
+  if (isComplete && decodeFrame(bytes).type !== 'frame') return undefined;
   return { command: bytes.subarray(FRAME_HEADER_BYTES), size: header.size, crc: header.crc };
 }
 
-/** The bytes of a row with the command of another entry instead of its own. */
-export function withCommand(bytes: Uint8Array, own: FoundEntry, other: FoundEntry): Uint8Array {
-  if (own.command === other.command) return bytes;
-  const at = own.command.byteOffset - bytes.byteOffset;
-  return concatBytes([bytes.subarray(0, at), other.command, bytes.subarray(at + own.command.length)]);
+/** Returns the bytes of a row with the command of `original` replaced by that of `replacement`. */
+export function replaceCommand(bytes: Uint8Array, original: RowEntry, replacement: RowEntry): Uint8Array {
+  if (original.command === replacement.command) return bytes;
+  const at = original.command.byteOffset - bytes.byteOffset;
+  return concatBytes([
+    bytes.subarray(0, at),
+    replacement.command,
+    bytes.subarray(at + original.command.length),
+  ]);
 }
 
-/** How much of the entry at the start of some bytes lists read. */
-function excerptBytes(segment: SegmentFile, bytes: Uint8Array): number {
-  const length = storedLength(segment, bytes);
-  // An entry of another system can only be decoded as a whole.
+/** Returns how many bytes the list needs of the entry at the start of `bytes`. */
+function getExcerptLength(segment: SegmentFile, bytes: Uint8Array): number {
+  const length = getRecordLength(segment, bytes);
+  // A foreign entry can only be decoded if it is complete.
   return segment.format === undefined ? Math.min(length, EXCERPT_BYTES_MAX) : length;
 }
 
-/** The length of the entry at the start of some bytes. */
-function storedLength({ format }: SegmentFile, bytes: Uint8Array): number {
+/** Returns the length on disk of the entry at the start of `bytes`. */
+function getRecordLength({ format }: SegmentFile, bytes: Uint8Array): number {
   if (format !== undefined) return format.recordBytes(bytes);
   return FRAME_HEADER_BYTES + Math.min(headerOf(bytes)?.size ?? 0, FRAME_COMMAND_BYTES_MAX);
 }
 
-function contentOf(found: RowBytes<IndexedEntry>, secrets: Secrets, previewMax: number): RowContent {
+function buildRowContent(found: RowBytes<IndexedEntry>, secrets: Secrets, previewMax: number): RowContent {
   const { row } = found;
-  const entry = entryIn(found);
+  const entry = decodeRowEntry(found);
   if (entry === undefined) return { type: 'changed', row };
   const payload = payloadOf(secrets.shown(entry, row.segment));
   const { size, crc } = entry;

@@ -1,43 +1,43 @@
 import { SEARCH_STEP_MS_MAX, SEARCH_TEXT_CHARACTERS_MAX } from '../../lib/limits.ts';
 import { searchableTexts } from '../entry/entry-words.ts';
 import { payloadOf } from '../entry/payload.ts';
-import type { LogLookup } from './log-index.ts';
-import { Pattern } from './pattern.ts';
-import { entryIn, readEntries } from './row-content.ts';
+import type { RowLookup } from './log-index.ts';
+import { TimeLimitedPattern } from './pattern.ts';
+import { decodeRowEntry, readEntryExcerpts } from './row-content.ts';
 
 export interface SearchRequest {
   /** A JavaScript regular expression, as for `--grep`. */
   readonly pattern: string;
   readonly direction: 'forward' | 'backward';
-  /** The search begins at the row next to this one. */
+  /** The row from which to search. This row itself is not tested. */
   readonly fromRow: number;
 }
 
 export interface SearchOptions {
   readonly signal: AbortSignal;
-  /** Called after each step with the row that the search has reached. */
+  /** Called after each batch with the row that the search has reached. */
   readonly onProgress?: (row: number) => void;
 }
 
-/** So many rows are read and matched at a time. */
-export const STEP_ROWS = 1_000;
+/** The number of rows that are read and matched at a time. */
+export const SEARCH_BATCH_ROWS = 1_000;
 
 /**
- * The nearest entry in a direction that matches; undefined if there is none or the signal came. Errors: `usage` for an
- * invalid expression and for one that takes too long; `not-permitted`, `disk-failed`.
+ * Returns the nearest matching row in one direction; undefined if there is none or `signal` aborts. Errors: `usage`
+ * if the expression is invalid or too slow; `not-permitted`, `disk-failed`.
  */
-export async function findRow(
-  log: LogLookup,
+export async function findNearestMatch(
+  log: RowLookup,
   { pattern: source, direction, fromRow }: SearchRequest,
   { signal, onProgress }: SearchOptions,
 ): Promise<number | undefined> {
-  const pattern = new Pattern(source);
+  const pattern = new TimeLimitedPattern(source);
   const isForward = direction === 'forward';
   let at = isForward ? fromRow + 1 : fromRow;
   while (!signal.aborted && (isForward ? at < log.rowCount : at > 0)) {
-    const from = isForward ? at : Math.max(0, at - STEP_ROWS);
-    const to = isForward ? Math.min(log.rowCount, at + STEP_ROWS) : at;
-    const found = (await matchingRows(log, pattern, { from, to })).at(isForward ? 0 : -1);
+    const from = isForward ? at : Math.max(0, at - SEARCH_BATCH_ROWS);
+    const to = isForward ? Math.min(log.rowCount, at + SEARCH_BATCH_ROWS) : at;
+    const found = (await findMatchingRows(log, pattern, { from, to })).at(isForward ? 0 : -1);
     if (found !== undefined) return signal.aborted ? undefined : found;
     at = isForward ? to : from;
     onProgress?.(at);
@@ -45,23 +45,23 @@ export async function findRow(
   return undefined;
 }
 
-/** The entries that match among the rows from `from` to before `to`. Errors: as `findRow`. */
-export async function matchingRows(
-  log: LogLookup,
-  pattern: Pattern,
+/** Returns the matching rows in `[from, to)`. Errors: see `findNearestMatch`. */
+export async function findMatchingRows(
+  log: RowLookup,
+  pattern: TimeLimitedPattern,
   { from, to }: { readonly from: number; readonly to: number },
 ): Promise<readonly number[]> {
-  const rows = Array.from({ length: to - from }, (_, i) => log.rowAt(from + i));
+  const rows = Array.from({ length: to - from }, (_, i) => log.getRow(from + i));
   const numbers = new Map(rows.map((row, i) => [row, from + i]));
   const entries: number[] = [];
   const texts: (readonly string[])[] = [];
-  for await (const found of readEntries(rows)) {
+  for await (const found of readEntryExcerpts(rows)) {
     // The entry may have been replaced since the log was indexed.
-    const entry = entryIn(found);
+    const entry = decodeRowEntry(found);
     const number = numbers.get(found.row);
     if (entry === undefined || number === undefined) continue;
     entries.push(number);
     texts.push(searchableTexts(payloadOf(entry)).map((text) => text.slice(0, SEARCH_TEXT_CHARACTERS_MAX)));
   }
-  return pattern.matching(texts, SEARCH_STEP_MS_MAX).flatMap((i) => entries[i] ?? []);
+  return pattern.findMatching(texts, SEARCH_STEP_MS_MAX).flatMap((i) => entries[i] ?? []);
 }

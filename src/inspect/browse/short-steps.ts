@@ -1,22 +1,22 @@
-/** A person does not notice a wait of a few of these, in milliseconds. */
-const STEP_MS = 8;
+/** The length of a slice: short enough that a user does not notice a delay of several slices. */
+const SLICE_MS = 8;
 
-/** Divides a long computation into short steps, so that keys and other events go first. */
-export class ShortSteps {
-  #beganMs = performance.now();
+/** Splits a long computation into short slices, so that key presses and other events are handled in between. */
+export class TimeSlice {
+  #startMs = performance.now();
 
-  /** It is time to give way. */
-  get isOver(): boolean {
-    return performance.now() - this.#beganMs >= STEP_MS;
+  /** Whether the current slice is used up and the caller should yield. */
+  get isExpired(): boolean {
+    return performance.now() - this.#startMs >= SLICE_MS;
   }
 
-  /** Resolves after the events that wait. */
-  async giveWay(): Promise<void> {
+  /** Lets pending events run, then starts a new slice. */
+  async yieldToEventLoop(): Promise<void> {
     await new Promise<void>((resolve) => setImmediate(resolve));
-    this.begin();
+    this.restart();
   }
 
-  begin(): void {
-    this.#beganMs = performance.now();
+  restart(): void {
+    this.#startMs = performance.now();
   }
 }

@@ -1,4 +1,4 @@
-import { partition } from '../browse/columns.ts';
+import { findPartitionPoint } from '../browse/columns.ts';
 
 /**
  * Finds the entries that later ones have replaced, in a log that keeps them all. Raft writes an index again only after it
@@ -22,7 +22,10 @@ export class Overwrites {
   }
 
   isOverwritten(position: number, index: bigint): boolean {
-    const next = partition(this.#returns.length, (i) => (this.#returns[i]?.position ?? 0) <= position);
+    const next = findPartitionPoint(
+      this.#returns.length,
+      (i) => (this.#returns[i]?.position ?? 0) <= position,
+    );
     return (this.#returns[next]?.index ?? index + 1n) <= index;
   }
 }

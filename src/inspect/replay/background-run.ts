@@ -1,5 +1,5 @@
 import { type RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
-import { ShortSteps } from '../browse/short-steps.ts';
+import { TimeSlice } from '../browse/short-steps.ts';
 
 /** The time between two calls of `onProgress`. */
 const PROGRESS_INTERVAL_MS = 100;
@@ -48,10 +48,10 @@ export class BackgroundRun<Step> {
 
   async #takeSteps(handlers: RunHandlers<Step>): Promise<void> {
     const { signal } = this.#abort;
-    const slice = new ShortSteps();
+    const slice = new TimeSlice();
     let reportedMs = performance.now();
     while (!signal.aborted && handlers.needsMore()) {
-      if (slice.isOver) await slice.giveWay();
+      if (slice.isExpired) await slice.yieldToEventLoop();
       const step = await this.#steps.next();
       if (signal.aborted) return;
       handlers.onStep(step);

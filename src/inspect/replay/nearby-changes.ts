@@ -1,4 +1,4 @@
-import { ShortSteps } from '../browse/short-steps.ts';
+import { TimeSlice } from '../browse/short-steps.ts';
 import { Secrets } from '../entry/secrets.ts';
 import type { Writer } from '../source/read-log.ts';
 import { ChangeWindow, type Surroundings } from './change-window.ts';
@@ -47,15 +47,15 @@ export class NearbyChanges {
       },
       lastOf: (name) => this.window.lastOf(name),
     };
-    const slice = new ShortSteps();
+    const slice = new TimeSlice();
     for await (const batch of replay.batches) {
       for (const entry of batch) {
         recorder.record(entry, sink);
         this.reached = entry.frame.index;
       }
-      if (!slice.isOver) continue;
+      if (!slice.isExpired) continue;
       yield;
-      slice.begin();
+      slice.restart();
     }
   }
 

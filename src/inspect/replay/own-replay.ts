@@ -1,7 +1,7 @@
 /** Adapts `Replay`, the key-value machine of a native log, to `LogReplay`. */
 
 import { formatUtcTime } from '../../lib/sys/time-text.ts';
-import { ShortSteps } from '../browse/short-steps.ts';
+import { TimeSlice } from '../browse/short-steps.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
 import { callerOf, timeOf } from '../entry/payload.ts';
 import type { LogLocation } from '../source/locate.ts';
@@ -44,14 +44,14 @@ export async function openNativeReplay(
 
 /** Groups steps into batches. The steps before an error are yielded before it is thrown. */
 async function* toBatches(steps: AsyncIterable<ReplayStep>): AsyncGenerator<readonly ReplayStep[], void> {
-  const slice = new ShortSteps();
+  const slice = new TimeSlice();
   let batch: ReplayStep[] = [];
   try {
     for await (const step of steps) {
-      if (batch.push(step) < BATCH_ENTRIES_MAX && !slice.isOver) continue;
+      if (batch.push(step) < BATCH_ENTRIES_MAX && !slice.isExpired) continue;
       yield batch;
       batch = [];
-      slice.begin();
+      slice.restart();
     }
   } catch (error) {
     yield batch;

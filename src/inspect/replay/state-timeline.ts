@@ -1,7 +1,7 @@
 import { RaftError } from '../../lib/errors.ts';
 import { STATE_BYTES_MAX } from '../../lib/limits.ts';
 import { decodePayload } from '../../raft/model/entry.ts';
-import { Runs } from '../browse/columns.ts';
+import { RunLengthColumn } from '../browse/columns.ts';
 import { kvCommandOf } from '../entry/expression/entry-values.ts';
 import { followLog } from '../source/follow.ts';
 import type { LogLocation } from '../source/locate.ts';
@@ -40,7 +40,7 @@ interface Run {
   /** The holders of locks: see `lockTexts`. */
   readonly locks: MovableState;
   /** The terms of the applied entries, by index. */
-  readonly terms: Runs;
+  readonly terms: RunLengthColumn;
   readonly background: BackgroundRun<ReplayStep>;
   /** The state before this index is unknown, because a snapshot has replaced the log. */
   startIndex: bigint;
@@ -107,7 +107,7 @@ export class StateTimeline {
     const run: Run = {
       state: new MovableState(),
       locks: new MovableState(),
-      terms: new Runs(),
+      terms: new RunLengthColumn(),
       startIndex: 0n,
       reached: 0n,
       hasCommands: false,
@@ -165,7 +165,7 @@ async function* itemsUntilCut(location: LogLocation, signal: AbortSignal): Async
 
 /** By Log Matching (§5.3), an entry with another term means that a new leader has cut the log. */
 function hasOther({ terms, startIndex, reached }: Run, index: bigint, term: bigint): boolean {
-  return index > startIndex && index <= reached && terms.valueOf(terms.runAt(Number(index))) !== term;
+  return index > startIndex && index <= reached && terms.getValue(terms.findRun(Number(index))) !== term;
 }
 
 /** Whether to try again after a failure. A repeated request for the same entry gets the same answer. */
@@ -177,8 +177,8 @@ function mayTryAgain({ failure, reached }: Run, index: bigint): boolean {
 function take(run: Run, { frame, effect: { changes, lock } }: ReplayStep): void {
   run.reached = frame.index;
   const { length } = run.terms;
-  if (length === 0 || run.terms.valueOf(length - 1) !== frame.term) {
-    run.terms.start(Number(frame.index), frame.term);
+  if (length === 0 || run.terms.getValue(length - 1) !== frame.term) {
+    run.terms.startRun(Number(frame.index), frame.term);
   }
   if (!run.isUnderstood) noteCommand(run, frame);
   if (lock !== undefined) run.locks.push(frame.index, lockTexts(lock));

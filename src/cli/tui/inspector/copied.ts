@@ -1,5 +1,5 @@
 import type { IndexedRow } from '../../../inspect/browse/log-index.ts';
-import { entryIn, readRowBytes } from '../../../inspect/browse/row-content.ts';
+import { decodeRowEntry, readRowBytes } from '../../../inspect/browse/row-content.ts';
 import { kvCommandOf } from '../../../inspect/entry/expression/entry-values.ts';
 import { payloadOf } from '../../../inspect/entry/payload.ts';
 import { textOfEntry } from '../../../inspect/entry/readable.ts';
@@ -26,7 +26,7 @@ export async function copiedFrom(
   { areSecretsMasked, keyNumber }: Pick<InspectorState, 'areSecretsMasked' | 'keyNumber'>,
 ): Promise<Copied | undefined> {
   if (row.type === 'damage') return undefined;
-  const found = entryIn({ ...(await readRowBytes(row)), row });
+  const found = decodeRowEntry({ ...(await readRowBytes(row)), row });
   if (found === undefined) return undefined;
   const payload = payloadOf(new Secrets(areSecretsMasked).shown(found, row.segment));
   if (payload.kind === 'foreign') {

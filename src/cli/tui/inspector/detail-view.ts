@@ -2,9 +2,14 @@ import type {
   IndexedDamage,
   IndexedEntry,
   IndexedRow,
-  LogLookup,
+  RowLookup,
 } from '../../../inspect/browse/log-index.ts';
-import { entryIn, type FoundEntry, type RowBytes, withCommand } from '../../../inspect/browse/row-content.ts';
+import {
+  decodeRowEntry,
+  type RowBytes,
+  type RowEntry,
+  replaceCommand,
+} from '../../../inspect/browse/row-content.ts';
 import { callerOf, payloadOf } from '../../../inspect/entry/payload.ts';
 import { Secrets } from '../../../inspect/entry/secrets.ts';
 import { pluralize } from '../../../lib/text/counted.ts';
@@ -37,12 +42,12 @@ export interface PaneSize {
 /** The detail of the selected row. `bytes` is undefined until the row has been read, and so is `story`. */
 export function detailOf(
   state: InspectorState,
-  log: LogLookup,
+  log: RowLookup,
   { bytes, story }: Pick<InspectorData, 'bytes' | 'story'>,
   { rows, columns }: PaneSize,
 ): Detail {
   if (log.rowCount === 0) return { title: 'nothing here', ...NOTHING, lines: blank(rows) };
-  const row = log.rowAt(Math.min(state.cursor, log.rowCount - 1));
+  const row = log.getRow(Math.min(state.cursor, log.rowCount - 1));
   const title = titleOf(row);
   if (bytes === undefined || !isSameRow(bytes.row, row)) return { title, ...NOTHING, lines: blank(rows) };
   const {
@@ -90,7 +95,7 @@ function ofEntry(
     Pick<InspectorData, 'story'> &
     Pick<PaneSize, 'columns'>,
 ): Parts {
-  const found = entryIn({ row, bytes, earlier });
+  const found = decodeRowEntry({ row, bytes, earlier });
   if (found === undefined) {
     const head = [line('This entry was replaced: a new leader has overwritten the end of the log.', 'note')];
     return { head, body: hexBody(bytes, row.offset, columns, 'bytes') };
@@ -111,7 +116,7 @@ function ofEntry(
     const rest = [...masked, ...described, ...fields];
     return { head: [...effect, ...difference], body: textBody(text, rest, pattern), form };
   }
-  const shown = withCommand(bytes, found, entry);
+  const shown = replaceCommand(bytes, found, entry);
   return {
     head: [...effect, ...fields, ...masked, ...described, ...difference],
     body: hexBody(shown, row.offset, columns, isOwn ? 'frame' : 'bytes'),
@@ -126,7 +131,7 @@ function ofDamage(
     cursor,
     log,
     columns,
-  }: Pick<InspectorState, 'cursor'> & Pick<PaneSize, 'columns'> & { readonly log: LogLookup },
+  }: Pick<InspectorState, 'cursor'> & Pick<PaneSize, 'columns'> & { readonly log: RowLookup },
 ): Parts {
   const around = [neighbour('before', log, cursor - 1), neighbour('after', log, cursor + 1)];
   const { text: words, style } = damageSpan(row);
@@ -139,8 +144,8 @@ function ofDamage(
   };
 }
 
-function neighbour(where: 'before' | 'after', log: LogLookup, number: number): string {
-  const row = number >= 0 && number < log.rowCount ? log.rowAt(number) : undefined;
+function neighbour(where: 'before' | 'after', log: RowLookup, number: number): string {
+  const row = number >= 0 && number < log.rowCount ? log.getRow(number) : undefined;
   if (row === undefined) return `${where} it: nothing`;
   return row.type === 'entry'
     ? `${where} it: index ${row.index}, term ${row.term}`
@@ -148,7 +153,7 @@ function neighbour(where: 'before' | 'after', log: LogLookup, number: number): s
 }
 
 /** The fields of a frame, with their offsets in the file. */
-function fieldLines(row: IndexedEntry, entry: FoundEntry, columns: number): readonly Line[] {
+function fieldLines(row: IndexedEntry, entry: RowEntry, columns: number): readonly Line[] {
   const range = (from: number, to: number) => `${row.offset + from}..${row.offset + to}`;
   const { crc, term, index, size, command } = FRAME_FIELDS;
   const pieces = [
@@ -162,11 +167,7 @@ function fieldLines(row: IndexedEntry, entry: FoundEntry, columns: number): read
 }
 
 /** An entry of another system. */
-function foreignLines(
-  row: IndexedEntry,
-  { size, crc, foreign }: FoundEntry,
-  columns: number,
-): readonly Line[] {
+function foreignLines(row: IndexedEntry, { size, crc, foreign }: RowEntry, columns: number): readonly Line[] {
   const end = row.offset + (foreign?.recordBytes ?? 0);
   const pieces = [
     span(`record ${row.offset}..${end}`),

@@ -1,4 +1,4 @@
-import { type MatchRange, Pattern } from '../../../inspect/browse/pattern.ts';
+import { type MatchRange, TimeLimitedPattern } from '../../../inspect/browse/pattern.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { type Line, type Span, span } from '../screen/line.ts';
 
@@ -6,7 +6,7 @@ import { type Line, type Span, span } from '../screen/line.ts';
 const HIGHLIGHT_MS_MAX = 100;
 
 /** The last pattern, because to prepare one takes as long as to draw a frame. */
-let last: { readonly source: string; readonly pattern: Pattern } | undefined;
+let last: { readonly source: string; readonly pattern: TimeLimitedPattern } | undefined;
 
 /** Lines in which the matches of a search stand out. */
 export function highlighted(lines: readonly Line[], source: string | undefined): readonly Line[] {
@@ -18,8 +18,8 @@ export function highlighted(lines: readonly Line[], source: string | undefined):
 
 function rangesIn(texts: readonly string[], source: string): readonly (readonly MatchRange[])[] {
   try {
-    if (last?.source !== source) last = { source, pattern: new Pattern(source) };
-    return last.pattern.rangesIn(texts, HIGHLIGHT_MS_MAX);
+    if (last?.source !== source) last = { source, pattern: new TimeLimitedPattern(source) };
+    return last.pattern.findRanges(texts, HIGHLIGHT_MS_MAX);
   } catch (error) {
     if (error instanceof RaftError) return [];
     throw error;

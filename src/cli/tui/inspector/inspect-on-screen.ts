@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type FoundTime, findTime } from '../../../inspect/browse/find-time.ts';
+import { type FoundTime, findRowByTime } from '../../../inspect/browse/find-time.ts';
 import type { Indexer, IndexOptions } from '../../../inspect/browse/log-indexer.ts';
-import { findRow } from '../../../inspect/browse/search.ts';
+import { findNearestMatch } from '../../../inspect/browse/search.ts';
 import type { SelectionWords } from '../../../inspect/entry/selection.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { sourceOf } from '../../../inspect/source/source-of.ts';
@@ -126,7 +126,7 @@ class Inspector {
     const { name, filter } = this.#request;
     const log = this.#filter.rows;
     // The loaders know the whole log.
-    const inWhole = { ...this.#state, cursor: log.placeOf(this.#state.cursor) };
+    const inWhole = { ...this.#state, cursor: log.toUnfilteredRow(this.#state.cursor) };
     return {
       ...this.#content,
       log,
@@ -164,7 +164,7 @@ class Inspector {
   #copy(): void {
     const { rows } = this.#filter;
     if (this.#state.cursor >= rows.rowCount) return;
-    copiedFrom(rows.rowAt(this.#state.cursor), this.#state).then(
+    copiedFrom(rows.getRow(this.#state.cursor), this.#state).then(
       (copied) => {
         if (copied !== undefined) copyToClipboard(copied.text);
         this.#dispatch({ type: 'told', message: copiedWords(copied) });
@@ -227,7 +227,7 @@ class Inspector {
       const found =
         'time' in search
           ? await this.#findTime(search, signal)
-          : await findRow(this.#filter.rows, search, { signal, onProgress }).then((row) =>
+          : await findNearestMatch(this.#filter.rows, search, { signal, onProgress }).then((row) =>
               row === undefined ? undefined : { row },
             );
       if (signal.aborted) return;
@@ -245,7 +245,7 @@ class Inspector {
     const timeMs = (nearMs: number | undefined) => timeNear(time, nearMs);
     for (;;) {
       const areKnown = areRowsKnown(this.#state);
-      const found = await findTime(location, this.#filter.rows, { timeMs, fromRow }, signal);
+      const found = await findRowByTime(location, this.#filter.rows, { timeMs, fromRow }, signal);
       if (found !== undefined || areKnown || signal.aborted) return found;
       await sleep(SEARCH_PROGRESS_MS, signal);
     }

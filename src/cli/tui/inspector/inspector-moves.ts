@@ -1,19 +1,19 @@
-import type { LogLookup } from '../../../inspect/browse/log-index.ts';
+import type { RowLookup } from '../../../inspect/browse/log-index.ts';
 import { areRowsKnown, type InspectorState, layoutOf } from './inspector-state.ts';
 
 /** The keys that go to a place in the log. */
-export function navigate(state: InspectorState, character: string, log: LogLookup): InspectorState {
+export function navigate(state: InspectorState, character: string, log: RowLookup): InspectorState {
   const { cursor } = state;
   const soFar = areRowsKnown(state) ? '' : ' yet';
   switch (character) {
     case 'e':
-      return jumpedIf(state, log.nextDamage(cursor), `No damage after this row${soFar}.`, log);
+      return jumpedIf(state, log.findNextDamage(cursor), `No damage after this row${soFar}.`, log);
     case 'E':
-      return jumpedIf(state, log.previousDamage(cursor), 'No damage before this row.', log);
+      return jumpedIf(state, log.findPreviousDamage(cursor), 'No damage before this row.', log);
     case 't':
-      return jumpedIf(state, log.nextTermChange(cursor), `No new term after this row${soFar}.`, log);
+      return jumpedIf(state, log.findNextTermChange(cursor), `No new term after this row${soFar}.`, log);
     case 'T':
-      return jumpedIf(state, log.previousTermChange(cursor), 'No new term before this row.', log);
+      return jumpedIf(state, log.findPreviousTermChange(cursor), 'No new term before this row.', log);
     case 'F':
     case 'f':
       return state.isFollowing
@@ -24,8 +24,8 @@ export function navigate(state: InspectorState, character: string, log: LogLooku
   }
 }
 
-export function toIndex(state: InspectorState, index: bigint, log: LogLookup): InspectorState {
-  const found = log.rowOfIndex(index);
+export function toIndex(state: InspectorState, index: bigint, log: RowLookup): InspectorState {
+  const found = log.findRowByIndex(index);
   if (found?.isExact === true) return jumped(state, found.row, log);
   if (!areRowsKnown(state)) return { ...state, awaited: index };
   if (state.filter !== undefined)
@@ -42,10 +42,10 @@ export function toIndex(state: InspectorState, index: bigint, log: LogLookup): I
 }
 
 /** The last index; undefined if the log ends in damage, which may hide more. */
-function lastIndexOf(log: LogLookup): bigint | undefined {
+function lastIndexOf(log: RowLookup): bigint | undefined {
   let number = log.rowCount - 1;
   while (number >= 0 && !log.hasDamage(number, number + 1)) {
-    const row = log.rowAt(number);
+    const row = log.getRow(number);
     if (row.type === 'entry') return row.index;
     number--;
   }
@@ -53,32 +53,32 @@ function lastIndexOf(log: LogLookup): bigint | undefined {
 }
 
 /** Goes to the last indexed row, and to the end of the log as soon as that is indexed. */
-export function toEnd(state: InspectorState, log: LogLookup): InspectorState {
+export function toEnd(state: InspectorState, log: RowLookup): InspectorState {
   const atLast = jumped(state, log.rowCount - 1, log);
   if (areRowsKnown(state)) return atLast;
   return { ...atLast, awaited: 'end' };
 }
 
 /** Goes to a row, and remembers the one before. */
-export function jumped(state: InspectorState, row: number, log: LogLookup): InspectorState {
-  return leaped({ ...state, before: log.placeOf(state.cursor) }, row, log);
+export function jumped(state: InspectorState, row: number, log: RowLookup): InspectorState {
+  return leaped({ ...state, before: log.toUnfilteredRow(state.cursor) }, row, log);
 }
 
 export function jumpedIf(
   state: InspectorState,
   row: number | undefined,
   otherwise: string,
-  log: LogLookup,
+  log: RowLookup,
 ): InspectorState {
   return row === undefined ? { ...state, message: otherwise } : jumped(state, row, log);
 }
 
 /** Goes to a row because the user wants to, which ends following. */
-export function leaped(state: InspectorState, row: number, log: LogLookup): InspectorState {
+export function leaped(state: InspectorState, row: number, log: RowLookup): InspectorState {
   return moved({ ...state, isFollowing: false, awaited: undefined }, row, log);
 }
 
-export function moved(state: InspectorState, row: number, log: LogLookup): InspectorState {
+export function moved(state: InspectorState, row: number, log: RowLookup): InspectorState {
   const cursor = Math.max(0, Math.min(row, log.rowCount - 1));
   const isSame = cursor === state.cursor;
   const { detailTop, keyNumber } = isSame ? state : { detailTop: 0, keyNumber: 0 };
@@ -86,7 +86,7 @@ export function moved(state: InspectorState, row: number, log: LogLookup): Inspe
 }
 
 /** Keeps the selected row on the screen, and leaves no room below the last row. */
-export function scrolled(state: InspectorState, log: LogLookup): InspectorState {
+export function scrolled(state: InspectorState, log: RowLookup): InspectorState {
   const { listRows } = layoutOf(state);
   const lastTop = Math.max(0, log.rowCount - listRows);
   return { ...state, top: Math.min(topFor(state, listRows), lastTop) };

@@ -1,9 +1,9 @@
-import type { LogLookup } from '../../../inspect/browse/log-index.ts';
+import type { RowLookup } from '../../../inspect/browse/log-index.ts';
 import { scrolled } from './inspector-moves.ts';
 import { type InspectorState, layoutOf, type Pane } from './inspector-state.ts';
 
 /** Shows or hides the key-value state. If it needed another pane, the former one comes back with it hidden. */
-export function stateToggled(state: InspectorState, log: LogLookup): InspectorState {
+export function stateToggled(state: InspectorState, log: RowLookup): InspectorState {
   const { pane, stateView } = state;
   const hasRoom = layoutOf(state).detailRows > 0;
   if (stateView !== undefined && hasRoom) {

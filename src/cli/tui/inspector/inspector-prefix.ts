@@ -1,4 +1,4 @@
-import type { LogLookup } from '../../../inspect/browse/log-index.ts';
+import type { RowLookup } from '../../../inspect/browse/log-index.ts';
 import type { Key } from '../screen/keys.ts';
 import { jumped, jumpedIf, toIndex } from './inspector-moves.ts';
 import type { InspectorState } from './inspector-state.ts';
@@ -8,7 +8,7 @@ const LETTER = /^\p{L}$/u;
 const INDEX_DIGITS_MAX = 19;
 
 /** Keys of several characters, as in less: `1000G`, `50%`, `ma`, `'a`, `''`. Undefined if this key is no part of one. */
-export function prefixed(state: InspectorState, key: Key, log: LogLookup): InspectorState | undefined {
+export function prefixed(state: InspectorState, key: Key, log: RowLookup): InspectorState | undefined {
   if (key.type !== 'text') return undefined;
   const { character } = key;
   // Another key than a letter does what it always does.
@@ -36,16 +36,16 @@ export function prefixed(state: InspectorState, key: Key, log: LogLookup): Inspe
 }
 
 /** The mark without a name is where `''` returns to. */
-function marked(state: InspectorState, name: string, log: LogLookup): InspectorState {
-  const marks = new Map(state.marks).set(name, log.placeOf(state.cursor));
+function marked(state: InspectorState, name: string, log: RowLookup): InspectorState {
+  const marks = new Map(state.marks).set(name, log.toUnfilteredRow(state.cursor));
   if (name === '')
     return { ...state, marks, message: "Row marked. '' returns to it. A letter now names the mark." };
   marks.delete('');
   return { ...state, marks, message: `Row marked. '${name} returns to it.` };
 }
 
-function toMark(state: InspectorState, name: string, log: LogLookup): InspectorState {
+function toMark(state: InspectorState, name: string, log: RowLookup): InspectorState {
   const place = state.marks.get(name) ?? (name === '' ? state.before : undefined);
-  const row = place === undefined ? undefined : log.rowFrom(place);
+  const row = place === undefined ? undefined : log.fromUnfilteredRow(place);
   return jumpedIf(state, row, `No row is marked. Press m${name} to mark one.`, log);
 }

@@ -1,4 +1,4 @@
-import type { LogLookup } from '../../../inspect/browse/log-index.ts';
+import type { RowLookup } from '../../../inspect/browse/log-index.ts';
 import type { SearchRequest } from '../../../inspect/browse/search.ts';
 import type { Key } from '../screen/keys.ts';
 import { jumpedIf, toIndex } from './inspector-moves.ts';
@@ -11,7 +11,7 @@ const UINT64_MAX = 2n ** 64n - 1n;
 const NUMBER = /^\s*(\d+|0x[0-9a-fA-F]+)\s*$/;
 
 /** The state after a key that was pressed while the user types a line. */
-export function typed(state: InspectorState, prompt: Prompt, key: Key, log: LogLookup): InspectorState {
+export function typed(state: InspectorState, prompt: Prompt, key: Key, log: RowLookup): InspectorState {
   const closed = { ...state, prompt: undefined };
   if (key.type === 'escape' || (key.type === 'backspace' && prompt.text === '')) return closed;
   if (key.type !== 'enter') return { ...state, prompt: edited(prompt, key, state.typed) };
@@ -20,7 +20,7 @@ export function typed(state: InspectorState, prompt: Prompt, key: Key, log: LogL
   return entered({ ...closed, typed: remembered(state.typed, prompt) }, prompt, log);
 }
 
-function entered(state: InspectorState, { type, text }: Prompt, log: LogLookup): InspectorState {
+function entered(state: InspectorState, { type, text }: Prompt, log: RowLookup): InspectorState {
   if (type === 'search')
     return searched({ ...state, pattern: text === '' ? state.pattern : text }, 'forward');
   if (type === 'filter') return filteredBy(state, text);
@@ -29,7 +29,7 @@ function entered(state: InspectorState, { type, text }: Prompt, log: LogLookup):
     return searching(state, { time: text.trim(), fromRow: state.cursor });
   if (number === undefined) return { ...state, message: `"${text}" is not a number from 0 to 2^64-1.` };
   if (type === 'index') return toIndex(state, number, log);
-  return jumpedIf(state, log.rowOfOffset(Number(number), state.cursor), 'The log is empty.', log);
+  return jumpedIf(state, log.findRowByOffset(Number(number), state.cursor), 'The log is empty.', log);
 }
 
 export function searched(state: InspectorState, direction: 'forward' | 'backward'): InspectorState {

@@ -1,4 +1,4 @@
-import type { LogLookup } from '../../../inspect/browse/log-index.ts';
+import type { RowLookup } from '../../../inspect/browse/log-index.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import type { Key } from '../screen/keys.ts';
 import { pageTopAfter, pageTopMax } from '../screen/page-view.ts';
@@ -20,7 +20,7 @@ import {
 import { inspectorHelp } from './inspector-view.ts';
 
 /** The state after an event. */
-export function reduce(state: InspectorState, event: InspectorEvent, log: LogLookup): InspectorState {
+export function reduce(state: InspectorState, event: InspectorEvent, log: RowLookup): InspectorState {
   switch (event.type) {
     case 'key':
       return pressed({ ...state, message: undefined }, event.key, log);
@@ -55,7 +55,7 @@ export function reduce(state: InspectorState, event: InspectorEvent, log: LogLoo
   }
 }
 
-function resized(state: InspectorState, size: Size, log: LogLookup): InspectorState {
+function resized(state: InspectorState, size: Size, log: RowLookup): InspectorState {
   const helpTop =
     state.helpTop === undefined ? undefined : Math.min(state.helpTop, pageTopMax(inspectorHelp(size), size));
   return scrolled({ ...state, size, helpTop }, log);
@@ -65,7 +65,7 @@ function filtered(
   state: InspectorState,
   filter: Filter,
   { above, done }: Pick<Extract<InspectorEvent, { readonly type: 'filtered' }>, 'above' | 'done'>,
-  log: LogLookup,
+  log: RowLookup,
 ): InspectorState {
   // The selected row stays where it is on the screen.
   const [cursor, top] = [state.cursor + above, state.top + above];
@@ -73,18 +73,18 @@ function filtered(
 }
 
 /** Goes where the user waits to go, if the log has that by now. */
-function rowsAdded(state: InspectorState, log: LogLookup): InspectorState {
+function rowsAdded(state: InspectorState, log: RowLookup): InspectorState {
   const { awaited } = state;
   const arrived = { ...state, awaited: undefined, message: undefined };
   if (awaited === 'end' && areRowsKnown(state)) return moved(arrived, log.rowCount - 1, log);
   if (typeof awaited === 'bigint') {
-    const found = log.rowOfIndex(awaited);
+    const found = log.findRowByIndex(awaited);
     if (found?.isExact === true || areRowsKnown(state)) return toIndex(arrived, awaited, log);
   }
   return moved(state, state.isFollowing ? log.rowCount - 1 : state.cursor, log);
 }
 
-function changeKnown(state: InspectorState, place: bigint | string, log: LogLookup): InspectorState {
+function changeKnown(state: InspectorState, place: bigint | string, log: RowLookup): InspectorState {
   if (!isAwaitingChange(state)) return state;
   const arrived = { ...state, awaited: undefined };
   return typeof place === 'string' ? { ...arrived, message: place } : toIndex(arrived, place, log);
@@ -93,7 +93,7 @@ function changeKnown(state: InspectorState, place: bigint | string, log: LogLook
 function searchEnded(
   state: InspectorState,
   { number, outcome }: { readonly number: number; readonly outcome: SearchOutcome },
-  log: LogLookup,
+  log: RowLookup,
 ): InspectorState {
   const { search } = state;
   if (search?.number !== number) return state;
@@ -130,7 +130,7 @@ const PAGES: ReadonlyMap<string, number> = new Map([
   ['u', -HALF],
 ]);
 
-function pressed(state: InspectorState, key: Key, log: LogLookup): InspectorState {
+function pressed(state: InspectorState, key: Key, log: RowLookup): InspectorState {
   if (key.type === 'interrupt') return { ...state, end: 'interrupted' };
   if (state.prompt !== undefined) return typed(state, state.prompt, key, log);
   if (state.helpTop !== undefined) {
@@ -142,7 +142,7 @@ function pressed(state: InspectorState, key: Key, log: LogLookup): InspectorStat
   return several ?? pressedAlone({ ...state, prefix: '' }, key, log);
 }
 
-function pressedAlone(state: InspectorState, key: Key, log: LogLookup): InspectorState {
+function pressedAlone(state: InspectorState, key: Key, log: RowLookup): InspectorState {
   const { pane, listRows, detailRows } = layoutOf(state);
   const pageBy = (pages: number) => {
     const rows = Math.max(1, Math.floor(((pane === 'detail' ? detailRows : listRows) - 1) * Math.abs(pages)));
@@ -191,7 +191,7 @@ function pressedAlone(state: InspectorState, key: Key, log: LogLookup): Inspecto
   }
 }
 
-function command(state: InspectorState, character: string, log: LogLookup): InspectorState {
+function command(state: InspectorState, character: string, log: RowLookup): InspectorState {
   switch (character) {
     case 'q':
       return { ...state, end: 'quit' };

@@ -1,4 +1,4 @@
-import type { LogLookup } from '../../../inspect/browse/log-index.ts';
+import type { RowLookup } from '../../../inspect/browse/log-index.ts';
 import type { SelectionWords } from '../../../inspect/entry/selection.ts';
 import { pluralizeNoun } from '../../../lib/text/counted.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
@@ -133,7 +133,7 @@ function percent(done: number, total: number): string {
 /** `12 entries`, or `3 of 12 entries` if some are left out. */
 function entriesWords(
   { filter }: InspectorState,
-  { entryCount, readCount }: LogLookup,
+  { entryCount, readCount }: RowLookup,
   selection: SelectionWords | undefined,
 ): string {
   if (filter === undefined && selection === undefined) return longCount(entryCount, 'entry', 'entries');
@@ -170,7 +170,7 @@ const SHADES = ['░', '▒'] as const;
  * A bar for the whole log. It shows the selected row, the visible part, damage and changes of the term. If the whole
  * log is visible, each line stands for the row beside it.
  */
-function sideBar(state: InspectorState, log: LogLookup, lines: number): readonly Line[] {
+function sideBar(state: InspectorState, log: RowLookup, lines: number): readonly Line[] {
   const { rowCount } = log;
   const isBesideRows = state.top === 0 && rowCount <= lines;
   const scale = isBesideRows ? lines : rowCount;
@@ -181,7 +181,7 @@ function sideBar(state: InspectorState, log: LogLookup, lines: number): readonly
     const from = Math.floor((i * scale) / lines);
     const to = Math.max(from + 1, Math.floor(((i + 1) * scale) / lines));
     if (from >= rowCount) return [NO_BAR];
-    const term = log.termAt(to - 1);
+    const term = log.getTerm(to - 1);
     if (term !== previousTerm && previousTerm !== undefined) shade = 1 - shade;
     previousTerm = term;
     const isHere = from < shown.to && to > shown.from;

@@ -1,9 +1,9 @@
 import type {
-  Extent,
   IndexedDamage,
   IndexedEntry,
   IndexedRow,
-  LogLookup,
+  RowExtent,
+  RowLookup,
 } from '../../../inspect/browse/log-index.ts';
 import type { RowContent } from '../../../inspect/browse/row-content.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
@@ -29,7 +29,7 @@ interface Column {
   readonly style: Style;
   readonly text: (row: IndexedRow, content: RowContent | undefined) => string;
   /** The longest text in a log of this extent. With it, the columns do not move when the list scrolls. */
-  readonly longest?: (extent: Extent) => string;
+  readonly longest?: (extent: RowExtent) => string;
 }
 
 const OFFSET: Column = {
@@ -97,13 +97,13 @@ const MARKER_COLUMNS = 1;
 /** The heading and the rows, without the side bar. */
 export function listLines(
   state: InspectorState,
-  log: LogLookup,
+  log: RowLookup,
   contents: readonly RowContent[],
   rows: number,
 ): readonly Line[] {
   const count = Math.max(0, Math.min(rows, log.rowCount - state.top));
   const shown = Array.from({ length: count }, (_, i) => {
-    const row = log.rowAt(state.top + i);
+    const row = log.getRow(state.top + i);
     return { number: state.top + i, row, content: contents.find((read) => isSameRow(read.row, row)) };
   });
   const columns = columnsFor(state);
@@ -128,7 +128,7 @@ export function listLines(
   const lines = shown.map(({ number, row, content }, at): Line => {
     const isCursor = number === state.cursor;
     const marker = span(
-      isCursor ? '>' : marks.has(log.placeOf(number)) ? "'" : ' ',
+      isCursor ? '>' : marks.has(log.toUnfilteredRow(number)) ? "'" : ' ',
       isCursor ? 'bold' : 'plain',
     );
     const cells =

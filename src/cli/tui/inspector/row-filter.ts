@@ -1,5 +1,5 @@
 import { FilteredLog } from '../../../inspect/browse/filtered-log.ts';
-import type { LogIndex, LogLookup } from '../../../inspect/browse/log-index.ts';
+import type { RowIndex, RowLookup } from '../../../inspect/browse/log-index.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import type { InspectorEvent, InspectorState } from './inspector-state.ts';
@@ -23,16 +23,16 @@ interface Filtering {
 
 /** Provides the rows that the inspector lists: all, or those that match the filter of its state. */
 export class RowFilter {
-  readonly #log: LogIndex;
+  readonly #log: RowIndex;
   readonly #options: FilterOptions;
   #current: Filtering | undefined;
 
-  constructor(log: LogIndex, options: FilterOptions) {
+  constructor(log: RowIndex, options: FilterOptions) {
     this.#log = log;
     this.#options = options;
   }
 
-  get rows(): LogLookup {
+  get rows(): RowLookup {
     return this.#current?.log ?? this.#log;
   }
 
@@ -43,11 +43,11 @@ export class RowFilter {
   follow({ filter, cursor }: InspectorState): InspectorEvent | undefined {
     if (filter?.number === this.#current?.number) {
       if (filter?.isStopped === true) this.#current?.ending.abort();
-      else if (this.#current?.log.isWhole === false) this.#find(this.#current);
+      else if (this.#current?.log.isFullyScanned === false) this.#find(this.#current);
       return undefined;
     }
     const { rows } = this;
-    const place = rows.rowCount === 0 ? (this.#current?.log.start ?? 0) : rows.placeOf(cursor);
+    const place = rows.rowCount === 0 ? (this.#current?.log.start ?? 0) : rows.toUnfilteredRow(cursor);
     if (filter === undefined) {
       this.close();
       return { type: 'listed', row: place };
@@ -86,12 +86,12 @@ export class RowFilter {
     const { tell, isHeld } = this.#options;
     try {
       do {
-        const found = await log.find(REPORT_MS);
+        const found = await log.scan(REPORT_MS);
         while (isHeld() && !signal.aborted) await sleep(REPORT_MS, signal);
         if (signal.aborted) return;
         const above = log.add(found);
-        tell({ type: 'filtered', number, above, done: log.isWhole ? undefined : log.done });
-      } while (!log.isWhole);
+        tell({ type: 'filtered', number, above, done: log.isFullyScanned ? undefined : log.scannedFraction });
+      } while (!log.isFullyScanned);
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
       tell({ type: 'filter-refused', number, reason: error.message });

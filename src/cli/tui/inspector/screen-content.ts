@@ -1,10 +1,10 @@
-import type { LogLookup } from '../../../inspect/browse/log-index.ts';
+import type { RowLookup } from '../../../inspect/browse/log-index.ts';
 import {
-  PREVIEW_CHARACTERS_MAX,
+  ROW_PREVIEW_CHARACTERS_MAX,
   type RowBytes,
   type RowContent,
-  readContents,
   readRowBytes,
+  readRowContents,
 } from '../../../inspect/browse/row-content.ts';
 import { Secrets } from '../../../inspect/entry/secrets.ts';
 import type { SelectionWords } from '../../../inspect/entry/selection.ts';
@@ -21,17 +21,17 @@ export interface ScreenContent {
 }
 
 /** Reads what a screen shows of the log. Errors: `not-permitted`, `disk-failed`. */
-export async function readScreen(state: InspectorState, log: LogLookup): Promise<ScreenContent> {
+export async function readScreen(state: InspectorState, log: RowLookup): Promise<ScreenContent> {
   const { listRows, detailRows } = layoutOf(state);
   const listed = Math.max(0, Math.min(listRows, log.rowCount - state.top));
-  const rows = Array.from({ length: listed }, (_, i) => log.rowAt(state.top + i));
+  const rows = Array.from({ length: listed }, (_, i) => log.getRow(state.top + i));
   const isRead = detailRows > 0 || isAwaitingChange(state);
-  const selected = isRead && state.cursor < log.rowCount ? log.rowAt(state.cursor) : undefined;
+  const selected = isRead && state.cursor < log.rowCount ? log.getRow(state.cursor) : undefined;
   return {
-    contents: await readContents(
+    contents: await readRowContents(
       rows,
       new Secrets(state.areSecretsMasked),
-      PREVIEW_CHARACTERS_MAX + state.listLeft,
+      ROW_PREVIEW_CHARACTERS_MAX + state.listLeft,
     ),
     bytes: selected === undefined ? undefined : await readRowBytes(selected),
   };
@@ -39,7 +39,7 @@ export async function readScreen(state: InspectorState, log: LogLookup): Promise
 
 /** The data that the inspector draws, besides its own state. */
 export interface InspectorData extends ScreenContent {
-  readonly log: LogLookup;
+  readonly log: RowLookup;
   /** The key-value state after the selected row; undefined if it is not shown. */
   readonly state: StateAnswer | undefined;
   /** What the selected entry did to its key; undefined if it is not shown or not read yet. */

@@ -1,4 +1,4 @@
-import type { LogLookup } from '../../../inspect/browse/log-index.ts';
+import type { RowLookup } from '../../../inspect/browse/log-index.ts';
 import {
   type StateAnswer,
   StateTimeline,
@@ -11,11 +11,11 @@ import { type InspectorState, layoutOf } from './inspector-state.ts';
 /** Provides the key-value state. It replays the log only if the user wants to see the state. */
 export class StateLoader {
   readonly #location: LogLocation;
-  readonly #log: LogLookup;
+  readonly #log: RowLookup;
   readonly #options: TimelineOptions;
   #timeline: StateTimeline | undefined;
 
-  constructor(location: LogLocation, log: LogLookup, options: TimelineOptions) {
+  constructor(location: LogLocation, log: RowLookup, options: TimelineOptions) {
     this.#location = location;
     this.#log = log;
     this.#options = options;
@@ -25,7 +25,7 @@ export class StateLoader {
   answer(state: InspectorState): StateAnswer | undefined {
     const { stateColumns, detailRows } = layoutOf(state);
     if (stateColumns === 0 || detailRows === 0) return undefined;
-    const row = state.cursor < this.#log.rowCount ? this.#log.rowAt(state.cursor) : undefined;
+    const row = state.cursor < this.#log.rowCount ? this.#log.getRow(state.cursor) : undefined;
     if (row === undefined) return { type: 'refused', reason: 'There is no entry.' };
     if (row.type === 'damage') {
       return { type: 'refused', reason: 'Select an entry to see the state after it.' };
@@ -40,8 +40,8 @@ export class StateLoader {
 
   /** After damage the state is unknown, because entries may be missing. */
   #damageBefore(row: number): string | undefined {
-    const number = this.#log.previousDamage(row);
-    const damage = number === undefined ? undefined : this.#log.rowAt(number);
+    const number = this.#log.findPreviousDamage(row);
+    const damage = number === undefined ? undefined : this.#log.getRow(number);
     // No entry is missing because of zeros at the end of a segment.
     if (damage?.type !== 'damage' || damage.kind === 'zero-tail') return undefined;
     const where = `offset ${damage.offset} of ${damage.segment.name}`;

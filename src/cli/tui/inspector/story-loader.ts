@@ -1,5 +1,5 @@
-import type { LogIndex, LogLookup } from '../../../inspect/browse/log-index.ts';
-import { entryIn, type RowBytes } from '../../../inspect/browse/row-content.ts';
+import type { RowIndex, RowLookup } from '../../../inspect/browse/log-index.ts';
+import { decodeRowEntry, type RowBytes } from '../../../inspect/browse/row-content.ts';
 import { kvCommandOf } from '../../../inspect/entry/expression/entry-values.ts';
 import { transactionChanges } from '../../../inspect/entry/kv-changes.ts';
 import { type AnyPayload, payloadOf } from '../../../inspect/entry/payload.ts';
@@ -53,7 +53,7 @@ export function placeOfChange(
   return answer.isReading ? undefined : `No ${isNext ? 'later' : 'earlier'} change of this key in the log.`;
 }
 
-type GrowingLog = LogLookup & Pick<LogIndex, 'onCut'>;
+type GrowingLog = RowLookup & Pick<RowIndex, 'onCut'>;
 
 /** Provides what the selected entry did to its key. */
 export class StoryLoader {
@@ -64,7 +64,7 @@ export class StoryLoader {
 
   /** A node replaces the rows from this one on. */
   readonly #forget = (rowCount: number) => {
-    const row = rowCount < this.#log.rowCount ? this.#log.rowAt(rowCount) : undefined;
+    const row = rowCount < this.#log.rowCount ? this.#log.getRow(rowCount) : undefined;
     if (row?.type === 'entry') this.#stories.forgetFrom(row.index);
   };
 
@@ -79,7 +79,7 @@ export class StoryLoader {
     const { detailRows, detailColumns } = layoutOf(state);
     const isShown = detailRows > 0 && detailColumns > 0;
     if (!isShown && !isAwaitingChange(state)) return this.#stop();
-    const row = state.cursor < this.#log.rowCount ? this.#log.rowAt(state.cursor) : undefined;
+    const row = state.cursor < this.#log.rowCount ? this.#log.getRow(state.cursor) : undefined;
     if (row === undefined || bytes === undefined || !isSameRow(row, bytes.row)) return undefined;
     const payload = this.#payloadIn(bytes);
     const steps = payload === undefined ? [] : stepsIn(payload);
@@ -101,7 +101,7 @@ export class StoryLoader {
 
   #lastIndex(): bigint | undefined {
     for (let number = this.#log.rowCount - 1; number >= 0; number--) {
-      const row = this.#log.rowAt(number);
+      const row = this.#log.getRow(number);
       if (row.type === 'entry') return row.index;
     }
     return undefined;
@@ -116,7 +116,7 @@ export class StoryLoader {
     if (this.#decoded?.bytes !== bytes) {
       // An entry that was overwritten never did anything.
       const isInForce = row.type === 'entry' && row.isOverwritten !== true;
-      const entry = isInForce ? entryIn({ ...bytes, row }) : undefined;
+      const entry = isInForce ? decodeRowEntry({ ...bytes, row }) : undefined;
       this.#decoded = { bytes, payload: entry && payloadOf(entry) };
     }
     return this.#decoded.payload;

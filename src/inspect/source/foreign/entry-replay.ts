@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import type { Position } from '../../../logfmt/frame.ts';
-import { ShortSteps } from '../../browse/short-steps.ts';
+import { TimeSlice } from '../../browse/short-steps.ts';
 import type { ChangesRequest, LogReplay, RecorderOptions, ReplayedEntry } from '../../replay/log-replay.ts';
 import type { ForeignEffect, ForeignReplay, SavedReplay } from '../../systems/foreign-replay.ts';
 import type { ForeignFormat, ForeignReader } from '../../systems/log-format.ts';
@@ -38,7 +38,7 @@ export class EntryReplay implements LogReplay<ForeignEffect> {
     const [{ path }] = location.segments;
     const isWanted = (name: string) => key === undefined || name === key;
     const states = (await format.savedKeys?.(serverFiles(dirname(path), stateBytesMax))) ?? [];
-    const steps = new ShortSteps();
+    const steps = new TimeSlice();
     const savedAt = async (index: bigint) =>
       await states.find((state) => state.index === index)?.read(isWanted);
     let replay: ForeignReplay | undefined;
@@ -51,7 +51,7 @@ export class EntryReplay implements LogReplay<ForeignEffect> {
     };
     for await (const piece of readForeignPieces(location, learn, { signal })) {
       let entries: ReplayedEntry<ForeignEffect>[] = [];
-      steps.begin();
+      steps.restart();
       for (const found of piece) {
         progress?.(found);
         const { item } = found;
@@ -73,10 +73,10 @@ export class EntryReplay implements LogReplay<ForeignEffect> {
         if (isFirst) this.gaps.isStartUnknown = !isWhole;
         next = index + 1n;
         entries.push({ found, frame, restored, effect: replay.apply(frame) });
-        if (!steps.isOver) continue;
+        if (!steps.isExpired) continue;
         yield entries;
         entries = [];
-        steps.begin();
+        steps.restart();
       }
       yield entries;
     }
