@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { briefWords } from '../../src/inspect/entry/entry-words.ts';
+import { formatEntrySummary } from '../../src/inspect/entry/entry-words.ts';
 import { decodePayload } from '../../src/raft/model/entry.ts';
 import { type Content, entriesOf, NOOP } from './entries.ts';
 
@@ -24,7 +24,10 @@ describe('an entry in brief', () => {
   ])('says %s where there is little room', (_name, content, words) => {
     const [entry] = entriesOf([[1, content]]);
     expect(
-      briefWords(decodePayload(entry?.command ?? new Uint8Array()), words.endsWith('…') ? words.length : 24),
+      formatEntrySummary(
+        decodePayload(entry?.command ?? new Uint8Array()),
+        words.endsWith('…') ? words.length : 24,
+      ),
     ).toBe(words);
   });
 });

@@ -30,7 +30,7 @@ const noCount = (): ExportCount => ({ entries: 0, problems: 0, foreign: 0 });
 async function table(format: 'ndjson' | 'csv', bytes = LOG, where?: string): Promise<string> {
   await using dir = await TempDir.make();
   const location = await locateLog(await dir.write('x.log', bytes));
-  const selection = await Selection.of({ where });
+  const selection = await Selection.create({ where });
   return (await collect(exportTable(location, format, noCount(), { selection }))).join('');
 }
 

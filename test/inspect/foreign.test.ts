@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { readRowContents } from '../../src/inspect/browse/row-content.ts';
 import { dumpLog } from '../../src/inspect/entry/rows.ts';
-import { Secrets } from '../../src/inspect/entry/secrets.ts';
+import { SecretMasker } from '../../src/inspect/entry/secrets.ts';
 import { Selection, type SelectionRequest } from '../../src/inspect/entry/selection.ts';
 import { continueWith } from '../../src/inspect/report/continue-with.ts';
 import { diffLogs } from '../../src/inspect/report/diff.ts';
@@ -25,7 +25,7 @@ const WAL = '0000000000000000-0000000000000000.wal';
 /** `INDEX TEXT` for each entry that is selected. Overwritten ones have an x before. */
 async function entriesIn(log: string, request: SelectionRequest = {}): Promise<readonly string[]> {
   const rows = await collect(
-    dumpLog(await locateAnyLog(join(FIXTURES, log)), { selection: await Selection.of(request) }),
+    dumpLog(await locateAnyLog(join(FIXTURES, log)), { selection: await Selection.create(request) }),
   );
   return rows.flatMap((row) =>
     'index' in row ? [`${row.overwritten === true ? 'x ' : ''}${row.index} ${row.text}`] : [],
@@ -71,7 +71,7 @@ describe('the log of a deposed leader of etcd', () => {
     const rows = Array.from({ length: indexer.index.rowCount }, (_, row) => indexer.index.getRow(row));
     const overwritten = rows.filter((row) => row.type === 'entry' && row.isOverwritten === true);
     expect(
-      (await readRowContents(overwritten, new Secrets(true))).map(
+      (await readRowContents(overwritten, new SecretMasker(true))).map(
         (content) => 'preview' in content && content.preview,
       ),
     ).toEqual(['3', '4', '1', '2', '5'].map((key) => `put "lost/${key}" = "never"`));
@@ -280,7 +280,7 @@ it('a range of indexes has the entries that are in force, also after damage', as
   const bytes = writer.state(2, 1).put(2, 2).put(3, 2).file();
   bytes[damagedAt + 16] = 0xff;
   const location = await locateAnyLog(await dir.write('log.wal', bytes));
-  const selection = await Selection.of({ from: 2n, to: 2n });
+  const selection = await Selection.create({ from: 2n, to: 2n });
   const rows = await collect(dumpLog(location, { selection }));
   expect(rows.map((row) => ('index' in row ? `${row.index}.${row.term}` : row.problem))).toEqual([
     '2.1',

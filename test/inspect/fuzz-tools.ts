@@ -30,7 +30,7 @@ import { collect } from './temp-dir.ts';
 /** With what a tool may answer whatever stands in a log. */
 const ANSWERS: readonly RaftErrorCode[] = ['damaged', 'unsupported'];
 
-const SELECTION = await Selection.of({ where: 'key != "" || size > 3', grep: '.' });
+const SELECTION = await Selection.create({ where: 'key != "" || size > 3', grep: '.' });
 const WHEN = await compileWhen('size(state) > 1');
 
 /** Two logs on disk, and what is known of the first. */

@@ -1,7 +1,7 @@
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { Secrets } from '../../src/inspect/entry/secrets.ts';
+import { SecretMasker } from '../../src/inspect/entry/secrets.ts';
 import { readKeyHistory } from '../../src/inspect/replay/blame.ts';
 import { readKeyState } from '../../src/inspect/replay/state-after.ts';
 import type { ForeignKeyChange } from '../../src/inspect/source/foreign/key-history.ts';
@@ -19,7 +19,7 @@ async function sourceIn(name: string) {
   return sourceOf(await locateAnyLog(join(FIXTURES, name)));
 }
 
-async function historyOf(name: string, key: string, secrets?: Secrets) {
+async function historyOf(name: string, key: string, secrets?: SecretMasker) {
   const { changes } = await readKeyHistory(await sourceIn(name), key, { secrets });
   return (await collect(changes)) as ForeignKeyChange[];
 }
@@ -50,7 +50,11 @@ describe('the history of a key in etcd', () => {
   });
 
   it('masks a secret, also its last value when it is deleted', async () => {
-    const [created] = await historyOf('etcd/kubernetes', '/registry/secrets/default/db', new Secrets(true));
+    const [created] = await historyOf(
+      'etcd/kubernetes',
+      '/registry/secrets/default/db',
+      new SecretMasker(true),
+    );
     expect(created).toMatchObject({ change: 'created (masked)', after: '(masked)' });
   });
 

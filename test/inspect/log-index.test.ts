@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { IndexedRow, RowIndex } from '../../src/inspect/browse/log-index.ts';
 import { LogIndexer } from '../../src/inspect/browse/log-indexer.ts';
-import { selectedItems } from '../../src/inspect/entry/rows.ts';
+import { readSelectedItems } from '../../src/inspect/entry/rows.ts';
 import { MatchCount, Selection } from '../../src/inspect/entry/selection.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
 import type { SegmentItem } from '../../src/inspect/source/log-file.ts';
@@ -116,11 +116,11 @@ describe('the index of a log', () => {
 
   it('has the entries alone that were chosen, and all damage between them', async () => {
     const location = await locateLog(fixturePath('damaged-log/two-bitflips.log'));
-    const selection = await Selection.of({ from: 20n, to: 300n, grep: '7' });
+    const selection = await Selection.create({ from: 20n, to: 300n, grep: '7' });
     const indexer = new LogIndexer(location, { selection });
     await indexer.update();
     const matches = new MatchCount();
-    const rows = (await collect(selectedItems(location, { selection, matches }))).map(rowOf);
+    const rows = (await collect(readSelectedItems(location, { selection, matches }))).map(rowOf);
     expect(rows.length).toBeGreaterThan(3);
     expect(rowsOf(indexer.index)).toEqual(rows);
     expect(indexer.index.entryCount).toBe(matches.shown);
@@ -196,7 +196,7 @@ describe('an index that is brought up to date', () => {
   it('has rows of a segment in which none was wanted before', async () => {
     await using dir = await TempDir.make();
     await dir.write(segmentName(1), encodeFrames(entries.slice(0, 20)));
-    const selection = await Selection.of({ grep: 'k1 |k25' });
+    const selection = await Selection.create({ grep: 'k1 |k25' });
     const indexer = new LogIndexer(await locateLog(dir.path), { selection });
     const path = await dir.write(segmentName(21), encodeFrames(entries.slice(20, 23)));
     await indexer.update();
@@ -214,13 +214,13 @@ describe('an index that is brought up to date', () => {
       const [first, second] = [entries.slice(0, 20), entries.slice(20)];
       await dir.write(segmentName(1), encodeFrames(first));
       const location = await locateLog(dir.path);
-      const selection = await Selection.of({ grep });
+      const selection = await Selection.create({ grep });
       const indexer = new LogIndexer(location, { selection });
       const expectCounted = async () => {
         await indexer.update();
         const matches = new MatchCount();
         const now = await locateLog(dir.path);
-        const rows = (await collect(selectedItems(now, { selection, matches }))).map(rowOf);
+        const rows = (await collect(readSelectedItems(now, { selection, matches }))).map(rowOf);
         expect(rowsOf(indexer.index)).toEqual(rows.map((row) => expect.objectContaining(row)));
         expect(indexer.index).toMatchObject({ entryCount: matches.shown, readCount: matches.read });
       };

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { readRowContents } from '../../src/inspect/browse/row-content.ts';
 import { findNearestMatch } from '../../src/inspect/browse/search.ts';
-import { Secrets } from '../../src/inspect/entry/secrets.ts';
+import { SecretMasker } from '../../src/inspect/entry/secrets.ts';
 import { ForeignIndexer } from '../../src/inspect/source/foreign/indexer.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import { RAFT_BOLTDB } from '../../src/inspect/systems/hashicorp/format.ts';
@@ -34,7 +34,7 @@ it('the inspector shows and finds the key of a command in several entries, also 
   const indexer = new ForeignIndexer(await locateAnyLog(dir.path));
   await indexer.update();
   const rows = [0, 1, 2, 3].map((row) => indexer.index.getRow(row));
-  const contents = await readRowContents(rows, new Secrets(false));
+  const contents = await readRowContents(rows, new SecretMasker(false));
   expect(contents.map((content) => content.type === 'entry' && content.preview)).toEqual([
     'part 1 of 2 of a command',
     'part 1 of 2 of a command',

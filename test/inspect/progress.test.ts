@@ -44,7 +44,7 @@ describe('how far a log is read', () => {
     const location = await longLog(dir);
     const told = new Told();
     const progress = await logProgress(location, told.tell);
-    const selection = await Selection.of({ where: 'term == 99' });
+    const selection = await Selection.create({ where: 'term == 99' });
 
     expect(await statsOf(location, { progress, selection })).toMatchObject({ entries: 0 });
 

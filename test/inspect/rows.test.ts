@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { inspectLine } from '../../src/cli/log/log-lines.ts';
-import { previewOf } from '../../src/inspect/entry/preview.ts';
+import { formatCommandPreview } from '../../src/inspect/entry/preview.ts';
 import { dumpLog, inspectLog } from '../../src/inspect/entry/rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { concatBytes, encodeUtf8, tryDecodeUtf8 } from '../../src/lib/bytes.ts';
@@ -190,6 +190,6 @@ describe('inspect', () => {
     ['long bytes, cut', new Uint8Array(1000).fill(0xfe), `0x${'fe'.repeat(60).slice(0, 57)}…`],
     ['nothing', new Uint8Array(0), ''],
   ])('previews %s', (_name, command, preview) => {
-    expect(previewOf(command)).toBe(preview);
+    expect(formatCommandPreview(command)).toBe(preview);
   });
 });

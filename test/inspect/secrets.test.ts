@@ -7,7 +7,7 @@ import { readScreen } from '../../src/cli/tui/inspector/screen-content.ts';
 import { StoryLoader } from '../../src/cli/tui/inspector/story-loader.ts';
 import { textOfLine } from '../../src/cli/tui/screen/line.ts';
 import { dumpLog } from '../../src/inspect/entry/rows.ts';
-import { Secrets } from '../../src/inspect/entry/secrets.ts';
+import { SecretMasker } from '../../src/inspect/entry/secrets.ts';
 import { Selection } from '../../src/inspect/entry/selection.ts';
 import { diffLogs } from '../../src/inspect/report/diff.ts';
 import { type ExportCount, exportTable } from '../../src/inspect/report/export.ts';
@@ -49,7 +49,7 @@ const SECRETS = {
 
 /** All that `raft log dump` prints, with the commands as text. */
 async function dumped(location: LogLocation, areMasked: boolean): Promise<string> {
-  const rows = await collect(dumpLog(location, { secrets: new Secrets(areMasked) }));
+  const rows = await collect(dumpLog(location, { secrets: new SecretMasker(areMasked) }));
   return rows
     .map((row) => ('command' in row ? `${row.text}\n${Buffer.from(row.command, 'base64').toString()}` : ''))
     .join('\n');
@@ -117,7 +117,7 @@ describe.each(Object.entries(SECRETS))('the secrets in %s', (path, secrets) => {
   it('are masked in exports, statistics and comparisons', async () => {
     const location = await locateAnyLog(join(FIXTURES, path));
     const count: ExportCount = { entries: 0, problems: 0, foreign: 0 };
-    const masked = new Secrets(true);
+    const masked = new SecretMasker(true);
     const table = (await collect(exportTable(location, 'csv', count, { secrets: masked }))).join('');
     expect(found(table)).toEqual([]);
     const stats = await statsOf(location, { secrets: masked });
@@ -135,9 +135,9 @@ describe.each(Object.entries(SECRETS))('the secrets in %s', (path, secrets) => {
 
   it('do not change which entries are selected, and their sizes', async () => {
     const location = await locateAnyLog(join(FIXTURES, path));
-    const selection = await Selection.of({ where: 'size > 100' });
+    const selection = await Selection.create({ where: 'size > 100' });
     const sizes = async (areMasked: boolean) =>
-      (await collect(dumpLog(location, { selection, secrets: new Secrets(areMasked) }))).map((row) =>
+      (await collect(dumpLog(location, { selection, secrets: new SecretMasker(areMasked) }))).map((row) =>
         'size' in row ? row.size : 0,
       );
     expect(await sizes(true)).toEqual(await sizes(false));
@@ -146,7 +146,7 @@ describe.each(Object.entries(SECRETS))('the secrets in %s', (path, secrets) => {
 
 it('an entry without secrets stays as it is, also its empty tokens', async () => {
   const location = await locateAnyLog(join(FIXTURES, 'raft-boltdb/consul.db'));
-  const secrets = new Secrets(false);
+  const secrets = new SecretMasker(false);
   const text = (await collect(dumpLog(location, { secrets }))).map((row) => 'text' in row && row.text);
   expect(text.join('\n')).toContain('"Token":""');
   expect(secrets.hasShown).toBe(false);

@@ -23,7 +23,7 @@ const LOG = entriesOf([
 async function chosen(request: SelectionRequest): Promise<string> {
   await using dir = await TempDir.make();
   const location = await locateLog(await dir.write('log', encodeFrames(LOG)));
-  const rows = await collect(dumpLog(location, { selection: await Selection.of(request) }));
+  const rows = await collect(dumpLog(location, { selection: await Selection.create(request) }));
   return rows.map((row) => ('index' in row ? row.index : row.problem)).join(' ');
 }
 
@@ -60,8 +60,8 @@ describe('a selection', () => {
   });
 
   it('refuses an empty range and what is no regular expression', async () => {
-    await expect(Selection.of({ from: 9n, to: 3n })).rejects.toMatchObject({ code: 'usage' });
-    await expect(Selection.of({ grep: '(' })).rejects.toMatchObject({
+    await expect(Selection.create({ from: 9n, to: 3n })).rejects.toMatchObject({ code: 'usage' });
+    await expect(Selection.create({ grep: '(' })).rejects.toMatchObject({
       code: 'usage',
       message: expect.stringContaining('--grep needs a regular expression'),
     });
@@ -77,7 +77,7 @@ describe('a selection', () => {
     await dir.write(segmentName(5), encodeFrames(entries.slice(4)));
     const location = await locateLog(dir.path);
     const indexes = async (request: SelectionRequest) => {
-      const rows = await collect(dumpLog(location, { selection: await Selection.of(request) }));
+      const rows = await collect(dumpLog(location, { selection: await Selection.create(request) }));
       return rows.map((row) => 'index' in row && row.index).join(' ');
     };
     expect(await indexes({ since: minute(10) })).toBe('2 3 4 5');
@@ -94,7 +94,9 @@ describe('a selection', () => {
     await dir.write(segmentName(7), encodeFrames(LOG.slice(6)));
     const location = await locateLog(dir.path);
     const names = async (request: SelectionRequest) =>
-      (await Selection.of(request)).segmentsOf(location).segments.map(({ firstIndex }) => firstIndex);
+      (await Selection.create(request))
+        .skipEarlierSegments(location)
+        .segments.map(({ firstIndex }) => firstIndex);
     expect(await names({})).toEqual([1n, 4n, 7n]);
     expect(await names({ from: 3n })).toEqual([1n, 4n, 7n]);
     expect(await names({ from: 4n })).toEqual([4n, 7n]);
@@ -115,7 +117,7 @@ const problem: LogItem = {
 /** What a selector shows of items that come one after the other, up to the one that is over. */
 async function shown(request: SelectionRequest, items: readonly LogItem[], isFollowing = false) {
   const selector = new Selector(
-    await Selection.of(request),
+    await Selection.create(request),
     await locateLog(fixturePath('seed-log/cluster-node1.log')),
     {
       isFollowing,
@@ -123,7 +125,7 @@ async function shown(request: SelectionRequest, items: readonly LogItem[], isFol
   );
   const seen: string[] = [];
   for (const item of items) {
-    const { isShown, isOver } = selector.see(item);
+    const { isShown, isOver } = selector.evaluate(item);
     if (isShown) seen.push(item.type === 'entry' ? String(item.frame.index) : 'damage');
     if (isOver) return `${seen.join(' ')}.`;
   }

@@ -70,7 +70,7 @@ describe('statistics', () => {
   });
 
   it('count only what is chosen', async () => {
-    const found = await stats({ selection: await Selection.of({ where: 'op == "get"' }) });
+    const found = await stats({ selection: await Selection.create({ where: 'op == "get"' }) });
     expect(found).toMatchObject({ entries: 1, terms: [{ term: '9' }], prefixes: [{ name: 'user/' }] });
   });
 

@@ -155,7 +155,7 @@ describe('a data directory whose first segment is not there', () => {
     await using dir = await TempDir.make();
     await dir.write(segmentName(1), hundreds(1, 3));
     await dir.write(segmentName(4), hundreds(4, 6));
-    const selection = await Selection.of({ from: 4n });
+    const selection = await Selection.create({ from: 4n });
     const rows = await collect(inspectLog(await locateLog(dir.path), { selection }));
     expect(rows.map(({ type }) => type)).toEqual(['entry', 'entry', 'entry']);
   });

@@ -1,7 +1,7 @@
 import { cp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { Secrets } from '../../src/inspect/entry/secrets.ts';
+import { SecretMasker } from '../../src/inspect/entry/secrets.ts';
 import { readKeyHistory } from '../../src/inspect/replay/blame.ts';
 import type { KeyState } from '../../src/inspect/replay/key-state.ts';
 import { readKeyState } from '../../src/inspect/replay/state-after.ts';
@@ -84,7 +84,7 @@ it.each([
 });
 
 describe('the history of a key in Consul', () => {
-  const historyOf = async (key: string, secrets?: Secrets) => {
+  const historyOf = async (key: string, secrets?: SecretMasker) => {
     const { changes } = await readKeyHistory(await sourceIn(CONSUL), key, { secrets });
     return (await collect(changes)) as ForeignKeyChange[];
   };
@@ -120,7 +120,7 @@ describe('the history of a key in Consul', () => {
   });
 
   it('has no secrets for people, also not in the value that replaced one', async () => {
-    expect(await historyOf('app/db_password', new Secrets(true))).toMatchObject([
+    expect(await historyOf('app/db_password', new SecretMasker(true))).toMatchObject([
       { change: 'created (masked)', before: null, after: '(masked)' },
       { change: 'changed (masked)', before: '(masked)', after: '(masked)' },
     ]);

@@ -20,7 +20,7 @@ import { FilteredLog } from '../../src/inspect/browse/filtered-log.ts';
 import { findRowByTime } from '../../src/inspect/browse/find-time.ts';
 import { LogIndexer } from '../../src/inspect/browse/log-indexer.ts';
 import { findNearestMatch } from '../../src/inspect/browse/search.ts';
-import type { Selection, SelectionWords } from '../../src/inspect/entry/selection.ts';
+import type { Selection, SelectionLabel } from '../../src/inspect/entry/selection.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { keysFrom } from './keys-from.ts';
@@ -28,7 +28,7 @@ import { keysFrom } from './keys-from.ts';
 /** Entries that alone are wanted. */
 export interface Chosen {
   readonly selection: Selection;
-  readonly filter: SelectionWords;
+  readonly filter: SelectionLabel;
 }
 
 /** The inspector without a terminal: the reducer, the view, and a real log. */
@@ -39,7 +39,7 @@ export class Inspected {
   readonly #rows: RowFilter;
   readonly #location: LogLocation;
   readonly #name: string;
-  readonly #filter: SelectionWords | undefined;
+  readonly #filter: SelectionLabel | undefined;
   #content: ScreenContent = { contents: [], bytes: undefined };
   #hasNews: () => void = () => {};
   state: InspectorState;

@@ -1,4 +1,4 @@
-import { shortText } from '../../inspect/entry/preview.ts';
+import { formatTextPreview } from '../../inspect/entry/preview.ts';
 import { assertNever } from '../../lib/assert.ts';
 import { formatZonedTime } from '../../lib/sys/time-text.ts';
 import { pluralize } from '../../lib/text/counted.ts';
@@ -82,7 +82,9 @@ export function verdictText(verdict: BackupVerdict): string {
 }
 
 export function differenceLine({ key, now, restored }: KeyDifference): string {
-  const [before, after] = [now, restored].map((value) => shortText(valueText(value), VALUE_CHARACTERS_MAX));
+  const [before, after] = [now, restored].map((value) =>
+    formatTextPreview(valueText(value), VALUE_CHARACTERS_MAX),
+  );
   return escapeControlCharacters(
     `${now === null ? '+' : restored === null ? '-' : '~'} ${key}: ${before} -> ${after}`,
   );

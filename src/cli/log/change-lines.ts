@@ -1,4 +1,4 @@
-import { PREVIEW_CHARACTERS_MAX, shortText } from '../../inspect/entry/preview.ts';
+import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
 import type { KeyChange } from '../../inspect/replay/log-replay.ts';
 import type { ForeignKeyChange } from '../../inspect/source/foreign/key-history.ts';
 import { formatLocalTime } from '../../lib/sys/time-text.ts';
@@ -39,8 +39,8 @@ function changeLine(
   const start = head(index, term, time === null ? '' : formatLocalTime(Date.parse(time)), op);
   const by = `${lock === undefined ? '' : lockWords(lock)}${caller === null ? '' : ` by ${escapeControlCharacters(caller)}`}`;
   const room = width === undefined ? VALUES_CHARACTERS : width - start.length - by.length;
-  const old = shortText(valueText(before), Math.max(1, Math.floor((room - ARROW.length) / 2)));
-  return `${start}${old}${ARROW}${shortText(valueText(after), Math.max(1, room - ARROW.length - old.length))}${by}`;
+  const old = formatTextPreview(valueText(before), Math.max(1, Math.floor((room - ARROW.length) / 2)));
+  return `${start}${old}${ARROW}${formatTextPreview(valueText(after), Math.max(1, room - ARROW.length - old.length))}${by}`;
 }
 
 function lockWords({ slot, token }: NonNullable<KeyChange['lock']>): string {
@@ -55,7 +55,7 @@ function foreignLine(change: ForeignKeyChange, width?: number): string {
   const by = [program ?? caller ?? '', via].filter((part) => part !== '').join(', ');
   const start = foreignHead(index, revision ?? '', when, escapeControlCharacters(by));
   const words = escapeControlCharacters(change.change);
-  return `${start}${width === undefined ? words : shortText(words, Math.max(1, width - start.length))}`;
+  return `${start}${width === undefined ? words : formatTextPreview(words, Math.max(1, width - start.length))}`;
 }
 
 function foreignHead(index: string, revision: string, time: string, by: string): string {

@@ -1,5 +1,5 @@
 import * as Flags from '@oclif/core/flags';
-import { Secrets } from '../../inspect/entry/secrets.ts';
+import { SecretMasker } from '../../inspect/entry/secrets.ts';
 
 /** For output that keeps the exact bytes. */
 export const maskFlag = {
@@ -20,12 +20,18 @@ interface SecretsFlags {
   readonly mask: boolean;
 }
 
-export function secretsFor({ secrets = false, mask }: SecretsFlags, output: 'exact' | 'people'): Secrets {
-  return new Secrets(mask || (output === 'people' && !secrets));
+export function secretsFor(
+  { secrets = false, mask }: SecretsFlags,
+  output: 'exact' | 'people',
+): SecretMasker {
+  return new SecretMasker(mask || (output === 'people' && !secrets));
 }
 
 /** A note if the output has secrets that the user did not ask for. */
-export function secretsNote({ secrets = false }: SecretsFlags, { hasShown }: Secrets): string | undefined {
+export function secretsNote(
+  { secrets = false }: SecretsFlags,
+  { hasShown }: SecretMasker,
+): string | undefined {
   return hasShown && !secrets
     ? 'Some entries have passwords, tokens or keys. To mask them in the output, add --mask.'
     : undefined;

@@ -18,8 +18,8 @@ export async function selectionIn(
   note: (text: string) => void,
 ): Promise<Selection> {
   // Wrong flags are reported before the log is read.
-  const selection = await Selection.of(flags);
-  if (!selection.hasTimes) return selection;
+  const selection = await Selection.create(flags);
+  if (!selection.hasTimeRange) return selection;
   const understood = describeTimeFlags({ since: flags.since, until: flags.until });
   if (understood !== undefined) note(understood);
   const times = await withProgressBar('Reading times', async ({ update }) =>
@@ -30,7 +30,7 @@ export async function selectionIn(
     throw usage('Nothing in this log says when its entries were written.', [
       'Select them by index: --from, --to',
     ]);
-  const dated = await Selection.of(flags, times);
+  const dated = await Selection.create(flags, times);
   if (dated.dated !== undefined) note(datedWords(dated.dated));
   return dated;
 }

@@ -1,5 +1,5 @@
 import * as Flags from '@oclif/core/flags';
-import type { MatchCount, SelectionRequest, SelectionWords } from '../../inspect/entry/selection.ts';
+import type { MatchCount, SelectionLabel, SelectionRequest } from '../../inspect/entry/selection.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
@@ -52,7 +52,7 @@ export const selectionFlags = {
 };
 
 /** The selection as flags; undefined if nothing is selected. */
-export function selectionWords(flags: SelectionRequest): SelectionWords | undefined {
+export function selectionWords(flags: SelectionRequest): SelectionLabel | undefined {
   const { from, to, since, until, term, kind = [], grep, where } = flags;
   const given: readonly (readonly [string, unknown])[] = [
     ['from', from],

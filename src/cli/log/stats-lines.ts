@@ -1,4 +1,4 @@
-import { PREVIEW_CHARACTERS_MAX, shortText } from '../../inspect/entry/preview.ts';
+import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
 import type { GroupStats, KeyStats, LogStats, PrefixStats } from '../../inspect/report/stats.ts';
 import type { Tally } from '../../inspect/report/tally.ts';
 import type { SpaceReport } from '../../inspect/source/log-source.ts';
@@ -154,7 +154,7 @@ function largestLines({ largest }: LogStats, columns: number | undefined): strin
     // Some terminals report a width of 0.
     const hasWidth = columns !== undefined && columns > 0;
     const room = hasWidth ? Math.max(1, columns - what.length) : PREVIEW_CHARACTERS_MAX;
-    return `${what}${shortText(preview, room)}`.trimEnd();
+    return `${what}${formatTextPreview(preview, room)}`.trimEnd();
   });
   return ['largest commands', ...lines].join('\n');
 }

@@ -11,7 +11,7 @@ import { clusterAround, findLog } from '../../cli/log/find-log.ts';
 import { withOldKeys } from '../../cli/log/old-diff-keys.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
-import type { Secrets } from '../../inspect/entry/secrets.ts';
+import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { continueWith, type Remaining, verdictOn } from '../../inspect/report/continue-with.ts';
 import { type DiffEntry, type DiffSummary, diffLogs, isNothingCompared } from '../../inspect/report/diff.ts';
 import { refuseDifferentClusters, refuseDifferentPrograms } from '../../inspect/source/cluster-id.ts';
@@ -95,7 +95,7 @@ common. The command is read-only and works while nodes are writing.`;
   }
 
   /** Shows the entries if `secrets` says how. */
-  async #compare(logs: readonly NamedLog[], secrets: Secrets | undefined): Promise<DiffSummary> {
+  async #compare(logs: readonly NamedLog[], secrets: SecretMasker | undefined): Promise<DiffSummary> {
     const locations = logs.map(({ location }) => location);
     return await withProgressBar('Comparing', async (bar) => {
       const progress = await jointProgress(locations, bar.update);

@@ -12,8 +12,8 @@ import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts'
 import { noMatchLine, selectionFlags, selectionWords } from '../../cli/log/selection.ts';
 import { selectionIn } from '../../cli/log/selection-in.ts';
 import type { InspectRequest } from '../../cli/tui/inspector/inspect-on-screen.ts';
-import { type InspectRow, inspectLog, inspectRow, withSecrets } from '../../inspect/entry/rows.ts';
-import type { Secrets } from '../../inspect/entry/secrets.ts';
+import { applySecretMasking, type InspectRow, inspectLog, toInspectRow } from '../../inspect/entry/rows.ts';
+import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import { MatchCount, Selector } from '../../inspect/entry/selection.ts';
 import { followLog } from '../../inspect/source/follow.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
@@ -102,7 +102,7 @@ and works while a node is writing: an unfinished write does not count as damage.
   async #follow(
     location: LogLocation,
     selector: Selector,
-    { secrets, noteSecrets }: { readonly secrets: Secrets; readonly noteSecrets: () => void },
+    { secrets, noteSecrets }: { readonly secrets: SecretMasker; readonly noteSecrets: () => void },
   ): Promise<void> {
     for await (const event of followLog(location)) {
       if (event.type === 'cut') {
@@ -111,9 +111,9 @@ and works while a node is writing: an unfinished write does not count as damage.
         );
         continue;
       }
-      const { isShown, isOver } = selector.see(event.item);
+      const { isShown, isOver } = selector.evaluate(event.item);
       const isNoted = secrets.hasShown;
-      if (isShown) await this.#show(inspectRow(withSecrets(event, secrets), this.#previewMax));
+      if (isShown) await this.#show(toInspectRow(applySecretMasking(event, secrets), this.#previewMax));
       if (!isNoted) noteSecrets();
       if (isOver) return;
     }

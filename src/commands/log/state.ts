@@ -9,8 +9,8 @@ import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { indexOrTimeFlag } from '../../cli/log/selection.ts';
-import { previewOf } from '../../inspect/entry/preview.ts';
-import type { Secrets } from '../../inspect/entry/secrets.ts';
+import { formatCommandPreview } from '../../inspect/entry/preview.ts';
+import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import type { KeyStateItem } from '../../inspect/replay/key-state.ts';
 import { readKeyState } from '../../inspect/replay/state-after.ts';
 import { keysInFile } from '../../inspect/source/foreign/state-file.ts';
@@ -70,7 +70,7 @@ command is read-only and works while a node is writing.`;
       stateLine({ index, term, keys: all.length, prefix, shown: shown.length }),
     );
     for (const item of shown) {
-      const value = secrets.shownValue(item);
+      const value = secrets.maskValue(item);
       if (this.jsonEnabled()) await this.writeJson({ type: 'item', ...jsonItem(item, value) });
       else await this.write(itemLine(item, value));
     }
@@ -92,7 +92,7 @@ command is read-only and works while a node is writing.`;
     return { ...state, committed };
   }
 
-  async #writeValue(key: string, item: KeyStateItem | undefined, secrets: Secrets): Promise<void> {
+  async #writeValue(key: string, item: KeyStateItem | undefined, secrets: SecretMasker): Promise<void> {
     if (item === undefined) throw new RaftError('answered-no', `There is no key "${key}" in this state.`);
     if (item.isSecret === true && secrets.areMasked)
       throw usage(`The value of "${key}" is a secret. To print it, add --secrets.`);
@@ -147,5 +147,5 @@ function stateLine({ index, term, keys, prefix, shown }: StateSummary): string {
 
 /** A text on one line, whatever is in it. */
 function oneLine(text: string | Uint8Array): string {
-  return previewOf(toBytes(text), 200);
+  return formatCommandPreview(toBytes(text), 200);
 }

@@ -1,5 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
-import { payloadOf, timeOf } from '../entry/payload.ts';
+import { decodeEntryPayload, getPayloadTime } from '../entry/payload.ts';
 import type { LogLocation } from '../source/locate.ts';
 import { sourceOf } from '../source/source-of.ts';
 import type { RowLookup } from './log-index.ts';
@@ -90,7 +90,7 @@ async function findTimedRow(
     at += rows.length;
     for await (const found of readEntryExcerpts(rows)) {
       const entry = decodeRowEntry(found);
-      const timeMs = entry && timeOf(payloadOf(entry));
+      const timeMs = entry && getPayloadTime(decodeEntryPayload(entry));
       if (timeMs !== undefined) return { row: start + rows.indexOf(found.row), timeMs };
     }
   }

@@ -4,7 +4,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import { DAMAGES_DESCRIBED_MAX } from '../../lib/limits.ts';
 import { isPreallocated, type Problem, type ProblemKind } from '../../logfmt/damage.ts';
 import { decodeFrameUnchecked, type Position } from '../../logfmt/frame.ts';
-import { Overwrites } from '../entry/overwrites.ts';
+import { OverwriteTracker } from '../entry/overwrites.ts';
 import type { SegmentFile } from '../source/locate.ts';
 import { Column, createNumberColumn, findPartitionPoint, RunLengthColumn } from './columns.ts';
 
@@ -77,7 +77,7 @@ export class RowIndex {
   /** The damage that is counted and that searches find: everything except preallocated zeros. */
   #countedDamages: DamagedRow[] = [];
   #segments: SegmentRows[] = [];
-  readonly #overwrites = new Overwrites();
+  readonly #overwrites = new OverwriteTracker();
   #offsetMax = 0;
   /** Whether the entries of each segment are in the order of their offsets. */
   #areOffsetsAscending = true;
@@ -142,7 +142,7 @@ export class RowIndex {
     entry: Position & { readonly offset: number },
     { isShown, earlierParts }: { readonly isShown: boolean } & Pick<IndexedEntry, 'earlierParts'>,
   ): void {
-    this.#overwrites.see(this.rowCount, entry.index);
+    this.#overwrites.observe(this.rowCount, entry.index);
     if (isShown && earlierParts !== undefined) this.#earlierParts.set(this.rowCount, earlierParts);
     if (isShown) this.#add(entry.offset, entry);
     else this.passEntry();

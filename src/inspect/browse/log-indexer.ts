@@ -79,7 +79,7 @@ export class LogIndexer implements Indexer {
 
   constructor(location: LogLocation, options: IndexOptions = {}) {
     this.#options = options;
-    this.#location = options.selection?.segmentsOf(location) ?? location;
+    this.#location = options.selection?.skipEarlierSegments(location) ?? location;
     this.#reset();
   }
 
@@ -152,7 +152,7 @@ export class LogIndexer implements Indexer {
     return {
       frame: (offset, index, term, size, bytes, at) => {
         if (this.#isPastRange) return;
-        const verdict = this.#selector?.see({
+        const verdict = this.#selector?.evaluate({
           type: 'entry',
           frame: decodeFrameUnchecked(bytes, at, offset),
         });
@@ -166,7 +166,7 @@ export class LogIndexer implements Indexer {
       problem: (found) => {
         const problem = judgedByHint(found, hint);
         if (this.#isPastRange || (this.#options.writer === 'running' && isUnfinishedTail(problem))) return;
-        if (this.#selector?.see({ type: 'problem', problem }).isShown !== false)
+        if (this.#selector?.evaluate({ type: 'problem', problem }).isShown !== false)
           this.index.addDamage(problem);
       },
     };

@@ -4,9 +4,9 @@ import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 import { EXCERPT_BYTES_MAX, FRAME_COMMAND_BYTES_MAX } from '../../lib/limits.ts';
 import { decodeFrame, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
-import { briefWords } from '../entry/entry-words.ts';
-import { kindOf, payloadOf, timeOf } from '../entry/payload.ts';
-import type { Secrets } from '../entry/secrets.ts';
+import { formatEntrySummary } from '../entry/entry-words.ts';
+import { decodeEntryPayload, getPayloadKind, getPayloadTime } from '../entry/payload.ts';
+import type { SecretMasker } from '../entry/secrets.ts';
 import { headerOf } from '../source/frame-at.ts';
 import type { SegmentFile } from '../source/locate.ts';
 import { readBytes } from '../source/log-file.ts';
@@ -48,7 +48,7 @@ export const ROW_PREVIEW_CHARACTERS_MAX = 400;
 /** Reads the list columns of the given rows, skipping damaged ones. Errors: `not-permitted`, `disk-failed`. */
 export async function readRowContents(
   rows: readonly IndexedRow[],
-  secrets: Secrets,
+  secrets: SecretMasker,
   previewMax = ROW_PREVIEW_CHARACTERS_MAX,
 ): Promise<readonly RowContent[]> {
   const contents: RowContent[] = [];
@@ -167,19 +167,23 @@ function getRecordLength({ format }: SegmentFile, bytes: Uint8Array): number {
   return FRAME_HEADER_BYTES + Math.min(headerOf(bytes)?.size ?? 0, FRAME_COMMAND_BYTES_MAX);
 }
 
-function buildRowContent(found: RowBytes<IndexedEntry>, secrets: Secrets, previewMax: number): RowContent {
+function buildRowContent(
+  found: RowBytes<IndexedEntry>,
+  secrets: SecretMasker,
+  previewMax: number,
+): RowContent {
   const { row } = found;
   const entry = decodeRowEntry(found);
   if (entry === undefined) return { type: 'changed', row };
-  const payload = payloadOf(secrets.shown(entry, row.segment));
+  const payload = decodeEntryPayload(secrets.maskEntry(entry, row.segment));
   const { size, crc } = entry;
   return {
     type: 'entry',
     row,
-    kind: kindOf(payload),
-    timeMs: timeOf(payload),
+    kind: getPayloadKind(payload),
+    timeMs: getPayloadTime(payload),
     size,
     crc,
-    preview: briefWords(payload, previewMax),
+    preview: formatEntrySummary(payload, previewMax),
   };
 }

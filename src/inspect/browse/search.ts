@@ -1,6 +1,6 @@
 import { SEARCH_STEP_MS_MAX, SEARCH_TEXT_CHARACTERS_MAX } from '../../lib/limits.ts';
-import { searchableTexts } from '../entry/entry-words.ts';
-import { payloadOf } from '../entry/payload.ts';
+import { listSearchableTexts } from '../entry/entry-words.ts';
+import { decodeEntryPayload } from '../entry/payload.ts';
 import type { RowLookup } from './log-index.ts';
 import { TimeLimitedPattern } from './pattern.ts';
 import { decodeRowEntry, readEntryExcerpts } from './row-content.ts';
@@ -61,7 +61,9 @@ export async function findMatchingRows(
     const number = numbers.get(found.row);
     if (entry === undefined || number === undefined) continue;
     entries.push(number);
-    texts.push(searchableTexts(payloadOf(entry)).map((text) => text.slice(0, SEARCH_TEXT_CHARACTERS_MAX)));
+    texts.push(
+      listSearchableTexts(decodeEntryPayload(entry)).map((text) => text.slice(0, SEARCH_TEXT_CHARACTERS_MAX)),
+    );
   }
   return pattern.findMatching(texts, SEARCH_STEP_MS_MAX).flatMap((i) => entries[i] ?? []);
 }

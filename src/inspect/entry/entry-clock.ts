@@ -1,13 +1,16 @@
 import type { LogEntry } from '../systems/foreign-entry.ts';
-import { payloadOf, timeOf } from './payload.ts';
+import { decodeEntryPayload, getPayloadTime } from './payload.ts';
 
-/** Tells the time of the entries of a log, which have to come in order. */
+/** Assigns times to the entries of a log. The entries must arrive in order. */
 export class EntryClock {
   #timeMs: number | undefined;
 
-  /** The time of the next entry, or of the last one before it that has a time. Undefined if there is none yet. */
-  see(frame: LogEntry): number | undefined {
-    this.#timeMs = timeOf(payloadOf(frame)) ?? this.#timeMs;
+  /**
+   * Returns the entry's own time, or else the latest time of an earlier entry. Undefined if no entry has had a time
+   * yet.
+   */
+  observe(frame: LogEntry): number | undefined {
+    this.#timeMs = getPayloadTime(decodeEntryPayload(frame)) ?? this.#timeMs;
     return this.#timeMs;
   }
 }

@@ -1,31 +1,31 @@
 import { findPartitionPoint } from '../browse/columns.ts';
 
 /**
- * Finds the entries that later ones have replaced, in a log that keeps them all. Raft writes an index again only after it
- * has removed everything from there on.
+ * Finds the entries that later ones have replaced, in an append-only log that retains both. Raft reuses an index only
+ * after truncating the log there, so a repeated index also replaces all higher ones.
  */
-export class Overwrites {
+export class OverwriteTracker {
   /**
-   * The entries that go back to an earlier index. Positions and indexes both rise, because an entry that goes back
-   * further replaces the ones before it.
+   * The entries that reuse an earlier index. Both positions and indexes ascend, because a rollback to a lower index
+   * supersedes earlier rollbacks.
    */
-  readonly #returns: { readonly position: number; readonly index: bigint }[] = [];
-  #last = 0n;
+  readonly #rollbacks: { readonly position: number; readonly index: bigint }[] = [];
+  #lastIndex = 0n;
 
-  /** Call it for each entry in order. Positions are any numbers that rise. */
-  see(position: number, index: bigint): void {
-    if (index <= this.#last) {
-      while ((this.#returns.at(-1)?.index ?? 0n) >= index) this.#returns.pop();
-      this.#returns.push({ position, index });
+  /** Records an entry. Call it for every entry, in order. Positions can be any ascending numbers. */
+  observe(position: number, index: bigint): void {
+    if (index <= this.#lastIndex) {
+      while ((this.#rollbacks.at(-1)?.index ?? 0n) >= index) this.#rollbacks.pop();
+      this.#rollbacks.push({ position, index });
     }
-    this.#last = index;
+    this.#lastIndex = index;
   }
 
   isOverwritten(position: number, index: bigint): boolean {
     const next = findPartitionPoint(
-      this.#returns.length,
-      (i) => (this.#returns[i]?.position ?? 0) <= position,
+      this.#rollbacks.length,
+      (i) => (this.#rollbacks[i]?.position ?? 0) <= position,
     );
-    return (this.#returns[next]?.index ?? index + 1n) <= index;
+    return (this.#rollbacks[next]?.index ?? index + 1n) <= index;
   }
 }

@@ -1,34 +1,39 @@
+// Accessors that work the same for entries of native and foreign logs.
+
 import { FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import { decodeCallerName, decodePayload, type Payload, type PayloadKind } from '../../raft/model/entry.ts';
 import type { ForeignPayload, LogEntry } from '../systems/foreign-entry.ts';
 
-/** The meaning of an entry, whatever system has written it. */
+/** The decoded content of a native or foreign entry. */
 export type AnyPayload = Payload | ForeignPayload;
 
-export function payloadOf(frame: Pick<LogEntry, 'command' | 'foreign'>): AnyPayload {
+export function decodeEntryPayload(frame: Pick<LogEntry, 'command' | 'foreign'>): AnyPayload {
   return frame.foreign?.payload ?? decodePayload(frame.command);
 }
 
-export function kindOf(payload: AnyPayload): PayloadKind {
+export function getPayloadKind(payload: AnyPayload): PayloadKind {
   return payload.kind === 'foreign' ? payload.shownKind : payload.kind;
 }
 
-/** The wall clock of the leader, in milliseconds since 1970; undefined if the entry does not have it. */
-export function timeOf(payload: AnyPayload): number | undefined {
+/** Returns the leader's wall-clock time in Unix milliseconds; undefined if the entry has no timestamp. */
+export function getPayloadTime(payload: AnyPayload): number | undefined {
   return 'timeMs' in payload ? payload.timeMs : undefined;
 }
 
-/** The name of the client that sent a command; undefined if it is not known. */
-export function callerOf({ command, foreign }: Pick<LogEntry, 'command' | 'foreign'>): string | undefined {
+/** Returns the name of the client that sent a command; undefined if unknown. */
+export function findEntryCaller({
+  command,
+  foreign,
+}: Pick<LogEntry, 'command' | 'foreign'>): string | undefined {
   return foreign === undefined ? decodeCallerName(command) : undefined;
 }
 
-/** The length of the command in its file, also of a masked one. */
-export function commandBytes({ command, foreign }: Pick<LogEntry, 'command' | 'foreign'>): number {
+/** Returns the size of the command on disk in bytes, even if its secrets have been masked. */
+export function getCommandSize({ command, foreign }: Pick<LogEntry, 'command' | 'foreign'>): number {
   return foreign?.dataBytes ?? command.length;
 }
 
-/** What an entry takes in its file, with its header. */
-export function storedBytes({ command, foreign }: Pick<LogEntry, 'command' | 'foreign'>): number {
+/** Returns the size of the entry on disk in bytes, including its header. */
+export function getStoredSize({ command, foreign }: Pick<LogEntry, 'command' | 'foreign'>): number {
   return foreign?.recordBytes ?? FRAME_HEADER_BYTES + command.length;
 }

@@ -3,19 +3,19 @@ import { decodeUtf8, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import type { Configuration, Member } from '../../raft/model/configuration.ts';
 import type { AnyPayload } from './payload.ts';
 
-/** The text of an entry, with U+FFFD for bytes that are not UTF-8; empty if it has none. */
-export function textOfEntry(payload: AnyPayload): string {
-  return readableText(payload) ?? ('command' in payload ? decodeUtf8(payload.command) : '');
+/** Returns the text of an entry, with U+FFFD for invalid UTF-8; empty if the entry has no text. */
+export function getLossyPayloadText(payload: AnyPayload): string {
+  return findPayloadText(payload) ?? ('command' in payload ? decodeUtf8(payload.command) : '');
 }
 
-/** The text of an entry; undefined if it has none or is not UTF-8. */
-export function readableText(payload: AnyPayload): string | undefined {
+/** Returns the text of an entry; undefined if it has none or is not valid UTF-8. */
+export function findPayloadText(payload: AnyPayload): string | undefined {
   switch (payload.kind) {
     case 'command':
     case 'session':
       return tryDecodeUtf8(payload.command);
     case 'configuration':
-      return readableConfiguration(payload.configuration);
+      return formatConfiguration(payload.configuration);
     case 'foreign':
       return payload.words;
     case 'level':
@@ -27,12 +27,12 @@ export function readableText(payload: AnyPayload): string | undefined {
   }
 }
 
-/** `voters 1,2,3 learners 4`, or `voters 1,2,3 + 3,4,5` for a joint configuration. */
-function readableConfiguration({ voters, oldVoters, learners }: Configuration): string {
-  const old = oldVoters === null ? '' : `${idsOf(oldVoters)} + `;
-  return `voters ${old}${idsOf(voters)}${learners.length === 0 ? '' : ` learners ${idsOf(learners)}`}`;
+/** Formats a configuration as `voters 1,2,3 learners 4`, or as `voters 1,2,3 + 3,4,5` during joint consensus. */
+function formatConfiguration({ voters, oldVoters, learners }: Configuration): string {
+  const old = oldVoters === null ? '' : `${formatMemberIds(oldVoters)} + `;
+  return `voters ${old}${formatMemberIds(voters)}${learners.length === 0 ? '' : ` learners ${formatMemberIds(learners)}`}`;
 }
 
-function idsOf(members: readonly Member[]): string {
+function formatMemberIds(members: readonly Member[]): string {
   return members.length === 0 ? 'none' : members.map(({ id }) => id).join(',');
 }

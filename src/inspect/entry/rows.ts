@@ -1,3 +1,5 @@
+// Builds the rows that `raft log dump` and `raft log inspect` print.
+
 import { formatUtcTime } from '../../lib/sys/time-text.ts';
 import type { ProblemKind } from '../../logfmt/damage.ts';
 import type { Configuration } from '../../raft/model/configuration.ts';
@@ -9,11 +11,18 @@ import type { ReadOptions } from '../source/read-log.ts';
 import { sourceOf } from '../source/source-of.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { TimeHint } from '../systems/foreign-replay.ts';
-import { configurationWords } from './entry-words.ts';
-import { type AnyPayload, callerOf, commandBytes, kindOf, payloadOf, timeOf } from './payload.ts';
-import { previewOf, shortText } from './preview.ts';
-import { readableText } from './readable.ts';
-import type { Secrets } from './secrets.ts';
+import { formatConfigurationSummary } from './entry-words.ts';
+import {
+  type AnyPayload,
+  decodeEntryPayload,
+  findEntryCaller,
+  getCommandSize,
+  getPayloadKind,
+  getPayloadTime,
+} from './payload.ts';
+import { formatCommandPreview, formatTextPreview } from './preview.ts';
+import { findPayloadText } from './readable.ts';
+import type { SecretMasker } from './secrets.ts';
 import { type MatchCount, type Selection, Selector } from './selection.ts';
 
 /** A line of `raft log dump`. Every uint64 is a decimal string. */
@@ -28,24 +37,27 @@ interface DumpEntry {
   /** The length of the command in bytes. */
   readonly size: number;
   readonly kind: PayloadKind;
-  /** Only for the kinds `noop` and `session`: the leader's clock, in UTC. */
+  /** The leader's clock in UTC, for the kinds `noop` and `session`. */
   readonly time?: string;
-  /** Only if the entry has no time, and some were selected by theirs: `time` is close to it, or before it. */
+  /**
+   * Set if `time` is an estimate: whether it is close to the entry or before it. Estimates appear only when selecting
+   * by time, for entries without a timestamp.
+   */
   readonly timeIs?: TimeHint['is'];
-  /** The client that sent a command, if its certificate or token names it. */
+  /** The client that sent the command, if its certificate or token has a name. */
   readonly caller?: string;
-  /** Only for the kind `session`, like `sequence`. */
+  /** The client session. This field and `sequence` are set only for the kind `session`. */
   readonly session?: string;
   readonly sequence?: string;
-  /** Omitted in the logs of systems that have none. */
+  /** Omitted if the log format has no checksums. */
   readonly checksum?: 'ok';
-  /** Only in logs of other systems: a later entry of the log has replaced it. */
+  /** Set if a later entry has replaced this one. Only foreign logs retain such entries. */
   readonly overwritten?: true;
-  /** The command in the file, in base64. */
+  /** The command as stored in the file, in base64. */
   readonly command: string;
-  /** Only for the kind `session`: the command of the client, in base64. */
+  /** The client's command in base64, without the session header. Set only for the kind `session`. */
   readonly clientCommand?: string;
-  /** Only for the kind `configuration`. */
+  /** Set only for the kind `configuration`. */
   readonly configuration?: Configuration;
   /** The text of the entry; null if it is not UTF-8. */
   readonly text: string | null;
@@ -69,19 +81,19 @@ interface InspectEntry {
   readonly index: string;
   readonly term: string;
   readonly kind: PayloadKind;
-  /** See `DumpEntry`. */
+  /** See `DumpEntry.time`. */
   readonly time?: string;
   readonly timeIs?: TimeHint['is'];
   readonly caller?: string;
-  /** Of kind `session`: the client's session, and the command's sequence in it. */
+  /** The client session. This field and `sequence` are set only for the kind `session`. */
   readonly session?: string;
   readonly sequence?: string;
   readonly size: number;
-  /** Omitted in the logs of systems that have none. */
+  /** Omitted if the log format has no checksums. */
   readonly checksum?: 'ok';
-  /** See `DumpEntry`. */
+  /** See `DumpEntry.overwritten`. */
   readonly overwritten?: true;
-  /** See `previewOf`. */
+  /** The entry on one line. See `formatPayloadPreview`. */
   readonly preview: string;
 }
 
@@ -96,140 +108,140 @@ interface InspectDamage {
 }
 
 export interface RowOptions extends ReadOptions {
-  /** The default is all rows. */
+  /** The rows to include. Default: all. */
   readonly selection?: Selection;
   /** Called with every item that is read, selected or not. */
   readonly progress?: LogProgress | undefined;
   readonly matches?: MatchCount;
-  /** The length of the previews. */
+  /** The maximum length of a preview, in characters. */
   readonly previewMax?: number | undefined;
-  /** By default, entries are as they are in the log. Conditions always see them so. */
-  readonly secrets?: Secrets | undefined;
+  /** The policy for masking secrets; unmasked by default. The selection always matches against unmasked entries. */
+  readonly secrets?: SecretMasker | undefined;
 }
 
 export async function* dumpLog(
   location: LogLocation,
   options: RowOptions = {},
 ): AsyncGenerator<DumpRow, void> {
-  for await (const item of selectedItems(location, options)) yield dumpRow(item, location);
+  for await (const item of readSelectedItems(location, options)) yield toDumpRow(item, location);
 }
 
 export async function* inspectLog(
   location: LogLocation,
   options: RowOptions = {},
 ): AsyncGenerator<InspectRow, void> {
-  for await (const item of selectedItems(location, options)) yield inspectRow(item, options.previewMax);
+  for await (const item of readSelectedItems(location, options)) yield toInspectRow(item, options.previewMax);
 }
 
-/** The selected items of a log, in order and in bounded memory. */
-export async function* selectedItems(
+/** Yields the selected items of a log in order, in bounded memory. */
+export async function* readSelectedItems(
   location: LogLocation,
   { selection, progress, matches, secrets, ...options }: RowOptions,
 ): AsyncGenerator<SegmentItem, void> {
   const selector = selection === undefined ? undefined : new Selector(selection, location);
-  for await (const found of sourceOf(selection?.segmentsOf(location) ?? location).read(options)) {
+  for await (const found of sourceOf(selection?.skipEarlierSegments(location) ?? location).read(options)) {
     progress?.(found);
-    const verdict = selector?.see(found.item) ?? { isShown: true, isOver: false };
-    matches?.see(found.item, verdict);
+    const verdict = selector?.evaluate(found.item) ?? { isShown: true, isOver: false };
+    matches?.observe(found.item, verdict);
     if (verdict.isShown) {
-      const dated = withTime(found, selection);
-      yield secrets === undefined ? dated : withSecrets(dated, secrets);
+      const dated = addTimeHint(found, selection);
+      yield secrets === undefined ? dated : applySecretMasking(dated, secrets);
     }
     if (verdict.isOver) return;
   }
 }
 
-function withTime(found: SegmentItem, selection: Selection | undefined): SegmentItem {
+function addTimeHint(found: SegmentItem, selection: Selection | undefined): SegmentItem {
   const { segment, item } = found;
-  const time = item.type === 'entry' ? selection?.timeOf(item.frame) : undefined;
+  const time = item.type === 'entry' ? selection?.estimateTime(item.frame) : undefined;
   return time === undefined || item.type !== 'entry' ? found : { segment, item: { ...item, time } };
 }
 
-/** The item as an output may have it. */
-export function withSecrets(found: SegmentItem, secrets: Secrets): SegmentItem {
+/** Returns the item with its secrets masked, if `secrets` requires it. */
+export function applySecretMasking(found: SegmentItem, secrets: SecretMasker): SegmentItem {
   const { segment, item } = found;
   if (item.type === 'problem') return found;
-  return { segment, item: { ...item, frame: secrets.shown(item.frame, segment) } };
+  return { segment, item: { ...item, frame: secrets.maskEntry(item.frame, segment) } };
 }
 
-function dumpRow({ segment, item }: SegmentItem, location: Pick<LogLocation, 'kind'>): DumpRow {
+function toDumpRow({ segment, item }: SegmentItem, location: Pick<LogLocation, 'kind'>): DumpRow {
   const where = location.kind === 'directory' ? { segment: segment.name } : {};
   if (item.type === 'problem') {
     const { offset, length, kind, detail } = item.problem;
     return { ...where, offset, length, problem: kind, detail };
   }
   const { offset, index, term, command } = item.frame;
-  const payload = payloadOf(item.frame);
+  const payload = decodeEntryPayload(item.frame);
   return {
     ...where,
     offset,
     index: index.toString(),
     term: term.toString(),
-    size: commandBytes(item.frame),
-    kind: kindOf(payload),
-    ...timeIn(payload, item.time),
-    ...callerField(item.frame),
-    ...placeOf(payload),
-    ...checksumOf(item.frame),
+    size: getCommandSize(item.frame),
+    kind: getPayloadKind(payload),
+    ...buildTimeFields(payload, item.time),
+    ...buildCallerField(item.frame),
+    ...buildSessionFields(payload),
+    ...buildChecksumField(item.frame),
     ...(item.isOverwritten === true ? { overwritten: true } : {}),
-    command: base64(command),
-    ...(payload.kind === 'session' ? { clientCommand: base64(payload.command) } : {}),
+    command: encodeBase64(command),
+    ...(payload.kind === 'session' ? { clientCommand: encodeBase64(payload.command) } : {}),
     ...(payload.kind === 'configuration' ? { configuration: payload.configuration } : {}),
-    text: readableText(payload) ?? null,
+    text: findPayloadText(payload) ?? null,
   };
 }
 
-export function inspectRow({ segment, item }: SegmentItem, previewMax?: number): InspectRow {
+export function toInspectRow({ segment, item }: SegmentItem, previewMax?: number): InspectRow {
   if (item.type === 'problem') {
     const { kind, offset, length, detail, fatal } = item.problem;
     return { type: 'damage', segment: segment.name, offset, length, problem: kind, detail, fatal };
   }
   const { offset, index, term } = item.frame;
-  const payload = payloadOf(item.frame);
+  const payload = decodeEntryPayload(item.frame);
   return {
     type: 'entry',
     segment: segment.name,
     offset,
     index: index.toString(),
     term: term.toString(),
-    kind: kindOf(payload),
-    ...timeIn(payload, item.time),
-    ...callerField(item.frame),
-    ...placeOf(payload),
-    size: commandBytes(item.frame),
-    ...checksumOf(item.frame),
+    kind: getPayloadKind(payload),
+    ...buildTimeFields(payload, item.time),
+    ...buildCallerField(item.frame),
+    ...buildSessionFields(payload),
+    size: getCommandSize(item.frame),
+    ...buildChecksumField(item.frame),
     ...(item.isOverwritten === true ? { overwritten: true } : {}),
-    preview: previewOfPayload(payload, previewMax),
+    preview: formatPayloadPreview(payload, previewMax),
   };
 }
 
-/** An entry on one line: the command of the client, or a summary of a configuration. */
-export function previewOfPayload(payload: AnyPayload, charactersMax?: number): string {
-  if (payload.kind === 'configuration') return configurationWords(payload.configuration);
-  if (payload.kind === 'foreign') return shortText(payload.words, charactersMax);
-  return 'command' in payload ? previewOf(payload.command, charactersMax) : '';
+/** Formats an entry on one line: the client's command, or a summary of a configuration. */
+export function formatPayloadPreview(payload: AnyPayload, charactersMax?: number): string {
+  if (payload.kind === 'configuration') return formatConfigurationSummary(payload.configuration);
+  if (payload.kind === 'foreign') return formatTextPreview(payload.words, charactersMax);
+  return 'command' in payload ? formatCommandPreview(payload.command, charactersMax) : '';
 }
 
-function base64(bytes: Uint8Array): string {
+function encodeBase64(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');
 }
 
-function timeIn(payload: AnyPayload, hint?: TimeHint): Pick<DumpEntry, 'time' | 'timeIs'> {
-  const timeMs = timeOf(payload);
+function buildTimeFields(payload: AnyPayload, hint?: TimeHint): Pick<DumpEntry, 'time' | 'timeIs'> {
+  const timeMs = getPayloadTime(payload);
   if (timeMs !== undefined) return { time: formatUtcTime(timeMs) };
   return hint === undefined ? {} : { time: formatUtcTime(hint.timeMs), timeIs: hint.is };
 }
 
-function callerField(frame: LogEntry): { readonly caller?: string } {
-  const caller = callerOf(frame);
+function buildCallerField(frame: LogEntry): { readonly caller?: string } {
+  const caller = findEntryCaller(frame);
   return caller === undefined ? {} : { caller };
 }
 
-function checksumOf({ foreign }: LogEntry): { readonly checksum?: 'ok' } {
+function buildChecksumField({ foreign }: LogEntry): { readonly checksum?: 'ok' } {
   return foreign !== undefined && foreign.crc === undefined ? {} : { checksum: 'ok' };
 }
 
-function placeOf(payload: AnyPayload): { readonly session?: string; readonly sequence?: string } {
+function buildSessionFields(payload: AnyPayload): { readonly session?: string; readonly sequence?: string } {
   if (payload.kind !== 'session') return {};
   const { session, sequence } = payload.place;
   return { session, sequence: String(sequence) };

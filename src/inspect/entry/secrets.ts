@@ -3,31 +3,34 @@ import type { KeyStateItem } from '../replay/key-state.ts';
 import type { SegmentFile } from '../source/locate.ts';
 import { type EntryContent, MASK } from '../systems/foreign-entry.ts';
 
-/** Whether an output has the secrets of the entries. Only formats of other systems know any. */
-export class Secrets {
+/**
+ * Masks the secrets in entries if `areMasked` is set, and otherwise records whether any were shown. Only foreign log
+ * formats identify secrets.
+ */
+export class SecretMasker {
   readonly areMasked: boolean;
-  /** An entry was shown with its secrets. */
+  /** Whether any secret has been output unmasked. */
   hasShown = false;
 
   constructor(areMasked: boolean) {
     this.areMasked = areMasked;
   }
 
-  /** Whether an entry has secrets. They are shown unless they are masked. */
+  /** Whether an entry contains secrets. If it does and masking is off, this also sets `hasShown`. */
   isSecret(entry: EntryContent, { format }: Pick<SegmentFile, 'format'>): boolean {
     const isSecret = format !== undefined && format.withoutSecrets(entry) !== entry;
     this.hasShown ||= isSecret && !this.areMasked;
     return isSecret;
   }
 
-  /** The value of a key as this output may have it. */
-  shownValue({ value, isSecret = false }: Pick<KeyStateItem, 'value' | 'isSecret'>): Uint8Array {
+  /** Returns the value to output: a mask if the value is secret and masking is on. */
+  maskValue({ value, isSecret = false }: Pick<KeyStateItem, 'value' | 'isSecret'>): Uint8Array {
     this.hasShown ||= isSecret && !this.areMasked;
     return isSecret && this.areMasked ? MASK : toBytes(value);
   }
 
-  /** The entry as this output may have it. */
-  shown<Entry extends EntryContent>(entry: Entry, { format }: Pick<SegmentFile, 'format'>): Entry {
+  /** Returns the entry to output: without its secrets if masking is on. */
+  maskEntry<Entry extends EntryContent>(entry: Entry, { format }: Pick<SegmentFile, 'format'>): Entry {
     if (format === undefined || (this.hasShown && !this.areMasked)) return entry;
     const masked = format.withoutSecrets(entry);
     if (this.areMasked) return masked;

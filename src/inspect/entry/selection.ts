@@ -1,3 +1,5 @@
+// Filters the entries of a log by index, term, time, kind, `--grep` and `--where`.
+
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import type { DatedRange, LogTimes } from '../source/foreign/log-times.ts';
 import type { LogLocation } from '../source/locate.ts';
@@ -5,40 +7,40 @@ import type { LogItem } from '../source/log-file.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { TimeHint } from '../systems/foreign-replay.ts';
 import { EntryClock } from './entry-clock.ts';
-import { searchableTexts } from './entry-words.ts';
+import { listSearchableTexts } from './entry-words.ts';
 import { EntryValues, WHERE_SUBJECT } from './expression/entry-values.ts';
 import { Expression } from './expression/expression.ts';
 
-/** An entry is selected if it meets all conditions that are given. */
+/** The filters for a log. An entry is selected if it passes all that are given. */
 export interface SelectionRequest {
-  /** The first index. */
+  /** The first index, inclusive. */
   readonly from?: bigint | undefined;
-  /** The last index. */
+  /** The last index, inclusive. */
   readonly to?: bigint | undefined;
   readonly term?: bigint | undefined;
-  /** The first time. See `EntryClock` for entries without one. */
+  /** The earliest time, inclusive. See `EntryClock` for entries without a timestamp. */
   readonly since?: Date | undefined;
-  /** The last time. */
+  /** The latest time, inclusive. */
   readonly until?: Date | undefined;
-  /** Any of these kinds. */
+  /** The entry kinds to include. */
   readonly kind?: readonly string[] | undefined;
-  /** A regular expression over `searchableTexts`. */
+  /** A regular expression that must match one of the entry's searchable texts. */
   readonly grep?: string | undefined;
-  /** A condition over `WHERE_SUBJECT`. */
+  /** A CEL condition over the variables of `WHERE_SUBJECT`. */
   readonly where?: string | undefined;
 }
 
-/** A selection for people. */
-export interface SelectionWords {
-  /** The flags as they can be typed. */
+/** A description of a selection, for display. */
+export interface SelectionLabel {
+  /** The selection as command-line flags. */
   readonly words: string;
-  /** It has a range of indexes, so entries outside it may not have been read. */
+  /** Whether the selection has an index range, in which case entries outside it may not have been read. */
   readonly isRange: boolean;
 }
 
-export interface ItemVerdict {
+export interface SelectorDecision {
   readonly isShown: boolean;
-  /** No later item can be selected. */
+  /** Whether reading can stop, because no later item can be selected. */
   readonly isOver: boolean;
 }
 
@@ -49,14 +51,14 @@ export class MatchCount {
   read = 0;
   shown = 0;
 
-  see(item: LogItem, { isShown }: Pick<ItemVerdict, 'isShown'>): void {
+  observe(item: LogItem, { isShown }: Pick<SelectorDecision, 'isShown'>): void {
     if (item.type !== 'entry') return;
     this.read++;
     if (isShown) this.shown++;
   }
 }
 
-/** A parsed request. */
+/** A validated and compiled `SelectionRequest`. */
 export class Selection {
   readonly from: bigint;
   readonly to: bigint;
@@ -66,9 +68,9 @@ export class Selection {
   readonly #kinds: readonly string[] | undefined;
   readonly #grep: RegExp | undefined;
   readonly #where: Expression<EntryValues> | undefined;
-  /** Only of a log whose entries have no times. */
+  /** The estimated times, for a log whose entries have no timestamps. */
   readonly #times: LogTimes | undefined;
-  /** Which entries of it may have been written in the span of time. */
+  /** The indexes that may fall in the time range, for a log whose entries have no timestamps. */
   readonly dated: DatedRange | undefined;
 
   private constructor(
@@ -85,17 +87,17 @@ export class Selection {
     this.#sinceMs = since?.getTime() ?? Number.NEGATIVE_INFINITY;
     this.#untilMs = until?.getTime() ?? Number.POSITIVE_INFINITY;
     this.#kinds = kind;
-    this.#grep = grep === undefined ? undefined : regularExpression(grep);
+    this.#grep = grep === undefined ? undefined : compileGrepPattern(grep);
     this.#where = where;
     this.#times = times;
     this.dated = times?.between(this.#sinceMs, this.#untilMs);
   }
 
   /**
-   * `times` are needed for a log whose entries have none. Errors: `usage` for an empty range, an invalid regular expression
-   * and an invalid condition.
+   * Compiles a request. Pass `times` for a log whose entries have no timestamps. Throws `usage` if a range is empty,
+   * or if the regular expression or condition is invalid.
    */
-  static async of(request: SelectionRequest, times?: LogTimes): Promise<Selection> {
+  static async create(request: SelectionRequest, times?: LogTimes): Promise<Selection> {
     const { where } = request;
     return new Selection(
       request,
@@ -104,43 +106,44 @@ export class Selection {
     );
   }
 
-  /** When an entry without a time was written, if that was looked up. */
-  timeOf({ index }: LogEntry): TimeHint | undefined {
+  /** Returns the estimated time of an entry without a timestamp, if estimates were loaded. */
+  estimateTime({ index }: LogEntry): TimeHint | undefined {
     return this.#times?.timeOf(index);
   }
 
   /** Whether entries are selected by their time. */
-  get hasTimes(): boolean {
+  get hasTimeRange(): boolean {
     return this.#sinceMs !== Number.NEGATIVE_INFINITY || this.#untilMs !== Number.POSITIVE_INFINITY;
   }
 
-  /** Whether an entry meets all conditions but the range of indexes. `timeMs` is that of `EntryClock`. */
+  /** Whether an entry passes all filters except the index range. `timeMs` comes from `EntryClock`. */
   matches(frame: LogEntry, timeMs: number | undefined): boolean {
-    if (this.hasTimes && !this.#isInTime(frame, timeMs)) return false;
+    if (this.hasTimeRange && !this.#isInTimeRange(frame, timeMs)) return false;
     if (this.#term !== undefined && frame.term !== this.#term) return false;
-    // To decode entries takes most of the time.
+    // Decoding is the expensive part, so skip it if no filter needs the payload.
     if (this.#kinds === undefined && this.#grep === undefined && this.#where === undefined) return true;
-    const [values, ...others] = EntryValues.allOf(frame, this.#where?.texts);
+    const [values, ...others] = EntryValues.listForEntry(frame, this.#where?.stringLiterals);
     if (values === undefined) return false;
     if (this.#kinds?.includes(values.kind) === false) return false;
     const grep = this.#grep;
-    if (grep !== undefined && !searchableTexts(values.payload).some((text) => grep.test(text))) return false;
+    if (grep !== undefined && !listSearchableTexts(values.payload).some((text) => grep.test(text)))
+      return false;
     const where = this.#where;
-    return where === undefined || [values, ...others].some((each) => where.holds(each));
+    return where === undefined || [values, ...others].some((each) => where.evaluate(each));
   }
 
-  #isInTime({ index }: LogEntry, timeMs: number | undefined): boolean {
+  #isInTimeRange({ index }: LogEntry, timeMs: number | undefined): boolean {
     if (this.dated === undefined)
       return timeMs !== undefined && timeMs >= this.#sinceMs && timeMs <= this.#untilMs;
     const { from, to } = this.dated;
     return index >= from && (to === undefined || index <= to);
   }
 
-  /** The log without the segments that end before the range. */
-  segmentsOf(location: LogLocation): LogLocation {
+  /** Returns the location without the segments that end before the index range. */
+  skipEarlierSegments(location: LogLocation): LogLocation {
     const { format } = location.segments[0];
-    // An entry can have its time from an earlier segment, and replace one of an earlier segment.
-    if (this.hasTimes || format?.isAppendOnly === true) return location;
+    // Earlier segments still matter if an entry can inherit its time from them or overwrite their entries.
+    if (this.hasTimeRange || format?.isAppendOnly === true) return location;
     const { segments } = location;
     const start = segments.findLastIndex(
       ({ firstIndex }, at) => at > 0 && firstIndex !== undefined && firstIndex <= this.from,
@@ -153,17 +156,20 @@ export class Selection {
 }
 
 /**
- * Applies a selection to the items of a log in order. All damage in the range is selected, so that nobody overlooks it;
- * its position is that of the entry before it. Reading ends at the first entry after the range. When a log is followed,
- * it ends at the last entry of the range, because the next one may never come.
+ * Applies a selection to the items of a log, in order. All damage in the index range is selected so that it is not
+ * overlooked; it counts as having the index of the preceding entry. Reading stops at the first entry after the range.
+ * When following a log, it stops at the last entry of the range, because the next one may never arrive.
  */
 export class Selector {
   readonly #selection: Selection;
   readonly #isFollowing: boolean;
-  /** A new leader overwrites entries by writing others with the same indexes behind them. */
-  readonly #canReturn: boolean;
+  /**
+   * Whether the log is append-only, so that a new leader overwrites entries by appending others with the same
+   * indexes.
+   */
+  readonly #canIndexesRepeat: boolean;
   readonly #clock = new EntryClock();
-  #position = 0n;
+  #currentIndex = 0n;
 
   constructor(
     selection: Selection,
@@ -171,24 +177,24 @@ export class Selector {
     { isFollowing = false }: { readonly isFollowing?: boolean } = {},
   ) {
     this.#selection = selection;
-    this.#canReturn = segments[0].format?.isAppendOnly === true;
+    this.#canIndexesRepeat = segments[0].format?.isAppendOnly === true;
     this.#isFollowing = isFollowing;
   }
 
-  see(item: LogItem): ItemVerdict {
-    const { from, to, hasTimes } = this.#selection;
-    // Entries before the range count too: a later one can have its time from them.
-    const timeMs = hasTimes && item.type === 'entry' ? this.#clock.see(item.frame) : undefined;
-    if (item.type === 'entry') this.#position = item.frame.index;
-    if (this.#position > to) return { isShown: false, isOver: !this.#canReturn };
-    const isInside = this.#position >= from;
-    const isLast = item.type === 'entry' && this.#position === to;
+  evaluate(item: LogItem): SelectorDecision {
+    const { from, to, hasTimeRange } = this.#selection;
+    // Feed the clock even before the range: a later entry can inherit its time from these entries.
+    const timeMs = hasTimeRange && item.type === 'entry' ? this.#clock.observe(item.frame) : undefined;
+    if (item.type === 'entry') this.#currentIndex = item.frame.index;
+    if (this.#currentIndex > to) return { isShown: false, isOver: !this.#canIndexesRepeat };
+    const isInside = this.#currentIndex >= from;
+    const isLast = item.type === 'entry' && this.#currentIndex === to;
     const isShown = isInside && (item.type === 'problem' || this.#selection.matches(item.frame, timeMs));
-    return { isShown, isOver: isLast && this.#isFollowing && !this.#canReturn };
+    return { isShown, isOver: isLast && this.#isFollowing && !this.#canIndexesRepeat };
   }
 }
 
-function regularExpression(pattern: string): RegExp {
+function compileGrepPattern(pattern: string): RegExp {
   try {
     return new RegExp(pattern, 'u');
   } catch (error) {

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { assertNever } from '../../lib/assert.ts';
-import { type InspectRow, inspectRow } from '../entry/rows.ts';
+import { type InspectRow, toInspectRow } from '../entry/rows.ts';
 import { type LogLocation, segmentsIn } from '../source/locate.ts';
 import { readLog } from '../source/read-log.ts';
 import type { RepairAction, RepairPlan } from './plan.ts';
@@ -76,7 +76,7 @@ export async function* lostRows(plan: RepairPlan): AsyncGenerator<InspectRow, vo
     if (found.segment.path === end.segment.path && offset < end.offset) continue;
     const isKept =
       item.type === 'entry' ? item.frame.index <= keptThrough : item.problem.kind === 'zero-tail';
-    if (!isKept) yield inspectRow(found);
+    if (!isKept) yield toInspectRow(found);
   }
 }
 

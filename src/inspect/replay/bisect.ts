@@ -1,8 +1,8 @@
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
 import { Expression, type ExpressionSubject } from '../entry/expression/expression.ts';
-import { type InspectRow, inspectRow, withSecrets } from '../entry/rows.ts';
-import type { Secrets } from '../entry/secrets.ts';
+import { applySecretMasking, type InspectRow, toInspectRow } from '../entry/rows.ts';
+import type { SecretMasker } from '../entry/secrets.ts';
 import { MASK } from '../systems/foreign-entry.ts';
 import { assumptionWords } from '../systems/foreign-replay.ts';
 import { toText } from './key-state.ts';
@@ -30,7 +30,7 @@ interface Moment extends Pick<EntryValues, 'index' | 'term' | 'kind' | 'op' | 'k
 
 export interface BisectOptions extends ReplayReadOptions {
   /** Whether the result masks secrets. By default it does not. The condition always sees the real values. */
-  readonly secrets?: Secrets | undefined;
+  readonly secrets?: SecretMasker | undefined;
 }
 
 export interface BisectChange extends ReplayedChange {
@@ -78,9 +78,9 @@ export async function bisectLog(
   // The replay is up to a batch ahead, so the condition needs its own state. After a gap, a key is known from its next change on.
   const state = new Map(replay.startValues);
   const holdsWithoutEntry = (index: bigint) =>
-    when.holds({ state, index, term: 0n, kind: '', op: '', key: '', value: '' });
+    when.evaluate({ state, index, term: 0n, kind: '', op: '', key: '', value: '' });
   const holdsAfter = ({ index, term, kind, op, key, value }: EntryValues) =>
-    when.holds({ state, index, term, kind, op, key, value });
+    when.evaluate({ state, index, term, kind, op, key, value });
   let lastIndex = 0n;
   let held = holdsWithoutEntry(replay.start.index);
   let holdsThroughout = held;
@@ -100,9 +100,9 @@ export async function bisectLog(
         else if (isUnsure !== true) state.delete(key);
       }
       lastIndex = frame.index;
-      const holds = EntryValues.allOf(frame).some(holdsAfter);
+      const holds = EntryValues.listForEntry(frame).some(holdsAfter);
       if (holds && !held) {
-        const row = inspectRow(secrets === undefined ? found : withSecrets(found, secrets));
+        const row = toInspectRow(secrets === undefined ? found : applySecretMasking(found, secrets));
         const changes = describeChanges(entry, secrets);
         return { type: 'found', row, changes, keys: state.size, gaps: describeGaps(replay.gaps) };
       }
@@ -124,7 +124,7 @@ function describeGaps({ startIndex, isStartUnknown, resumptions }: ReplayGaps): 
 
 function describeChanges(
   { found, frame, effect }: ReplayedEntry,
-  secrets: Secrets | undefined,
+  secrets: SecretMasker | undefined,
 ): readonly BisectChange[] {
   const isSecretEntry = secrets?.isSecret(frame, found.segment) === true;
   return effect.changes.map((change) => {

@@ -1,4 +1,4 @@
-import type { Secrets } from '../entry/secrets.ts';
+import type { SecretMasker } from '../entry/secrets.ts';
 import type { NotedChange } from './change-window.ts';
 import type { KeyStateItem } from './key-state.ts';
 import type { LockChange } from './lock-changes.ts';
@@ -19,7 +19,7 @@ export interface KeyHistory {
 
 export interface HistoryOptions extends ReplayReadOptions {
   /** By default, values are as they are in the log. */
-  readonly secrets?: Secrets | undefined;
+  readonly secrets?: SecretMasker | undefined;
 }
 
 /**

@@ -3,7 +3,7 @@
  * inspector's key history. To give those tools another origin of entries or another state machine, implement `ReplaySource`.
  */
 import type { Position } from '../../logfmt/frame.ts';
-import type { Secrets } from '../entry/secrets.ts';
+import type { SecretMasker } from '../entry/secrets.ts';
 import type { SegmentItem } from '../source/log-file.ts';
 import type { LogProgress } from '../source/progress.ts';
 import type { ReadOptions } from '../source/read-log.ts';
@@ -109,7 +109,7 @@ export interface RecorderOptions {
   /** Record the full history of this one name: also the holders of its lock, and the range deletes that cover it. */
   readonly key?: string | undefined;
   /** Whether secrets are masked. By default, values are shown as they are in the log. */
-  readonly secrets?: Secrets | undefined;
+  readonly secrets?: SecretMasker | undefined;
   /** Whether to decode binary values, such as Kubernetes objects, so that people can compare them. */
   readonly decodesValues?: boolean;
 }

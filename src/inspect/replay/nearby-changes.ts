@@ -1,5 +1,5 @@
 import { TimeSlice } from '../browse/short-steps.ts';
-import { Secrets } from '../entry/secrets.ts';
+import { SecretMasker } from '../entry/secrets.ts';
 import type { Writer } from '../source/read-log.ts';
 import { ChangeWindow, type Surroundings } from './change-window.ts';
 import type { ChangeRecorder, ChangeSink, KeyChange, ReplaySource } from './log-replay.ts';
@@ -37,7 +37,10 @@ export class NearbyChanges {
     const { key, writer = 'none', areSecretsMasked } = this.#options;
     const stateBytesMax = key === undefined ? STATE_BYTES_MAX : undefined;
     const replay = await this.#source.replay({ goal: 'changes', key, writer, stateBytesMax, signal });
-    const recorder = replay.createRecorder({ secrets: new Secrets(areSecretsMasked), decodesValues: true });
+    const recorder = replay.createRecorder({
+      secrets: new SecretMasker(areSecretsMasked),
+      decodesValues: true,
+    });
     this.#recorder = recorder;
     this.#resumptions = replay.gaps.resumptions;
     const sink: ChangeSink<unknown> = {

@@ -3,7 +3,7 @@
 import { formatUtcTime } from '../../lib/sys/time-text.ts';
 import { TimeSlice } from '../browse/short-steps.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
-import { callerOf, timeOf } from '../entry/payload.ts';
+import { findEntryCaller, getPayloadTime } from '../entry/payload.ts';
 import type { LogLocation } from '../source/locate.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { LockChange } from './lock-changes.ts';
@@ -82,8 +82,8 @@ function buildHolderChange(frame: LogEntry, { name, slot, before, after }: LockC
 
 function buildKeyChange(frame: LogEntry, { before, after }: ReplayedChange): KeyChange {
   const { op, payload } = new EntryValues(frame);
-  const timeMs = timeOf(payload);
+  const timeMs = getPayloadTime(payload);
   const time = timeMs === undefined ? null : formatUtcTime(timeMs);
-  const caller = callerOf(frame) ?? null;
+  const caller = findEntryCaller(frame) ?? null;
   return { index: String(frame.index), term: String(frame.term), time, op, caller, before, after };
 }

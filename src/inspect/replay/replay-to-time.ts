@@ -1,5 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
-import { payloadOf, timeOf } from '../entry/payload.ts';
+import { decodeEntryPayload, getPayloadTime } from '../entry/payload.ts';
 import type { LogLocation } from '../source/locate.ts';
 import { readLog } from '../source/read-log.ts';
 import { beginReplay, type Replay, type ReplayOptions } from './replay.ts';
@@ -51,7 +51,7 @@ async function searchLog(
     progress?.(found);
     if (found.item.type === 'problem') continue;
     lastIndex = found.item.frame.index;
-    const entryMs = timeOf(payloadOf(found.item.frame));
+    const entryMs = getPayloadTime(decodeEntryPayload(found.item.frame));
     if (entryMs === undefined) continue;
     hasTimes = true;
     search.see(lastIndex, entryMs);

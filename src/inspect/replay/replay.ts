@@ -10,7 +10,7 @@ import { type LogIndex, logIndex, term } from '../../raft/model/brands.ts';
 import { decodePayload, getPayloadLevel, getPayloadTime, type Payload } from '../../raft/model/entry.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Change } from '../../raft/state-machine.ts';
-import { kvCommandOf } from '../entry/expression/entry-values.ts';
+import { parseKvPayload } from '../entry/expression/entry-values.ts';
 import { dataDirectoryOf, type LogLocation } from '../source/locate.ts';
 import type { SegmentItem } from '../source/log-file.ts';
 import type { LogProgress } from '../source/progress.ts';
@@ -159,7 +159,7 @@ export class Replay {
 }
 
 function leaseIn(payload: Payload): number | undefined {
-  const command = kvCommandOf(payload);
+  const command = parseKvPayload(payload);
   return command !== null && 'lease' in command ? command.lease : undefined;
 }
 

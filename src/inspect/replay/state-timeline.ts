@@ -2,7 +2,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { STATE_BYTES_MAX } from '../../lib/limits.ts';
 import { decodePayload } from '../../raft/model/entry.ts';
 import { RunLengthColumn } from '../browse/columns.ts';
-import { kvCommandOf } from '../entry/expression/entry-values.ts';
+import { parseKvPayload } from '../entry/expression/entry-values.ts';
 import { followLog } from '../source/follow.ts';
 import type { LogLocation } from '../source/locate.ts';
 import type { SegmentItem } from '../source/log-file.ts';
@@ -194,5 +194,5 @@ function noteCommand(run: Run, frame: LogEntry): void {
   const payload = decodePayload(frame.command);
   if (!('command' in payload)) return;
   run.hasCommands = true;
-  run.isUnderstood = kvCommandOf(payload) !== null;
+  run.isUnderstood = parseKvPayload(payload) !== null;
 }

@@ -1,9 +1,9 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { DIFF_RANGES_MAX } from '../../lib/limits.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
-import { kindOf, payloadOf } from '../entry/payload.ts';
-import { previewOfPayload, type RowOptions } from '../entry/rows.ts';
-import type { Secrets } from '../entry/secrets.ts';
+import { decodeEntryPayload, getPayloadKind } from '../entry/payload.ts';
+import { formatPayloadPreview, type RowOptions } from '../entry/rows.ts';
+import type { SecretMasker } from '../entry/secrets.ts';
 import { LogCursor, type NamedLog } from '../source/log-cursor.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import { type LogStanding, standingsOf, UNKNOWN } from './diff-verdict.ts';
@@ -126,7 +126,7 @@ interface Range {
 
 class Comparison {
   readonly #cursors: readonly LogCursor[];
-  readonly #secrets: Secrets | undefined;
+  readonly #secrets: SecretMasker | undefined;
   readonly #ranges: Range[] = [];
   /** Ranges that the next index may extend. */
   #open: readonly Range[] = [];
@@ -136,7 +136,7 @@ class Comparison {
   #notCompared = 0;
   #conflicts = 0;
 
-  constructor(cursors: readonly LogCursor[], secrets: Secrets | undefined) {
+  constructor(cursors: readonly LogCursor[], secrets: SecretMasker | undefined) {
     this.#cursors = cursors;
     this.#secrets = secrets;
   }
@@ -235,14 +235,14 @@ function committedIn(cursors: readonly LogCursor[]): bigint {
   );
 }
 
-function describeVersion({ frame, holders }: Version, secrets: Secrets | undefined): DiffVersion {
+function describeVersion({ frame, holders }: Version, secrets: SecretMasker | undefined): DiffVersion {
   const [segment] = requirePresent(holders[0], 'a log with this version').log.location.segments;
-  const payload = payloadOf(secrets?.shown(frame, segment) ?? frame);
+  const payload = decodeEntryPayload(secrets?.maskEntry(frame, segment) ?? frame);
   return {
     term: String(frame.term),
-    kind: kindOf(payload),
+    kind: getPayloadKind(payload),
     size: frame.command.length,
-    preview: previewOfPayload(payload),
+    preview: formatPayloadPreview(payload),
     logs: namesOf(holders),
   };
 }

@@ -1,7 +1,7 @@
 import type { PayloadKind } from '../../raft/model/entry.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
-import { callerOf, commandBytes, kindOf, timeOf } from '../entry/payload.ts';
-import { readableText } from '../entry/readable.ts';
+import { findEntryCaller, getCommandSize, getPayloadKind, getPayloadTime } from '../entry/payload.ts';
+import { findPayloadText } from '../entry/readable.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 
 /** An entry as a row of a table. Columns that do not apply are null. */
@@ -37,7 +37,7 @@ export const EXPORT_COLUMNS = [
 export function exportRow(frame: LogEntry, segment: string): ExportRow {
   const values = new EntryValues(frame);
   const { payload } = values;
-  const timeMs = timeOf(payload);
+  const timeMs = getPayloadTime(payload);
   const isKv = values.op !== '';
   const inSession = payload.kind === 'session';
   return {
@@ -45,17 +45,17 @@ export function exportRow(frame: LogEntry, segment: string): ExportRow {
     term: frame.term,
     segment,
     offset: frame.offset,
-    size: commandBytes(frame),
-    kind: kindOf(payload),
+    size: getCommandSize(frame),
+    kind: getPayloadKind(payload),
     session: inSession ? values.session : null,
     sequence: inSession ? values.sequence : null,
     op: isKv ? values.op : null,
     key: isKv && values.key !== '' ? values.key : null,
     value: values.written,
-    text: readableText(payload) ?? null,
+    text: findPayloadText(payload) ?? null,
     command: frame.command,
     expect: values.expect,
     time: timeMs === undefined ? null : new Date(timeMs),
-    caller: callerOf(frame) ?? null,
+    caller: findEntryCaller(frame) ?? null,
   };
 }

@@ -3,7 +3,7 @@ import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
 import { encodeRawFrame } from '../../logfmt/frame.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
-import { type RowOptions, selectedItems } from '../entry/rows.ts';
+import { type RowOptions, readSelectedItems } from '../entry/rows.ts';
 import type { LogLocation } from '../source/locate.ts';
 import type { LogProgress } from '../source/progress.ts';
 import { sourceOf } from '../source/source-of.ts';
@@ -29,7 +29,7 @@ export async function* exportRows(
   count: ExportCount,
   options: RowOptions = {},
 ): AsyncGenerator<ExportRow, void> {
-  for await (const { segment, item } of selectedItems(location, options)) {
+  for await (const { segment, item } of readSelectedItems(location, options)) {
     if (item.type === 'problem') {
       if (!isPreallocated(item.problem)) count.problems++;
       continue;

@@ -9,8 +9,8 @@ import {
 import { isPreallocated } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
-import { commandBytes, kindOf, payloadOf, storedBytes } from '../entry/payload.ts';
-import { previewOfPayload, type RowOptions, selectedItems } from '../entry/rows.ts';
+import { decodeEntryPayload, getCommandSize, getPayloadKind, getStoredSize } from '../entry/payload.ts';
+import { formatPayloadPreview, type RowOptions, readSelectedItems } from '../entry/rows.ts';
 import type { LogLocation, SegmentFile } from '../source/locate.ts';
 import { sourceOf } from '../source/source-of.ts';
 import type { EntryWrites } from '../systems/entry-writes.ts';
@@ -124,7 +124,7 @@ export async function statsOf(
   const { secrets: _, ...readOptions } = options;
   const counts = new Counts(options);
   const writesOf = await sourceOf(location).writes();
-  const items = selectedItems(location, { ...readOptions, marksOverwritten: false });
+  const items = readSelectedItems(location, { ...readOptions, marksOverwritten: false });
   for await (const { item, segment } of items) {
     if (item.type === 'entry') counts.add(item.frame, segment, writesOf(item.frame));
     else if (!isPreallocated(item.problem)) counts.problems++;
@@ -171,8 +171,8 @@ class Counts {
 
   add(frame: LogEntry, segment: SegmentFile, { kind, client = '', changes }: EntryWrites): void {
     const { index, term } = frame;
-    const size = commandBytes(frame);
-    const bytes = storedBytes(frame);
+    const size = getCommandSize(frame);
+    const bytes = getStoredSize(frame);
     this.#entries++;
     this.#bytes += bytes;
     count(this.#kinds, kind, bytes);
@@ -269,8 +269,8 @@ class Counts {
 
   #keepLargest(frame: LogEntry, segment: SegmentFile): void {
     const smallest = this.#largest[STATS_LARGEST_MAX - 1];
-    if (smallest !== undefined && commandBytes(frame) <= smallest.size) return;
-    const shown = this.#options.secrets?.shown(frame, segment) ?? frame;
+    if (smallest !== undefined && getCommandSize(frame) <= smallest.size) return;
+    const shown = this.#options.secrets?.maskEntry(frame, segment) ?? frame;
     this.#largest = [...this.#largest, largeEntry(shown)]
       .sort((a, b) => b.size - a.size)
       .slice(0, STATS_LARGEST_MAX);
@@ -292,12 +292,12 @@ function positionOf(position: Position | undefined): StatsPosition | null {
 
 function largeEntry(frame: LogEntry): LargeEntry {
   const { index, term } = frame;
-  const payload = payloadOf(frame);
+  const payload = decodeEntryPayload(frame);
   return {
     index: String(index),
     term: String(term),
-    kind: kindOf(payload),
-    size: commandBytes(frame),
-    preview: previewOfPayload(payload),
+    kind: getPayloadKind(payload),
+    size: getCommandSize(frame),
+    preview: formatPayloadPreview(payload),
   };
 }

@@ -1,6 +1,6 @@
 import { isPreallocated } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
-import { kindOf, payloadOf } from '../entry/payload.ts';
+import { decodeEntryPayload, getPayloadKind } from '../entry/payload.ts';
 import type { TermRun } from '../report/diff-verdict.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { LogLocation } from './locate.ts';
@@ -54,7 +54,7 @@ export class LogCursor {
   get isOwnCurrent(): boolean {
     const hasOwn = this.log.location.segments[0].format?.hasOwnFirstConfiguration === true;
     const current = this.#current;
-    return hasOwn && current?.index === 1n && kindOf(payloadOf(current)) === 'configuration';
+    return hasOwn && current?.index === 1n && getPayloadKind(decodeEntryPayload(current)) === 'configuration';
   }
 
   get first(): Position | undefined {

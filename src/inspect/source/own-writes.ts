@@ -1,19 +1,19 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
-import { callerOf, kindOf } from '../entry/payload.ts';
+import { findEntryCaller, getPayloadKind } from '../entry/payload.ts';
 import type { EntryWrites, KeyWrite } from '../systems/entry-writes.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 
 /** What an entry of this program writes, and the client that sent it. */
 export function ownWrites(entry: LogEntry): EntryWrites {
-  const [first, ...parts] = EntryValues.allOf(entry);
+  const [first, ...parts] = EntryValues.listForEntry(entry);
   const whole = requirePresent(first, 'the values of an entry');
   // A transaction is one operation with several keys.
   const changes =
     parts.length === 0
       ? writeIn(whole)
       : [{ op: whole.op, key: '' }, ...parts.flatMap(writeIn).map((write) => ({ ...write, op: '' }))];
-  return { kind: kindOf(whole.payload), client: callerOf(entry), changes };
+  return { kind: getPayloadKind(whole.payload), client: findEntryCaller(entry), changes };
 }
 
 function writeIn({ op, key, written }: EntryValues): readonly KeyWrite[] {

@@ -12,7 +12,7 @@ const frame = decodeFrameUnchecked(encodeFrames(entriesOf([[3, 'put greeting hel
 
 /** Whether a condition holds for one entry: `put greeting hello`, index 7, term 3. */
 async function holds(text: string): Promise<boolean> {
-  return (await compile(text)).holds(new EntryValues(frame));
+  return (await compile(text)).evaluate(new EntryValues(frame));
 }
 
 /** The message for a condition that is refused, with the lines that point at the place. */
@@ -43,7 +43,7 @@ describe('a condition', () => {
 
   it('may be over the largest uint64', async () => {
     const condition = await compile('index == 18446744073709551615');
-    expect(condition.holds(new EntryValues({ ...frame, index: 2n ** 64n - 1n }))).toBe(true);
+    expect(condition.evaluate(new EntryValues({ ...frame, index: 2n ** 64n - 1n }))).toBe(true);
   });
 
   it('that is cut short is refused with the place', async () => {

@@ -1,10 +1,10 @@
 import type { IndexedRow } from '../../../inspect/browse/log-index.ts';
 import { decodeRowEntry, readRowBytes } from '../../../inspect/browse/row-content.ts';
-import { kvCommandOf } from '../../../inspect/entry/expression/entry-values.ts';
-import { payloadOf } from '../../../inspect/entry/payload.ts';
-import { textOfEntry } from '../../../inspect/entry/readable.ts';
-import { Secrets } from '../../../inspect/entry/secrets.ts';
-import { indented } from '../../../inspect/entry/value-lines.ts';
+import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
+import { decodeEntryPayload } from '../../../inspect/entry/payload.ts';
+import { getLossyPayloadText } from '../../../inspect/entry/readable.ts';
+import { SecretMasker } from '../../../inspect/entry/secrets.ts';
+import { renderIndentedJson } from '../../../inspect/entry/value-lines.ts';
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { pluralizeNoun } from '../../../lib/text/counted.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
@@ -28,7 +28,7 @@ export async function copiedFrom(
   if (row.type === 'damage') return undefined;
   const found = decodeRowEntry({ ...(await readRowBytes(row)), row });
   if (found === undefined) return undefined;
-  const payload = payloadOf(new Secrets(areSecretsMasked).shown(found, row.segment));
+  const payload = decodeEntryPayload(new SecretMasker(areSecretsMasked).maskEntry(found, row.segment));
   if (payload.kind === 'foreign') {
     const steps = stepsIn(payload);
     const key = steps[keyNumber % steps.length]?.key;
@@ -36,14 +36,14 @@ export async function copiedFrom(
     return text === '' ? { what: 'the entry', text: payload.words } : { what: `the value of ${key}`, text };
   }
   if (payload.kind === 'configuration')
-    return { what: 'the configuration', text: indented(payload.configuration).join('\n') };
+    return { what: 'the configuration', text: renderIndentedJson(payload.configuration).join('\n') };
   if (!('command' in payload)) return undefined;
-  const command = kvCommandOf(payload);
+  const command = parseKvPayload(payload);
   if (command !== null && 'value' in command && command.value !== null)
     return { what: `the value of ${command.key}`, text: command.value };
   const isText = tryDecodeUtf8(payload.command) !== undefined;
   return isText
-    ? { what: 'the command', text: textOfEntry(payload) }
+    ? { what: 'the command', text: getLossyPayloadText(payload) }
     : { what: 'the command in hexadecimal', text: Buffer.from(payload.command).toString('hex') };
 }
 

@@ -1,7 +1,11 @@
-import { kvWords } from '../../../inspect/entry/entry-words.ts';
-import { kvCommandOf } from '../../../inspect/entry/expression/entry-values.ts';
-import { type AnyPayload, timeOf } from '../../../inspect/entry/payload.ts';
-import { indented, jsonIn, valueLines } from '../../../inspect/entry/value-lines.ts';
+import { formatKvCommand } from '../../../inspect/entry/entry-words.ts';
+import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
+import { type AnyPayload, getPayloadTime } from '../../../inspect/entry/payload.ts';
+import {
+  parseJsonContainer,
+  renderIndentedJson,
+  renderValueLines,
+} from '../../../inspect/entry/value-lines.ts';
 import type { KeyChange } from '../../../inspect/systems/foreign-entry.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
@@ -58,45 +62,50 @@ function linesFor(payload: AnyPayload): readonly Line[] {
 
 /** The text of an entry. JSON is indented, also in a value. */
 export function textLines(payload: AnyPayload): readonly string[] {
-  if (payload.kind === 'configuration') return indented(payload.configuration);
+  if (payload.kind === 'configuration') return renderIndentedJson(payload.configuration);
   if (payload.kind === 'foreign') return foreignText(payload.changes);
   if (!('command' in payload)) return [];
   const written = writtenJson(payload);
   if (written !== undefined)
-    return [escapeControlCharacters(`${written.key}:`), ...valueLines(written.value)];
-  return valueLines(decodeUtf8(payload.command));
+    return [escapeControlCharacters(`${written.key}:`), ...renderValueLines(written.value)];
+  return renderValueLines(decodeUtf8(payload.command));
 }
 
 /** Whether the text says more than the bytes at first sight: it is JSON, or has such a value. */
 export function hasJson(payload: AnyPayload): boolean {
   if (payload.kind === 'foreign')
-    return payload.changes.some(({ value, text }) => text !== undefined || jsonIn(value) !== undefined);
+    return payload.changes.some(
+      ({ value, text }) => text !== undefined || parseJsonContainer(value) !== undefined,
+    );
   if (!('command' in payload)) return false;
-  if (kvCommandOf(payload) !== null) return writtenJson(payload) !== undefined;
-  return jsonIn(tryDecodeUtf8(payload.command) ?? '') !== undefined;
+  if (parseKvPayload(payload) !== null) return writtenJson(payload) !== undefined;
+  return parseJsonContainer(tryDecodeUtf8(payload.command) ?? '') !== undefined;
 }
 
 /** A key and its new value, if that is JSON. */
 function writtenJson(payload: AnyPayload): { readonly key: string; readonly value: string } | undefined {
-  const command = kvCommandOf(payload);
+  const command = parseKvPayload(payload);
   if (command === null || !('value' in command) || command.value === null) return undefined;
   const { key, value } = command;
-  return jsonIn(value) === undefined ? undefined : { key, value };
+  return parseJsonContainer(value) === undefined ? undefined : { key, value };
 }
 
 /** The values that an entry of another system writes. */
 function foreignText(changes: readonly KeyChange[]): readonly string[] {
   return changes
     .filter(({ value }) => value !== '')
-    .flatMap(({ key, value, text = value }) => [escapeControlCharacters(`${key}:`), ...valueLines(text)]);
+    .flatMap(({ key, value, text = value }) => [
+      escapeControlCharacters(`${key}:`),
+      ...renderValueLines(text),
+    ]);
 }
 
 function commandLines(payload: AnyPayload & { readonly command: Uint8Array }): readonly Line[] {
-  const command = kvCommandOf(payload);
-  if (command !== null) return [fact('key-value', kvWords(command))];
+  const command = parseKvPayload(payload);
+  if (command !== null) return [fact('key-value', formatKvCommand(command))];
   const text = tryDecodeUtf8(payload.command);
   if (text === undefined) return [fact('command', `${pluralize(payload.command.length, 'byte')}, not text`)];
-  const json = jsonIn(text);
+  const json = parseJsonContainer(text);
   return [json === undefined ? fact('text', text) : fact('JSON', JSON.stringify(json))];
 }
 
@@ -114,7 +123,7 @@ function configurationLines({ voters, oldVoters, learners }: Configuration): rea
 }
 
 function timeLines(payload: AnyPayload): readonly Line[] {
-  const timeMs = timeOf(payload);
+  const timeMs = getPayloadTime(payload);
   return timeMs === undefined ? [] : [fact('time', `${formatLocalTime(timeMs)} (${formatUtcTime(timeMs)})`)];
 }
 

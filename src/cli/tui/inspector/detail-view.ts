@@ -10,8 +10,8 @@ import {
   type RowEntry,
   replaceCommand,
 } from '../../../inspect/browse/row-content.ts';
-import { callerOf, payloadOf } from '../../../inspect/entry/payload.ts';
-import { Secrets } from '../../../inspect/entry/secrets.ts';
+import { decodeEntryPayload, findEntryCaller } from '../../../inspect/entry/payload.ts';
+import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import { pluralize } from '../../../lib/text/counted.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import { FRAME_FIELDS } from '../../../logfmt/frame.ts';
@@ -100,13 +100,13 @@ function ofEntry(
     const head = [line('This entry was replaced: a new leader has overwritten the end of the log.', 'note')];
     return { head, body: hexBody(bytes, row.offset, columns, 'bytes') };
   }
-  const entry = new Secrets(areSecretsMasked).shown(found, row.segment);
-  const payload = payloadOf(entry);
+  const entry = new SecretMasker(areSecretsMasked).maskEntry(found, row.segment);
+  const payload = decodeEntryPayload(entry);
   const isOwn = entry.foreign === undefined;
   const fields = isOwn ? fieldLines(row, entry, columns) : foreignLines(row, entry, columns);
   const masked = entry === found ? [] : wrapWords(MASKED, columns).map((text) => line(text, 'note'));
   const told = storyLines(story, columns);
-  const described = highlighted(describeEntry(payload, callerOf(entry)), pattern);
+  const described = highlighted(describeEntry(payload, findEntryCaller(entry)), pattern);
   const effect = highlighted(told.head, pattern);
   const difference = highlighted(told.difference, pattern);
   const form = wanted ?? (hasJson(payload) ? 'text' : 'hex');

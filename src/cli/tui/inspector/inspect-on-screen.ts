@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type FoundTime, findRowByTime } from '../../../inspect/browse/find-time.ts';
 import type { Indexer, IndexOptions } from '../../../inspect/browse/log-indexer.ts';
 import { findNearestMatch } from '../../../inspect/browse/search.ts';
-import type { SelectionWords } from '../../../inspect/entry/selection.ts';
+import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { sourceOf } from '../../../inspect/source/source-of.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
@@ -36,7 +36,7 @@ export interface InspectRequest extends IndexOptions {
   /** The time that a text means at an entry of that time, in milliseconds since 1970. Errors: `usage`. */
   readonly timeNear: (text: string, nearMs?: number) => number;
   /** Describes `selection`. */
-  readonly filter?: SelectionWords;
+  readonly filter?: SelectionLabel;
 }
 
 /** How the user left the inspector. */

@@ -1,5 +1,5 @@
 import type { RowLookup } from '../../../inspect/browse/log-index.ts';
-import type { SelectionWords } from '../../../inspect/entry/selection.ts';
+import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import { pluralizeNoun } from '../../../lib/text/counted.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { helpPage } from '../screen/help-view.ts';
@@ -87,7 +87,7 @@ function titleLine(state: InspectorState, { log, name, filter }: InspectorData):
 }
 
 /** What leaves out rows: the flags, and the filter that the user has typed. */
-function chosenWords({ filter }: InspectorState, selection: SelectionWords | undefined): readonly string[] {
+function chosenWords({ filter }: InspectorState, selection: SelectionLabel | undefined): readonly string[] {
   return [selection?.words, filter && `&${escapeControlCharacters(filter.pattern)}`].filter(
     (words) => words !== undefined,
   );
@@ -134,7 +134,7 @@ function percent(done: number, total: number): string {
 function entriesWords(
   { filter }: InspectorState,
   { entryCount, readCount }: RowLookup,
-  selection: SelectionWords | undefined,
+  selection: SelectionLabel | undefined,
 ): string {
   if (filter === undefined && selection === undefined) return longCount(entryCount, 'entry', 'entries');
   const read = filter === undefined && selection?.isRange === true ? ' read' : '';

@@ -6,8 +6,8 @@ import {
   readRowBytes,
   readRowContents,
 } from '../../../inspect/browse/row-content.ts';
-import { Secrets } from '../../../inspect/entry/secrets.ts';
-import type { SelectionWords } from '../../../inspect/entry/selection.ts';
+import { SecretMasker } from '../../../inspect/entry/secrets.ts';
+import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import type { StateAnswer } from '../../../inspect/replay/state-timeline.ts';
 import { type InspectorState, isAwaitingChange, layoutOf } from './inspector-state.ts';
 import type { EntryStory } from './story-loader.ts';
@@ -30,7 +30,7 @@ export async function readScreen(state: InspectorState, log: RowLookup): Promise
   return {
     contents: await readRowContents(
       rows,
-      new Secrets(state.areSecretsMasked),
+      new SecretMasker(state.areSecretsMasked),
       ROW_PREVIEW_CHARACTERS_MAX + state.listLeft,
     ),
     bytes: selected === undefined ? undefined : await readRowBytes(selected),
@@ -47,5 +47,5 @@ export interface InspectorData extends ScreenContent {
   /** The name of the log, for the title. */
   readonly name: string;
   /** The selection of entries; undefined if all are shown. */
-  readonly filter: SelectionWords | undefined;
+  readonly filter: SelectionLabel | undefined;
 }

@@ -1,8 +1,8 @@
 import type { RowIndex, RowLookup } from '../../../inspect/browse/log-index.ts';
 import { decodeRowEntry, type RowBytes } from '../../../inspect/browse/row-content.ts';
-import { kvCommandOf } from '../../../inspect/entry/expression/entry-values.ts';
-import { transactionChanges } from '../../../inspect/entry/kv-changes.ts';
-import { type AnyPayload, payloadOf } from '../../../inspect/entry/payload.ts';
+import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
+import { listTransactionChanges } from '../../../inspect/entry/kv-changes.ts';
+import { type AnyPayload, decodeEntryPayload } from '../../../inspect/entry/payload.ts';
 import { KeyStories, type StoryAnswer, type StoryOptions } from '../../../inspect/replay/key-story.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { sourceOf } from '../../../inspect/source/source-of.ts';
@@ -117,7 +117,7 @@ export class StoryLoader {
       // An entry that was overwritten never did anything.
       const isInForce = row.type === 'entry' && row.isOverwritten !== true;
       const entry = isInForce ? decodeRowEntry({ ...bytes, row }) : undefined;
-      this.#decoded = { bytes, payload: entry && payloadOf(entry) };
+      this.#decoded = { bytes, payload: entry && decodeEntryPayload(entry) };
     }
     return this.#decoded.payload;
   }
@@ -129,8 +129,8 @@ export function stepsIn(payload: AnyPayload): readonly ChangingStep[] {
     const steps = payload.changes.filter(({ covers, isRead }) => covers === undefined && isRead !== true);
     return [...new Map(steps.map((step) => [step.key, step])).values()];
   }
-  const command = kvCommandOf(payload);
+  const command = parseKvPayload(payload);
   return command !== null && 'key' in command && command.op !== 'get'
     ? [command]
-    : transactionChanges(command).map(({ key }) => ({ key, op: 'txn' }));
+    : listTransactionChanges(command).map(({ key }) => ({ key, op: 'txn' }));
 }

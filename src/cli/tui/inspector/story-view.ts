@@ -1,4 +1,4 @@
-import { valueLines } from '../../../inspect/entry/value-lines.ts';
+import { renderValueLines } from '../../../inspect/entry/value-lines.ts';
 import type { KeyStory } from '../../../inspect/replay/key-story.ts';
 import type { KeyChange } from '../../../inspect/replay/log-replay.ts';
 import { assertNever } from '../../../lib/assert.ts';
@@ -122,7 +122,8 @@ function differenceIn(change: KeyChange, isInWords: boolean): readonly Line[] {
   const { op, before, after } = change;
   if (op === 'unknown' || before === null || before === after) return [];
   const lines =
-    compared.get(change) ?? compareLines(valueLines(before), after === null ? [] : valueLines(after));
+    compared.get(change) ??
+    compareLines(renderValueLines(before), after === null ? [] : renderValueLines(after));
   compared.set(change, lines);
   if (after !== null && isInWords && lines.length <= 2) return [];
   return excerpt(lines);

@@ -1,12 +1,21 @@
+// The variables that a `--where` condition can use, and their values for a log entry.
+
 import { formatUtcTime } from '../../../lib/sys/time-text.ts';
 import { parseKvCommandAtLevel } from '../../../raft/kv/format-1-command.ts';
 import type { KvCommand } from '../../../raft/kv/protocol.ts';
 import { getPayloadLevel } from '../../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../../raft/model/level.ts';
 import type { KeyChange, LogEntry } from '../../systems/foreign-entry.ts';
-import { transactionChanges } from '../kv-changes.ts';
-import { type AnyPayload, callerOf, commandBytes, kindOf, payloadOf, timeOf } from '../payload.ts';
-import { textOfEntry } from '../readable.ts';
+import { listTransactionChanges } from '../kv-changes.ts';
+import {
+  type AnyPayload,
+  decodeEntryPayload,
+  findEntryCaller,
+  getCommandSize,
+  getPayloadKind,
+  getPayloadTime,
+} from '../payload.ts';
+import { getLossyPayloadText } from '../readable.ts';
 import type { ExpressionSubject } from './expression.ts';
 
 export const WHERE_SUBJECT: ExpressionSubject = {
@@ -30,8 +39,8 @@ export const WHERE_SUBJECT: ExpressionSubject = {
 };
 
 /**
- * The variables of `WHERE_SUBJECT` for an entry. Fields that an entry does not have are empty or 0. Commands are
- * decoded only when a condition needs them.
+ * The values of the `WHERE_SUBJECT` variables for one entry. Fields that the entry lacks are empty or 0. The command
+ * is decoded only if a condition needs it.
  */
 export class EntryValues {
   readonly #frame: LogEntry;
@@ -39,24 +48,28 @@ export class EntryValues {
   #payload: AnyPayload | undefined;
   #command: KvCommand | null | undefined;
 
-  /** Of transactions, and of the entries of other systems, these are the values for one of the changes. */
+  /** For a transaction or a foreign entry, `change` selects the change that the values describe. */
   constructor(frame: LogEntry, change: KeyChange | undefined = frame.foreign?.payload.changes[0]) {
     this.#frame = frame;
     this.#change = change;
   }
 
   /**
-   * The values for each key that an entry changes: a transaction can have several. Of the keys that it deletes
-   * together, the first one and those of `keys`. A transaction of ours also has its own, first.
+   * Returns one set of values for each key that an entry changes. A range delete yields its first key and any of
+   * `keys` that it covers. For a native transaction, the values of the entry as a whole come first.
    */
-  static allOf(frame: LogEntry, keys: readonly string[] = []): readonly EntryValues[] {
-    const whole = new EntryValues(frame);
-    const changes = (frame.foreign?.payload.changes ?? transactionChanges(whole.#kv())).flatMap((change) => [
+  static listForEntry(frame: LogEntry, keys: readonly string[] = []): readonly EntryValues[] {
+    const entryValues = new EntryValues(frame);
+    const changes = (
+      frame.foreign?.payload.changes ?? listTransactionChanges(entryValues.#getKvCommand())
+    ).flatMap((change) => [
       change,
       ...keys.filter((key) => change.covers?.(key)).map((key) => ({ ...change, key })),
     ]);
-    const parts = changes.map((change) => new EntryValues(frame, change));
-    return frame.foreign !== undefined && parts.length > 0 ? parts : [whole, ...parts];
+    const changeValues = changes.map((change) => new EntryValues(frame, change));
+    return frame.foreign !== undefined && changeValues.length > 0
+      ? changeValues
+      : [entryValues, ...changeValues];
   }
 
   get index(): bigint {
@@ -72,45 +85,45 @@ export class EntryValues {
   }
 
   get size(): bigint {
-    return BigInt(commandBytes(this.#frame));
+    return BigInt(getCommandSize(this.#frame));
   }
 
   get kind(): string {
-    return kindOf(this.payload);
+    return getPayloadKind(this.payload);
   }
 
   get text(): string {
-    return textOfEntry(this.payload);
+    return getLossyPayloadText(this.payload);
   }
 
   /** The operation of a key-value command. */
   get op(): string {
-    return this.#change?.op ?? this.#kv()?.op ?? '';
+    return this.#change?.op ?? this.#getKvCommand()?.op ?? '';
   }
 
-  /** Or the name of a lock. */
+  /** The key, or the name of a lock. */
   get key(): string {
     if (this.#change !== undefined) return this.#change.key;
-    const command = this.#first();
+    const command = this.#getFirstCommand();
     if (command !== null && 'lock' in command) return command.lock ?? '';
     return command !== null && 'key' in command ? command.key : '';
   }
 
-  /** What such keys are called together. Not available in conditions. */
+  /** The name of the group that the key belongs to. Not available in conditions. */
   get group(): string | undefined {
     return this.#change?.group;
   }
 
   get value(): string {
     if (this.#change !== undefined) return this.#change.value;
-    const command = this.#first();
+    const command = this.#getFirstCommand();
     return command !== null && 'value' in command ? (command.value ?? '') : '';
   }
 
   /** The value that the entry writes if its condition holds; null if it writes none. Not available in conditions. */
   get written(): string | null {
     if (this.#change !== undefined) return this.#change.op === 'put' ? this.#change.value : null;
-    const command = this.#first();
+    const command = this.#getFirstCommand();
     return command !== null && 'value' in command ? command.value : null;
   }
 
@@ -119,7 +132,7 @@ export class EntryValues {
    * conditions.
    */
   get expect(): string | null {
-    const command = this.#kv();
+    const command = this.#getKvCommand();
     return command?.op === 'cas' ? command.expect : null;
   }
 
@@ -131,35 +144,35 @@ export class EntryValues {
     return this.payload.kind === 'session' ? BigInt(this.payload.place.sequence) : 0n;
   }
 
-  /** In UTC, so that times can be compared as texts. */
+  /** The entry's time in UTC, so that times can be compared as strings. */
   get time(): string {
-    const timeMs = timeOf(this.payload);
+    const timeMs = getPayloadTime(this.payload);
     return timeMs === undefined ? '' : formatUtcTime(timeMs);
   }
 
   get caller(): string {
-    return callerOf(this.#frame) ?? '';
+    return findEntryCaller(this.#frame) ?? '';
   }
 
   get payload(): AnyPayload {
-    this.#payload ??= payloadOf(this.#frame);
+    this.#payload ??= decodeEntryPayload(this.#frame);
     return this.#payload;
   }
 
-  /** Of a transaction, its first change. */
-  #first(): KvCommand | null {
-    const command = this.#kv();
+  /** Returns the key-value command or, for a transaction, its first change. */
+  #getFirstCommand(): KvCommand | null {
+    const command = this.#getKvCommand();
     return command?.op === 'txn' ? (command.changes[0] ?? null) : command;
   }
 
-  #kv(): KvCommand | null {
-    if (this.#command === undefined) this.#command = kvCommandOf(this.payload);
+  #getKvCommand(): KvCommand | null {
+    if (this.#command === undefined) this.#command = parseKvPayload(this.payload);
     return this.#command;
   }
 }
 
-/** The key-value command in an entry; null if there is none. */
-export function kvCommandOf(payload: AnyPayload): KvCommand | null {
+/** Parses the key-value command in a payload. Returns null if there is none. */
+export function parseKvPayload(payload: AnyPayload): KvCommand | null {
   if (!('command' in payload)) return null;
   const parsed = parseKvCommandAtLevel(payload.command, getPayloadLevel(payload, LEVEL_MAX));
   return parsed.ok ? parsed.command : null;

@@ -5,16 +5,17 @@ import { EXPRESSION_DEPTH_MAX, EXPRESSION_NODES_MAX } from '../../../lib/limits.
 /** The types of variables, as CEL names them. */
 export type VariableType = 'int' | 'string' | 'map<string, string>';
 
+/** The context of an expression: the variables that it can use, and the flag that it came from. */
 export interface ExpressionSubject {
-  /** The flag of the command line, for messages. */
+  /** The command-line flag, for error messages. */
   readonly flag: string;
   readonly variables: Readonly<Record<string, VariableType>>;
-  /** A valid condition, for messages. */
+  /** A valid condition, for error messages. */
   readonly example: string;
 }
 
 /** The position of an error in the text, in characters. */
-interface Place {
+interface TextRange {
   readonly start: number;
   readonly end: number;
 }
@@ -34,12 +35,12 @@ export class Expression<Values extends object> {
     this.#parsed = parsed;
   }
 
-  /** Errors: `usage` with the position of the mistake. */
+  /** Parses and type-checks a condition. Throws `usage` with the position of the mistake. */
   static async compile<Values extends object>(
     text: string,
     subject: ExpressionSubject,
   ): Promise<Expression<Values>> {
-    // Load the library only if there is an expression: it takes as long as the rest of the command.
+    // Imported lazily, because loading the library takes as long as the rest of the command.
     const { Environment } = await import('@marcbachmann/cel-js');
     const environment = new Environment({
       limits: { maxAstNodes: EXPRESSION_NODES_MAX, maxDepth: EXPRESSION_DEPTH_MAX },
@@ -49,86 +50,86 @@ export class Expression<Values extends object> {
     try {
       parsed = environment.parse(text);
     } catch (error) {
-      throw misunderstood(text, subject, error);
+      throw toUsageError(text, subject, error);
     }
     const check = parsed.check();
-    if (!check.valid) throw misunderstood(text, subject, check.error);
+    if (!check.valid) throw toUsageError(text, subject, check.error);
     if (check.type !== 'bool') {
-      const whole = { start: 0, end: text.length };
-      throw refusal(text, subject, {
-        place: whole,
+      const fullRange = { start: 0, end: text.length };
+      throw createUsageError(text, subject, {
+        place: fullRange,
         summary: `it has the type ${check.type}, but must be true or false`,
       });
     }
     return new Expression(text, subject, parsed);
   }
 
-  /** The texts in the condition. */
-  get texts(): readonly string[] {
+  /** The string literals in the condition. */
+  get stringLiterals(): readonly string[] {
     return [...this.#text.matchAll(/"([^"\\]*)"|'([^'\\]*)'/g)].map(
       ([, double, single]) => double ?? single ?? '',
     );
   }
 
   /**
-   * Evaluates the condition. A missing key of a map makes it false. Errors: `usage`, for example for a division by
-   * zero.
+   * Evaluates the condition. A missing map key makes it false. Throws `usage` for other failures, such as a division
+   * by zero.
    */
-  holds(values: Values): boolean {
+  evaluate(values: Values): boolean {
     try {
       return this.#parsed(values) === true;
     } catch (error) {
-      if (codeOf(error) === 'no_such_key') return false;
-      throw misunderstood(this.#text, this.#subject, error);
+      if (getErrorCode(error) === 'no_such_key') return false;
+      throw toUsageError(this.#text, this.#subject, error);
     }
   }
 }
 
-/** Converts an error of the library. */
-function misunderstood(text: string, subject: ExpressionSubject, error: unknown): RaftError {
+/** Converts an error of the CEL library to a `usage` error. */
+function toUsageError(text: string, subject: ExpressionSubject, error: unknown): RaftError {
   const summary =
     error instanceof Error && 'summary' in error
       ? String(error.summary)
       : error instanceof Error
         ? error.message
         : '';
-  return refusal(text, subject, { place: placeOf(error), summary: clauseOf(summary) });
+  return createUsageError(text, subject, { place: findErrorRange(error), summary: toClause(summary) });
 }
 
-function refusal(
+function createUsageError(
   text: string,
   { flag, variables, example }: ExpressionSubject,
-  { place, summary }: { readonly place: Place | undefined; readonly summary: string },
+  { place, summary }: { readonly place: TextRange | undefined; readonly summary: string },
 ): RaftError {
   const where = place === undefined ? '' : ` at character ${place.start + 1}`;
   return new RaftError('usage', `${flag} is not understood${where}: ${summary}.`, {
     suggestions: [
-      ...(place === undefined ? [] : pointingAt(text, place)),
+      ...(place === undefined ? [] : renderErrorMarker(text, place)),
       `Known names: ${Object.keys(variables).join(', ')}.`,
       `For example: ${flag} '${example}'`,
     ],
   });
 }
 
-/** The line with the mistake, and a mark under it. */
-function pointingAt(text: string, place: Place): readonly string[] {
-  const before = text.slice(0, place.start);
+/** Returns the line with the mistake, and a line of carets that points at it. */
+function renderErrorMarker(text: string, range: TextRange): readonly string[] {
+  const before = text.slice(0, range.start);
   const column = before.length - (before.lastIndexOf('\n') + 1);
   const [line = ''] = text.slice(before.length - column).split('\n');
-  // Control characters and tabs would move the mark.
+  // Control characters and tabs would misalign the carets.
   const shown = line.replaceAll(/\p{C}/gu, ' ');
-  const length = Math.max(1, Math.min(place.end - place.start, line.length - column));
+  const length = Math.max(1, Math.min(range.end - range.start, line.length - column));
   return [shown, `${' '.repeat(column)}${'^'.repeat(length)}`];
 }
 
-function placeOf(error: unknown): Place | undefined {
+function findErrorRange(error: unknown): TextRange | undefined {
   if (typeof error !== 'object' || error === null) return undefined;
-  if ('range' in error && isPlace(error.range)) return { start: error.range.start, end: error.range.end };
-  if ('node' in error && isPlace(error.node)) return { start: error.node.start, end: error.node.end };
+  if ('range' in error && isTextRange(error.range)) return { start: error.range.start, end: error.range.end };
+  if ('node' in error && isTextRange(error.node)) return { start: error.node.start, end: error.node.end };
   return undefined;
 }
 
-function isPlace(value: unknown): value is Place {
+function isTextRange(value: unknown): value is TextRange {
   return (
     typeof value === 'object' &&
     value !== null &&
@@ -139,11 +140,11 @@ function isPlace(value: unknown): value is Place {
   );
 }
 
-function codeOf(error: unknown): unknown {
+function getErrorCode(error: unknown): unknown {
   return typeof error === 'object' && error !== null && 'code' in error ? error.code : undefined;
 }
 
-function clauseOf(summary: string): string {
+function toClause(summary: string): string {
   const [line = ''] = summary.trim().split('\n');
   const clause = line.replace('Unexpected token: EOF', 'something is missing here').replace(/\.$/, '');
   return clause === '' ? 'it cannot be evaluated' : clause.charAt(0).toLowerCase() + clause.slice(1);

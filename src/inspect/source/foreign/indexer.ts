@@ -22,7 +22,7 @@ export class ForeignIndexer implements Indexer {
     this.#location = location;
     this.#tail = new ForeignTail(location);
     this.#selector =
-      selection === undefined ? undefined : new Selector(selection, selection.segmentsOf(location));
+      selection === undefined ? undefined : new Selector(selection, selection.skipEarlierSegments(location));
   }
 
   async update({ signal, onProgress }: UpdateOptions = {}): Promise<boolean> {
@@ -42,7 +42,7 @@ export class ForeignIndexer implements Indexer {
 
   #add({ segment, item, isOpen }: TailItem): void {
     this.index.startSegment(segment);
-    const isShown = this.#selector?.see(item).isShown !== false;
+    const isShown = this.#selector?.evaluate(item).isShown !== false;
     if (item.type === 'entry')
       this.index.addForeign(item.frame, { isShown, ...this.#earlierParts(segment, item) });
     else if (isShown) this.index.addDamage(item.problem);

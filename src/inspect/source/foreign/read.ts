@@ -1,4 +1,4 @@
-import { Overwrites } from '../../entry/overwrites.ts';
+import { OverwriteTracker } from '../../entry/overwrites.ts';
 import type { LogEntry } from '../../systems/foreign-entry.ts';
 import type { ForeignReader } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
@@ -72,10 +72,10 @@ async function* readAgain(
     readonly onLearned: (reader: ForeignReader) => void;
   },
 ): AsyncGenerator<readonly SegmentItem[], void> {
-  const overwrites = new Overwrites();
+  const overwrites = new OverwriteTracker();
   if (marks) {
     let seen = 0;
-    const entry = ({ index }: LogEntry) => overwrites.see(seen++, index);
+    const entry = ({ index }: LogEntry) => overwrites.observe(seen++, index);
     const first = new ForeignScan(location, { entry, problem: () => {} });
     await first.readAll(location, signal);
     onLearned(first.reader);
