@@ -9,7 +9,7 @@ import { Selection } from '../../src/inspect/entry/selection.ts';
 import { applyRepair } from '../../src/inspect/repair/apply.ts';
 import { Donor } from '../../src/inspect/repair/donor.ts';
 import { planRepair, type RepairPlan } from '../../src/inspect/repair/plan.ts';
-import { lostRows, planReport, repairedLocation } from '../../src/inspect/repair/report.ts';
+import { locateRepairedLog, readLostRows, toPlanReport } from '../../src/inspect/repair/report.ts';
 import { surveyLog } from '../../src/inspect/repair/survey.ts';
 import { bisectLog, compileWhen } from '../../src/inspect/replay/bisect.ts';
 import { Replay, replayLog } from '../../src/inspect/replay/replay.ts';
@@ -60,7 +60,7 @@ export async function tryAllTools({ first, second, isNamedTruly }: LogPair): Pro
     assert(!isWhole || plan.verdict === 'whole', `verify finds it whole, and a repair ${plan.verdict}`);
     if (plan.verdict !== 'repairable') return;
     if (isNamedTruly) await checkRepaired(log);
-    const after = await goodFrames(await repairedLocation(log.location));
+    const after = await goodFrames(await locateRepairedLog(log.location));
     checkOneHistory(plan, { before, donor, after });
   });
 }
@@ -142,8 +142,8 @@ async function diffOf(logs: readonly NamedLog[]) {
 async function planFor({ location }: NamedLog, other: NamedLog | undefined): Promise<RepairPlan> {
   await using donor = other === undefined ? undefined : await Donor.open(other);
   const plan = await planRepair(await surveyLog(location), donor);
-  planLines(planReport(plan), true);
-  await collect(lostRows(plan));
+  planLines(toPlanReport(plan), true);
+  await collect(readLostRows(plan));
   return plan;
 }
 
@@ -156,7 +156,7 @@ async function repair(log: NamedLog, other: NamedLog): Promise<RepairPlan> {
 
 /** What was repaired is good, and is whole to the next plan. */
 async function checkRepaired(log: NamedLog): Promise<void> {
-  const location = await repairedLocation(log.location);
+  const location = await locateRepairedLog(log.location);
   const reports = await collect(verifyLog(location));
   assert(
     reports.every(({ ok }) => ok),

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { applyRepair } from '../../src/inspect/repair/apply.ts';
-import { replaceNode } from '../../src/inspect/repair/plan.ts';
-import { lostRows } from '../../src/inspect/repair/report.ts';
+import { suggestNodeRejoin } from '../../src/inspect/repair/plan.ts';
+import { readLostRows } from '../../src/inspect/repair/report.ts';
 import { requireSameCluster } from '../../src/inspect/source/cluster-id.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
@@ -106,7 +106,7 @@ describe('a repair of a data directory', () => {
     const node = await NodeDir.make(dir, { 1: frames(1, 10), 11: flipped(11, 20, 15), 21: frames(21, 30) });
     const location = await node.locate();
     const plan = await planFor(location);
-    const lost = await collect(lostRows(plan));
+    const lost = await collect(readLostRows(plan));
     expect(lost.map((row) => (row.type === 'entry' ? row.index : row.problem))).toEqual([
       'checksum-mismatch',
       '16',
@@ -218,13 +218,13 @@ describe('a repair of a data directory', () => {
       refusal: expect.stringMatching(/up to 15 are committed and must not be cut\.$/),
       suggestions: [
         expect.stringContaining(`raft log repair ${node.path} --from NODE`),
-        replaceNode(node.path),
+        suggestNodeRejoin(node.path),
       ],
     });
     const other = await locateLog(await dir.write('other.log', frames(1, 10)));
     expect(await planFor(await node.locate(), other)).toMatchObject({
       verdict: 'refused',
-      suggestions: [replaceNode(node.path)],
+      suggestions: [suggestNodeRejoin(node.path)],
     });
     expect(await node.start()).toBeUndefined();
   });
@@ -260,14 +260,14 @@ describe('a repair of a data directory', () => {
     const plan = await planFor(await node.locate(), await locateLog(join(dir.path, 'other')));
     expect(short(plan)).toBe('fill 5-5');
     expect(plan.abstainThrough).toBe(21n);
-    expect(await collect(lostRows(plan))).toMatchObject([
+    expect(await collect(readLostRows(plan))).toMatchObject([
       { type: 'damage', problem: 'garbage-tail', offset: frames(1, 4).length, length: 427 },
     ]);
     // What is known to be committed may go as far as what may have stood there: then nothing is lost.
     await dir.write(`other/${segmentName(1)}`, frames(1, 30));
     await dir.write('other/commit', encodeCommitHint(logIndex(21)));
     const whole = await planFor(await node.locate(), await locateLog(join(dir.path, 'other')));
-    expect([short(whole), await collect(lostRows(whole))]).toEqual(['fill 5-21', []]);
+    expect([short(whole), await collect(readLostRows(whole))]).toEqual(['fill 5-21', []]);
   });
 
   it('does not take entries from a log that is another one on either side of the hole', async () => {
@@ -363,7 +363,7 @@ describe('a log that goes back to an earlier index', () => {
       expect(await planFor(await node.locate(), donor)).toMatchObject({
         verdict: 'refused',
         refusal: 'It goes back to index 10, and nothing shows which entries are valid from there on.',
-        suggestions: [replaceNode(node.path)],
+        suggestions: [suggestNodeRejoin(node.path)],
       });
     }
   });

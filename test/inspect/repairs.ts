@@ -5,7 +5,7 @@ import { dumpLog } from '../../src/inspect/entry/rows.ts';
 import { applyRepair } from '../../src/inspect/repair/apply.ts';
 import { Donor } from '../../src/inspect/repair/donor.ts';
 import { planRepair, type RepairPlan } from '../../src/inspect/repair/plan.ts';
-import { planReport, repairedLocation } from '../../src/inspect/repair/report.ts';
+import { locateRepairedLog, toPlanReport } from '../../src/inspect/repair/report.ts';
 import { surveyLog } from '../../src/inspect/repair/survey.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
 import { verifyLog } from '../../src/inspect/source/verify.ts';
@@ -34,7 +34,7 @@ export async function apply(location: LogLocation, other?: LogLocation): Promise
 
 /** A plan in short. */
 export function short(plan: RepairPlan): string {
-  const { verdict, actions } = planReport(plan);
+  const { verdict, actions } = toPlanReport(plan);
   if (verdict !== 'repairable') return verdict;
   return actions
     .map(({ type, from, to }) =>
@@ -44,12 +44,12 @@ export function short(plan: RepairPlan): string {
 }
 
 export async function isGood(location: LogLocation): Promise<boolean> {
-  const reports = await collect(verifyLog(await repairedLocation(location)));
+  const reports = await collect(verifyLog(await locateRepairedLog(location)));
   return reports.every(({ ok }) => ok);
 }
 
 export async function commandsOf(location: LogLocation): Promise<readonly string[]> {
-  const rows = await collect(dumpLog(await repairedLocation(location)));
+  const rows = await collect(dumpLog(await locateRepairedLog(location)));
   return rows.flatMap((row) => ('index' in row ? [`${row.index} ${row.term} ${row.command}`] : []));
 }
 

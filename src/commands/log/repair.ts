@@ -15,7 +15,12 @@ import { type Loss, lossLine, planLines, repairedLine } from '../../cli/log/repa
 import { applyRepair } from '../../inspect/repair/apply.ts';
 import { Donor } from '../../inspect/repair/donor.ts';
 import { planRepair, type RepairPlan } from '../../inspect/repair/plan.ts';
-import { lostRows, type PlanReport, planReport, repairedLocation } from '../../inspect/repair/report.ts';
+import {
+  locateRepairedLog,
+  type PlanReport,
+  readLostRows,
+  toPlanReport,
+} from '../../inspect/repair/report.ts';
 import { surveyLog } from '../../inspect/repair/survey.ts';
 import { requireSameCluster } from '../../inspect/source/cluster-id.ts';
 import { dataDirectoryOf, type LogLocation } from '../../inspect/source/locate.ts';
@@ -109,10 +114,10 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
   /** Prints a plan and what it would lose. Ends the command if nothing can be done. */
   async #show(plan: RepairPlan): Promise<void> {
     const directory = dataDirectoryOf(plan.survey.location);
-    const report = await withDonor(planReport(plan), directory);
+    const report = await withDonor(toPlanReport(plan), directory);
     this.printResult(report, () => this.pasteable(planLines(report, directory !== undefined)));
     const loss: Loss = { entries: 0, damages: 0, from: undefined, to: undefined };
-    for await (const row of lostRows(plan)) {
+    for await (const row of readLostRows(plan)) {
       if (loss.entries + loss.damages === 0) this.print('this would be lost:');
       if (row.type === 'entry') {
         loss.entries++;
@@ -127,7 +132,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
   }
 
   async #check(location: LogLocation, { abstainThrough }: RepairPlan): Promise<void> {
-    const repaired = await repairedLocation(location);
+    const repaired = await locateRepairedLog(location);
     await withProgressBar('Checking', async ({ update }) => {
       for await (const { file, ok, problems } of verifyLog(repaired, { onProgress: update })) {
         if (ok) continue;

@@ -16,21 +16,23 @@ import { dataDirectoryOf, type LogLocation, type SegmentFile } from '../source/l
 import { LogFile, readBytes } from '../source/log-file.ts';
 import type { OnProgress } from '../source/progress.ts';
 import type { Donor } from './donor.ts';
-import { type Piece, type RepairPlan, replaceNode } from './plan.ts';
+import { type LogPiece, type RepairPlan, suggestNodeRejoin } from './plan.ts';
 
 export interface RepairedFile {
   readonly file: string;
-  /** The path of the original file. */
+  /** The path under which the original file is preserved. */
   readonly kept: string;
-  /** The file was removed, because nothing in it was kept. */
+  /** Whether the file was removed, because none of its content was retained. */
   readonly isRemoved: boolean;
 }
 
 /**
- * Carries out a repairable plan. The caller must hold the lock of the data directory. First it records that the node
- * must abstain from votes. Then it gives the original of each file a second name, and replaces the file atomically.
- * After a crash the log is either repaired, or a node still refuses to start on it. Errors: `disk-full`, `disk-failed`,
- * `not-permitted`, `damaged`.
+ * Executes a repairable plan. The caller must hold the lock of the data directory.
+ *
+ * It first records that the node must abstain from votes. It then hard-links each original file to a backup name and
+ * replaces the file atomically. After a crash, either the log is repaired or a node still refuses to start on it.
+ *
+ * Throws `disk-full`, `disk-failed`, `not-permitted` or `damaged`.
  */
 export async function applyRepair(
   plan: RepairPlan,
@@ -42,24 +44,24 @@ export async function applyRepair(
   const directory = dataDirectoryOf(location);
   try {
     if (directory !== undefined && plan.abstainThrough !== undefined)
-      await noteAbstention(directory, plan.abstainThrough);
-    const done: RepairedFile[] = [];
-    const tell = tellOfPieces(plan.pieces, onProgress);
+      await recordAbstention(directory, plan.abstainThrough);
+    const repaired: RepairedFile[] = [];
+    const addProgress = createProgressReporter(plan.pieces, onProgress);
     for (const [at, segment] of location.segments.entries()) {
       const pieces = plan.pieces.filter((piece) => piece.segment === segment);
-      if (isUnchanged(plan, segment, pieces)) tell(sum(pieces.map(pieceBytes)));
+      if (isUnchanged(plan, segment, pieces)) addProgress(sum(pieces.map(countLocalBytes)));
       else if (pieces.length > 0 || at === 0)
-        done.push(await replaceSegment(segment, pieces, { donor, tell }));
-      else done.push(await removeSegment(segment));
+        repaired.push(await replaceSegment(segment, pieces, { donor, addProgress }));
+      else repaired.push(await removeSegment(segment));
     }
-    return done;
+    return repaired;
   } catch (error) {
     if (error instanceof RaftError) throw error;
-    throw unfinished(location, error);
+    throw createRepairFailedError(location, error);
   }
 }
 
-function unfinished({ path, segments }: LogLocation, cause: unknown): RaftError {
+function createRepairFailedError({ path, segments }: LogLocation, cause: unknown): RaftError {
   const code = classifyDiskError(cause);
   const reason = describeSystemError(cause);
   const directory = dirname(segments[0].path);
@@ -77,42 +79,48 @@ function unfinished({ path, segments }: LogLocation, cause: unknown): RaftError 
   });
 }
 
-function isUnchanged(plan: RepairPlan, segment: SegmentFile, pieces: readonly Piece[]): boolean {
+function isUnchanged(plan: RepairPlan, segment: SegmentFile, pieces: readonly LogPiece[]): boolean {
   const isTouched = plan.actions.some((action) => action.segment === segment);
   return !isTouched && pieces.length === 1 && pieces[0]?.type === 'own' && pieces[0].offset === 0;
 }
 
 async function replaceSegment(
   segment: SegmentFile,
-  pieces: readonly Piece[],
-  { donor, tell }: { readonly donor: Donor | undefined; readonly tell: (moreBytes: number) => void },
+  pieces: readonly LogPiece[],
+  {
+    donor,
+    addProgress,
+  }: { readonly donor: Donor | undefined; readonly addProgress: (moreBytes: number) => void },
 ): Promise<RepairedFile> {
   const { path } = segment;
-  const chunks = async function* () {
+  const generateChunks = async function* () {
     await using source = await LogFile.open(path);
     for (const piece of pieces) {
-      if (piece.type === 'donor') yield* framesOf(requirePresent(donor, 'the other log'), piece);
+      if (piece.type === 'donor') yield* readDonorFrames(requirePresent(donor, 'the other log'), piece);
       else
-        for await (const chunk of bytesOf(source, piece)) {
+        for await (const chunk of readLocalBytes(source, piece)) {
           yield chunk;
-          tell(chunk.length);
+          addProgress(chunk.length);
         }
     }
   };
   let kept = path;
-  await replaceFile(path, chunks(), async () => {
-    kept = await linkBeside(path);
+  await replaceFile(path, generateChunks(), async () => {
+    kept = await linkBackup(path);
   });
   return { file: path, kept, isRemoved: false };
 }
 
-/** Replaces a file of a node, which must be able to read the new one even if another user runs the repair. */
+/**
+ * Replaces a node's file atomically. Throws `not-permitted` if the new file would have another owner, because the
+ * node could not read it.
+ */
 async function replaceFile(
   path: string,
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  whenWhole: () => Promise<void> = async () => {},
+  beforeRename: () => Promise<void> = async () => {},
 ): Promise<void> {
-  const beforeNaming = async (temporary: string): Promise<void> => {
+  const checkOwner = async (temporary: string): Promise<void> => {
     const [before, after] = await Promise.all([stat(path), stat(temporary)]);
     if (before.uid !== after.uid || before.gid !== after.gid)
       throw new RaftError(
@@ -120,14 +128,20 @@ async function replaceFile(
         `${path} belongs to another user, who could not read the repaired file.`,
         { suggestions: [`Run the repair as the owner of the file: ls -ln ${quoteShellArg(path)}`] },
       );
-    await whenWhole();
+    await beforeRename();
   };
   await writeFileAtomic(path, chunks, { replaces: true, beforeRename: checkOwner });
 }
 
-/** Reports progress in bytes of this log. Few bytes come from the other one. */
-function tellOfPieces(pieces: readonly Piece[], onProgress: OnProgress): (moreBytes: number) => void {
-  const totalBytes = sum(pieces.map(pieceBytes));
+/**
+ * Creates a function that reports progress in bytes of the log under repair. The few bytes from the donor are not
+ * counted.
+ */
+function createProgressReporter(
+  pieces: readonly LogPiece[],
+  onProgress: OnProgress,
+): (moreBytes: number) => void {
+  const totalBytes = sum(pieces.map(countLocalBytes));
   let doneBytes = 0;
   return (moreBytes) => {
     doneBytes += moreBytes;
@@ -135,32 +149,32 @@ function tellOfPieces(pieces: readonly Piece[], onProgress: OnProgress): (moreBy
   };
 }
 
-function pieceBytes(piece: Piece): number {
+function countLocalBytes(piece: LogPiece): number {
   return piece.type === 'own' ? piece.end - piece.offset : 0;
 }
 
 async function removeSegment({ path }: SegmentFile): Promise<RepairedFile> {
-  const kept = await linkBeside(path);
+  const kept = await linkBackup(path);
   await rm(path);
   await syncDirectory(dirname(path));
   return { file: path, kept, isRemoved: true };
 }
 
-async function* bytesOf(
+async function* readLocalBytes(
   source: LogFile,
-  { offset, end }: Extract<Piece, { type: 'own' }>,
+  { offset, end }: Extract<LogPiece, { type: 'own' }>,
 ): AsyncGenerator<Uint8Array, void> {
   for (let at = offset; at < end; at += SCAN_CHUNK_BYTES) {
     yield await source.read(at, Math.min(SCAN_CHUNK_BYTES, end - at));
   }
 }
 
-async function* framesOf(
+async function* readDonorFrames(
   donor: Donor,
-  { from, to }: Extract<Piece, { type: 'donor' }>,
+  { from, to }: Extract<LogPiece, { type: 'donor' }>,
 ): AsyncGenerator<Uint8Array, void> {
   for (let index = from; index <= to; index++) {
-    const frame = await donor.entry(index);
+    const frame = await donor.findEntry(index);
     if (frame === undefined)
       throw new RaftError('damaged', `Entry ${index} has disappeared from the other log.`, {
         suggestions: ['Run the repair again: this file was not changed.'],
@@ -169,10 +183,10 @@ async function* framesOf(
   }
 }
 
-/** Gives a file a second name, `<file>.damaged-<n>`, and makes it durable. */
-async function linkBeside(path: string): Promise<string> {
-  for (let number = 1; ; number++) {
-    const name = `${path}.damaged-${number}`;
+/** Durably hard-links a file to `<file>.damaged-<n>`, and returns that path. */
+async function linkBackup(path: string): Promise<string> {
+  for (let suffix = 1; ; suffix++) {
+    const name = `${path}.damaged-${suffix}`;
     try {
       await link(path, name);
       await syncDirectory(dirname(path));
@@ -184,16 +198,16 @@ async function linkBeside(path: string): Promise<string> {
 }
 
 /**
- * Makes the node remember the cut until a leader has sent it all entries up to an index. See `abstainThrough` in
- * docs/FORMAT.md.
+ * Records the truncation in the node's state, where it stays until a leader has sent all entries up to `index`. See
+ * `abstainThrough` in docs/FORMAT.md.
  */
-async function noteAbstention(directory: string, index: bigint): Promise<void> {
+async function recordAbstention(directory: string, index: bigint): Promise<void> {
   const path = join(directory, 'state');
   const state = decodeState(await readBytes(path, 0, SMALL_BODY_BYTES_MAX));
   if (state.type === 'unknown') throw createOtherVersionError(`Could not read ${path} (${state.detail})`);
   if (state.type === 'damaged')
     throw new RaftError('damaged', `${path} is missing or damaged. A node does not start without it.`, {
-      suggestions: [replaceNode(directory)],
+      suggestions: [suggestNodeRejoin(directory)],
     });
   const abstainThrough = logIndex(Math.max(Number(index), state.value.abstainThrough));
   const next = encodeState({ ...state.value, abstainThrough });

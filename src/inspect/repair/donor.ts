@@ -1,11 +1,11 @@
 import { crc32 } from '../../logfmt/crc.ts';
 import { LogCursor, type NamedLog } from '../source/log-cursor.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
-import type { EntryMark } from './survey.ts';
+import type { EntryFingerprint } from './survey.ts';
 
 /**
- * The log of another node, from which missing entries are copied. It is read once, so calls must ask for rising
- * indexes.
+ * The log of another node, from which a repair copies missing entries. It is read only once, so calls must request
+ * indexes in ascending order.
  */
 export class Donor {
   readonly #cursor: LogCursor;
@@ -22,30 +22,33 @@ export class Donor {
     return this.#cursor.committedThrough;
   }
 
-  /** Its first index; undefined if it is empty. */
+  /** The first index of the log; undefined if it is empty. */
   get firstIndex(): bigint | undefined {
     return this.#cursor.first?.index;
   }
 
-  /** Whether the log has exactly this entry. True if `mark` is undefined. */
-  async holds(mark: EntryMark | undefined): Promise<boolean> {
-    if (mark === undefined) return true;
-    const frame = await this.entry(mark.index);
-    return frame !== undefined && frame.term === mark.term && crc32(frame.command) === mark.checksum;
+  /** Whether the log has exactly this entry. True if `fingerprint` is undefined. */
+  async hasEntry(fingerprint: EntryFingerprint | undefined): Promise<boolean> {
+    if (fingerprint === undefined) return true;
+    const frame = await this.findEntry(fingerprint.index);
+    return (
+      frame !== undefined && frame.term === fingerprint.term && crc32(frame.command) === fingerprint.checksum
+    );
   }
 
-  async hasAll(from: bigint, to: bigint): Promise<boolean> {
-    for (let index = from; index <= to; index++) if ((await this.entry(index)) === undefined) return false;
+  async hasRange(from: bigint, to: bigint): Promise<boolean> {
+    for (let index = from; index <= to; index++)
+      if ((await this.findEntry(index)) === undefined) return false;
     return true;
   }
 
-  /** An index that appears twice, which means that the log is damaged. Reads the log to its end. */
+  /** Reads the log to its end and returns an index that occurs twice, which means that the log is damaged. */
   async findRepeatedIndex(): Promise<bigint | undefined> {
     while (this.#cursor.current !== undefined) await this.#cursor.advance();
     return this.#cursor.repeatedIndex;
   }
 
-  async entry(index: bigint): Promise<LogEntry | undefined> {
+  async findEntry(index: bigint): Promise<LogEntry | undefined> {
     while (this.#cursor.current !== undefined && this.#cursor.current.index < index)
       await this.#cursor.advance();
     return this.#cursor.current?.index === index ? this.#cursor.current : undefined;

@@ -25,13 +25,13 @@ export interface ActionReport {
   readonly type: RepairAction['type'];
   readonly segment: string;
   readonly offset: number;
-  /** The range that is copied from the other log, or the first index that is cut. */
+  /** The first index that is copied from the donor or truncated. `to` is the last index copied. */
   readonly from: string | null;
   readonly to: string | null;
   readonly why: string;
 }
 
-export function planReport(plan: RepairPlan): PlanReport {
+export function toPlanReport(plan: RepairPlan): PlanReport {
   const { survey, verdict, refusal, suggestions, actions, abstainThrough } = plan;
   return {
     type: 'plan',
@@ -39,30 +39,30 @@ export function planReport(plan: RepairPlan): PlanReport {
     verdict,
     refusal: refusal ?? null,
     suggestions,
-    actions: actions.map(actionReport),
+    actions: actions.map(toActionReport),
     abstainThrough: abstainThrough === undefined ? null : String(abstainThrough),
   };
 }
 
-function actionReport(action: RepairAction): ActionReport {
+function toActionReport(action: RepairAction): ActionReport {
   const { type, segment, offset, why } = action;
-  const where = { type, segment: segment.name, offset, why };
+  const common = { type, segment: segment.name, offset, why };
   switch (action.type) {
     case 'fill':
-      return { ...where, from: String(action.from), to: String(action.to) };
+      return { ...common, from: String(action.from), to: String(action.to) };
     case 'drop':
-      return { ...where, from: null, to: null };
+      return { ...common, from: null, to: null };
     case 'cut':
-      return { ...where, from: action.from === undefined ? null : String(action.from), to: null };
+      return { ...common, from: action.from === undefined ? null : String(action.from), to: null };
     default:
       return assertNever(action, 'action');
   }
 }
 
-/** The entries and damaged places that a repair would lose, in order. */
-export async function* lostRows(plan: RepairPlan): AsyncGenerator<InspectRow, void> {
+/** Yields the entries and damaged regions that a repair would lose, in order. */
+export async function* readLostRows(plan: RepairPlan): AsyncGenerator<InspectRow, void> {
   const { survey, actions } = plan;
-  // Losses begin at the last action: a cut, or an end that is only partly filled.
+  // Losses start at the last action, which is a truncation or a partly filled end of the log.
   const end = plan.abstainThrough === undefined ? undefined : actions.at(-1);
   if (end === undefined) return;
   const keptThrough = end.type === 'fill' ? end.to : 0n;
@@ -80,8 +80,8 @@ export async function* lostRows(plan: RepairPlan): AsyncGenerator<InspectRow, vo
   }
 }
 
-/** The log after a repair, which may have removed segments. */
-export async function repairedLocation(location: LogLocation): Promise<LogLocation> {
+/** Lists the log's segments again, because a repair may have removed some. */
+export async function locateRepairedLog(location: LogLocation): Promise<LogLocation> {
   if (location.segments[0].firstIndex === undefined || location.kind === 'file') return location;
   const [first, ...rest] = await segmentsIn(dirname(location.segments[0].path));
   return first === undefined ? location : { ...location, segments: [first, ...rest] };

@@ -1,3 +1,6 @@
+// The first step of a repair: divides a log into valid ranges, spare bytes that can be dropped, and holes where
+// entries are missing.
+
 import { REPAIR_STEPS_MAX } from '../../lib/limits.ts';
 import { crc32 } from '../../logfmt/crc.ts';
 import type { Problem, ProblemKind } from '../../logfmt/damage.ts';
@@ -8,8 +11,8 @@ import type { LogProgress } from '../source/progress.ts';
 import { readLog } from '../source/read-log.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 
-/** Identifies an entry, to compare it with that of another log. */
-export interface EntryMark {
+/** Identifies an entry, for comparison with the entry at the same index of another log. */
+export interface EntryFingerprint {
   readonly index: bigint;
   readonly term: bigint;
   /** The CRC-32 of the command. */
@@ -17,7 +20,7 @@ export interface EntryMark {
 }
 
 /** Consecutive valid entries in one file. */
-export interface KeptRange {
+export interface ValidRange {
   readonly type: 'keep';
   readonly segment: SegmentFile;
   readonly offset: number;
@@ -32,81 +35,81 @@ export interface SpareBytes {
   readonly segment: SegmentFile;
   readonly offset: number;
   readonly length: number;
-  /** The index of a repeated entry. */
+  /** The index of the repeated entry; undefined if the bytes are damage. */
   readonly index: bigint | undefined;
 }
 
 /** Missing or damaged entries. */
 export interface Hole {
   readonly type: 'hole';
-  /** The segment with the start of the hole. */
+  /** The segment in which the hole starts. */
   readonly segment: SegmentFile;
   readonly offset: number;
   readonly kind: ProblemKind;
   readonly detail: string;
-  /** Undefined if the log begins with the hole and the first index is unknown. */
+  /** Undefined if the log starts with the hole and its first index is unknown. */
   readonly firstIndex: bigint | undefined;
   /** Undefined if no valid entry follows. */
   readonly lastIndex: bigint | undefined;
   /** The valid entries before and after the hole. */
-  readonly left: EntryMark | undefined;
-  readonly right: EntryMark | undefined;
+  readonly left: EntryFingerprint | undefined;
+  readonly right: EntryFingerprint | undefined;
   /** The number of damaged bytes, without preallocated zeros. */
   readonly damagedBytes: number;
   /** The highest index of a valid frame in the hole; 0 if there is none. */
   readonly highestIndex: bigint;
 }
 
-export type Part = KeptRange | SpareBytes | Hole;
+export type SurveyPart = ValidRange | SpareBytes | Hole;
 
 /** The valid and damaged parts of a log. */
-export interface Survey {
+export interface LogSurvey {
   readonly location: LogLocation;
-  readonly parts: readonly Part[];
-  /** A node would refuse to start on the log. */
+  readonly parts: readonly SurveyPart[];
+  /** Whether a node would refuse to start on the log. */
   readonly isFatal: boolean;
-  /** There is too much damage, so the list of parts is incomplete. */
+  /** Whether the survey stopped early because of too much damage, so that `parts` is incomplete. */
   readonly isCutShort: boolean;
   /** The entries up to this index are known to be committed. */
   readonly commitHint: bigint;
-  /** An earlier index to which the log goes back. Nothing shows which entries are valid from there on. */
+  /** The first index at which the log jumps backward, if any. Nothing shows which entries are valid from there on. */
   readonly repeatedIndex: bigint | undefined;
-  /** The file has no valid entry. */
+  /** Whether the file has no valid entry. */
   readonly hasNoEntries: boolean;
 }
 
-/** Finds the valid and damaged parts of a log. Memory grows with the damage, up to a limit. */
-export async function surveyLog(location: LogLocation, progress?: LogProgress): Promise<Survey> {
+/** Finds the valid and damaged parts of a log. Memory use grows with the damage, up to a limit. */
+export async function surveyLog(location: LogLocation, progress?: LogProgress): Promise<LogSurvey> {
   const surveyor = new Surveyor(location, await readCommitHint(location));
   for await (const found of readLog(location)) {
     progress?.(found);
     const { segment, item } = found;
-    if (item.type === 'problem') surveyor.problem(segment, item.problem);
-    else surveyor.entry(segment, item.frame);
+    if (item.type === 'problem') surveyor.addProblem(segment, item.problem);
+    else surveyor.addEntry(segment, item.frame);
     if (surveyor.isCutShort) break;
   }
-  return surveyor.survey();
+  return surveyor.finish();
 }
 
-interface Damage {
+interface DamagedRegion {
   readonly segment: SegmentFile;
   readonly offset: number;
   readonly kind: ProblemKind;
   readonly detail: string;
   bytes: number;
-  /** The highest index of a valid frame in the damage; 0 if there is none. */
+  /** The highest index of a valid frame in the region; 0 if there is none. */
   highestIndex: bigint;
 }
 
 class Surveyor {
   readonly #location: LogLocation;
   readonly #commitHint: bigint;
-  readonly #parts: Part[] = [];
+  readonly #parts: SurveyPart[] = [];
   /** The last valid entry that is kept. */
-  #last: EntryMark | undefined;
+  #last: EntryFingerprint | undefined;
   #highestIndex = 0n;
   #repeatedIndex: bigint | undefined;
-  #damage: Damage | undefined;
+  #damage: DamagedRegion | undefined;
   #isFatal = false;
   #isCutShort = false;
   #hasNoEntries = false;
@@ -120,11 +123,11 @@ class Surveyor {
     return this.#isCutShort;
   }
 
-  problem(segment: SegmentFile, { kind, offset, length, index, detail, fatal }: Problem): void {
+  addProblem(segment: SegmentFile, { kind, offset, length, index, detail, fatal }: Problem): void {
     this.#isFatal ||= fatal;
     this.#hasNoEntries ||= kind === 'not-a-log';
-    // Frames out of order are found in `entry`. Only missing entries at the end are not.
-    const isMissingAtEnd = kind === 'index-gap' && index === this.#expected;
+    // `addEntry` detects out-of-order frames, but not entries that are missing at the end.
+    const isMissingAtEnd = kind === 'index-gap' && index === this.#expectedIndex;
     if (length === 0 && !isMissingAtEnd) return;
     // Preallocated zeros matter only if another segment follows.
     const isZeros = kind === 'zero-tail';
@@ -132,7 +135,7 @@ class Surveyor {
     this.#addDamage({ segment, offset, kind, detail, bytes: isZeros ? 0 : length, highestIndex: 0n });
   }
 
-  entry(segment: SegmentFile, frame: LogEntry): void {
+  addEntry(segment: SegmentFile, frame: LogEntry): void {
     const { index, term, offset } = frame;
     const length = FRAME_HEADER_BYTES + frame.command.length;
     const mark = { index, term, checksum: crc32(frame.command) };
@@ -154,9 +157,9 @@ class Surveyor {
     this.#keep(segment, { offset, end: offset + length, mark });
   }
 
-  survey(): Survey {
+  finish(): LogSurvey {
     const damage = this.#damage;
-    if (damage !== undefined) this.#parts.push(this.#hole(damage, undefined));
+    if (damage !== undefined) this.#parts.push(this.#createHole(damage, undefined));
     return {
       location: this.#location,
       parts: this.#parts,
@@ -168,13 +171,13 @@ class Surveyor {
     };
   }
 
-  get #expected(): bigint | undefined {
+  get #expectedIndex(): bigint | undefined {
     return this.#last === undefined ? this.#location.segments[0].firstIndex : this.#last.index + 1n;
   }
 
-  /** Ends the damage before a valid entry. If no index is missing, the damaged bytes are spare. */
-  #closeDamage(segment: SegmentFile, { offset, index }: LogEntry, mark: EntryMark): void {
-    const expected = this.#expected;
+  /** Closes the damaged region that precedes a valid entry. If no index is missing, the damaged bytes are spare. */
+  #closeDamage(segment: SegmentFile, { offset, index }: LogEntry, mark: EntryFingerprint): void {
+    const expected = this.#expectedIndex;
     const damage = this.#damage;
     this.#damage = undefined;
     if (expected === index || (expected === undefined && damage === undefined)) {
@@ -198,10 +201,10 @@ class Surveyor {
       highestIndex: 0n,
       detail: `index ${index} follows ${(expected ?? 1n) - 1n}`,
     };
-    this.#addPart(this.#hole(damage ?? gap, mark));
+    this.#addPart(this.#createHole(damage ?? gap, mark));
   }
 
-  #hole(damage: Damage, right: EntryMark | undefined): Hole {
+  #createHole(damage: DamagedRegion, right: EntryFingerprint | undefined): Hole {
     const { segment, offset, kind, detail, bytes: damagedBytes, highestIndex } = damage;
     return {
       type: 'hole',
@@ -213,12 +216,12 @@ class Surveyor {
       highestIndex,
       right,
       left: this.#last,
-      firstIndex: this.#expected,
+      firstIndex: this.#expectedIndex,
       lastIndex: right === undefined ? undefined : right.index - 1n,
     };
   }
 
-  #addDamage(damage: Damage): void {
+  #addDamage(damage: DamagedRegion): void {
     if (this.#damage === undefined) {
       this.#damage = damage;
       return;
@@ -229,19 +232,19 @@ class Surveyor {
 
   #keep(
     segment: SegmentFile,
-    { offset, end, mark }: { readonly offset: number; readonly end: number; readonly mark: EntryMark },
+    { offset, end, mark }: { readonly offset: number; readonly end: number; readonly mark: EntryFingerprint },
   ): void {
-    const open = this.#parts.at(-1);
-    if (open?.type === 'keep' && open.segment === segment && open.end === offset) {
-      open.end = end;
-      open.lastIndex = mark.index;
+    const lastPart = this.#parts.at(-1);
+    if (lastPart?.type === 'keep' && lastPart.segment === segment && lastPart.end === offset) {
+      lastPart.end = end;
+      lastPart.lastIndex = mark.index;
     } else {
       this.#addPart({ type: 'keep', segment, offset, end, firstIndex: mark.index, lastIndex: mark.index });
     }
     this.#last = mark;
   }
 
-  #addPart(part: Part): void {
+  #addPart(part: SurveyPart): void {
     this.#parts.push(part);
     this.#isCutShort ||= this.#parts.length >= REPAIR_STEPS_MAX;
   }
