@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { readKeyHistory } from '../../src/inspect/replay/blame.ts';
-import { beginReplay, replayLog } from '../../src/inspect/replay/replay.ts';
+import { replayLog, startReplay } from '../../src/inspect/replay/replay.ts';
 import { StateTimeline } from '../../src/inspect/replay/state-timeline.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
 import { verifySnapshots } from '../../src/inspect/source/snapshot-file.ts';
@@ -31,9 +31,9 @@ async function compactedLog(dir: TempDir): Promise<LogLocation> {
 }
 
 async function stateAt(location: LogLocation, at?: bigint): Promise<string> {
-  const replay = await beginReplay(location, { at });
+  const replay = await startReplay(location, { at });
   await collect(replayLog(location, replay, { at }));
-  return [...replay.items()].map(([key, { value, index }]) => `${key}=${value}@${index}`).join(' ');
+  return [...replay.listItems()].map(([key, { value, index }]) => `${key}=${value}@${index}`).join(' ');
 }
 
 it('a log that continues from a snapshot is whole, and has the same state as the complete one', async () => {
@@ -60,13 +60,13 @@ it('the inspector shows the state from the snapshot on', async () => {
   await using dir = await TempDir.make();
   const location = await compactedLog(dir);
   let hasNews = () => {};
-  const timeline = new StateTimeline(location, { name: 'node1', onNews: () => hasNews() });
+  const timeline = new StateTimeline(location, { name: 'node1', onUpdate: () => hasNews() });
   const answerAt = async (index: bigint) => {
     for (;;) {
       const news = new Promise<void>((resolve) => {
         hasNews = resolve;
       });
-      const answer = timeline.at({ index, term: 1n });
+      const answer = timeline.requestState({ index, term: 1n });
       if (answer.type !== 'replaying') return answer;
       await news;
     }

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { ChangeWindow, type NotedChange } from '../../src/inspect/replay/change-window.ts';
+import { ChangeWindow, type RecordedChange } from '../../src/inspect/replay/change-window.ts';
 
 const KEYS = ['a', 'b', 'c', 'rare'];
 
 /** Every seventh attempt is refused, and every 50th change is of a key that changes seldom. */
-const CHANGES: readonly NotedChange<bigint>[] = Array.from({ length: 500 }, (_, i) => {
+const CHANGES: readonly RecordedChange<bigint>[] = Array.from({ length: 500 }, (_, i) => {
   const index = BigInt(i + 1);
   const key = KEYS[i % 50 === 0 ? 3 : (i * i) % 3] ?? '';
   return { key, index, item: index, valueBytes: 100, isRefused: i % 7 === 0 };
@@ -20,7 +20,7 @@ it('knows what is around each entry inside', () => {
   for (const { index } of inside)
     for (const key of KEYS) {
       const ofKey = CHANGES.filter((each) => each.key === key);
-      expect(window.around(key, index), `${key} at ${index}`).toEqual({
+      expect(window.findAdjacent(key, index), `${key} at ${index}`).toEqual({
         change: ofKey.find((each) => each.index === index)?.item,
         previous: ofKey.findLast((each) => each.index < index && each.isRefused !== true)?.item,
         next: ofKey.find((each) => each.index > index && each.isRefused !== true)?.item,

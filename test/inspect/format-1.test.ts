@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { dumpLog } from '../../src/inspect/entry/rows.ts';
 import { readKeyHistory } from '../../src/inspect/replay/blame.ts';
-import { beginReplay, replayLog } from '../../src/inspect/replay/replay.ts';
+import { replayLog, startReplay } from '../../src/inspect/replay/replay.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { sourceOf } from '../../src/inspect/source/source-of.ts';
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
@@ -40,7 +40,7 @@ it('the log tools apply entries of format 1 by its rules, and show no time for t
     '2026-01-31T12:00:00.000Z',
   ]);
 
-  const replay = await beginReplay(location);
+  const replay = await startReplay(location);
   await collect(replayLog(location, replay));
   expect([...replay.values]).toEqual([
     ['x', 'new'],

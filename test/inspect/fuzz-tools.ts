@@ -11,7 +11,7 @@ import { Donor } from '../../src/inspect/repair/donor.ts';
 import { planRepair, type RepairPlan } from '../../src/inspect/repair/plan.ts';
 import { locateRepairedLog, readLostRows, toPlanReport } from '../../src/inspect/repair/report.ts';
 import { surveyLog } from '../../src/inspect/repair/survey.ts';
-import { bisectLog, compileWhen } from '../../src/inspect/replay/bisect.ts';
+import { bisectLog, compileBisectCondition } from '../../src/inspect/replay/bisect.ts';
 import { Replay, replayLog } from '../../src/inspect/replay/replay.ts';
 import { type DiffEntry, diffLogs } from '../../src/inspect/report/diff.ts';
 import { type ExportCount, exportOriginal, exportTable } from '../../src/inspect/report/export.ts';
@@ -31,7 +31,7 @@ import { collect } from './temp-dir.ts';
 const ANSWERS: readonly RaftErrorCode[] = ['damaged', 'unsupported'];
 
 const SELECTION = await Selection.create({ where: 'key != "" || size > 3', grep: '.' });
-const WHEN = await compileWhen('size(state) > 1');
+const WHEN = await compileBisectCondition('size(state) > 1');
 
 /** Two logs on disk, and what is known of the first. */
 export interface LogPair {

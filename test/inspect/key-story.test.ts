@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { KeyStories, type KeyStory } from '../../src/inspect/replay/key-story.ts';
+import { type KeyChangeContext, KeyHistoryLoader } from '../../src/inspect/replay/key-story.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import type { LogSource } from '../../src/inspect/source/log-source.ts';
 import { sourceOf } from '../../src/inspect/source/source-of.ts';
@@ -9,7 +9,7 @@ import { TempDir } from './temp-dir.ts';
 
 /** Tells the stories of a log, and how often it was read for them. */
 class Teller {
-  readonly #stories: KeyStories;
+  readonly #stories: KeyHistoryLoader;
   #hasNews: () => void = () => {};
   readCount = 0;
 
@@ -19,12 +19,15 @@ class Teller {
       return source.replay(...asked);
     };
     const onNews = () => this.#hasNews();
-    this.#stories = new KeyStories({ replay }, { areSecretsMasked: true, sideBytesMax, onNews });
+    this.#stories = new KeyHistoryLoader(
+      { replay },
+      { areSecretsMasked: true, sideBytesMax, onUpdate: onNews },
+    );
   }
 
-  async tell(key: string, index: bigint): Promise<Omit<KeyStory, 'isReading'> | string> {
+  async tell(key: string, index: bigint): Promise<Omit<KeyChangeContext, 'isReading'> | string> {
     for (;;) {
-      const answer = this.#stories.at({ key, index });
+      const answer = this.#stories.query({ key, index });
       if (answer.type === 'refused') return answer.reason;
       if (answer.type === 'story' && !answer.isReading) return answer;
       await new Promise<void>((resolve) => {

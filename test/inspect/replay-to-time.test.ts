@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { beginReplayToTime } from '../../src/inspect/replay/replay-to-time.ts';
+import { startReplayToTime } from '../../src/inspect/replay/replay-to-time.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
@@ -39,23 +39,23 @@ describe('the state at a time', () => {
   ])('in minute %d ends before the first later entry', async (minute, index) => {
     await using dir = await TempDir.make();
     const location = await logOf(dir, [noopAt(10), 'put a 1', noopAt(20)]);
-    expect(await beginReplayToTime(location, at(minute))).toMatchObject({ at: index });
+    expect(await startReplayToTime(location, at(minute))).toMatchObject({ at: index });
   });
 
   it('is refused where the clock went back over it, with each index that it can be', async () => {
     await using dir = await TempDir.make();
     const location = await logOf(dir, [noopAt(10), noopAt(20), noopAt(12), 'put a 1', noopAt(30)]);
-    await expect(beginReplayToTime(location, at(15))).rejects.toMatchObject({
+    await expect(startReplayToTime(location, at(15))).rejects.toMatchObject({
       code: 'usage',
       message: expect.stringContaining('more than once: after index 1, 4.'),
     });
-    expect(await beginReplayToTime(location, at(25))).toMatchObject({ at: 4n });
+    expect(await startReplayToTime(location, at(25))).toMatchObject({ at: 4n });
   });
 
   it('is refused if no entry has a time', async () => {
     await using dir = await TempDir.make();
     const location = await logOf(dir, ['put a 1']);
-    await expect(beginReplayToTime(location, at(15))).rejects.toMatchObject({ code: 'usage' });
+    await expect(startReplayToTime(location, at(15))).rejects.toMatchObject({ code: 'usage' });
   });
 
   it('is known from the time of the snapshot on', async () => {
@@ -67,7 +67,7 @@ describe('the state at a time', () => {
     const file = concatBytes([...encodeSnapshot(info, machine.snapshot() ?? [])]);
     await dir.write('snapshots/00000000000000000006.snapshot', file);
     const location = await logOf(dir, [noopAt(20)], 7);
-    expect(await beginReplayToTime(location, at(10))).toMatchObject({ at: 6n });
-    await expect(beginReplayToTime(location, at(9))).rejects.toMatchObject({ code: 'unsupported' });
+    expect(await startReplayToTime(location, at(10))).toMatchObject({ at: 6n });
+    await expect(startReplayToTime(location, at(9))).rejects.toMatchObject({ code: 'unsupported' });
   });
 });

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { bisectLog, compileWhen } from '../../src/inspect/replay/bisect.ts';
+import { bisectLog, compileBisectCondition } from '../../src/inspect/replay/bisect.ts';
 import { Replay, replayLog } from '../../src/inspect/replay/replay.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
@@ -34,7 +34,9 @@ async function stateAt(at?: bigint): Promise<Readonly<Record<string, string>>> {
   await using dir = await TempDir.make();
   const replay = new Replay();
   await collect(replayLog(await logIn(dir), replay, { at }));
-  return Object.fromEntries([...replay.items()].map(([key, { value, index }]) => [key, `${value}@${index}`]));
+  return Object.fromEntries(
+    [...replay.listItems()].map(([key, { value, index }]) => [key, `${value}@${index}`]),
+  );
 }
 
 describe('the state after an entry', () => {
@@ -79,7 +81,7 @@ describe('the state after an entry', () => {
 
 async function firstEntry(condition: string): Promise<string> {
   await using dir = await TempDir.make();
-  const result = await bisectLog(sourceOf(await logIn(dir)), await compileWhen(condition));
+  const result = await bisectLog(sourceOf(await logIn(dir)), await compileBisectCondition(condition));
   if (result.type === 'found') return result.row.type === 'entry' ? result.row.index : 'damage';
   return result.holdsThroughout ? 'throughout' : 'never';
 }
@@ -102,7 +104,7 @@ describe('the first entry that makes a condition true', () => {
 
   it('is told with what it changed', async () => {
     await using dir = await TempDir.make();
-    const when = await compileWhen('state["greeting"] == "hi"');
+    const when = await compileBisectCondition('state["greeting"] == "hi"');
     expect(await bisectLog(sourceOf(await logIn(dir)), when)).toMatchObject({
       row: { index: '3', kind: 'session' },
       changes: [{ key: 'greeting', before: 'hello', after: 'hi' }],
@@ -132,11 +134,13 @@ describe('the first entry that makes a condition true', () => {
     ],
   ])('is found in the log of another system: %s', async (name, condition, expected) => {
     const location = await locateAnyLog(join(import.meta.dirname, '../fixtures', name));
-    expect(await bisectLog(sourceOf(location), await compileWhen(condition))).toMatchObject(expected);
+    expect(await bisectLog(sourceOf(location), await compileBisectCondition(condition))).toMatchObject(
+      expected,
+    );
   });
 
   it('needs a condition over what there is', async () => {
-    await expect(compileWhen('offset == 1')).rejects.toMatchObject({ code: 'usage' });
-    await expect(compileWhen('state == "a"')).rejects.toMatchObject({ code: 'usage' });
+    await expect(compileBisectCondition('offset == 1')).rejects.toMatchObject({ code: 'usage' });
+    await expect(compileBisectCondition('state == "a"')).rejects.toMatchObject({ code: 'usage' });
   });
 });

@@ -63,7 +63,7 @@ async function onScreen(location: LogLocation, form: InspectorState['form'], are
   const state = { ...initialState({ rows: 30, columns: 140 }), form, areSecretsMasked };
   const shown: string[] = [];
   let hasNews = () => {};
-  const stories = new StoryLoader(location, log, { areSecretsMasked, onNews: () => hasNews() });
+  const stories = new StoryLoader(location, log, { areSecretsMasked, onUpdate: () => hasNews() });
   for (let cursor = 0; cursor < log.rowCount; cursor++) {
     const { contents, bytes } = await readScreen({ ...state, cursor }, log);
     const storyNow = () => stories.answer({ ...state, cursor }, bytes);

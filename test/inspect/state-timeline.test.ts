@@ -3,9 +3,9 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
-import { MovableState } from '../../src/inspect/replay/movable-state.ts';
+import { UndoableState } from '../../src/inspect/replay/movable-state.ts';
 import { Replay, replayLog } from '../../src/inspect/replay/replay.ts';
-import { type StateAnswer, StateTimeline } from '../../src/inspect/replay/state-timeline.ts';
+import { type StateLookupResult, StateTimeline } from '../../src/inspect/replay/state-timeline.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { STATE_CHANGES_BYTES_MAX, STATE_ITEMS_SHOWN_MAX } from '../../src/lib/limits.ts';
@@ -21,16 +21,16 @@ class Asked {
   #hasNews: () => void = () => {};
 
   constructor(location: LogLocation) {
-    this.#timeline = new StateTimeline(location, { name: 'a.log', onNews: () => this.#hasNews() });
+    this.#timeline = new StateTimeline(location, { name: 'a.log', onUpdate: () => this.#hasNews() });
     open.push(this.#timeline);
   }
 
-  async at(index: bigint, term = 1n): Promise<StateAnswer> {
+  async at(index: bigint, term = 1n): Promise<StateLookupResult> {
     for (;;) {
       const news = new Promise<void>((resolve) => {
         this.#hasNews = resolve;
       });
-      const answer = this.#timeline.at({ index, term });
+      const answer = this.#timeline.requestState({ index, term });
       if (answer.type !== 'replaying') return answer;
       await news;
     }
@@ -67,7 +67,7 @@ const content: fc.Arbitrary<Content> = fc.oneof(
 async function replayed(location: LogLocation, at: bigint): Promise<string> {
   const replay = new Replay();
   await collect(replayLog(location, replay, { at }));
-  return [...replay.items()].map(([name, { value }]) => `${name}=${value}`).join(' ');
+  return [...replay.listItems()].map(([name, { value }]) => `${name}=${value}`).join(' ');
 }
 
 describe('the state after any entry of a log', () => {
@@ -178,17 +178,17 @@ function* commands(count: number): Generator<readonly [number, Uint8Array], void
 
 describe('a state that goes back and forth', () => {
   it('keeps as many changes as it may, and says how far it goes back', () => {
-    const state = new MovableState();
+    const state = new UndoableState();
     const large = 'v'.repeat(STATE_CHANGES_BYTES_MAX / 8);
     for (let index = 1; index <= 6; index++) {
       state.push(BigInt(index), { key: `k${index}`, before: null, after: large });
     }
     expect(state.oldestIndex).toBe(3n);
     state.moveTo(3n);
-    expect(state.excerpt(3n)).toMatchObject({ keyCount: 3, changes: [] });
+    expect(state.buildExcerpt(3n)).toMatchObject({ keyCount: 3, changes: [] });
     expect(() => state.moveTo(2n)).toThrow('are not kept');
     state.moveTo(6n);
-    expect(state.excerpt(6n).keyCount).toBe(6);
+    expect(state.buildExcerpt(6n).keyCount).toBe(6);
     expect(state.bytes).toBeGreaterThan(6 * 2 * large.length);
   });
 
@@ -198,7 +198,7 @@ describe('a state that goes back and forth', () => {
     collectGarbage();
     const before = process.memoryUsage().heapUsed;
     const replay = new Replay();
-    const state = new MovableState();
+    const state = new UndoableState();
     for (const [at, command] of commands(100_000)) {
       const { changes } = replay.apply({ offset: 0, index: BigInt(at), term: 1n, command });
       for (const change of changes) state.push(BigInt(at), change);
@@ -209,15 +209,15 @@ describe('a state that goes back and forth', () => {
   });
 
   it('forgets many changes one by one, and keeps its place among the others', () => {
-    const state = new MovableState();
+    const state = new UndoableState();
     for (let index = 1; index <= 200_000; index++) {
       state.push(BigInt(index), { key: 'k', before: String(index - 1), after: String(index) });
     }
     expect(state.oldestIndex).toBeGreaterThan(130_000n);
     state.moveTo(150_000n);
-    expect(state.excerpt(150_000n).items).toEqual([{ key: 'k', value: '150000' }]);
+    expect(state.buildExcerpt(150_000n).items).toEqual([{ key: 'k', value: '150000' }]);
     state.push(200_001n, { key: 'k', before: '200000', after: null });
-    expect(state.excerpt(200_001n)).toEqual({
+    expect(state.buildExcerpt(200_001n)).toEqual({
       keyCount: 0,
       items: [],
       changes: [{ key: 'k', before: '200000', after: null }],
@@ -225,12 +225,12 @@ describe('a state that goes back and forth', () => {
   });
 
   it('shows the keys from the changed one on where there are too many', () => {
-    const state = new MovableState();
+    const state = new UndoableState();
     for (let index = 1; index <= 3 * STATE_ITEMS_SHOWN_MAX; index++) {
       state.push(BigInt(index), { key: String(index).padStart(5, '0'), before: null, after: 'v' });
     }
     state.moveTo(2_000n);
-    const { keyCount, items } = state.excerpt(2_000n);
+    const { keyCount, items } = state.buildExcerpt(2_000n);
     expect({ keyCount, first: items[0]?.key, count: items.length }).toEqual({
       keyCount: 2_000,
       first: '02000',

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { inspectLog } from '../../src/inspect/entry/rows.ts';
 import { Selection } from '../../src/inspect/entry/selection.ts';
-import { beginReplay } from '../../src/inspect/replay/replay.ts';
+import { startReplay } from '../../src/inspect/replay/replay.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { verifyLog } from '../../src/inspect/source/verify.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
@@ -135,7 +135,7 @@ describe('a data directory whose first segment is not there', () => {
       { ok: false, problems: [{ problem: 'index-gap', offset: 0, index: '4', fatal: true }] },
       { ok: true, problems: [] },
     ]);
-    await expect(beginReplay(location)).rejects.toMatchObject({ code: 'unsupported' });
+    await expect(startReplay(location)).rejects.toMatchObject({ code: 'unsupported' });
   });
 
   it('is damaged too where a later one is named for an index that does not follow, empty or not', async () => {

@@ -47,10 +47,10 @@ export class Inspected {
   private constructor(location: LogLocation, name: string, size: Size, chosen: Chosen | undefined) {
     this.#indexer = new LogIndexer(location, chosen);
     this.#filter = chosen?.filter;
-    this.#states = new StateLoader(location, this.#indexer.index, { name, onNews: () => this.#hasNews() });
+    this.#states = new StateLoader(location, this.#indexer.index, { name, onUpdate: () => this.#hasNews() });
     this.#stories = new StoryLoader(location, this.#indexer.index, {
       areSecretsMasked: true,
-      onNews: () => this.#hasNews(),
+      onUpdate: () => this.#hasNews(),
     });
     this.#rows = new RowFilter(this.#indexer.index, {
       tell: (event) => {

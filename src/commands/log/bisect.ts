@@ -8,7 +8,12 @@ import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { inspectHeading, inspectLine } from '../../cli/log/log-lines.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
-import { type BisectChange, type BisectResult, bisectLog, compileWhen } from '../../inspect/replay/bisect.ts';
+import {
+  type BisectChange,
+  type BisectResult,
+  bisectLog,
+  compileBisectCondition,
+} from '../../inspect/replay/bisect.ts';
 import { logProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
 import { sourceOf } from '../../inspect/source/source-of.ts';
@@ -42,7 +47,7 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogBisect);
-    const when = await compileWhen(flags.when);
+    const when = await compileBisectCondition(flags.when);
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await requireLog(location);
     const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');

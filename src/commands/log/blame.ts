@@ -10,7 +10,7 @@ import { withProgressBar } from '../../cli/log/progress.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { readKeyHistory } from '../../inspect/replay/blame.ts';
 import { toText } from '../../inspect/replay/key-state.ts';
-import { lockTexts } from '../../inspect/replay/lock-changes.ts';
+import { formatLockChange } from '../../inspect/replay/lock-changes.ts';
 import { logProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
 import { sourceOf } from '../../inspect/source/source-of.ts';
@@ -64,10 +64,10 @@ writing.`;
     });
     this.noteIf(secretsNote(flags, secrets));
     if (isChanged) return;
-    const item = history.current();
-    const held = history.heldLocks();
+    const item = history.getCurrent();
+    const held = history.listHeldLocks();
     for (const lock of held) {
-      const texts = lockTexts(lock);
+      const texts = formatLockChange(lock);
       this.printResult({ key, holder: lock.after }, () => lineFor(`${texts.key} is held by ${texts.after}`));
     }
     if (item === undefined && held.length > 0) return;

@@ -1,23 +1,26 @@
 import { type RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { TimeSlice } from '../browse/short-steps.ts';
 
-/** The time between two calls of `onProgress`. */
+/** The minimum time between two calls of `onProgress`. */
 const PROGRESS_INTERVAL_MS = 100;
 
 const PERMANENT_CODES: ReadonlySet<RaftErrorCode> = new Set(['damaged', 'unsupported', 'too-large']);
 
-/** Whether an error lies in the log itself. Other errors, such as a missing file, may be gone at the next attempt. */
+/**
+ * Whether an error is caused by the log's contents, so that a retry cannot help. Other errors, such as a missing
+ * file, may be transient.
+ */
 export function isPermanentLogError({ code }: RaftError): boolean {
   return PERMANENT_CODES.has(code);
 }
 
 /** The callbacks of `BackgroundRun.resume`. None is called after `close`. */
 export interface RunHandlers<Step> {
-  /** Whether to take another step. The answer may change while the run is under way. */
+  /** Whether to take another step. It is called before each step, so the result may change during the run. */
   needsMore(): boolean;
   onStep(step: IteratorResult<Step, void>): void;
   onProgress(): void;
-  /** Called when no more steps are needed, or with the error of a step or of `onStep`. */
+  /** Called when no more steps are needed, or when a step or `onStep` throws. */
   onPause(error: RaftError | undefined): void;
 }
 
@@ -40,7 +43,7 @@ export class BackgroundRun<Step> {
     if (!this.#abort.signal.aborted) handlers.onPause(error);
   }
 
-  /** Stops the run for good, and closes its open file. */
+  /** Stops the run permanently and closes its open file. */
   close(): void {
     this.#abort.abort();
     this.#steps.return().catch(() => {});

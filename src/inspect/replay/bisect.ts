@@ -23,18 +23,18 @@ const WHEN_SUBJECT: ExpressionSubject = {
   example: 'state["greeting"] == "hello" && size(state) > 10',
 };
 
-/** The variables of `WHEN_SUBJECT`: an entry, and the key-value state after it. */
-interface Moment extends Pick<EntryValues, 'index' | 'term' | 'kind' | 'op' | 'key' | 'value'> {
+/** The variables that a `--when` condition can use: an entry, and the key-value state after it. */
+interface ConditionVariables extends Pick<EntryValues, 'index' | 'term' | 'kind' | 'op' | 'key' | 'value'> {
   readonly state: ReadonlyMap<string, string>;
 }
 
 export interface BisectOptions extends ReplayReadOptions {
-  /** Whether the result masks secrets. By default it does not. The condition always sees the real values. */
+  /** Controls the masking of secrets in the result. Default: no masking. The condition always sees the real values. */
   readonly secrets?: SecretMasker | undefined;
 }
 
 export interface BisectChange extends ReplayedChange {
-  /** The change as the operators of another system would describe it. */
+  /** A description of the change in the terms of the system that wrote the log. Only for foreign logs. */
   readonly words?: string;
 }
 
@@ -47,22 +47,22 @@ export type BisectResult =
         readonly changes: readonly BisectChange[];
         readonly keys: number;
       }
-    /** No entry makes the condition true: it always is, or it never is. */
+    /** No entry turns the condition from false to true. */
     | {
         readonly type: 'none';
         readonly lastIndex: bigint;
         readonly holdsThroughout: boolean;
-        /** It was true where the state became known. */
+        /** Whether the condition was already true in the initial state, or in a state restored from a snapshot. */
         readonly heldBefore: boolean;
       }
   ) & {
-    /** What is not known about the state, each as a sentence. */
+    /** One sentence for each gap in the replayed state, such as missing entries. */
     readonly gaps: readonly string[];
   };
 
 /** Parses a condition for `bisectLog`. Errors: `usage`. */
-export function compileWhen(text: string): Promise<Expression<Moment>> {
-  return Expression.compile<Moment>(text, WHEN_SUBJECT);
+export function compileBisectCondition(text: string): Promise<Expression<ConditionVariables>> {
+  return Expression.compile<ConditionVariables>(text, WHEN_SUBJECT);
 }
 
 /**
@@ -71,42 +71,43 @@ export function compileWhen(text: string): Promise<Expression<Moment>> {
  */
 export async function bisectLog(
   source: ReplaySource,
-  when: Expression<Moment>,
+  when: Expression<ConditionVariables>,
   { secrets, ...options }: BisectOptions = {},
 ): Promise<BisectResult> {
   const replay = await source.replay({ ...options, goal: 'changes', needsRestored: true });
-  // The replay is up to a batch ahead, so the condition needs its own state. After a gap, a key is known from its next change on.
+  // The replay runs up to a batch ahead, so the condition needs its own copy of the state. After a gap, a key becomes
+  // known at its next change.
   const state = new Map(replay.startValues);
-  const holdsWithoutEntry = (index: bigint) =>
+  const evaluateWithoutEntry = (index: bigint) =>
     when.evaluate({ state, index, term: 0n, kind: '', op: '', key: '', value: '' });
-  const holdsAfter = ({ index, term, kind, op, key, value }: EntryValues) =>
+  const evaluateAfter = ({ index, term, kind, op, key, value }: EntryValues) =>
     when.evaluate({ state, index, term, kind, op, key, value });
   let lastIndex = 0n;
-  let held = holdsWithoutEntry(replay.start.index);
-  let holdsThroughout = held;
-  let heldBefore = held;
+  let wasTrue = evaluateWithoutEntry(replay.start.index);
+  let holdsThroughout = wasTrue;
+  let heldBefore = wasTrue;
   for await (const batch of replay.batches) {
     for (const entry of batch) {
       const { found, frame, effect, restored } = entry;
       if (restored !== undefined) {
         state.clear();
         for (const { key, value } of restored) state.set(key, toText(value));
-        held = holdsWithoutEntry(frame.index - 1n);
-        holdsThroughout &&= held;
-        heldBefore ||= held;
+        wasTrue = evaluateWithoutEntry(frame.index - 1n);
+        holdsThroughout &&= wasTrue;
+        heldBefore ||= wasTrue;
       }
       for (const { key, after, isUnsure } of effect.changes) {
         if (after !== null) state.set(key, toText(after));
         else if (isUnsure !== true) state.delete(key);
       }
       lastIndex = frame.index;
-      const holds = EntryValues.listForEntry(frame).some(holdsAfter);
-      if (holds && !held) {
+      const holds = EntryValues.listForEntry(frame).some(evaluateAfter);
+      if (holds && !wasTrue) {
         const row = toInspectRow(secrets === undefined ? found : applySecretMasking(found, secrets));
         const changes = describeChanges(entry, secrets);
         return { type: 'found', row, changes, keys: state.size, gaps: describeGaps(replay.gaps) };
       }
-      held = holds;
+      wasTrue = holds;
       holdsThroughout &&= holds;
     }
   }
@@ -131,9 +132,9 @@ function describeChanges(
     const hasSecret = change.isSecret === true || isSecretEntry;
     const isMasked = hasSecret && secrets?.areMasked === true;
     if (secrets !== undefined) secrets.hasShown ||= hasSecret && !isMasked;
-    const show = (value: Uint8Array | string | null) =>
+    const formatValue = (value: Uint8Array | string | null) =>
       value === null ? null : toText(isMasked ? MASK : value);
-    const values = { key: change.key, before: show(change.before), after: show(change.after) };
+    const values = { key: change.key, before: formatValue(change.before), after: formatValue(change.after) };
     if (change.describe === undefined) return values;
     const { words, more } = change.describe();
     const parts = [isMasked ? decodeUtf8(MASK) : words, more, assumptionWords(change)];

@@ -1,30 +1,36 @@
 import type { SecretMasker } from '../entry/secrets.ts';
-import type { NotedChange } from './change-window.ts';
+import type { RecordedChange } from './change-window.ts';
 import type { KeyStateItem } from './key-state.ts';
 import type { LockChange } from './lock-changes.ts';
 import type { ChangeSink, KeyChange, ReplayReadOptions, ReplaySource } from './log-replay.ts';
 
-/** The changes of a key, the oldest first. */
+/** The changes of one key, oldest first. */
 export interface KeyHistory {
-  /** Changes by entries up to this index are gone. 0n if none are. */
+  /** Changes by entries up to this index are no longer in the log. 0n if the log starts at index 1. */
   readonly startIndex: bigint;
-  /** Entries are missing before this one, behind the start. What they changed is not known. */
+  /**
+   * The first index after the last gap in the log; undefined without a gap. The changes made by the missing entries
+   * are unknown.
+   */
   readonly resumedAt: bigint | undefined;
   readonly changes: AsyncIterable<KeyChange>;
-  /** The key after the last change, also if it changed before the log begins. Undefined if it does not exist or is not known. */
-  current(): KeyStateItem | undefined;
-  /** Lists the holders of the lock of this name after the last change. */
-  heldLocks(): readonly LockChange[];
+  /**
+   * Returns the key's state after the last change, even if that change predates the log. Undefined if the key does
+   * not exist or is unknown.
+   */
+  getCurrent(): KeyStateItem | undefined;
+  /** Lists the final holders of the lock that has the key's name. */
+  listHeldLocks(): readonly LockChange[];
 }
 
 export interface HistoryOptions extends ReplayReadOptions {
-  /** By default, values are as they are in the log. */
+  /** Controls the masking of secrets. Default: no masking. */
   readonly secrets?: SecretMasker | undefined;
 }
 
 /**
- * Returns the changes of a key or a lock. They are streamed while the log is read, unless later entries can revise them:
- * in that case all of the log is read first.
+ * Returns the changes of a key or a lock. They are streamed while the log is read, unless later entries can revise
+ * them; in that case the entire log is read first.
  */
 export async function readKeyHistory(
   source: ReplaySource,
@@ -33,7 +39,7 @@ export async function readKeyHistory(
 ): Promise<KeyHistory> {
   const replay = await source.replay({ ...options, goal: 'changes', key });
   const recorder = replay.createRecorder({ key, secrets });
-  const pending: NotedChange<unknown>[] = [];
+  const pending: RecordedChange<unknown>[] = [];
   const sink: ChangeSink<unknown> = {
     add: (change) => pending.push(change),
     lastOf: () => pending.findLast(({ isRefused }) => isRefused !== true)?.item,
@@ -52,7 +58,7 @@ export async function readKeyHistory(
     startIndex: replay.gaps.startIndex,
     resumedAt: replay.gaps.resumptions.at(-1),
     changes: streamRows(),
-    current: () => [...replay.listItems()].find((item) => item.key === key),
-    heldLocks: () => replay.listHeldLocks?.() ?? [],
+    getCurrent: () => [...replay.listItems()].find((item) => item.key === key),
+    listHeldLocks: () => replay.listHeldLocks?.() ?? [],
   };
 }

@@ -1,115 +1,125 @@
 import { RaftError } from '../../lib/errors.ts';
 
-/** Memory for the changes around an entry, as many before it as behind it. */
+/** The memory budget for changes on each side of the target entry. */
 const SIDE_BYTES_MAX = 48 * 1024 * 1024;
 
-/** Memory for the changes outside: of each key, the last one before them and the first one behind them. */
+/**
+ * The memory budget for changes outside the window: for each key, the last change before the window and the first one
+ * after it.
+ */
 const OUTSIDE_BYTES_MAX = 96 * 1024 * 1024;
 
-/** What a change takes besides its values, about. */
-const CHANGE_BYTES = 400;
+/** The approximate memory of a change, without its values. */
+const CHANGE_OVERHEAD_BYTES = 400;
 
-/** Removing one change at a time from the front of a long array would be slow. */
+/** Dropped changes are removed in batches of this size, because shifting a long array one item at a time is slow. */
 const DROPPED_MAX = 4096;
 
-export interface NotedChange<Item> {
+export interface RecordedChange<Item> {
   readonly key: string;
   readonly index: bigint;
   readonly item: Item;
-  /** The length of its values. */
+  /** The combined length of the old and the new value. */
   readonly valueBytes: number;
-  /** It was only attempted, so it is no neighbour of others. */
+  /** Whether the change was attempted but rejected. A rejected change never counts as a previous or next change. */
   readonly isRefused?: boolean;
-  /** Only if keys that no entry has shown are changed together: whether this is one of them. */
+  /** Whether the change affects `key`. Set only for range changes, which can affect keys that no entry has named. */
   readonly covers?: ((key: string) => boolean) | undefined;
 }
 
-/** A change, and the one before it of the same key. */
-class Link<Item> {
+/** A node in the linked list of one key's changes, which runs from newest to oldest. */
+class ChangeLink<Item> {
   readonly index: bigint;
   readonly isRefused: boolean;
   readonly item: Item;
   readonly bytes: number;
-  previous: Link<Item> | undefined;
+  previous: ChangeLink<Item> | undefined;
 
-  constructor(change: NotedChange<Item>, previous: Link<Item> | undefined) {
+  constructor(change: RecordedChange<Item>, previous: ChangeLink<Item> | undefined) {
     this.index = change.index;
     this.isRefused = change.isRefused === true;
     this.item = change.item;
-    this.bytes = CHANGE_BYTES + change.valueBytes;
+    this.bytes = CHANGE_OVERHEAD_BYTES + change.valueBytes;
     this.previous = previous;
   }
 }
 
-/** What happened to a key at an entry, and around it. */
-export interface Surroundings<Item> {
+/** A key's change at one entry, with the key's previous and next changes. */
+export interface AdjacentChanges<Item> {
   readonly change: Item | undefined;
   readonly previous: Item | undefined;
   readonly next: Item | undefined;
 }
 
-/** The changes of all keys close to an entry, with the neighbours of each, in bounded memory. */
+/**
+ * Holds, in bounded memory, the changes of all keys in a window of entries around a target index. Outside the window
+ * it keeps only each key's nearest change on either side.
+ */
 export class ChangeWindow<Item> {
   readonly #sideBytesMax: number;
-  #near: bigint;
+  #targetIndex: bigint;
   #from = 0n;
   #to: bigint | undefined;
-  readonly #last = new Map<string, Link<Item>>();
-  readonly #covering: NotedChange<Item>[] = [];
-  readonly #inside: Link<Item>[] = [];
-  /** The position of the first one that is inside. */
-  #first = 0;
+  readonly #latestByKey = new Map<string, ChangeLink<Item>>();
+  readonly #rangeChanges: RecordedChange<Item>[] = [];
+  readonly #inside: ChangeLink<Item>[] = [];
+  /** The position in `#inside` of the first change that has not been dropped. */
+  #insideStart = 0;
   #insideBytes = 0;
   #outsideBytes = 0;
 
-  constructor(near: bigint, sideBytesMax: number = SIDE_BYTES_MAX) {
-    this.#near = near;
+  constructor(targetIndex: bigint, sideBytesMax: number = SIDE_BYTES_MAX) {
+    this.#targetIndex = targetIndex;
     this.#sideBytesMax = sideBytesMax;
   }
 
-  /** Whether what happened at an entry is known, once the log has been read up to it. */
+  /** Whether the window contains `index`, or will once the log has been read that far. */
   has(index: bigint): boolean {
     return index >= this.#from && (this.#to === undefined || index <= this.#to);
   }
 
-  /** Behind this window, only the next change of each key is kept. */
+  /** Whether the window's end is fixed. Past the end, only the next change of each key is kept. */
   get isFull(): boolean {
     return this.#to !== undefined;
   }
 
-  /** Another entry is wanted, which was not read yet. */
-  moveTo(near: bigint): void {
-    if (near > this.#near) this.#near = near;
+  /** Moves the target forward to an entry that has not been read yet. */
+  moveTo(targetIndex: bigint): void {
+    if (targetIndex > this.#targetIndex) this.#targetIndex = targetIndex;
   }
 
-  /** In the order of their indexes. Errors: `too-large` if there are too many keys. */
-  add(change: NotedChange<Item>): void {
+  /** Adds a change. Changes must arrive in index order. Throws `too-large` if there are too many keys. */
+  add(change: RecordedChange<Item>): void {
     const { key, index, covers } = change;
     if (covers !== undefined) {
-      this.#covering.push(change);
-      return this.#addOutside(CHANGE_BYTES);
+      this.#rangeChanges.push(change);
+      return this.#chargeOutside(CHANGE_OVERHEAD_BYTES);
     }
-    const previous = this.#last.get(key);
-    const isBehind = this.#isBehind(change);
-    if (isBehind && (change.isRefused === true || this.#isBehind(previous))) return;
-    const link = new Link(change, previous);
-    this.#last.set(key, link);
-    if (isBehind) return this.#addOutside(link.bytes);
+    const previous = this.#latestByKey.get(key);
+    const isPastWindow = this.#isPastWindow(change);
+    if (isPastWindow && (change.isRefused === true || this.#isPastWindow(previous))) return;
+    const link = new ChangeLink(change, previous);
+    this.#latestByKey.set(key, link);
+    if (isPastWindow) return this.#chargeOutside(link.bytes);
     this.#inside.push(link);
     this.#insideBytes += link.bytes;
-    if (index <= this.#near) while (this.#insideBytes > this.#sideBytesMax && this.#dropFirst());
+    if (index <= this.#targetIndex) while (this.#insideBytes > this.#sideBytesMax && this.#dropFirst());
     else if (this.#insideBytes > 2 * this.#sideBytesMax) this.#to ??= index;
   }
 
-  around(key: string, index: bigint): Surroundings<Item> {
-    let [change, previous, next]: (Pick<Link<Item>, 'index' | 'item'> | undefined)[] = [];
-    for (let link = this.#last.get(key); link !== undefined && previous === undefined; link = link.previous) {
+  findAdjacent(key: string, index: bigint): AdjacentChanges<Item> {
+    let [change, previous, next]: (Pick<ChangeLink<Item>, 'index' | 'item'> | undefined)[] = [];
+    for (
+      let link = this.#latestByKey.get(key);
+      link !== undefined && previous === undefined;
+      link = link.previous
+    ) {
       if (link.index === index) change ??= link;
       else if (link.isRefused) continue;
       else if (link.index > index) next = link;
       else previous = link;
     }
-    for (const other of this.#covering) {
+    for (const other of this.#rangeChanges) {
       if (other.covers?.(key) !== true) continue;
       if (other.index === index) change ??= other;
       else if (other.index < index && other.index > (previous?.index ?? 0n)) previous = other;
@@ -118,39 +128,45 @@ export class ChangeWindow<Item> {
     return { change: change?.item, previous: previous?.item, next: next?.item };
   }
 
-  /** The last change of a key so far. Undefined if it is behind the window, where later ones are not kept. */
+  /**
+   * Returns the key's latest accepted change. Undefined if that change is past the window, where later changes are
+   * not kept.
+   */
   lastOf(key: string): Item | undefined {
-    let link = this.#last.get(key);
+    let link = this.#latestByKey.get(key);
     while (link?.isRefused) link = link.previous;
-    return this.#isBehind(link) ? undefined : link?.item;
+    return this.#isPastWindow(link) ? undefined : link?.item;
   }
 
-  #isBehind(change: { readonly index: bigint } | undefined): boolean {
+  #isPastWindow(change: { readonly index: bigint } | undefined): boolean {
     return change !== undefined && this.#to !== undefined && change.index > this.#to;
   }
 
-  /** The first change leaves the window. It stays as the last one before it, in place of the former one. */
+  /**
+   * Drops the oldest change from the window, and keeps it as its key's last change before the window. Returns false
+   * if only one change is left.
+   */
   #dropFirst(): boolean {
-    const link = this.#inside[this.#first];
-    if (link === undefined || this.#first === this.#inside.length - 1) return false;
-    this.#first++;
+    const link = this.#inside[this.#insideStart];
+    if (link === undefined || this.#insideStart === this.#inside.length - 1) return false;
+    this.#insideStart++;
     this.#from = link.index + 1n;
     this.#insideBytes -= link.bytes;
-    // Nobody asks for an earlier attempt that was refused.
+    // Rejected changes before the window are never queried, so unlink them.
     while (link.previous?.isRefused) link.previous = link.previous.previous;
     if (!link.isRefused) {
       this.#outsideBytes -= link.previous?.bytes ?? 0;
       link.previous = undefined;
-      this.#addOutside(link.bytes);
+      this.#chargeOutside(link.bytes);
     }
-    if (this.#first >= DROPPED_MAX) {
-      this.#inside.splice(0, this.#first);
-      this.#first = 0;
+    if (this.#insideStart >= DROPPED_MAX) {
+      this.#inside.splice(0, this.#insideStart);
+      this.#insideStart = 0;
     }
     return true;
   }
 
-  #addOutside(bytes: number): void {
+  #chargeOutside(bytes: number): void {
     this.#outsideBytes += bytes;
     if (this.#outsideBytes > OUTSIDE_BYTES_MAX)
       throw new RaftError('too-large', 'The log has too many keys to keep a change of each.');

@@ -1,30 +1,31 @@
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import type { LogIndex } from '../../raft/model/brands.ts';
 
-/** The keys after an entry. */
+/** The key-value state after an entry. */
 export interface KeyState {
   readonly index: bigint;
   readonly term: bigint;
-  /** Sorted by key. Those that are not wanted may have no value. */
+  /** The items, sorted by key. Keys that were not requested may lack their value. */
   readonly items: Iterable<KeyStateItem>;
-  /** Something to know about the time that was asked for. */
+  /** A caveat for the user about the requested time. */
   readonly note?: string | undefined;
 }
 
 export interface KeyStateItem {
   readonly key: string;
   readonly value: Uint8Array | string;
-  /** The entry that wrote the value, in logs of this program. */
+  /** The index of the entry that wrote the value. Only for native logs. */
   readonly index?: LogIndex;
-  /** The same for other systems, as they number their states. */
+  /** The revision that wrote the value, in the system's own numbering. Only for foreign logs. */
   readonly revision?: number | undefined;
+  /** A description of the value, for display. */
   readonly words?: string | undefined;
   readonly isSecret?: boolean;
-  /** What else the operators of other systems see of it. */
+  /** Further metadata that a foreign system shows for the key. */
   readonly properties?: Readonly<Record<string, string>>;
 }
 
-/** Returns a value as text. Native values already are strings, and those of other systems are bytes. */
+/** Returns a value as text. Values of native logs are already strings; those of foreign logs are bytes. */
 export function toText(value: Uint8Array | string): string {
   return typeof value === 'string' ? value : decodeUtf8(value);
 }

@@ -3,195 +3,201 @@ import { BackgroundRun, isPermanentLogError } from './background-run.ts';
 import type { KeyChange, ReplaySource } from './log-replay.ts';
 import { NearbyChanges, type NearbyOptions } from './nearby-changes.ts';
 
-/** An entry, and a key that it is to change. */
-export interface KeyStep {
+/** An entry, and one of the keys that its command writes. */
+export interface KeyAtEntry {
   readonly key: string;
   readonly index: bigint;
 }
 
-/** What an entry did to a key, and the changes of that key around it. */
-export interface KeyStory {
+/** The change that an entry made to a key, with the key's previous and next changes. */
+export interface KeyChangeContext {
   readonly type: 'story';
   readonly key: string;
-  /** Undefined if the entry changed nothing and the log does not say why. */
+  /** Undefined if the entry changed nothing and the log gives no reason. */
   readonly change: KeyChange | undefined;
   readonly previous: KeyChange | undefined;
   readonly next: KeyChange | undefined;
-  /** Entries are missing before this one, and it is not behind the selected one. */
+  /** The first index after a gap in the log, if there is a gap before the selected entry. */
   readonly resumedAt?: bigint | undefined;
-  /** A neighbour that is undefined can still be found. */
+  /** Whether the log is still being read, so that an undefined `next` may yet be found. */
   readonly isReading: boolean;
 }
 
-export type StoryAnswer =
-  | KeyStory
+export type KeyHistoryResult =
+  | KeyChangeContext
   | { readonly type: 'reading' }
   | { readonly type: 'refused'; readonly reason: string };
 
-export interface StoryOptions extends Omit<NearbyOptions, 'key'> {
-  /** Called when the answer for the last entry has changed. */
-  readonly onNews: () => void;
+export interface KeyHistoryLoaderOptions extends Omit<NearbyOptions, 'key'> {
+  /** Called when the result of the latest query may have changed. */
+  readonly onUpdate: () => void;
 }
 
-/** One reading of the log, from its start. */
-interface Run {
+/** One pass over the log, from its start. */
+interface LogPass {
   readonly changes: NearbyChanges;
-  /** The only key that it knows; undefined if it knows all. */
+  /** The only key that this pass tracks; undefined if it tracks all keys. */
   readonly key: string | undefined;
   readonly background: BackgroundRun<void>;
-  /** The last entry of the log when it began. */
+  /** The last index of the log when the pass started. */
   readonly logEnd: bigint;
   hasEnded: boolean;
   failure: RaftError | undefined;
 }
 
 /**
- * Tells what entries did to their keys. The log is read in the background, once for all keys. It is read again only for an entry
- * far away in a log whose changes do not fit into memory, and for what was appended.
+ * Finds what an entry did to a key, and the key's previous and next changes. The log is read in the background, once
+ * for all keys. It is read again only after appends, or for a distant entry if the changes do not all fit in memory.
  */
-export class KeyStories {
+export class KeyHistoryLoader {
   readonly #source: ReplaySource;
-  readonly #options: StoryOptions;
-  /** Undefined if nobody waits. */
-  #wanted: KeyStep | undefined;
-  #run: Run | undefined;
-  /** The last entry that was asked for. */
-  #asked = 0n;
+  readonly #options: KeyHistoryLoaderOptions;
+  /** The query that the caller is waiting for, if any. */
+  #wanted: KeyAtEntry | undefined;
+  #pass: LogPass | undefined;
+  #lastQueriedIndex = 0n;
   #hasTooManyKeys = false;
-  /** The last answer, which is drawn again with every key. */
-  #told:
+  /** The latest result. It is cached because the screen is redrawn on every key press. */
+  #cached:
     | {
-        readonly run: Run;
-        readonly step: KeyStep;
+        readonly run: LogPass;
+        readonly step: KeyAtEntry;
         readonly reached: bigint;
         readonly hasEnded: boolean;
-        readonly answer: StoryAnswer;
+        readonly answer: KeyHistoryResult;
       }
     | undefined;
 
-  constructor(source: ReplaySource, options: StoryOptions) {
+  constructor(source: ReplaySource, options: KeyHistoryLoaderOptions) {
     this.#source = source;
     this.#options = options;
   }
 
-  /** What is known so far, of a log that now ends with the entry `logEnd`. Call it again after `onNews`. */
-  at(step: KeyStep, logEnd: bigint = step.index): StoryAnswer {
-    const isOther = step.index !== this.#asked;
-    this.#asked = step.index;
-    this.#wanted = step;
+  /**
+   * Returns what is known so far, and reads on in the background if needed. `logEnd` is the log's current last index.
+   * Call it again after `onUpdate`.
+   */
+  query(target: KeyAtEntry, logEnd: bigint = target.index): KeyHistoryResult {
+    const isNewIndex = target.index !== this.#lastQueriedIndex;
+    this.#lastQueriedIndex = target.index;
+    this.#wanted = target;
     if (
-      this.#run === undefined ||
-      !serves(this.#run, step) ||
-      (isOther && isOutdated(this.#run, step, logEnd))
+      this.#pass === undefined ||
+      !canServe(this.#pass, target) ||
+      (isNewIndex && isStale(this.#pass, target, logEnd))
     )
-      this.#begin(step, logEnd);
-    const run = this.#run;
-    if (run === undefined) return { type: 'reading' };
-    const answer = this.#answerIn(run, step);
-    if (!isEnough(run, answer)) this.#goOn(run);
+      this.#startPass(target, logEnd);
+    const pass = this.#pass;
+    if (pass === undefined) return { type: 'reading' };
+    const answer = this.#getCachedOrCompute(pass, target);
+    if (!hasReadEnough(pass, answer)) this.#resumePass(pass);
     return answer;
   }
 
-  #answerIn(run: Run, step: KeyStep): StoryAnswer {
-    const told = this.#told;
-    const isSame = told?.run === run && told.step.key === step.key && told.step.index === step.index;
+  #getCachedOrCompute(pass: LogPass, target: KeyAtEntry): KeyHistoryResult {
+    const cached = this.#cached;
+    const isSame =
+      cached?.run === pass && cached.step.key === target.key && cached.step.index === target.index;
     const {
       hasEnded,
       changes: { reached },
-    } = run;
-    const isCurrent = told?.reached === reached && told.hasEnded === hasEnded;
-    if (isSame && isCurrent && isEnough(run, told.answer)) return told.answer;
-    const answer = answerIn(run, step);
-    this.#told = { run, step, reached, hasEnded, answer };
+    } = pass;
+    const isCurrent = cached?.reached === reached && cached.hasEnded === hasEnded;
+    if (isSame && isCurrent && hasReadEnough(pass, cached.answer)) return cached.answer;
+    const answer = computeResult(pass, target);
+    this.#cached = { run: pass, step: target, reached, hasEnded, answer };
     return answer;
   }
 
-  /** Nothing is wanted any more. */
+  /** Cancels the pending query, which pauses background reading. */
   stop(): void {
     this.#wanted = undefined;
   }
 
-  /** The entries from this one on are being replaced. */
-  forgetFrom(index: bigint): void {
-    if (this.#run !== undefined && index <= this.#run.changes.reached) this.close();
+  /** Discards the results if they depend on entries from `index` on, which are being replaced. */
+  invalidateFrom(index: bigint): void {
+    if (this.#pass !== undefined && index <= this.#pass.changes.reached) this.close();
   }
 
-  /** Also closes an open file. */
+  /** Stops reading, discards all results and closes any open file. */
   close(): void {
     this.stop();
-    this.#run?.background.close();
-    this.#run = undefined;
-    this.#told = undefined;
+    this.#pass?.background.close();
+    this.#pass = undefined;
+    this.#cached = undefined;
   }
 
-  #begin({ key: wanted, index }: KeyStep, logEnd: bigint): void {
-    const step = this.#wanted;
+  #startPass({ key: wanted, index }: KeyAtEntry, logEnd: bigint): void {
+    const target = this.#wanted;
     this.close();
-    this.#wanted = step;
+    this.#wanted = target;
     const key = this.#hasTooManyKeys ? wanted : undefined;
     const changes = new NearbyChanges(this.#source, index, { ...this.#options, key });
     const background = new BackgroundRun((signal) => changes.read(signal));
-    this.#run = { changes, key, background, logEnd, hasEnded: false, failure: undefined };
+    this.#pass = { changes, key, background, logEnd, hasEnded: false, failure: undefined };
   }
 
-  /** Reads until the answer for the latest entry is known, and those around it. */
-  #goOn(run: Run): void {
-    void run.background.resume({
-      needsMore: () => this.#wanted !== undefined && !isEnough(run, answerIn(run, this.#wanted)),
+  /** Reads on until the latest query is answered and the window around its entry is full. */
+  #resumePass(pass: LogPass): void {
+    void pass.background.resume({
+      needsMore: () => this.#wanted !== undefined && !hasReadEnough(pass, computeResult(pass, this.#wanted)),
       onStep: ({ done }) => {
-        run.hasEnded = done === true;
+        pass.hasEnded = done === true;
       },
-      onProgress: () => this.#options.onNews(),
+      onProgress: () => this.#options.onUpdate(),
       onPause: (error) => {
-        if (error !== undefined) this.#handleFailure(run, error);
-        if (this.#wanted !== undefined) this.#options.onNews();
+        if (error !== undefined) this.#handleFailure(pass, error);
+        if (this.#wanted !== undefined) this.#options.onUpdate();
       },
     });
   }
 
-  #handleFailure(run: Run, error: RaftError): void {
-    run.failure = error;
-    run.hasEnded = true;
-    if (error.code !== 'too-large' || run.key !== undefined) return;
+  #handleFailure(pass: LogPass, error: RaftError): void {
+    pass.failure = error;
+    pass.hasEnded = true;
+    if (error.code !== 'too-large' || pass.key !== undefined) return;
     // Too many keys for memory: track only the selected key.
     this.#hasTooManyKeys = true;
-    this.#run = undefined;
+    this.#pass = undefined;
   }
 }
 
-function reasonOf({ code, message }: RaftError): string {
+function describeFailure({ code, message }: RaftError): string {
   return code === 'damaged' ? 'What it changed is unknown, because the log before it is damaged.' : message;
 }
 
-/** Whether a reading knows what happened at an entry, or will come to it. */
-function serves({ key, changes: { window } }: Run, step: KeyStep): boolean {
-  return (key === undefined || key === step.key) && window.has(step.index);
+/** Whether a pass has the result for `target`, or will reach it. */
+function canServe({ key, changes: { window } }: LogPass, target: KeyAtEntry): boolean {
+  return (key === undefined || key === target.key) && window.has(target.index);
 }
 
-/** Whether the log has more by now that matters for an entry. */
-function isOutdated(run: Run, step: KeyStep, logEnd: bigint): boolean {
-  if (!run.hasEnded) return false;
-  if (run.failure !== undefined && !isPermanentLogError(run.failure)) return true;
-  if (logEnd <= run.logEnd || logEnd <= run.changes.reached) return false;
-  const answer = answerIn(run, step);
+/**
+ * Whether a finished pass should be repeated: it failed with a transient error, or appended entries may change the
+ * result for `target`.
+ */
+function isStale(pass: LogPass, target: KeyAtEntry, logEnd: bigint): boolean {
+  if (!pass.hasEnded) return false;
+  if (pass.failure !== undefined && !isPermanentLogError(pass.failure)) return true;
+  if (logEnd <= pass.logEnd || logEnd <= pass.changes.reached) return false;
+  const answer = computeResult(pass, target);
   return answer.type !== 'story' || answer.next === undefined;
 }
 
-function isEnough({ hasEnded, changes: { window } }: Run, answer: StoryAnswer): boolean {
+function hasReadEnough({ hasEnded, changes: { window } }: LogPass, answer: KeyHistoryResult): boolean {
   return hasEnded || (window.isFull && answer.type === 'story' && !answer.isReading);
 }
 
-function answerIn(run: Run, { key, index }: KeyStep): StoryAnswer {
-  const { changes, hasEnded, failure } = run;
+function computeResult(pass: LogPass, { key, index }: KeyAtEntry): KeyHistoryResult {
+  const { changes, hasEnded, failure } = pass;
   if (index > changes.reached) {
-    if (failure !== undefined) return { type: 'refused', reason: reasonOf(failure) };
+    if (failure !== undefined) return { type: 'refused', reason: describeFailure(failure) };
     if (!hasEnded) {
       changes.window.moveTo(index);
       return { type: 'reading' };
     }
   }
-  const found = changes.around(key, index);
-  const resumedAt = changes.resumedAt(index);
+  const found = changes.findAround(key, index);
+  const resumedAt = changes.findLastResumption(index);
   const gap = resumedAt === undefined ? {} : { resumedAt };
   return { type: 'story', key, ...found, ...gap, isReading: found.next === undefined && !hasEnded };
 }

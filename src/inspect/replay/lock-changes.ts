@@ -2,7 +2,7 @@ import { formatLocalTime } from '../../lib/sys/time-text.ts';
 import type { LeaseTable } from '../../raft/kv/lease-table.ts';
 import type { LockHolder } from '../../raft/model/lock.ts';
 
-/** A slot of a lock has got another holder, or none. */
+/** A change of the holder of one lock slot. An undefined holder means that the slot is free. */
 export interface LockChange {
   readonly name: string;
   readonly slot: number;
@@ -10,10 +10,10 @@ export interface LockChange {
   readonly after: LockHolder | undefined;
 }
 
-/** Finds out what each entry of a replay did to the locks. */
-export class LockChanges {
+/** Detects how each entry of a replay changed the locks. */
+export class LockChangeTracker {
   readonly #table: LeaseTable;
-  /** By the ids of their leases. */
+  /** The current holders, by lease id. */
   readonly #held = new Map<number, { readonly name: string; readonly holder: LockHolder }>();
   #hash: number;
 
@@ -24,7 +24,7 @@ export class LockChanges {
       for (const holder of holders) this.#held.set(holder.lease, { name, holder });
   }
 
-  /** The present holders, as if each had just got its lock. */
+  /** The current holders, each as a change that acquires its slot. */
   get held(): readonly LockChange[] {
     return [...this.#held.values()].map(({ name, holder }) => ({
       name,
@@ -34,16 +34,20 @@ export class LockChanges {
     }));
   }
 
-  /** Call it after each entry. `namedLease` returns the lease in its command, which is decoded only if a lease has changed. */
-  after(index: number, namedLease: () => number | undefined): LockChange | undefined {
+  /**
+   * Returns the lock change made by the entry at `index`, if any. Call it after applying each entry.
+   * `getCommandLease` returns the lease id in the entry's command; it is a callback so that the command is decoded
+   * only if a lease changed.
+   */
+  detectChange(index: number, getCommandLease: () => number | undefined): LockChange | undefined {
     const table = this.#table;
     if (table.hash === this.#hash) return undefined;
     this.#hash = table.hash;
-    const named = namedLease() ?? index;
-    const ended = table.leases.has(named) ? undefined : this.#held.get(named);
-    const name = ended?.name ?? table.leases.get(index)?.claim?.lock;
+    const leaseId = getCommandLease() ?? index;
+    const released = table.leases.has(leaseId) ? undefined : this.#held.get(leaseId);
+    const name = released?.name ?? table.leases.get(index)?.claim?.lock;
     if (name === undefined) return undefined;
-    const before = ended?.holder;
+    const before = released?.holder;
     const after = table.lock(name)?.holders.find(({ token }) => token === index);
     if (before !== undefined) this.#held.delete(before.lease);
     if (after !== undefined) this.#held.set(after.lease, { name, holder: after });
@@ -52,19 +56,19 @@ export class LockChanges {
   }
 }
 
-/** A change in words: the slot as a key, and its holders as values. */
-export function lockTexts({ name, slot, before, after }: LockChange): {
+/** Formats a lock change like a key change: the slot is the key, and its holders are the values. */
+export function formatLockChange({ name, slot, before, after }: LockChange): {
   readonly key: string;
   readonly before: string | null;
   readonly after: string | null;
 } {
-  const words = (holder: LockHolder | undefined) =>
+  const formatHolder = (holder: LockHolder | undefined) =>
     holder === undefined
       ? null
       : `${holder.owner} since ${formatLocalTime(holder.sinceMs)}, token ${holder.token}`;
   return {
     key: `lock ${name}${slot === 1 ? '' : `, slot ${slot}`}`,
-    before: words(before),
-    after: words(after),
+    before: formatHolder(before),
+    after: formatHolder(after),
   };
 }

@@ -1,6 +1,7 @@
 /**
- * The interface between the logs of all systems and the tools that need their key-value state: state, blame, bisect and the
- * inspector's key history. To give those tools another origin of entries or another state machine, implement `ReplaySource`.
+ * A log that can be replayed to obtain its key-value state. `raft log state`, `blame`, `bisect` and the inspector's
+ * key history depend only on this interface, so implement it to support another source of entries or another state
+ * machine.
  */
 import type { Position } from '../../logfmt/frame.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
@@ -15,19 +16,22 @@ import type { LockChange } from './lock-changes.ts';
 
 export interface ReplaySource {
   /**
-   * Loads the state that a replay starts from. Errors: `unsupported` if that state is needed and unknown; `usage` if a time
-   * does not identify one entry.
+   * Loads the initial state and returns a replay that starts from it. Errors: `unsupported` if that state is needed
+   * but unknown; `usage` if a time does not identify exactly one entry.
    */
   replay(request: ReplayRequest): Promise<LogReplay>;
 }
 
-export type ReplayRequest = StateRequest | ChangesRequest;
+export type ReplayRequest = StateRequest | ChangeHistoryRequest;
 
 export interface ReplayReadOptions extends ReadOptions {
   readonly progress?: LogProgress | undefined;
 }
 
-/** Asks for the exact state after one entry. The replay may skip to a saved state, and it fails at missing entries. */
+/**
+ * A request for the exact state after one entry. The replay may skip ahead to a saved state, and fails if entries are
+ * missing.
+ */
 export interface StateRequest extends ReplayReadOptions {
   readonly goal: 'state';
   /** The index of the last entry to apply, or a time. Default: the end of the log. */
@@ -36,16 +40,22 @@ export interface StateRequest extends ReplayReadOptions {
   readonly isWanted: (key: string) => boolean;
 }
 
-/** Asks for as many changes as the log shows. The replay either continues after missing entries and lists `gaps`, or fails. */
-export interface ChangesRequest extends ReplayReadOptions {
+/**
+ * A request for every change that the log contains. If entries are missing, the replay either continues and lists
+ * them in `gaps`, or fails.
+ */
+export interface ChangeHistoryRequest extends ReplayReadOptions {
   readonly goal: 'changes';
-  /** The only key or lock whose changes are needed, which takes less memory. Default: all. */
+  /** Restricts the replay to one key or lock, to save memory. Default: all. */
   readonly key?: string | undefined;
   /** Whether to fill in `ReplayedEntry.restored`. */
   readonly needsRestored?: boolean;
-  /** The replay fails with `too-large` instead of loading a larger database or snapshot of another system. */
+  /**
+   * The size limit for a foreign database or snapshot. The replay fails with `too-large` instead of loading a larger
+   * one.
+   */
   readonly stateBytesMax?: number | undefined;
-  /** Stops a long read between two batches, with an error. */
+  /** Aborts a long read between two batches; the replay then throws. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -60,8 +70,8 @@ export interface LogReplay<Effect extends EntryEffect = EntryEffect> {
   /** The gaps that have been found so far. */
   readonly gaps: ReplayGaps;
   /**
-   * The applied entries, in batches because awaiting an entry takes longer than applying it. A batch can be empty. Errors:
-   * `damaged`, `unsupported`.
+   * The applied entries. They come in batches because awaiting an entry takes longer than applying it. A batch can be
+   * empty. Errors: `damaged`, `unsupported`.
    */
   readonly batches: AsyncIterable<readonly ReplayedEntry<Effect>[]>;
   /** Lists the state after the last batch, sorted by key. It is empty if the replay tolerates gaps. */
@@ -73,20 +83,23 @@ export interface LogReplay<Effect extends EntryEffect = EntryEffect> {
 
 /** The parts of the history that a log does not contain. */
 export interface ReplayGaps {
-  /** The entries up to this index are gone; 0n if none are. */
+  /** The last index that has been compacted away; 0n if the log is complete. */
   readonly startIndex: bigint;
-  /** Whether there was a state before the first entry that is unknown. */
+  /** Whether an unknown state precedes the first entry. */
   readonly isStartUnknown: boolean;
-  /** The indexes after the start before which entries are missing, in order. */
+  /** The first index after each gap in the middle of the log, in order. */
   readonly resumptions: readonly bigint[];
 }
 
-/** An entry and what it did. */
+/** An applied entry and its effect. */
 export interface ReplayedEntry<Effect extends EntryEffect = EntryEffect> {
   readonly found: SegmentItem;
   readonly frame: LogEntry;
   readonly effect: Effect;
-  /** The keys before this entry, if a saved state supplies what earlier entries did not show. See `needsRestored`. */
+  /**
+   * The keys before this entry, if they were loaded from a saved state because earlier entries did not contain them.
+   * Set only with `needsRestored`.
+   */
   readonly restored?: readonly KeyStateItem[] | undefined;
 }
 
@@ -96,25 +109,31 @@ export interface EntryEffect {
   readonly changes: readonly EntryChange[];
 }
 
-/** What an entry did to one key. See `ForeignChange` for the optional fields. */
+/** An entry's change to one key. See `ForeignChange` for the optional fields. */
 export interface EntryChange
   extends Partial<Pick<ForeignChange, 'isSecret' | 'isUnsure' | 'assumes' | 'describe'>> {
   readonly key: string;
-  /** The former value; null if the key did not exist, or if the entry that wrote it is gone. */
+  /** The previous value; null if the key did not exist, or if the entry that wrote it is gone. */
   readonly before: Uint8Array | string | null;
   readonly after: Uint8Array | string | null;
 }
 
 export interface RecorderOptions {
-  /** Record the full history of this one name: also the holders of its lock, and the range deletes that cover it. */
+  /**
+   * The key whose full history is recorded, including the holders of the lock with that name and the range deletes
+   * that cover it.
+   */
   readonly key?: string | undefined;
-  /** Whether secrets are masked. By default, values are shown as they are in the log. */
+  /** The policy for masking secrets. By default, values are shown unmasked. */
   readonly secrets?: SecretMasker | undefined;
   /** Whether to decode binary values, such as Kubernetes objects, so that people can compare them. */
   readonly decodesValues?: boolean;
 }
 
-/** Turns replayed entries into the `KeyChange` rows of one system. An `Item` is a recorded change that is not yet serialized. */
+/**
+ * Converts one system's replayed entries to `KeyChange` rows. An `Item` is a recorded change that is not yet
+ * serialized.
+ */
 export interface ChangeRecorder<Item = unknown, Effect extends EntryEffect = EntryEffect> {
   /** Whether later entries can alter the row of an earlier change: its time, its revision, or whether it is masked. */
   readonly revisesRows: boolean;
@@ -129,20 +148,23 @@ export type ChangeSink<Item> = Pick<ChangeWindow<Item>, 'add' | 'lastOf'>;
 export interface KeyChange {
   readonly index: string;
   readonly term: string;
-  /** In UTC; null if the entry has no time. */
+  /** The time of the entry in UTC; null if it has none. */
   readonly time: string | null;
   /** How `time` relates to the entry; null without a time. Absent if the system's times are always exact. */
   readonly timeIs?: TimeHint['is'] | null;
   readonly op: string;
-  /** The client that sent the command; null if its certificate or token did not name it. */
+  /** The client that sent the command; null if its certificate or token has no name. */
   readonly caller: string | null;
-  /** Null if the key did not exist. */
+  /** The previous value; null if the key did not exist. */
   readonly before: string | null;
   readonly after: string | null;
-  /** The change as the operators of another system would describe it. */
+  /** A description of the change in the foreign system's own terms. */
   readonly change?: string;
-  /** Why the entry did not change the key although it says so. Null or absent if it did. */
+  /** The reason why the state machine rejected the write. Null or absent if the write took effect. */
   readonly refusal?: string | null;
-  /** Only for a lock of this name. `before` and `after` are then its holders, and `token` is that of the new one. */
+  /**
+   * Set if the row describes the lock with this name. `before` and `after` are then lock holders, and `token` is the
+   * new holder's fencing token.
+   */
   readonly lock?: { readonly slot: number; readonly token: number | null };
 }

@@ -9,22 +9,23 @@ import { SortedKeys } from '../../lib/sorted-keys.ts';
 import { sum } from '../../lib/sum.ts';
 import type { ReplayedChange } from './replay.ts';
 
-/** A key and its value. Long texts are cut. */
+/** A key and its value, truncated for display. */
 export interface StateItem {
   readonly key: string;
   readonly value: string;
 }
 
+/** The part of a state that the inspector shows for one entry. */
 export interface StateExcerpt {
   readonly keyCount: number;
-  /** The changes by the entry itself. */
+  /** The changes that the selected entry made. */
   readonly changes: readonly ReplayedChange[];
-  /** All keys in order. If there are too many, they start at the first changed key. */
+  /** The keys in sorted order. If not all fit, the list starts at the first changed key. */
   readonly items: readonly StateItem[];
 }
 
 /** A change that can be undone. */
-interface Change {
+interface UndoRecord {
   readonly index: bigint;
   readonly key: string;
   readonly before: string | null;
@@ -32,26 +33,26 @@ interface Change {
 }
 
 /**
- * The memory for a key besides its texts, in bytes. Keys are in several maps here and in the replay. Measured: up to
- * 339 bytes in all for short keys, and up to 430 for keys and values of 20 characters.
+ * The memory used per key, excluding its strings. Keys are stored in several maps here and in the replay. Measured
+ * totals: up to 339 bytes for short keys, and up to 430 for keys and values of 20 characters.
  */
-const KEY_BYTES = 370;
+const KEY_OVERHEAD_BYTES = 370;
 
-/** The memory for a change besides its texts, in bytes. */
-const CHANGE_BYTES = 64;
+/** The memory used per change, excluding its strings. */
+const CHANGE_OVERHEAD_BYTES = 64;
 
 /**
- * A key-value state that can undo and redo its last changes, up to `STATE_CHANGES_KEPT_MAX` and
- * `STATE_CHANGES_BYTES_MAX`.
+ * A key-value state that can undo and redo its most recent changes. It retains at most `STATE_CHANGES_KEPT_MAX`
+ * changes and `STATE_CHANGES_BYTES_MAX` bytes of them.
  */
-export class MovableState {
+export class UndoableState {
   readonly #values = new Map<string, string>();
   readonly #keys = new SortedKeys();
-  readonly #changes: Change[] = [];
-  /** The number of changes that are applied. The others were undone. */
-  #done = 0;
-  /** The position of the first change that is kept. Older ones are removed many at a time. */
-  #first = 0;
+  readonly #changes: UndoRecord[] = [];
+  /** The number of applied changes in `#changes`. The later ones have been undone. */
+  #appliedCount = 0;
+  /** The position of the oldest retained change. Older ones are removed from the array in bulk. */
+  #firstRetained = 0;
   #changesBytes = 0;
   #bytes = 0;
   #oldestIndex = 0n;
@@ -61,112 +62,116 @@ export class MovableState {
     return this.#oldestIndex;
   }
 
-  /** An estimate of the memory for the state. */
+  /** The estimated memory use of the state. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Begins with the values after an index. Earlier states are not known. */
-  begin(index: bigint, values: ReadonlyMap<string, string>): void {
+  /** Sets the initial state: the values after entry `index`. Earlier states cannot be restored. */
+  initialize(index: bigint, values: ReadonlyMap<string, string>): void {
     this.#oldestIndex = index;
     for (const [key, value] of values) this.#set(key, value);
   }
 
-  /** Applies a new change, which must be the latest one. */
+  /** Applies a new change. Its index must not be lower than that of any earlier change. */
   push(index: bigint, { key, before, after }: ReplayedChange): void {
     this.moveTo(index);
     assert((this.#changes.at(-1)?.index ?? 0n) <= index, `The change of entry ${index} comes late`);
     const change = { index, key, before, after };
     this.#changes.push(change);
-    this.#changesBytes += bytesOf(change);
+    this.#changesBytes += estimateChangeBytes(change);
     this.#set(key, after);
-    this.#done++;
+    this.#appliedCount++;
     this.#dropOldest();
   }
 
-  /** Undoes or redoes changes to get the state after an index. */
+  /** Undoes or redoes changes to reach the state after entry `index`. */
   moveTo(index: bigint): void {
     assert(index >= this.#oldestIndex, `The changes before ${this.#oldestIndex} are not kept`);
-    for (let next = this.#changes[this.#done]; next !== undefined && next.index <= index; ) {
+    for (let next = this.#changes[this.#appliedCount]; next !== undefined && next.index <= index; ) {
       this.#set(next.key, next.after);
-      this.#done++;
-      next = this.#changes[this.#done];
+      this.#appliedCount++;
+      next = this.#changes[this.#appliedCount];
     }
-    for (let last = this.#last(); last !== undefined && last.index > index; last = this.#last()) {
+    for (
+      let last = this.#findLastApplied();
+      last !== undefined && last.index > index;
+      last = this.#findLastApplied()
+    ) {
       this.#set(last.key, last.before);
-      this.#done--;
+      this.#appliedCount--;
     }
   }
 
-  /** Describes the current state. `index` is that of the selected entry. */
-  excerpt(index: bigint): StateExcerpt {
-    let start = this.#done;
-    while (start > this.#first && this.#changes[start - 1]?.index === index) start--;
-    const changes = this.#changes.slice(start, this.#done);
+  /** Returns the current state for display. `index` is the index of the selected entry. */
+  buildExcerpt(index: bigint): StateExcerpt {
+    let start = this.#appliedCount;
+    while (start > this.#firstRetained && this.#changes[start - 1]?.index === index) start--;
+    const changes = this.#changes.slice(start, this.#appliedCount);
     const [change] = changes;
     const keyCount = this.#values.size;
     const items: StateItem[] = [];
     const from = change === undefined || keyCount <= STATE_ITEMS_SHOWN_MAX ? '' : change.key;
     for (const key of this.#keys.from(from)) {
       if (items.length === STATE_ITEMS_SHOWN_MAX) break;
-      items.push({ key: cut(key), value: cut(this.#values.get(key) ?? '') });
+      items.push({ key: truncate(key), value: truncate(this.#values.get(key) ?? '') });
     }
-    return { keyCount, changes: changes.map(cutChange), items };
+    return { keyCount, changes: changes.map(truncateChange), items };
   }
 
-  #last(): Change | undefined {
-    return this.#done > this.#first ? this.#changes[this.#done - 1] : undefined;
+  #findLastApplied(): UndoRecord | undefined {
+    return this.#appliedCount > this.#firstRetained ? this.#changes[this.#appliedCount - 1] : undefined;
   }
 
   #set(key: string, value: string | null): void {
     const former = this.#values.get(key);
-    if (former !== undefined) this.#bytes -= KEY_BYTES + textBytes(key, former);
+    if (former !== undefined) this.#bytes -= KEY_OVERHEAD_BYTES + estimateTextBytes(key, former);
     if (value === null) {
       if (this.#values.delete(key)) this.#keys.remove(key);
       return;
     }
     if (former === undefined) this.#keys.add(key);
     this.#values.set(key, value);
-    this.#bytes += KEY_BYTES + textBytes(key, value);
+    this.#bytes += KEY_OVERHEAD_BYTES + estimateTextBytes(key, value);
   }
 
   #dropOldest(): void {
     const { length } = this.#changes;
     while (
-      length - this.#first > STATE_CHANGES_KEPT_MAX ||
-      (this.#changesBytes > STATE_CHANGES_BYTES_MAX && this.#first < length)
+      length - this.#firstRetained > STATE_CHANGES_KEPT_MAX ||
+      (this.#changesBytes > STATE_CHANGES_BYTES_MAX && this.#firstRetained < length)
     ) {
-      const oldest = this.#changes[this.#first];
+      const oldest = this.#changes[this.#firstRetained];
       if (oldest === undefined) return;
       this.#oldestIndex = oldest.index;
-      this.#changesBytes -= bytesOf(oldest);
-      this.#first++;
+      this.#changesBytes -= estimateChangeBytes(oldest);
+      this.#firstRetained++;
     }
     // Removing one change at a time from the front of an array would be slow.
-    if (this.#first <= STATE_CHANGES_KEPT_MAX) return;
-    this.#changes.splice(0, this.#first);
-    this.#done -= this.#first;
-    this.#first = 0;
+    if (this.#firstRetained <= STATE_CHANGES_KEPT_MAX) return;
+    this.#changes.splice(0, this.#firstRetained);
+    this.#appliedCount -= this.#firstRetained;
+    this.#firstRetained = 0;
   }
 }
 
-function bytesOf({ key, before, after }: Change): number {
-  return CHANGE_BYTES + textBytes(key, before ?? '', after ?? '');
+function estimateChangeBytes({ key, before, after }: UndoRecord): number {
+  return CHANGE_OVERHEAD_BYTES + estimateTextBytes(key, before ?? '', after ?? '');
 }
 
-/** A UTF-16 unit takes at most two bytes. */
-function textBytes(...texts: readonly string[]): number {
+/** Estimates the memory use of strings, at two bytes per UTF-16 code unit. */
+function estimateTextBytes(...texts: readonly string[]): number {
   return 2 * sum(texts.map(({ length }) => length));
 }
 
-function cutChange({ key, before, after }: Change): ReplayedChange {
-  return { key: cut(key), before: cutOrNull(before), after: cutOrNull(after) };
+function truncateChange({ key, before, after }: UndoRecord): ReplayedChange {
+  return { key: truncate(key), before: truncateOrNull(before), after: truncateOrNull(after) };
 }
 
-function cutOrNull(text: string | null): string | null {
-  return text === null ? null : cut(text);
+function truncateOrNull(text: string | null): string | null {
+  return text === null ? null : truncate(text);
 }
 
-function cut(text: string): string {
+function truncate(text: string): string {
   return text.slice(0, STATE_TEXT_CHARACTERS_MAX);
 }

@@ -1,22 +1,25 @@
 import { TimeSlice } from '../browse/short-steps.ts';
 import { SecretMasker } from '../entry/secrets.ts';
 import type { Writer } from '../source/read-log.ts';
-import { ChangeWindow, type Surroundings } from './change-window.ts';
+import { type AdjacentChanges, ChangeWindow } from './change-window.ts';
 import type { ChangeRecorder, ChangeSink, KeyChange, ReplaySource } from './log-replay.ts';
 
-/** Of a larger state beside the log, only the values of one key are kept. */
-const STATE_BYTES_MAX = 128 * 1024 * 1024;
+/** The largest saved state that is loaded in full. From a larger one, only one key's values are loaded. */
+const FULL_STATE_BYTES_MAX = 128 * 1024 * 1024;
 
 export interface NearbyOptions {
   readonly writer?: Writer | undefined;
   readonly areSecretsMasked: boolean;
-  /** Memory for the changes on each side of the entry. There is a default. */
+  /** The memory limit for the changes on each side of the entry. `ChangeWindow` supplies the default. */
   readonly sideBytesMax?: number | undefined;
-  /** Only this key, which takes less memory. By default, all. */
+  /** Restricts tracking to one key, to save memory. Default: all keys. */
   readonly key?: string | undefined;
 }
 
-/** The changes of all keys close to an entry, with values that people can read. They are known as far as the log was read. */
+/**
+ * The changes to all keys near one entry, with decoded values. It covers only the part of the log that has been read
+ * so far.
+ */
 export class NearbyChanges {
   readonly window: ChangeWindow<unknown>;
   /** The index of the last entry that was read. */
@@ -32,10 +35,13 @@ export class NearbyChanges {
     this.#options = options;
   }
 
-  /** Reads the log, and yields after each time slice. `signal` may end it with an error. Errors: `too-large` if there are too many keys. */
+  /**
+   * Reads the log, yielding after each time slice. May throw if `signal` aborts. Errors: `too-large` if there are too
+   * many keys.
+   */
   async *read(signal: AbortSignal): AsyncGenerator<void, void> {
     const { key, writer = 'none', areSecretsMasked } = this.#options;
-    const stateBytesMax = key === undefined ? STATE_BYTES_MAX : undefined;
+    const stateBytesMax = key === undefined ? FULL_STATE_BYTES_MAX : undefined;
     const replay = await this.#source.replay({ goal: 'changes', key, writer, stateBytesMax, signal });
     const recorder = replay.createRecorder({
       secrets: new SecretMasker(areSecretsMasked),
@@ -62,15 +68,17 @@ export class NearbyChanges {
     }
   }
 
-  around(key: string, index: bigint): Surroundings<KeyChange> {
-    const { change, previous, next } = this.window.around(key, index);
+  findAround(key: string, index: bigint): AdjacentChanges<KeyChange> {
+    const { change, previous, next } = this.window.findAdjacent(key, index);
     const toRow = (item: unknown) =>
       item === undefined ? undefined : this.#recorder?.toKeyChange(item, key);
     return { change: toRow(change), previous: toRow(previous), next: toRow(next) };
   }
 
-  /** Returns the last index up to `index` before which entries are missing. */
-  resumedAt(index: bigint): bigint | undefined {
+  /**
+   * Returns the index at which the log resumes after the last gap before `index`; undefined if there is no such gap.
+   */
+  findLastResumption(index: bigint): bigint | undefined {
     return this.#resumptions.findLast((each) => each <= index);
   }
 }

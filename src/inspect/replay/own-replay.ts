@@ -9,18 +9,18 @@ import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { LockChange } from './lock-changes.ts';
 import type { ChangeRecorder, KeyChange, LogReplay, RecorderOptions, ReplayRequest } from './log-replay.ts';
 import {
-  beginReplay,
   type ReplayedChange,
   type ReplayedEffect,
   type ReplayStep,
   replayLog,
+  startReplay,
 } from './replay.ts';
-import { beginReplayToTime } from './replay-to-time.ts';
+import { startReplayToTime } from './replay-to-time.ts';
 
-/** Small batches are garbage before the collector has to copy them. */
+/** Batches are small so that they become garbage before the collector has to copy them. */
 const BATCH_ENTRIES_MAX = 256;
 
-/** Starts a replay of a native log. It never tolerates gaps. Errors: those of `beginReplay` and `beginReplayToTime`. */
+/** Starts a replay of a native log. The replay fails at any gap. Errors: see `startReplay` and `startReplayToTime`. */
 export async function openNativeReplay(
   location: LogLocation,
   request: ReplayRequest,
@@ -28,21 +28,21 @@ export async function openNativeReplay(
   const [until, key] = request.goal === 'state' ? [request.at, undefined] : [undefined, request.key];
   const { replay, at, note } =
     until instanceof Date
-      ? await beginReplayToTime(location, until, request)
-      : { replay: await beginReplay(location, { at: until, key }), at: until, note: undefined };
+      ? await startReplayToTime(location, until, request)
+      : { replay: await startReplay(location, { at: until, key }), at: until, note: undefined };
   return {
     start: { index: replay.startIndex, term: replay.startTerm },
     startValues: replay.values,
     note,
     gaps: { startIndex: replay.startIndex, isStartUnknown: false, resumptions: [] },
     batches: toBatches(replayLog(location, replay, { ...request, at })),
-    listItems: () => [...replay.items()].map(([name, item]) => ({ key: name, ...item })),
+    listItems: () => [...replay.listItems()].map(([name, item]) => ({ key: name, ...item })),
     listHeldLocks: () => replay.heldLocks,
     createRecorder: createNativeRecorder,
   };
 }
 
-/** Groups steps into batches. The steps before an error are yielded before it is thrown. */
+/** Groups steps into batches. If `steps` throws, the pending batch is yielded first. */
 async function* toBatches(steps: AsyncIterable<ReplayStep>): AsyncGenerator<readonly ReplayStep[], void> {
   const slice = new TimeSlice();
   let batch: ReplayStep[] = [];

@@ -2,23 +2,23 @@ import { RaftError } from '../../lib/errors.ts';
 import { decodeEntryPayload, getPayloadTime } from '../entry/payload.ts';
 import type { LogLocation } from '../source/locate.ts';
 import { readLog } from '../source/read-log.ts';
-import { beginReplay, type Replay, type ReplayOptions } from './replay.ts';
+import { type Replay, type ReplayOptions, startReplay } from './replay.ts';
 import { TimeSearch } from './time-search.ts';
 
-/** A replay that has begun, and the index at which it has to end. */
+/** A started replay, and the index at which it must stop. */
 export interface BoundedReplay {
   readonly replay: Replay;
   readonly at: bigint;
-  /** A caveat if the last entries up to `at` have no time of their own. */
+  /** A caveat for the user if the last entries up to `at` have no timestamp. */
   readonly note: string | undefined;
 }
 
 /**
- * Begins a replay that ends with the last entry before a later one. Errors: `usage` if the clock went back, so that
- * there are several such entries, or if no entry has a time; `unsupported` if a snapshot has replaced that part of the
- * log.
+ * Starts a replay that stops just before the first entry that is later than `time`. Errors: `usage` if no entry has a
+ * timestamp, or if the clock went backwards so that several entries qualify; `unsupported` if a snapshot has replaced
+ * that part of the log.
  */
-export async function beginReplayToTime(
+export async function startReplayToTime(
   location: LogLocation,
   time: Date,
   options: Omit<ReplayOptions, 'at'> = {},
@@ -26,7 +26,7 @@ export async function beginReplayToTime(
   const search = await searchLog(location, time, options);
   const at = search.findIndex('--at') ?? 0n;
   const { timedIndex } = search;
-  const replay = await beginReplay(location, { at });
+  const replay = await startReplay(location, { at });
   const note =
     at > timedIndex
       ? `The entries from index ${timedIndex + 1n} to ${at} have no time of their own, and may be later.`
@@ -54,12 +54,12 @@ async function searchLog(
     const entryMs = getPayloadTime(decodeEntryPayload(found.item.frame));
     if (entryMs === undefined) continue;
     hasTimes = true;
-    search.see(lastIndex, entryMs);
+    search.observe(lastIndex, entryMs);
   }
   if (!hasTimes)
     throw new RaftError('usage', `No entry of ${location.path} has a time.`, {
       suggestions: ['Use an index: --at INDEX'],
     });
-  search.seeEnd(lastIndex);
+  search.observeEnd(lastIndex);
   return search;
 }

@@ -1,3 +1,6 @@
+// Rebuilds the key-value state of a native log offline, by applying its entries to the same state machine that a node
+// runs.
+
 import { assertNever, requirePresent } from '../../lib/assert.ts';
 import { concatBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
@@ -17,23 +20,23 @@ import type { LogProgress } from '../source/progress.ts';
 import { type ReadOptions, readLog } from '../source/read-log.ts';
 import { loadSnapshot, snapshotsIn } from '../source/snapshot-file.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
-import { type LockChange, LockChanges } from './lock-changes.ts';
+import { type LockChange, LockChangeTracker } from './lock-changes.ts';
 
 interface ReplayedItem {
   readonly value: string;
-  /** The entry that wrote the value. */
+  /** The index of the entry that wrote the value. */
   readonly index: LogIndex;
 }
 
-/** A change of the state by an entry. */
+/** An entry's change to one key. */
 export interface ReplayedChange {
   readonly key: string;
-  /** Null if the key did not exist. */
+  /** The previous value; null if the key did not exist. */
   readonly before: string | null;
   readonly after: string | null;
 }
 
-/** What an entry did. */
+/** The changes that one entry made to keys and locks. */
 export interface ReplayedEffect {
   readonly changes: readonly ReplayedChange[];
   readonly lock?: LockChange | undefined;
@@ -41,8 +44,8 @@ export interface ReplayedEffect {
 
 const NO_EFFECT: ReplayedEffect = { changes: [] };
 
-/** Keeps the changes of one entry, however many they are. */
-class EntryChanges extends KvHistory {
+/** A history that collects the changes of one entry, without a size limit. */
+class UnboundedHistory extends KvHistory {
   readonly added: Change[] = [];
 
   override add(change: Change): void {
@@ -50,23 +53,26 @@ class EntryChanges extends KvHistory {
   }
 }
 
-/** The key-value machine with its sessions, as on a node: a repeated command is applied once. */
+/** The key-value state machine with client sessions, as on a node: a retried command is applied only once. */
 export class Replay {
-  readonly #history = new EntryChanges();
+  readonly #history = new UnboundedHistory();
   readonly #kv = new KvMachine(this.#history);
   readonly #machine = new SessionMachine(this.#kv);
   readonly #values = new Map<string, string>();
-  readonly #locks: LockChanges;
+  readonly #locks: LockChangeTracker;
   readonly #isWanted: (key: string) => boolean;
   #level: number;
-  /** The replay began with the state after this index; 0n if it began with nothing. */
+  /** The index of the snapshot from which the replay started; 0n if it started empty. */
   readonly startIndex: bigint;
-  /** The term of that entry. */
+  /** The term of the entry at `startIndex`. */
   readonly startTerm: bigint;
-  /** The latest time up to `startIndex`; 0 if there is none. */
+  /** The latest timestamp up to `startIndex`; 0 if there is none. */
   readonly startTimeMs: number;
 
-  /** With a `key`, it tells only of the key and the lock of this name. A transaction can depend on all others. */
+  /**
+   * With `key`, the replay reports only the key and lock of that name. It still maintains all keys, because a
+   * transaction can depend on any of them.
+   */
   constructor(snapshot?: Snapshot, key?: string) {
     this.#isWanted = (name) => key === undefined || name === key;
     this.startIndex = BigInt(snapshot?.info.index ?? 0);
@@ -75,35 +81,35 @@ export class Replay {
     this.#level = snapshot?.info.level ?? 0;
     if (snapshot !== undefined) this.#machine.restore(snapshot.state, snapshot.info.index);
     for (const [name, { value }] of this.#kv.items) if (this.#isWanted(name)) this.#values.set(name, value);
-    this.#locks = new LockChanges(this.#kv.leaseTable);
+    this.#locks = new LockChangeTracker(this.#kv.leaseTable);
   }
 
   get level(): number {
     return this.#level;
   }
 
-  /** As a node would compute it. */
+  /** The state hash, as a node would compute it. */
   get hash(): number {
     return this.#kv.hash();
   }
 
-  /** The state for a snapshot. */
-  state(): Uint8Array {
+  /** Serializes the state for a snapshot. */
+  serializeState(): Uint8Array {
     return concatBytes([...requirePresent(this.#machine.snapshot(), 'a state that can be saved')]);
   }
 
-  /** See `LockChanges`. */
+  /** The current lock holders, each as if it had just acquired its lock. */
   get heldLocks(): readonly LockChange[] {
     return this.#locks.held.filter(({ name }) => this.#isWanted(name));
   }
 
-  /** This map changes with every entry. */
+  /** The current values. This is a live map that every applied entry updates. */
   get values(): ReadonlyMap<string, string> {
     return this.#values;
   }
 
-  /** The state, sorted by key. */
-  *items(): Generator<readonly [string, ReplayedItem], void> {
+  /** Yields the keys and their values, sorted by key. */
+  *listItems(): Generator<readonly [string, ReplayedItem], void> {
     for (const key of [...this.#values.keys()].sort()) {
       const { value, index } = requirePresent(this.#kv.items.get(key), 'a replayed key');
       yield [key, { value, index }];
@@ -143,14 +149,14 @@ export class Replay {
         return assertNever(payload, 'kind of entry');
     }
     const changes = this.#history.added.splice(0).filter(({ key }) => this.#isWanted(key));
-    const lock = this.#locks.after(index, () => leaseIn(payload));
+    const lock = this.#locks.detectChange(index, () => findLeaseId(payload));
     return {
-      changes: changes.map((change) => this.#note(change)),
+      changes: changes.map((change) => this.#recordChange(change)),
       lock: lock && this.#isWanted(lock.name) ? lock : undefined,
     };
   }
 
-  #note({ key, value }: Change): ReplayedChange {
+  #recordChange({ key, value }: Change): ReplayedChange {
     const before = this.#values.get(key) ?? null;
     if (value === null) this.#values.delete(key);
     else this.#values.set(key, value);
@@ -158,18 +164,18 @@ export class Replay {
   }
 }
 
-function leaseIn(payload: Payload): number | undefined {
+function findLeaseId(payload: Payload): number | undefined {
   const command = parseKvPayload(payload);
   return command !== null && 'lease' in command ? command.lease : undefined;
 }
 
 export interface ReplayOptions extends ReadOptions {
-  /** The last index to apply. The default is the whole log. */
+  /** The last index to apply. Default: the end of the log. */
   readonly at?: bigint | undefined;
   readonly progress?: LogProgress | undefined;
 }
 
-/** An entry that was applied. */
+/** An applied entry and its effect. */
 export interface ReplayStep {
   readonly found: SegmentItem;
   readonly frame: LogEntry;
@@ -177,10 +183,11 @@ export interface ReplayStep {
 }
 
 /**
- * Begins the replay of a log, up to the index `at` if given, and of one `key` if given: with nothing, or if the log does
- * not begin with index 1, with the oldest snapshot from which it continues. Errors: `unsupported` if there is none.
+ * Creates the initial state for replaying a log up to `at`, optionally for one `key`. The state is empty if the log
+ * starts at index 1; otherwise it is the oldest snapshot from which the log continues. Throws `unsupported` if there
+ * is no such snapshot.
  */
-export async function beginReplay(
+export async function startReplay(
   location: LogLocation,
   { at, key }: Pick<ReplayOptions, 'at'> & { readonly key?: string | undefined } = {},
 ): Promise<Replay> {
@@ -192,12 +199,12 @@ export async function beginReplay(
     const snapshot = await loadSnapshot(file.path);
     if (snapshot !== undefined) return new Replay(snapshot, key);
   }
-  throw noBeginning(location, firstIndex);
+  throw createMissingStartError(location, firstIndex);
 }
 
 /**
- * Applies a log from where the replay begins, and yields after each entry. Errors: `damaged` if an entry is damaged or
- * missing; `unsupported` if the log begins later, because the state before is unknown.
+ * Applies the entries after `replay.startIndex`, yielding after each one. Errors: `damaged` if an entry is damaged or
+ * missing; `unsupported` if the log starts later, so that the preceding state is unknown.
  */
 export function replayLog(
   location: LogLocation,
@@ -207,7 +214,7 @@ export function replayLog(
   return replayItems(readLog(location, options), { location, replay, ...options });
 }
 
-/** Like `replayLog`, for items from another source. */
+/** Like `replayLog`, but takes the entries from `items` instead of reading the files. */
 export async function* replayItems(
   items: AsyncIterable<SegmentItem>,
   {
@@ -224,15 +231,15 @@ export async function* replayItems(
     const { item } = found;
     if (item.type === 'problem') {
       if (item.problem.kind === 'zero-tail' || !item.problem.fatal) continue;
-      throw notWhole(location, expected, `${item.problem.kind}: ${item.problem.detail}`);
+      throw createDamagedLogError(location, expected, `${item.problem.kind}: ${item.problem.detail}`);
     }
     const { frame } = item;
     if (frame.index < first) continue;
-    if (expected === first && frame.index !== first) throw noBeginning(location, frame.index);
+    if (expected === first && frame.index !== first) throw createMissingStartError(location, frame.index);
     if (frame.index !== expected || frame.index > BigInt(INDEX_MAX))
-      throw notWhole(location, expected, `the next entry has index ${frame.index}`);
+      throw createDamagedLogError(location, expected, `the next entry has index ${frame.index}`);
     if (frame.term > BigInt(Number.MAX_SAFE_INTEGER))
-      throw notWhole(location, expected, `its term ${frame.term} is over the limit of a node`);
+      throw createDamagedLogError(location, expected, `its term ${frame.term} is over the limit of a node`);
     const effect = replay.apply(frame);
     progress?.(found);
     yield { found, frame, effect };
@@ -240,9 +247,9 @@ export async function* replayItems(
   }
 }
 
-function notWhole(location: LogLocation, index: bigint, why: string): RaftError {
+function createDamagedLogError(location: LogLocation, index: bigint, reason: string): RaftError {
   const where = index === 1n ? '' : ` beyond index ${index - 1n}`;
-  return new RaftError('damaged', `${location.path} cannot be replayed${where}: ${why}.`, {
+  return new RaftError('damaged', `${location.path} cannot be replayed${where}: ${reason}.`, {
     suggestions: [
       `raft log verify ${quoteShellArg(location.path)}   # lists all damage`,
       `raft log repair ${quoteShellArg(location.path)}   # shows what can be done`,
@@ -250,7 +257,7 @@ function notWhole(location: LogLocation, index: bigint, why: string): RaftError 
   });
 }
 
-function noBeginning(location: LogLocation, first: bigint): RaftError {
+function createMissingStartError(location: LogLocation, first: bigint): RaftError {
   return new RaftError(
     'unsupported',
     `${location.path} begins with index ${first}, so the state before that is unknown.`,

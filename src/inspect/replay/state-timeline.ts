@@ -8,37 +8,37 @@ import type { LogLocation } from '../source/locate.ts';
 import type { SegmentItem } from '../source/log-file.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import { BackgroundRun, isPermanentLogError } from './background-run.ts';
-import { lockTexts } from './lock-changes.ts';
-import { MovableState, type StateExcerpt } from './movable-state.ts';
-import { beginReplay, type ReplayStep, replayItems } from './replay.ts';
+import { formatLockChange } from './lock-changes.ts';
+import { type StateExcerpt, UndoableState } from './movable-state.ts';
+import { type ReplayStep, replayItems, startReplay } from './replay.ts';
 
-export type StateAnswer =
+export type StateLookupResult =
   | ({ readonly type: 'state'; readonly index: bigint; readonly locks: StateExcerpt } & StateExcerpt)
-  /** The log is being replayed, up to index `reached` so far. */
+  /** The replay is still running and has applied the entries up to `reached`. */
   | { readonly type: 'replaying'; readonly index: bigint; readonly reached: bigint }
   | { readonly type: 'refused'; readonly reason: string };
 
 export interface TimelineOptions {
   /** The name of the log in messages. */
   readonly name: string;
-  /** Called when the answer for the last entry has changed. */
-  readonly onNews: () => void;
+  /** Called when the result for the most recently requested entry has changed. */
+  readonly onUpdate: () => void;
 }
 
-const OTHER = 'The log has another entry with this index, so the state is unknown.';
+const CONFLICTING_ENTRY_REASON = 'The log has another entry with this index, so the state is unknown.';
 
-/** Why a replay ended. */
-interface Failure {
+/** The error that stopped a replay. */
+interface ReplayFailure {
   readonly error: RaftError;
-  /** The index that was requested at that time. */
-  readonly wanted: bigint;
+  /** The index that was requested when the replay failed. */
+  readonly targetIndex: bigint;
 }
 
-/** A replay of the log from its first entry. */
-interface Run {
-  readonly state: MovableState;
-  /** The holders of locks: see `lockTexts`. */
-  readonly locks: MovableState;
+/** The state of one replay of the log from its first entry. */
+interface ReplayRun {
+  readonly state: UndoableState;
+  /** The lock holders, stored as display text with one key per lock slot. */
+  readonly locks: UndoableState;
   /** The terms of the applied entries, by index. */
   readonly terms: RunLengthColumn;
   readonly background: BackgroundRun<ReplayStep>;
@@ -46,36 +46,40 @@ interface Run {
   startIndex: bigint;
   reached: bigint;
   hasCommands: boolean;
-  isUnderstood: boolean;
-  failure: Failure | undefined;
+  hasKvCommands: boolean;
+  failure: ReplayFailure | undefined;
 }
 
 /**
- * The key-value state of a log after any entry. The log is replayed in the background, up to the entry that is
- * requested. For a later entry the replay continues. For an earlier one, the last changes are undone. If that is not
- * enough, or if a node has cut its log, the replay starts again.
+ * Provides the key-value state after any entry of a log, by replaying the log in the background. A request for a
+ * later entry continues the replay; one for an earlier entry undoes recent changes. The replay restarts if too few
+ * changes are retained, or if the node has truncated its log.
  */
 export class StateTimeline {
   readonly #location: LogLocation;
   readonly #options: TimelineOptions;
-  #run: Run;
-  #wanted = 0n;
-  /** The entry for which the replay was restarted, because another one with its index had been applied. */
-  #begunFor = '';
+  #run: ReplayRun;
+  #targetIndex = 0n;
+  /**
+   * The index and term of the last entry that caused a restart by conflicting with an applied entry. This prevents a
+   * restart loop.
+   */
+  #restartedFor = '';
 
   constructor(location: LogLocation, options: TimelineOptions) {
     this.#location = location;
     this.#options = options;
-    this.#run = this.#newRun();
+    this.#run = this.#createRun();
   }
 
-  /** The state after an entry, or how far the replay is. Call it again after `onNews`. */
-  at({ index, term }: Pick<LogEntry, 'index' | 'term'>): StateAnswer {
-    this.#wanted = index;
-    if (hasOther(this.#run, index, term)) {
-      if (this.#begunFor === `${index} ${term}`) return { type: 'refused', reason: OTHER };
-      this.#begunFor = `${index} ${term}`;
-      this.#beginAnew();
+  /** Returns the state after an entry, or the progress of the replay toward it. Call it again after `onUpdate`. */
+  requestState({ index, term }: Pick<LogEntry, 'index' | 'term'>): StateLookupResult {
+    this.#targetIndex = index;
+    if (hasConflictingEntry(this.#run, index, term)) {
+      if (this.#restartedFor === `${index} ${term}`)
+        return { type: 'refused', reason: CONFLICTING_ENTRY_REASON };
+      this.#restartedFor = `${index} ${term}`;
+      this.#restart();
     }
     if (index < this.#run.startIndex)
       return {
@@ -83,105 +87,115 @@ export class StateTimeline {
         reason: `The state before index ${this.#run.startIndex} is unknown: a snapshot has replaced it.`,
       };
     const isForgotten = [this.#run.state, this.#run.locks].some(({ oldestIndex }) => index < oldestIndex);
-    if (isForgotten || mayTryAgain(this.#run, index)) this.#beginAnew();
-    const { state, locks, reached, failure, hasCommands, isUnderstood } = this.#run;
+    if (isForgotten || shouldRetry(this.#run, index)) this.#restart();
+    const { state, locks, reached, failure, hasCommands, hasKvCommands } = this.#run;
     if (index > reached) {
       if (failure !== undefined) return { type: 'refused', reason: failure.error.message };
-      this.#goOn(this.#run);
+      this.#resume(this.#run);
       return { type: 'replaying', index, reached };
     }
-    if (hasCommands && !isUnderstood) {
+    if (hasCommands && !hasKvCommands) {
       const reason = `No command up to index ${reached} is a key-value command. The log belongs to another state machine.`;
       return { type: 'refused', reason };
     }
     state.moveTo(index);
     locks.moveTo(index);
-    return { type: 'state', index, ...state.excerpt(index), locks: locks.excerpt(index) };
+    return { type: 'state', index, ...state.buildExcerpt(index), locks: locks.buildExcerpt(index) };
   }
 
   close(): void {
     this.#run.background.close();
   }
 
-  #newRun(): Run {
-    const run: Run = {
-      state: new MovableState(),
-      locks: new MovableState(),
+  #createRun(): ReplayRun {
+    const run: ReplayRun = {
+      state: new UndoableState(),
+      locks: new UndoableState(),
       terms: new RunLengthColumn(),
       startIndex: 0n,
       reached: 0n,
       hasCommands: false,
-      isUnderstood: false,
+      hasKvCommands: false,
       failure: undefined,
-      background: new BackgroundRun((signal) => this.#stepsOf(() => run, signal)),
+      background: new BackgroundRun((signal) => this.#replayEntries(() => run, signal)),
     };
     return run;
   }
 
-  async *#stepsOf(runOf: () => Run, signal: AbortSignal): AsyncGenerator<ReplayStep, void> {
-    const run = runOf();
+  async *#replayEntries(getRun: () => ReplayRun, signal: AbortSignal): AsyncGenerator<ReplayStep, void> {
+    const run = getRun();
     const location = { ...this.#location, path: this.#options.name };
-    const replay = await beginReplay(this.#location);
+    const replay = await startReplay(this.#location);
     run.startIndex = replay.startIndex;
     run.reached = replay.startIndex;
-    run.state.begin(replay.startIndex, replay.values);
-    run.locks.begin(
+    run.state.initialize(replay.startIndex, replay.values);
+    run.locks.initialize(
       replay.startIndex,
-      new Map(replay.heldLocks.map(lockTexts).map(({ key, after }) => [key, after ?? ''])),
+      new Map(replay.heldLocks.map(formatLockChange).map(({ key, after }) => [key, after ?? ''])),
     );
-    yield* replayItems(itemsUntilCut(this.#location, signal), { location, replay });
+    yield* replayItems(followUntilTruncated(this.#location, signal), { location, replay });
   }
 
-  #beginAnew(): void {
+  #restart(): void {
     this.#run.background.close();
-    this.#run = this.#newRun();
+    this.#run = this.#createRun();
   }
 
-  /** Applies entries up to the requested one, which can change meanwhile. */
-  #goOn(run: Run): void {
+  /** Applies entries up to the target index, which can change meanwhile. */
+  #resume(run: ReplayRun): void {
     void run.background.resume({
-      needsMore: () => run.reached < this.#wanted,
+      needsMore: () => run.reached < this.#targetIndex,
       onStep: (step) => {
-        if (step.done !== true) return take(run, step.value);
-        this.#beginAnew();
-        this.#options.onNews();
+        if (step.done !== true) return applyStep(run, step.value);
+        this.#restart();
+        this.#options.onUpdate();
       },
-      onProgress: () => this.#options.onNews(),
+      onProgress: () => this.#options.onUpdate(),
       onPause: (error) => {
-        if (error !== undefined) run.failure = { error, wanted: this.#wanted };
-        this.#options.onNews();
+        if (error !== undefined) run.failure = { error, targetIndex: this.#targetIndex };
+        this.#options.onUpdate();
       },
     });
   }
 }
 
-/** The items of a growing log, until a node cuts it. */
-async function* itemsUntilCut(location: LogLocation, signal: AbortSignal): AsyncGenerator<SegmentItem, void> {
+/** Yields the items of a growing log until the node truncates it. */
+async function* followUntilTruncated(
+  location: LogLocation,
+  signal: AbortSignal,
+): AsyncGenerator<SegmentItem, void> {
   for await (const event of followLog(location, { signal })) {
     if (event.type === 'cut') return;
     yield event;
   }
 }
 
-/** By Log Matching (§5.3), an entry with another term means that a new leader has cut the log. */
-function hasOther({ terms, startIndex, reached }: Run, index: bigint, term: bigint): boolean {
+/**
+ * Whether the replay applied an entry with this index but another term. By Log Matching (§5.3), a new leader has then
+ * truncated the log.
+ */
+function hasConflictingEntry(
+  { terms, startIndex, reached }: ReplayRun,
+  index: bigint,
+  term: bigint,
+): boolean {
   return index > startIndex && index <= reached && terms.getValue(terms.findRun(Number(index))) !== term;
 }
 
-/** Whether to try again after a failure. A repeated request for the same entry gets the same answer. */
-function mayTryAgain({ failure, reached }: Run, index: bigint): boolean {
-  if (failure === undefined || index <= reached || index === failure.wanted) return false;
+/** Whether to restart a failed replay. Repeating the request that failed returns the same error instead. */
+function shouldRetry({ failure, reached }: ReplayRun, index: bigint): boolean {
+  if (failure === undefined || index <= reached || index === failure.targetIndex) return false;
   return !isPermanentLogError(failure.error);
 }
 
-function take(run: Run, { frame, effect: { changes, lock } }: ReplayStep): void {
+function applyStep(run: ReplayRun, { frame, effect: { changes, lock } }: ReplayStep): void {
   run.reached = frame.index;
   const { length } = run.terms;
   if (length === 0 || run.terms.getValue(length - 1) !== frame.term) {
     run.terms.startRun(Number(frame.index), frame.term);
   }
-  if (!run.isUnderstood) noteCommand(run, frame);
-  if (lock !== undefined) run.locks.push(frame.index, lockTexts(lock));
+  if (!run.hasKvCommands) detectKvCommand(run, frame);
+  if (lock !== undefined) run.locks.push(frame.index, formatLockChange(lock));
   for (const change of changes) run.state.push(frame.index, change);
   if (run.state.bytes <= STATE_BYTES_MAX) return;
   throw new RaftError(
@@ -190,9 +204,9 @@ function take(run: Run, { frame, effect: { changes, lock } }: ReplayStep): void 
   );
 }
 
-function noteCommand(run: Run, frame: LogEntry): void {
+function detectKvCommand(run: ReplayRun, frame: LogEntry): void {
   const payload = decodePayload(frame.command);
   if (!('command' in payload)) return;
   run.hasCommands = true;
-  run.isUnderstood = parseKvPayload(payload) !== null;
+  run.hasKvCommands = parseKvPayload(payload) !== null;
 }

@@ -1,14 +1,14 @@
 import { RaftError } from '../../lib/errors.ts';
 
 /**
- * Finds the index at a time in a log whose entries carry the leader's clock: the last index before an entry that is later than
- * that time. An entry without a time counts as part of the one before it.
+ * Finds the index that a log had reached at a given time: the last index before the first later entry. Entries carry
+ * the leader's clock; one without a timestamp inherits that of the preceding entry.
  */
 export class TimeSearch {
   readonly timeMs: number;
-  /** The last entry whose own time is not later than `timeMs`; 0n if there is none. */
+  /** The index of the last entry whose own timestamp is at or before `timeMs`; 0n if there is none. */
   timedIndex = 0n;
-  /** The indexes after which the log passed the time. There are several if the clock went back. */
+  /** The indexes after which the log passed `timeMs`. There are several if the clock went backwards. */
   readonly #candidates: bigint[] = [];
   #isPast = false;
 
@@ -16,26 +16,26 @@ export class TimeSearch {
     this.timeMs = timeMs;
   }
 
-  /** Whether the last time that was seen is later than `timeMs`. */
+  /** Whether the last observed timestamp is later than `timeMs`. */
   get isPast(): boolean {
     return this.#isPast;
   }
 
-  /** Continues after a snapshot that was taken at `snapshotMs`. The entries before it are missing, so it gives no candidate. */
+  /** Continues after a snapshot taken at `snapshotMs`. The entries before it are missing, so this adds no candidate. */
   resumeAt(snapshotMs: number): void {
     this.#isPast = snapshotMs > this.timeMs;
   }
 
-  /** Takes the next entry that has a time. */
-  see(index: bigint, entryMs: number): void {
+  /** Records the next entry that has a timestamp. */
+  observe(index: bigint, entryMs: number): void {
     const isPast = entryMs > this.timeMs;
     if (!isPast) this.timedIndex = index;
     else if (!this.#isPast) this.#candidates.push(index - 1n);
     this.#isPast = isPast;
   }
 
-  /** Takes the last index of the log, which is a candidate unless the log is past the time. */
-  seeEnd(lastIndex: bigint): void {
+  /** Records the last index of the log, which is a candidate unless the log has already passed `timeMs`. */
+  observeEnd(lastIndex: bigint): void {
     if (!this.#isPast) this.#candidates.push(lastIndex);
   }
 

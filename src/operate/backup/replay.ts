@@ -86,7 +86,7 @@ export class BackupReplay {
           suggestions: [`The nearest one: --index ${index}`],
         },
       );
-    const state = this.#replay.state();
+    const state = this.#replay.serializeState();
     return { info: { ...this.#info, level: this.#replay.level }, state, bytes: state.length };
   }
 }

@@ -115,11 +115,11 @@ async function searchSpans(
       if (times instanceof RaftError) return { file, error: times };
       for (const [index, entryMs] of times) {
         if (index <= reached) continue;
-        search.see(BigInt(index), entryMs);
+        search.observe(BigInt(index), entryMs);
         reached = index;
       }
     }
-    if (last === lastIndex) search.seeEnd(BigInt(last));
+    if (last === lastIndex) search.observeEnd(BigInt(last));
   }
   return undefined;
 }

@@ -74,13 +74,13 @@ class Inspector {
     this.#indexer = sourceOf(request.location).indexer(request);
     this.#states = new StateLoader(request.location, this.#indexer.index, {
       name: request.name,
-      onNews: () => this.#redraw(),
+      onUpdate: () => this.#redraw(),
     });
     const { writer, isFollowing, areSecretsMasked } = request;
     this.#stories = new StoryLoader(request.location, this.#indexer.index, {
       areSecretsMasked,
       ...(writer === undefined ? {} : { writer }),
-      onNews: () => this.#redraw(),
+      onUpdate: () => this.#redraw(),
     });
     this.#filter = new RowFilter(this.#indexer.index, {
       tell: (event) => this.#dispatch(event),

@@ -1,6 +1,6 @@
 import type { StateExcerpt } from '../../../inspect/replay/movable-state.ts';
 import type { ReplayedChange } from '../../../inspect/replay/replay.ts';
-import type { StateAnswer } from '../../../inspect/replay/state-timeline.ts';
+import type { StateLookupResult } from '../../../inspect/replay/state-timeline.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { pluralizeNoun } from '../../../lib/text/counted.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
@@ -68,7 +68,10 @@ const KEYS_BEFORE = 2;
 const CHANGE_LINES_MAX = 3;
 
 /** The key-value state after an entry, from its line `top` on. */
-function stateOf(answer: StateAnswer, { rows, columns, top }: PaneSize & { readonly top: number }): Held {
+function stateOf(
+  answer: StateLookupResult,
+  { rows, columns, top }: PaneSize & { readonly top: number },
+): Held {
   switch (answer.type) {
     case 'state':
       return known(answer, { rows, columns, top });
@@ -84,7 +87,7 @@ function stateOf(answer: StateAnswer, { rows, columns, top }: PaneSize & { reado
 }
 
 function known(
-  { index, keyCount, changes, items, locks }: Extract<StateAnswer, { readonly type: 'state' }>,
+  { index, keyCount, changes, items, locks }: Extract<StateLookupResult, { readonly type: 'state' }>,
   { rows, columns, top }: PaneSize & { readonly top: number },
 ): Held {
   const [change] = changes;

@@ -8,7 +8,7 @@ import {
 } from '../../../inspect/browse/row-content.ts';
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
-import type { StateAnswer } from '../../../inspect/replay/state-timeline.ts';
+import type { StateLookupResult } from '../../../inspect/replay/state-timeline.ts';
 import { type InspectorState, isAwaitingChange, layoutOf } from './inspector-state.ts';
 import type { EntryStory } from './story-loader.ts';
 
@@ -41,7 +41,7 @@ export async function readScreen(state: InspectorState, log: RowLookup): Promise
 export interface InspectorData extends ScreenContent {
   readonly log: RowLookup;
   /** The key-value state after the selected row; undefined if it is not shown. */
-  readonly state: StateAnswer | undefined;
+  readonly state: StateLookupResult | undefined;
   /** What the selected entry did to its key; undefined if it is not shown or not read yet. */
   readonly story: EntryStory | undefined;
   /** The name of the log, for the title. */

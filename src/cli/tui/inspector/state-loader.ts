@@ -1,6 +1,6 @@
 import type { RowLookup } from '../../../inspect/browse/log-index.ts';
 import {
-  type StateAnswer,
+  type StateLookupResult,
   StateTimeline,
   type TimelineOptions,
 } from '../../../inspect/replay/state-timeline.ts';
@@ -22,7 +22,7 @@ export class StateLoader {
   }
 
   /** The state after the selected row; undefined if it is not shown. */
-  answer(state: InspectorState): StateAnswer | undefined {
+  answer(state: InspectorState): StateLookupResult | undefined {
     const { stateColumns, detailRows } = layoutOf(state);
     if (stateColumns === 0 || detailRows === 0) return undefined;
     const row = state.cursor < this.#log.rowCount ? this.#log.getRow(state.cursor) : undefined;
@@ -35,7 +35,7 @@ export class StateLoader {
     const damage = this.#damageBefore(state.cursor);
     if (damage !== undefined) return { type: 'refused', reason: damage };
     this.#timeline ??= new StateTimeline(this.#location, this.#options);
-    return this.#timeline.at(row);
+    return this.#timeline.requestState(row);
   }
 
   /** After damage the state is unknown, because entries may be missing. */

@@ -3,7 +3,11 @@ import { decodeRowEntry, type RowBytes } from '../../../inspect/browse/row-conte
 import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
 import { listTransactionChanges } from '../../../inspect/entry/kv-changes.ts';
 import { type AnyPayload, decodeEntryPayload } from '../../../inspect/entry/payload.ts';
-import { KeyStories, type StoryAnswer, type StoryOptions } from '../../../inspect/replay/key-story.ts';
+import {
+  KeyHistoryLoader,
+  type KeyHistoryLoaderOptions,
+  type KeyHistoryResult,
+} from '../../../inspect/replay/key-story.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { sourceOf } from '../../../inspect/source/source-of.ts';
 import { type InspectorState, isAwaitingChange, layoutOf } from './inspector-state.ts';
@@ -24,7 +28,7 @@ export interface EntryStory {
   readonly keyCount: number;
   /** Its session may have sent it before. */
   readonly isRepeatable: boolean;
-  readonly answer: StoryAnswer;
+  readonly answer: KeyHistoryResult;
 }
 
 const NO_KEY: EntryStory = {
@@ -58,19 +62,19 @@ type GrowingLog = RowLookup & Pick<RowIndex, 'onCut'>;
 /** Provides what the selected entry did to its key. */
 export class StoryLoader {
   readonly #log: GrowingLog;
-  readonly #stories: KeyStories;
+  readonly #stories: KeyHistoryLoader;
   /** The selected row as it was last decoded. */
   #decoded: { readonly bytes: RowBytes; readonly payload: AnyPayload | undefined } | undefined;
 
   /** A node replaces the rows from this one on. */
   readonly #forget = (rowCount: number) => {
     const row = rowCount < this.#log.rowCount ? this.#log.getRow(rowCount) : undefined;
-    if (row?.type === 'entry') this.#stories.forgetFrom(row.index);
+    if (row?.type === 'entry') this.#stories.invalidateFrom(row.index);
   };
 
-  constructor(location: LogLocation, log: GrowingLog, options: StoryOptions) {
+  constructor(location: LogLocation, log: GrowingLog, options: KeyHistoryLoaderOptions) {
     this.#log = log;
-    this.#stories = new KeyStories(sourceOf(location), options);
+    this.#stories = new KeyHistoryLoader(sourceOf(location), options);
     log.onCut.add(this.#forget);
   }
 
@@ -90,7 +94,7 @@ export class StoryLoader {
       number: steps.indexOf(step) + 1,
       keyCount: steps.length,
       isRepeatable: payload?.kind === 'session',
-      answer: this.#stories.at({ key: step.key, index: row.index }, this.#lastIndex()),
+      answer: this.#stories.query({ key: step.key, index: row.index }, this.#lastIndex()),
     };
   }
 

@@ -1,5 +1,5 @@
 import { renderValueLines } from '../../../inspect/entry/value-lines.ts';
-import type { KeyStory } from '../../../inspect/replay/key-story.ts';
+import type { KeyChangeContext } from '../../../inspect/replay/key-story.ts';
 import type { KeyChange } from '../../../inspect/replay/log-replay.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { type ComparedLine, compareLines } from '../../../lib/text/difference.ts';
@@ -83,7 +83,7 @@ function unchangedWords({ step, isRepeatable }: EntryStory): string {
 }
 
 function neighbourLines(
-  { change, previous, next, resumedAt, isReading }: KeyStory,
+  { change, previous, next, resumedAt, isReading }: KeyChangeContext,
   columns: number,
 ): readonly Line[] {
   const none =

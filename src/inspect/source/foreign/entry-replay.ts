@@ -1,7 +1,12 @@
 import { dirname } from 'node:path';
 import type { Position } from '../../../logfmt/frame.ts';
 import { TimeSlice } from '../../browse/short-steps.ts';
-import type { ChangesRequest, LogReplay, RecorderOptions, ReplayedEntry } from '../../replay/log-replay.ts';
+import type {
+  ChangeHistoryRequest,
+  LogReplay,
+  RecorderOptions,
+  ReplayedEntry,
+} from '../../replay/log-replay.ts';
 import type { ForeignEffect, ForeignReplay, SavedReplay } from '../../systems/foreign-replay.ts';
 import type { ForeignFormat, ForeignReader } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
@@ -16,7 +21,7 @@ export class EntryReplay implements LogReplay<ForeignEffect> {
   readonly batches: LogReplay<ForeignEffect>['batches'];
   readonly #format: ForeignFormat;
 
-  constructor(location: LogLocation, format: ForeignFormat, request: ChangesRequest) {
+  constructor(location: LogLocation, format: ForeignFormat, request: ChangeHistoryRequest) {
     this.start = { index: (location.segments[0].firstIndex ?? 1n) - 1n, term: 0n };
     this.#format = format;
     this.batches = this.#applyEntries(location, request);
@@ -32,7 +37,7 @@ export class EntryReplay implements LogReplay<ForeignEffect> {
 
   async *#applyEntries(
     location: LogLocation,
-    { key, needsRestored = false, stateBytesMax, progress, signal }: ChangesRequest,
+    { key, needsRestored = false, stateBytesMax, progress, signal }: ChangeHistoryRequest,
   ): AsyncGenerator<readonly ReplayedEntry<ForeignEffect>[], void> {
     const format = this.#format;
     const [{ path }] = location.segments;
