@@ -4,7 +4,7 @@ import { inspectLine, verifyLines } from '../../src/cli/log/log-lines.ts';
 import { statsLines } from '../../src/cli/log/stats-lines.ts';
 import { inspectLog } from '../../src/inspect/entry/rows.ts';
 import { diffLogs } from '../../src/inspect/report/diff.ts';
-import { statsOf } from '../../src/inspect/report/stats.ts';
+import { computeLogStats } from '../../src/inspect/report/stats.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { verifyLog } from '../../src/inspect/source/verify.ts';
 import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
@@ -26,9 +26,10 @@ describe('a log of one entry', () => {
     const said = async (bytes: Uint8Array) => {
       const location = await locateLog(await dir.write('counted.log', bytes));
       const [report] = await collect(verifyLog(location));
-      return [report === undefined ? '' : verifyLines(report), statsLines(await statsOf(location))].join(
-        '\n',
-      );
+      return [
+        report === undefined ? '' : verifyLines(report),
+        statsLines(await computeLogStats(location)),
+      ].join('\n');
     };
     const one = await said(ONE);
     expect(one).toContain(': ok, 1 entry in 31 bytes, ');

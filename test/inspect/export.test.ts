@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { parquetMetadata, parquetReadObjects } from 'hyparquet';
 import { describe, expect, it } from 'vitest';
 import { Selection } from '../../src/inspect/entry/selection.ts';
-import { type ExportCount, exportOriginal, exportTable } from '../../src/inspect/report/export.ts';
+import { type ExportCount, exportPeterbourgonLog, exportTable } from '../../src/inspect/report/export.ts';
 import { exportParquet } from '../../src/inspect/report/export-parquet.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { assert } from '../../src/lib/assert.ts';
@@ -203,9 +203,9 @@ describe('an export for the original', () => {
   it('is the frames as they are, up to what is committed', async () => {
     const location = await locateLog(fixturePath('seed-log/mixed.log'));
     const count = noCount();
-    const bytes = concatBytes(await collect(exportOriginal(location, 402n, count)));
+    const bytes = concatBytes(await collect(exportPeterbourgonLog(location, 402n, count)));
     expect(Buffer.from(bytes).equals(fixture('seed-log/mixed.log'))).toBe(true);
-    const part = concatBytes(await collect(exportOriginal(location, 3n, noCount())));
+    const part = concatBytes(await collect(exportPeterbourgonLog(location, 3n, noCount())));
     expect(Buffer.from(bytes.subarray(0, part.length)).equals(part)).toBe(true);
     expect(count).toEqual({ entries: 402, problems: 0, foreign: 0 });
   });
@@ -214,23 +214,27 @@ describe('an export for the original', () => {
     await using dir = await TempDir.make();
     const location = await locateLog(await dir.write('x.log', LOG));
     const count = noCount();
-    await collect(exportOriginal(location, 4n, count));
+    await collect(exportPeterbourgonLog(location, 4n, count));
     expect(count).toMatchObject({ entries: 4, foreign: 2 });
   });
 
   it('is refused where one of them is damaged or not there', async () => {
     const damaged = await locateLog(fixturePath('damaged-log/missing-entry.log'));
-    await expect(collect(exportOriginal(damaged, 300n, noCount()))).rejects.toMatchObject({
+    await expect(collect(exportPeterbourgonLog(damaged, 300n, noCount()))).rejects.toMatchObject({
       code: 'damaged',
     });
     const short = await locateLog(fixturePath('seed-log/mixed.log'));
-    await expect(collect(exportOriginal(short, 403n, noCount()))).rejects.toMatchObject({ code: 'damaged' });
+    await expect(collect(exportPeterbourgonLog(short, 403n, noCount()))).rejects.toMatchObject({
+      code: 'damaged',
+    });
   });
 
   it('is refused where the log begins later than with index 1', async () => {
     await using dir = await TempDir.make();
     const path = await dir.write('tail.log', encodeFrames(plainLog(110, 20).slice(99)));
-    await expect(collect(exportOriginal(await locateLog(path), 105n, noCount()))).rejects.toMatchObject({
+    await expect(
+      collect(exportPeterbourgonLog(await locateLog(path), 105n, noCount())),
+    ).rejects.toMatchObject({
       code: 'damaged',
       message: `${path} does not begin with a valid entry of index 1, but the export needs entries up to 105.`,
     });

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { spaceLines, statsLines } from '../../src/cli/log/stats-lines.ts';
-import { statsOf } from '../../src/inspect/report/stats.ts';
+import { computeLogStats } from '../../src/inspect/report/stats.ts';
 import { spaceInFile } from '../../src/inspect/source/foreign/space.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import { sourceOf } from '../../src/inspect/source/source-of.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures');
 
-const statsIn = async (name: string) => await statsOf(await locateAnyLog(join(FIXTURES, name)));
+const statsIn = async (name: string) => await computeLogStats(await locateAnyLog(join(FIXTURES, name)));
 
 it('of etcd, users, nodes and members are clients', async () => {
   const stats = await statsIn('etcd/kubernetes');

@@ -6,9 +6,9 @@ import { readRowContents } from '../../src/inspect/browse/row-content.ts';
 import { dumpLog } from '../../src/inspect/entry/rows.ts';
 import { SecretMasker } from '../../src/inspect/entry/secrets.ts';
 import { Selection, type SelectionRequest } from '../../src/inspect/entry/selection.ts';
-import { continueWith } from '../../src/inspect/report/continue-with.ts';
+import { chooseRecoverySource } from '../../src/inspect/report/continue-with.ts';
 import { diffLogs } from '../../src/inspect/report/diff.ts';
-import { statsOf } from '../../src/inspect/report/stats.ts';
+import { computeLogStats } from '../../src/inspect/report/stats.ts';
 import { followLog } from '../../src/inspect/source/follow.ts';
 import { ForeignIndexer } from '../../src/inspect/source/foreign/indexer.ts';
 import { verifyForeignLog } from '../../src/inspect/source/foreign/verify.ts';
@@ -93,7 +93,7 @@ async function compare(...paths: readonly string[]) {
   const comparison = diffLogs(logs);
   let step = await comparison.next();
   while (step.done !== true) step = await comparison.next();
-  return { summary: step.value, ...(await continueWith(logs, step.value)) };
+  return { summary: step.value, ...(await chooseRecoverySource(logs, step.value)) };
 }
 
 describe('a comparison of the logs of other systems', () => {
@@ -290,8 +290,8 @@ it('a range of indexes has the entries that are in force, also after damage', as
 
 it('the keys of Kubernetes are counted by their kind of resource, unless another prefix is asked for', async () => {
   const location = await locateAnyLog(join(FIXTURES, 'etcd/kubernetes'));
-  const namesOf = async (options: Parameters<typeof statsOf>[1]) =>
-    (await statsOf(location, options)).prefixes.map(({ name }) => name);
+  const namesOf = async (options: Parameters<typeof computeLogStats>[1]) =>
+    (await computeLogStats(location, options)).prefixes.map(({ name }) => name);
 
   expect(await namesOf({})).toEqual(
     expect.arrayContaining(['/registry/leases/', '/registry/example.com/widgets/', 'config/']),

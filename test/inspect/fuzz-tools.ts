@@ -14,9 +14,9 @@ import { surveyLog } from '../../src/inspect/repair/survey.ts';
 import { bisectLog, compileBisectCondition } from '../../src/inspect/replay/bisect.ts';
 import { Replay, replayLog } from '../../src/inspect/replay/replay.ts';
 import { type DiffEntry, diffLogs } from '../../src/inspect/report/diff.ts';
-import { type ExportCount, exportOriginal, exportTable } from '../../src/inspect/report/export.ts';
+import { type ExportCount, exportPeterbourgonLog, exportTable } from '../../src/inspect/report/export.ts';
 import { exportParquet } from '../../src/inspect/report/export-parquet.ts';
-import { statsOf } from '../../src/inspect/report/stats.ts';
+import { computeLogStats } from '../../src/inspect/report/stats.ts';
 import type { NamedLog } from '../../src/inspect/source/log-cursor.ts';
 import { logProgress } from '../../src/inspect/source/progress.ts';
 import { sourceOf } from '../../src/inspect/source/source-of.ts';
@@ -100,7 +100,7 @@ async function lookAt({
   const options = { writer, progress };
   const rows = await collect(inspectLog(location, options));
   for (const row of rows) inspectLine(row);
-  const stats = await statsOf(location, options);
+  const stats = await computeLogStats(location, options);
   statsLines(stats);
   const dumped = JSON.stringify(await collect(dumpLog(location, options)));
   assert(dumped.length >= 2 * rows.length, 'a dump has a line for each row');
@@ -121,7 +121,7 @@ async function exportAs({ location, writer }: NamedLog, entries: number): Promis
   assert(buffer instanceof ArrayBuffer, 'bytes of their own');
   const { num_rows } = parquetMetadata(buffer);
   assert(counts[0].entries === entries && Number(num_rows) === entries, `${num_rows} of ${entries} rows`);
-  await answered(() => collect(exportOriginal(location, 5n, noCount())));
+  await answered(() => collect(exportPeterbourgonLog(location, 5n, noCount())));
 }
 
 async function compare(log: NamedLog, other: NamedLog): Promise<void> {

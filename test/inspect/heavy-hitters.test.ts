@@ -6,8 +6,8 @@ it('a few names are counted exactly, with the length of their first and last val
   names.add('a', 10, 1);
   names.add('b', 50);
   names.add('a', 20, 7);
-  expect(names.missedMax).toBe(0);
-  expect(names.all()).toEqual([
+  expect(names.undercountBytesMax).toBe(0);
+  expect(names.list()).toEqual([
     { name: 'b', entries: 1, bytes: 50 },
     { name: 'a', entries: 2, bytes: 30, firstValueBytes: 1, lastValueBytes: 7 },
   ]);
@@ -25,13 +25,13 @@ it('of many names, the heavy ones are found, and no count lacks more than it say
     if (i % 10 === 0) add(`often ${i % 50}`, 500);
   }
 
-  const found = new Map(names.all().map((each) => [each.name, each.bytes]));
+  const found = new Map(names.list().map((each) => [each.name, each.bytes]));
   expect(found.size).toBeLessThanOrEqual(100);
   expect([...found.keys()].slice(0, 5).sort()).toEqual([0, 10, 20, 30, 40].map((i) => `often ${i}`));
-  expect(names.missedMax).toBeGreaterThan(0);
+  expect(names.undercountBytesMax).toBeGreaterThan(0);
   for (const [name, exact] of bytes) {
     const counted = found.get(name) ?? 0;
     expect(counted).toBeLessThanOrEqual(exact);
-    expect(counted).toBeGreaterThanOrEqual(exact - names.missedMax);
+    expect(counted).toBeGreaterThanOrEqual(exact - names.undercountBytesMax);
   }
 });

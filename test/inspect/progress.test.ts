@@ -4,7 +4,7 @@ import { applyRepair } from '../../src/inspect/repair/apply.ts';
 import { planRepair } from '../../src/inspect/repair/plan.ts';
 import { surveyLog } from '../../src/inspect/repair/survey.ts';
 import { diffLogs } from '../../src/inspect/report/diff.ts';
-import { statsOf } from '../../src/inspect/report/stats.ts';
+import { computeLogStats } from '../../src/inspect/report/stats.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
 import { jointProgress, logProgress } from '../../src/inspect/source/progress.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
@@ -46,7 +46,7 @@ describe('how far a log is read', () => {
     const progress = await logProgress(location, told.tell);
     const selection = await Selection.create({ where: 'term == 99' });
 
-    expect(await statsOf(location, { progress, selection })).toMatchObject({ entries: 0 });
+    expect(await computeLogStats(location, { progress, selection })).toMatchObject({ entries: 0 });
 
     expect(told.steps).toEqual([1, 2, 3, 4, 5]);
     expect(told.totalMib).toBe(6);

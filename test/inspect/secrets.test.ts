@@ -11,7 +11,7 @@ import { SecretMasker } from '../../src/inspect/entry/secrets.ts';
 import { Selection } from '../../src/inspect/entry/selection.ts';
 import { diffLogs } from '../../src/inspect/report/diff.ts';
 import { type ExportCount, exportTable } from '../../src/inspect/report/export.ts';
-import { statsOf } from '../../src/inspect/report/stats.ts';
+import { computeLogStats } from '../../src/inspect/report/stats.ts';
 import { ForeignIndexer } from '../../src/inspect/source/foreign/indexer.ts';
 import type { LogLocation } from '../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
@@ -120,9 +120,9 @@ describe.each(Object.entries(SECRETS))('the secrets in %s', (path, secrets) => {
     const masked = new SecretMasker(true);
     const table = (await collect(exportTable(location, 'csv', count, { secrets: masked }))).join('');
     expect(found(table)).toEqual([]);
-    const stats = await statsOf(location, { secrets: masked });
+    const stats = await computeLogStats(location, { secrets: masked });
     expect(found(JSON.stringify(stats))).toEqual([]);
-    const exact = await statsOf(location);
+    const exact = await computeLogStats(location);
     expect({ ...stats, largest: [] }).toEqual({ ...exact, largest: [] });
     const other = await locateAnyLog(join(FIXTURES, 'raft-boltdb/consul.db'));
     const logs = [location, other].map((each) => ({

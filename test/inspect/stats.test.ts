@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { statsLines } from '../../src/cli/log/stats-lines.ts';
 import type { RowOptions } from '../../src/inspect/entry/rows.ts';
 import { Selection } from '../../src/inspect/entry/selection.ts';
-import { statsOf } from '../../src/inspect/report/stats.ts';
+import { computeLogStats } from '../../src/inspect/report/stats.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { STATS_GROUPS_MAX } from '../../src/lib/limits.ts';
@@ -28,7 +28,7 @@ async function stats(options: RowOptions = {}) {
   await using dir = await TempDir.make();
   await dir.write(segmentName(1), encodeFrames(LOG.slice(0, 5)));
   await dir.write(segmentName(6), encodeFrames(LOG.slice(5)));
-  return await statsOf(await locateLog(dir.path), options);
+  return await computeLogStats(await locateLog(dir.path), options);
 }
 
 describe('statistics', () => {
@@ -78,27 +78,27 @@ describe('statistics', () => {
     await using dir = await TempDir.make();
     const commands = Array.from({ length: STATS_GROUPS_MAX + 5 }, (_, i) => [1, `put ${i}/k v`] as const);
     const location = await locateLog(await dir.write('log', encodeFrames(entriesOf(commands))));
-    const { prefixes } = await statsOf(location);
+    const { prefixes } = await computeLogStats(location);
     expect(prefixes.length).toBe(STATS_GROUPS_MAX + 1);
     expect(prefixes.at(-1)).toMatchObject({ name: null, entries: 5 });
   });
 
   it('count the damaged ranges, and the good entries around them', async () => {
-    const found = await statsOf(await locateLog(fixturePath('damaged-log/two-bitflips.log')));
+    const found = await computeLogStats(await locateLog(fixturePath('damaged-log/two-bitflips.log')));
     expect(found).toMatchObject({ entries: 400, problems: 2 });
     expect(statsLines(found)).toContain('2 damaged ranges: raft log verify ');
   });
 
   it('find no damage in zeros that every crash leaves, and one place where there is one', async () => {
-    const zeros = await statsOf(await locateLog(fixturePath('damaged-log/zero-tail.log')));
+    const zeros = await computeLogStats(await locateLog(fixturePath('damaged-log/zero-tail.log')));
     expect(zeros).toMatchObject({ entries: 402, problems: 0 });
     expect(statsLines(zeros)).not.toContain('damaged range');
-    const torn = await statsOf(await locateLog(fixturePath('damaged-log/torn-tail.log')));
+    const torn = await computeLogStats(await locateLog(fixturePath('damaged-log/torn-tail.log')));
     expect(statsLines(torn)).toContain('\n1 damaged range: ');
   });
 
   it('of an empty log are zeros', async () => {
-    const found = await statsOf(await locateLog(fixturePath('damaged-log/empty.log')));
+    const found = await computeLogStats(await locateLog(fixturePath('damaged-log/empty.log')));
     expect(found).toMatchObject({ entries: 0, bytes: 0, first: null, last: null, terms: [], largest: [] });
     expect(statsLines(found)).toMatch(/: 0 entries, 0 B in one file$/);
   });
@@ -122,7 +122,7 @@ describe('statistics', () => {
       kind: 'configuration',
       configuration: { voters, oldVoters: null, learners: [] },
     });
-    const found = await statsOf(
+    const found = await computeLogStats(
       await locateLog(await dir.write('log', encodeFrames(entriesOf([[1, command]])))),
     );
     const largest = (columns?: number) => statsLines(found, columns).split('\n').at(-1) ?? '';
@@ -144,7 +144,7 @@ describe('statistics', () => {
       put('get user/bob', 'bob'),
       put('delete user/bob'),
     ]);
-    const found = await statsOf(await locateLog(await dir.write('log', encodeFrames(log))));
+    const found = await computeLogStats(await locateLog(await dir.write('log', encodeFrames(log))));
     const counts = (all: readonly { readonly name: string | null; readonly entries: number }[] = []) =>
       all.map(({ name, entries }) => [name, entries]);
     expect(counts(found.clients)).toEqual([

@@ -12,7 +12,11 @@ import { withOldKeys } from '../../cli/log/old-diff-keys.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
-import { continueWith, type Remaining, verdictOn } from '../../inspect/report/continue-with.ts';
+import {
+  chooseRecoverySource,
+  type RecoveryChoice,
+  verifyNamedLog,
+} from '../../inspect/report/continue-with.ts';
 import { type DiffEntry, type DiffSummary, diffLogs, isNothingCompared } from '../../inspect/report/diff.ts';
 import { refuseDifferentClusters, refuseDifferentPrograms } from '../../inspect/source/cluster-id.ts';
 import type { NamedLog } from '../../inspect/source/log-cursor.ts';
@@ -69,15 +73,15 @@ common. The command is read-only and works while nodes are writing.`;
     const summary = await this.#compare(logs, flags.entries ? secrets : undefined);
     this.noteIf(secretsNote(flags, secrets));
     if (!this.jsonEnabled() && flags.entries && summary.divergeAt !== null) await this.write('\n');
-    const verify = (log: NamedLog) => withProgressBar('Checking', (bar) => verdictOn(log, bar.update));
-    const remaining = await continueWith(logs, summary, verify, withoutLog);
+    const verify = (log: NamedLog) => withProgressBar('Checking', (bar) => verifyNamedLog(log, bar.update));
+    const remaining = await chooseRecoverySource(logs, summary, verify, withoutLog);
     const json = { ...(await withOldKeys(summary, logs)), continueWith: remaining.best ?? null, withoutLog };
     this.printResult(json, () => [diffSummaryLines(summary), ...this.#nextLines(remaining)].join('\n'));
     const failure = failureIn(summary);
     if (failure !== undefined) this.exit(getExitCode(failure));
   }
 
-  #nextLines({ best, unfit }: Remaining): readonly string[] {
+  #nextLines({ best, unfit }: RecoveryChoice): readonly string[] {
     const checks = unfit.map((log) => `  ${this.pasteable(`raft log verify ${quoteShellArg(log)}`)}`);
     if (best === undefined)
       return unfit.length === 0

@@ -12,7 +12,7 @@ import { maskFlag, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
 import { indexFlag, selectionFlags, selectionWords } from '../../cli/log/selection.ts';
 import { selectionIn } from '../../cli/log/selection-in.ts';
 import type { RowOptions } from '../../inspect/entry/rows.ts';
-import { type ExportCount, exportOriginal, exportTable } from '../../inspect/report/export.ts';
+import { type ExportCount, exportPeterbourgonLog, exportTable } from '../../inspect/report/export.ts';
 import { exportParquet } from '../../inspect/report/export-parquet.ts';
 import { readCommitHint } from '../../inspect/source/commit-hint.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
@@ -130,7 +130,7 @@ async function piecesOf(
     case 'parquet':
       return exportParquet(location, count, options);
     case 'original':
-      return exportOriginal(location, await committedOf(location, committed), count, options.progress);
+      return exportPeterbourgonLog(location, await committedOf(location, committed), count, options.progress);
     default:
       return assertNever(format, 'format');
   }

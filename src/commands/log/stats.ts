@@ -10,7 +10,7 @@ import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts'
 import { selectionFlags, selectionWords } from '../../cli/log/selection.ts';
 import { selectionIn } from '../../cli/log/selection-in.ts';
 import { spaceLines, statsLines } from '../../cli/log/stats-lines.ts';
-import { statsOf } from '../../inspect/report/stats.ts';
+import { computeLogStats } from '../../inspect/report/stats.ts';
 import { spaceInFile } from '../../inspect/source/foreign/space.ts';
 import { logProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
@@ -69,7 +69,7 @@ writing.`;
     const selection = await selectionIn(location, flags, (text) => this.note(text));
     const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
     const stats = await withProgressBar('Counting', async ({ update }) =>
-      statsOf(location, {
+      computeLogStats(location, {
         ...prefix,
         writer,
         selection,

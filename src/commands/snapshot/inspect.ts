@@ -1,7 +1,7 @@
 import { momentFlags, requireState, snapshotArgument } from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { renderTable } from '../../cli/io/table.ts';
-import { type SnapshotStats, snapshotStats } from '../../inspect/report/snapshot-stats.ts';
+import { computeSnapshotStats, type SnapshotStats } from '../../inspect/report/snapshot-stats.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 import { formatBytes } from '../../lib/text/format.ts';
 
@@ -19,7 +19,7 @@ export class SnapshotInspect extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SnapshotInspect);
-    const stats = snapshotStats(await requireState(args.file, flags, (text) => this.note(text)));
+    const stats = computeSnapshotStats(await requireState(args.file, flags, (text) => this.note(text)));
     this.printResult({ file: args.file, ...stats }, () => statsText(args.file, stats));
   }
 }

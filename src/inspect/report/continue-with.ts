@@ -1,3 +1,6 @@
+// Chooses the server or saved state from which a cluster should be recovered after it has lost a majority, for `raft
+// log diff`.
+
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { requirePresent } from '../../lib/assert.ts';
@@ -12,22 +15,22 @@ import { sourceOf } from '../source/source-of.ts';
 import { WITHOUT_LOG } from '../systems/formats.ts';
 import type { Continuation, RestorableState } from '../systems/log-format.ts';
 import type { DiffSummary } from './diff.ts';
-import { isNewer } from './diff-verdict.ts';
+import { isNewerPosition } from './diff-verdict.ts';
 
-/** How a cluster goes on if most of its members are lost. */
-export interface ContinueWith {
-  /** The log that has the most of what was acknowledged. */
+/** The data from which to recover a cluster that has lost a majority of its members. */
+export interface RecoverySource {
+  /** The name of the log that contains the most acknowledged entries. */
   readonly log: string;
-  /** Of several lines, if it restores a state. */
+  /** The recovery command. It has several lines if it restores a state. */
   readonly command: string;
-  /** The state beside the log is restored, because no whole server has as much. */
+  /** Set if the command restores the state next to the log, because no intact server is as up to date. */
   readonly isRestore?: true;
 }
 
-export interface Remaining {
-  /** Undefined if the logs do not show it, or if no server would start as it is and no state is whole. */
-  readonly best: ContinueWith | undefined;
-  /** Servers that are damaged, such as in the state beside their logs. */
+export interface RecoveryChoice {
+  /** Undefined if the logs do not show which is best, or if no server would start and no state is intact. */
+  readonly best: RecoverySource | undefined;
+  /** The names of the servers that are damaged, for example in the state next to their logs. */
   readonly unfit: readonly string[];
 }
 
@@ -39,34 +42,34 @@ interface Candidate {
 }
 
 /**
- * The best server that is whole, or a state that is newer. Of other systems, all files of each server are checked with
- * `verify`, because their logs do not show whether the state beside them is damaged. `withoutLog` are the data directories of
- * servers whose logs are gone.
+ * Chooses the best intact server, or a saved state if that is newer. For a foreign system, `verify` checks all files
+ * of each server, because a log does not show whether the state next to it is damaged.
  */
-export async function continueWith(
+export async function chooseRecoverySource(
   logs: readonly NamedLog[],
   summary: DiffSummary,
-  verify: (log: NamedLog) => Promise<Verdict> = verdictOn,
-  withoutLog: readonly string[] = [],
-): Promise<Remaining> {
+  verify: (log: NamedLog) => Promise<Verdict> = verifyNamedLog,
+  directoriesWithoutLog: readonly string[] = [],
+): Promise<RecoveryChoice> {
   const format = logs[0]?.location.segments[0].format;
-  const continuation = format?.continuation ?? ownContinuation(logs);
-  if (continuation === undefined || summary.newest.length === 0) return { best: undefined, unfit: [] };
-  const unfit: string[] = [...withoutLog];
+  const recovery = format?.continuation ?? createNativeRecovery(logs);
+  if (recovery === undefined || summary.newest.length === 0) return { best: undefined, unfit: [] };
+  const unfit: string[] = [...directoriesWithoutLog];
   let state: NamedState | undefined;
-  for (const path of withoutLog) state = newerState(state, path, await stateWithoutLog(path));
+  for (const path of directoriesWithoutLog)
+    state = pickNewerState(state, path, await findStateWithoutLog(path));
   let best: Candidate | undefined;
   for (const [at, log] of logs.entries()) {
     const verdict = format === undefined ? undefined : await verify(log);
-    state = newerState(state, log.name, verdict?.restorable);
-    const candidate = verdict?.ok === false ? undefined : candidateIn(log, summary, at);
+    state = pickNewerState(state, log.name, verdict?.restorable);
+    const candidate = verdict?.ok === false ? undefined : toCandidate(log, summary, at);
     if (candidate === undefined) {
       if (format !== undefined) unfit.push(log.name);
-    } else if (best === undefined || isBetter(candidate, best, continuation)) best = candidate;
+    } else if (best === undefined || isBetter(candidate, best, recovery)) best = candidate;
   }
   if (state !== undefined && state.through > (best?.committed ?? 0n))
     return { best: { log: state.log, command: state.commands.join('\n'), isRestore: true }, unfit };
-  const command = best && continuation.command(best.log.location.segments[0].path);
+  const command = best && recovery.command(best.log.location.segments[0].path);
   return { best: best && command ? { log: best.log.name, command } : undefined, unfit };
 }
 
@@ -74,7 +77,7 @@ interface NamedState extends RestorableState {
   readonly log: string;
 }
 
-function newerState(
+function pickNewerState(
   one: NamedState | undefined,
   log: string,
   other: RestorableState | undefined,
@@ -82,21 +85,21 @@ function newerState(
   return other !== undefined && other.through > (one?.through ?? 0n) ? { log, ...other } : one;
 }
 
-async function stateWithoutLog(path: string): Promise<RestorableState | undefined> {
+async function findStateWithoutLog(path: string): Promise<RestorableState | undefined> {
   const server = WITHOUT_LOG.find(({ file }) => existsSync(join(path, file)));
   return await server?.restorable?.(serverFiles(join(path, dirname(server.file))));
 }
 
-/** Undefined if its log is damaged or has no entries. */
-function candidateIn(log: NamedLog, { logs, newest }: DiffSummary, at: number): Candidate | undefined {
+/** Returns undefined if the log is damaged or has no entries. */
+function toCandidate(log: NamedLog, { logs, newest }: DiffSummary, at: number): Candidate | undefined {
   const { isDamaged, last, lastTerm, committedThrough } = requirePresent(logs[at], 'the summary of a log');
   if (isDamaged || last === null || lastTerm === null) return undefined;
   const position = { index: BigInt(last), term: BigInt(lastTerm) };
   return { log, last: position, committed: BigInt(committedThrough), isNewest: newest.includes(log.name) };
 }
 
-/** What `raft log verify` finds. */
-export async function verdictOn(
+/** Runs the checks of `raft log verify` and returns only the verdict. */
+export async function verifyNamedLog(
   { location, writer }: NamedLog,
   onProgress: OnProgress = () => {},
 ): Promise<Verdict> {
@@ -109,11 +112,11 @@ export async function verdictOn(
 
 function isBetter(one: Candidate, other: Candidate, { discardsUncommitted }: Continuation): boolean {
   if (discardsUncommitted && one.committed !== other.committed) return one.committed > other.committed;
-  return one.isNewest === other.isNewest ? isNewer(one.last, other.last) : one.isNewest;
+  return one.isNewest === other.isNewest ? isNewerPosition(one.last, other.last) : one.isNewest;
 }
 
-/** Our own nodes have more than their logs to compare: what they have promised, and snapshots. */
-function ownContinuation(logs: readonly NamedLog[]): Continuation | undefined {
+/** Defers to `raft recover plan` for native logs, because it also compares the nodes' votes and snapshots. */
+function createNativeRecovery(logs: readonly NamedLog[]): Continuation | undefined {
   if (logs.some(({ location }) => dataDirectoryOf(location) === undefined)) return undefined;
   const names = logs.map(({ name }) => quoteShellArg(name)).join(' ');
   return { discardsUncommitted: false, command: () => `raft recover plan ${names}` };

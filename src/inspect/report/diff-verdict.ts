@@ -1,3 +1,5 @@
+// Classifies each log of a cluster relative to the newest one: up to date, behind or diverged.
+
 import type { Position } from '../../logfmt/frame.ts';
 
 /** Consecutive entries of one term. */
@@ -7,75 +9,79 @@ export interface TermRun {
   to: bigint;
 }
 
-/** What a comparison needs to know of a log that was read to its end. */
+/** The summary of a fully read log that a comparison needs. */
 export interface ComparedLog {
   readonly first: Position | undefined;
   readonly last: Position | undefined;
   readonly committedThrough: bigint;
-  /** In the order of the log. */
+  /** The runs of terms, in log order. */
   readonly terms: readonly TermRun[];
 }
 
 /** How a log relates to the newest one. Every uint64 is a decimal string. */
 export interface LogStanding {
   /**
-   * - `newest`: it ends with the newest entry.
-   * - `behind`: the newest log continues it.
-   * - `diverged`: it has entries in whose place the newest log has others.
-   * - `unknown`: it has no entries, or ends before the newest log begins.
+   * One of:
+   * - `newest`: the log ends with the newest entry.
+   * - `behind`: the log is a prefix of the newest log.
+   * - `diverged`: the newest log has different entries at some of its indexes.
+   * - `unknown`: the log has no entries, or ends before the newest log starts.
    */
   readonly standing: 'newest' | 'behind' | 'diverged' | 'unknown';
-  /** The last index up to which it has the same entries as the newest log; null if there is none. */
+  /** The last index up to which this log matches the newest log; null if there is none. */
   readonly agreesThrough: string | null;
-  /** Of a log that has diverged: the entries that the newest log does not have. */
+  /** The entries that the newest log lacks; null unless this log has diverged. */
   readonly deposed: DeposedEntries | null;
 }
 
-export const UNKNOWN: LogStanding = { standing: 'unknown', agreesThrough: null, deposed: null };
+export const UNKNOWN_STANDING: LogStanding = { standing: 'unknown', agreesThrough: null, deposed: null };
 
-/** Entries of leaders that were deposed before they could copy them to the newest log. */
+/** Entries from leaders that were deposed before they replicated them to the newest log. */
 export interface DeposedEntries {
   readonly from: string;
   readonly to: string;
   readonly terms: readonly string[];
-  /** Others were committed in their place. If false, the logs do not show it. */
+  /** Whether other entries are known to be committed at these indexes. False means that the logs do not show it. */
   readonly isReplaced: boolean;
 }
 
 /**
- * The newest log has all entries that are known to be committed. Of several, it is the one that would win an election
- * (§5.4.1), with the latest last term and then the highest last index.
+ * Returns the standing of each log. The newest log is one that contains all entries known to be committed. Among
+ * several, it is the one that would win an election (§5.4.1): highest last term, then highest last index.
  */
-export function standingsOf(logs: readonly ComparedLog[]): readonly LogStanding[] {
+export function computeStandings(logs: readonly ComparedLog[]): readonly LogStanding[] {
   const [first, ...others] = logs;
   if (first === undefined) return [];
-  const knower = others.reduce((a, b) => (b.committedThrough > a.committedThrough ? b : a), first);
-  const committed = knower.committedThrough;
-  const isWhole = ({ terms }: ComparedLog) => (lastShared(terms, knower.terms) ?? 0n) >= committed;
-  const whole = logs.filter(isWhole);
-  const newest = (whole.length > 0 ? whole : logs).reduce((a, b) => (isNewer(b.last, a.last) ? b : a));
-  return logs.map((log) => standingOf(log, newest, committed));
+  const mostCommitted = others.reduce((a, b) => (b.committedThrough > a.committedThrough ? b : a), first);
+  const committed = mostCommitted.committedThrough;
+  const hasAllCommitted = ({ terms }: ComparedLog) =>
+    (findLastSharedIndex(terms, mostCommitted.terms) ?? 0n) >= committed;
+  const completeLogs = logs.filter(hasAllCommitted);
+  const newest = (completeLogs.length > 0 ? completeLogs : logs).reduce((a, b) =>
+    isNewerPosition(b.last, a.last) ? b : a,
+  );
+  return logs.map((log) => computeStanding(log, newest, committed));
 }
 
-export function isNewer(one: Position | undefined, other: Position | undefined): boolean {
+export function isNewerPosition(one: Position | undefined, other: Position | undefined): boolean {
   if (one === undefined || other === undefined) return one !== undefined;
   return one.term === other.term ? one.index > other.index : one.term > other.term;
 }
 
-function standingOf(
+function computeStanding(
   { first, last, terms }: ComparedLog,
   newest: ComparedLog,
   committed: bigint,
 ): LogStanding {
-  if (first === undefined || last === undefined || newest.first === undefined) return UNKNOWN;
-  const shared = lastShared(terms, newest.terms);
+  if (first === undefined || last === undefined || newest.first === undefined) return UNKNOWN_STANDING;
+  const shared = findLastSharedIndex(terms, newest.terms);
   const agreesThrough = shared === undefined ? null : String(shared);
   if (newest.last?.term === last.term && newest.last.index === last.index)
     return { standing: 'newest', agreesThrough, deposed: null };
   if (shared === last.index) return { standing: 'behind', agreesThrough, deposed: null };
-  const bothBegin = first.index > newest.first.index ? first.index : newest.first.index;
-  const from = shared === undefined ? bothBegin : shared + 1n;
-  if (from > last.index) return UNKNOWN;
+  const overlapStart = first.index > newest.first.index ? first.index : newest.first.index;
+  const from = shared === undefined ? overlapStart : shared + 1n;
+  if (from > last.index) return UNKNOWN_STANDING;
   const deposed = {
     from: String(from),
     to: String(last.index),
@@ -86,10 +92,10 @@ function standingOf(
 }
 
 /**
- * The last index at which two logs have the same entry. A leader only appends, so logs with entries of the same term
- * agree up to where the first of them has no more of it (§5.3, Log Matching).
+ * Finds the last index at which two logs have the same entry. A leader only appends, so two logs with entries of the
+ * same term match up to the end of the shorter run of that term (§5.3, Log Matching).
  */
-function lastShared(one: readonly TermRun[], other: readonly TermRun[]): bigint | undefined {
+function findLastSharedIndex(one: readonly TermRun[], other: readonly TermRun[]): bigint | undefined {
   let at = other.length - 1;
   for (const { term, to } of one.toReversed()) {
     while ((other[at]?.term ?? 0n) > term) at--;

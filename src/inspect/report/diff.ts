@@ -1,3 +1,5 @@
+// Compares the logs of several nodes index by index, for `raft log diff`.
+
 import { requirePresent } from '../../lib/assert.ts';
 import { DIFF_RANGES_MAX } from '../../lib/limits.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
@@ -6,34 +8,35 @@ import { formatPayloadPreview, type RowOptions } from '../entry/rows.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import { LogCursor, type NamedLog } from '../source/log-cursor.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
-import { type LogStanding, standingsOf, UNKNOWN } from './diff-verdict.ts';
+import { computeStandings, type LogStanding, UNKNOWN_STANDING } from './diff-verdict.ts';
 
+/** One of the distinct entries that the logs have at an index. */
 export interface DiffVersion {
   readonly term: string;
   readonly kind: PayloadKind;
   readonly size: number;
   readonly preview: string;
-  /** The logs that have this version. */
+  /** The names of the logs that have this version. */
   readonly logs: readonly string[];
 }
 
-/** Compares the logs at one index. */
+/** The comparison of the logs at one index. */
 export interface DiffEntry {
   readonly type: 'entry';
   readonly index: string;
   readonly versions: readonly DiffVersion[];
   /** Logs that end before this index. */
   readonly ended: readonly string[];
-  /** Logs that are damaged at this index, or begin after it. */
+  /** Logs that are damaged at this index, or start after it. */
   readonly unreadable: readonly string[];
   /**
-   * The logs have different entries of the same term, or different committed entries. With Raft that is impossible, so
+   * Whether the logs have different entries of the same term, or different committed entries. Raft rules out both, so
    * a log is damaged or belongs to another cluster.
    */
   readonly isConflict: boolean;
 }
 
-/** Consecutive entries of one term that the same logs have. */
+/** Consecutive entries of one term that are in the same set of logs. */
 export interface DiffRange {
   readonly from: string;
   readonly to: string;
@@ -51,13 +54,13 @@ export interface DiffLogSummary extends LogStanding {
   readonly lastTerm: string | null;
   readonly entries: number;
   readonly problems: number;
-  /** The damage is such that its server would not start. */
+  /** Whether the log is so damaged that its server would not start. */
   readonly isDamaged: boolean;
   /** The entries of this log up to this index are known to be committed; "0" if none is. */
   readonly committedThrough: string;
-  /** After the last entry, the log is damaged. There may have been more entries. */
+  /** Whether damage follows the last readable entry, so that there may have been more entries. */
   readonly endsInDamage: boolean;
-  /** The lowest index that the log has twice; null if there is none. */
+  /** The lowest index that occurs twice in the log; null if there is none. */
   readonly twoHistoriesFrom: string | null;
 }
 
@@ -69,20 +72,19 @@ export interface DiffSummary {
   readonly agreeThrough: string | null;
   /** The first index at which the logs differ, or at which one of them has ended; null if there is none. */
   readonly divergeAt: string | null;
-  /** Indexes before `divergeAt` that could not be read in every log. */
+  /** The number of indexes before `divergeAt` that could not be read in every log. */
   readonly notCompared: number;
   /** The entries from `divergeAt` on, in at most `DIFF_RANGES_MAX` ranges. */
   readonly ranges: readonly DiffRange[];
   readonly rangesLeftOut: number;
   /** The number of indexes with a conflict (`isConflict`). */
   readonly conflicts: number;
-  /** The logs that end with the newest entry. None if they contradict each other, or have no entries. */
+  /** The logs that end with the newest entry. Empty if the logs conflict or have no entries. */
   readonly newest: readonly string[];
 }
 
 /**
- * Compares the logs of a cluster. It yields an entry for each index from the first difference on, and returns a
- * summary.
+ * Compares the logs of a cluster. Yields an entry for each index from the first difference on, and returns a summary.
  */
 export async function* diffLogs(
   logs: readonly NamedLog[],
@@ -91,13 +93,13 @@ export async function* diffLogs(
   const cursors: LogCursor[] = [];
   try {
     for (const log of logs) cursors.push(await LogCursor.open(log));
-    const comparison = new Comparison(cursors, secrets);
-    for (let index = lowest(cursors); index !== undefined; index = lowest(cursors)) {
+    const comparison = new LogComparison(cursors, secrets);
+    for (let index = findLowestIndex(cursors); index !== undefined; index = findLowestIndex(cursors)) {
       const entry = comparison.compareAt(index);
       if (entry !== undefined) yield entry;
       for (const cursor of cursors) if (cursor.current?.index === index) await cursor.advance();
     }
-    return comparison.summary();
+    return comparison.summarize();
   } finally {
     for (const cursor of cursors) await cursor.close();
   }
@@ -109,14 +111,17 @@ export function isNothingCompared({ logs, divergeAt, agreeThrough }: DiffSummary
   return divergeAt === null && agreeThrough === null && !areEmpty;
 }
 
-interface Version {
+interface EntryVersion {
   readonly frame: LogEntry;
-  /** See `LogCursor.isOwnCurrent`. Such entries count as the same, whatever is in them. */
-  readonly isOwn: boolean;
+  /**
+   * Whether the server wrote the entry itself instead of receiving it from a leader. Such entries count as equal
+   * whatever they contain.
+   */
+  readonly isSelfWritten: boolean;
   readonly holders: LogCursor[];
 }
 
-interface Range {
+interface EntryRange {
   readonly from: bigint;
   to: bigint;
   readonly term: bigint;
@@ -124,12 +129,12 @@ interface Range {
   readonly unreadable: readonly string[];
 }
 
-class Comparison {
+class LogComparison {
   readonly #cursors: readonly LogCursor[];
   readonly #secrets: SecretMasker | undefined;
-  readonly #ranges: Range[] = [];
+  readonly #ranges: EntryRange[] = [];
   /** Ranges that the next index may extend. */
-  #open: readonly Range[] = [];
+  #openRanges: readonly EntryRange[] = [];
   #rangesLeftOut = 0;
   #agreeThrough: bigint | undefined;
   #divergeAt: bigint | undefined;
@@ -141,42 +146,42 @@ class Comparison {
     this.#secrets = secrets;
   }
 
-  /** Compares the logs at an index that at least one of them has; undefined as long as they agree. */
+  /** Compares the logs at an index that at least one of them has. Returns undefined until the first difference. */
   compareAt(index: bigint): DiffEntry | undefined {
-    const versions = versionsAt(index, this.#cursors);
+    const versions = collectVersions(index, this.#cursors);
     const others = this.#cursors.filter(({ current }) => current?.index !== index);
     const ended = others.filter(({ hasEnded }) => hasEnded);
-    const unreadable = namesOf(others.filter(({ hasEnded }) => !hasEnded));
+    const unreadable = listLogNames(others.filter(({ hasEnded }) => !hasEnded));
     if (this.#divergeAt === undefined && versions.length === 1 && ended.length === 0) {
       if (unreadable.length === 0) this.#agreeThrough = index;
       else this.#notCompared++;
       return undefined;
     }
     this.#divergeAt ??= index;
-    this.#open = versions.map((version) => this.#rangeWith(version, unreadable));
+    this.#openRanges = versions.map((version) => this.#extendOrStartRange(version, unreadable));
     const isConflict = areContradictory(versions);
     if (isConflict) this.#conflicts++;
     return {
       type: 'entry',
       index: String(index),
-      versions: versions.map((version) => describeVersion(version, this.#secrets)),
-      ended: namesOf(ended),
+      versions: versions.map((version) => toDiffVersion(version, this.#secrets)),
+      ended: listLogNames(ended),
       unreadable,
       isConflict,
     };
   }
 
-  summary(): DiffSummary {
-    // Of logs that contradict each other, none can be trusted.
-    const standings = this.#conflicts === 0 ? standingsOf(this.#cursors) : [];
-    const logs = this.#cursors.map((cursor, at) => describeLog(cursor, standings[at] ?? UNKNOWN));
+  summarize(): DiffSummary {
+    // If the logs conflict, none of them can be trusted.
+    const standings = this.#conflicts === 0 ? computeStandings(this.#cursors) : [];
+    const logs = this.#cursors.map((cursor, at) => toLogSummary(cursor, standings[at] ?? UNKNOWN_STANDING));
     return {
       type: 'summary',
       logs,
-      agreeThrough: textOrNull(this.#agreeThrough),
-      divergeAt: textOrNull(this.#divergeAt),
+      agreeThrough: toStringOrNull(this.#agreeThrough),
+      divergeAt: toStringOrNull(this.#divergeAt),
       notCompared: this.#notCompared,
-      ranges: this.#ranges.map(describeRange),
+      ranges: this.#ranges.map(toDiffRange),
       rangesLeftOut: this.#rangesLeftOut,
       conflicts: this.#conflicts,
       newest: logs.filter(({ standing }) => standing === 'newest').map(({ log }) => log),
@@ -184,18 +189,18 @@ class Comparison {
   }
 
   /** Extends the range of the previous entry if the same logs have both, or starts a new range. */
-  #rangeWith({ frame, holders }: Version, unreadable: readonly string[]): Range {
+  #extendOrStartRange({ frame, holders }: EntryVersion, unreadable: readonly string[]): EntryRange {
     const { index, term } = frame;
-    const before = this.#open.find(
+    const previous = this.#openRanges.find(
       (range) =>
         range.to === index - 1n &&
         range.term === term &&
         areSame(range.holders, holders) &&
         areSame(range.unreadable, unreadable),
     );
-    if (before !== undefined) {
-      before.to = index;
-      return before;
+    if (previous !== undefined) {
+      previous.to = index;
+      return previous;
     }
     const range = { from: index, to: index, term, holders, unreadable };
     if (this.#ranges.length < DIFF_RANGES_MAX) this.#ranges.push(range);
@@ -204,8 +209,8 @@ class Comparison {
   }
 }
 
-function versionsAt(index: bigint, cursors: readonly LogCursor[]): readonly Version[] {
-  const versions: Version[] = [];
+function collectVersions(index: bigint, cursors: readonly LogCursor[]): readonly EntryVersion[] {
+  const versions: EntryVersion[] = [];
   for (const cursor of cursors) {
     const frame = cursor.current;
     if (frame?.index !== index) continue;
@@ -213,29 +218,29 @@ function versionsAt(index: bigint, cursors: readonly LogCursor[]): readonly Vers
     const same = versions.find(
       (version) =>
         version.frame.term === frame.term &&
-        (Buffer.compare(version.frame.command, frame.command) === 0 || (isOwn && version.isOwn)),
+        (Buffer.compare(version.frame.command, frame.command) === 0 || (isOwn && version.isSelfWritten)),
     );
-    if (same === undefined) versions.push({ frame, isOwn, holders: [cursor] });
+    if (same === undefined) versions.push({ frame, isSelfWritten: isOwn, holders: [cursor] });
     else same.holders.push(cursor);
   }
   return versions;
 }
 
-function areContradictory(versions: readonly Version[]): boolean {
+function areContradictory(versions: readonly EntryVersion[]): boolean {
   const terms = new Set(versions.map(({ frame }) => frame.term));
-  const committed = versions.filter(({ frame, holders }) => committedIn(holders) >= frame.index);
+  const committed = versions.filter(({ frame, holders }) => getHighestCommitted(holders) >= frame.index);
   return terms.size < versions.length || committed.length > 1;
 }
 
-/** The highest index up to which one of these logs is known to be committed. */
-function committedIn(cursors: readonly LogCursor[]): bigint {
+/** Returns the highest index that any of these logs knows to be committed. */
+function getHighestCommitted(cursors: readonly LogCursor[]): bigint {
   return cursors.reduce(
     (highest, { committedThrough }) => (committedThrough > highest ? committedThrough : highest),
     0n,
   );
 }
 
-function describeVersion({ frame, holders }: Version, secrets: SecretMasker | undefined): DiffVersion {
+function toDiffVersion({ frame, holders }: EntryVersion, secrets: SecretMasker | undefined): DiffVersion {
   const [segment] = requirePresent(holders[0], 'a log with this version').log.location.segments;
   const payload = decodeEntryPayload(secrets?.maskEntry(frame, segment) ?? frame);
   return {
@@ -243,40 +248,40 @@ function describeVersion({ frame, holders }: Version, secrets: SecretMasker | un
     kind: getPayloadKind(payload),
     size: frame.command.length,
     preview: formatPayloadPreview(payload),
-    logs: namesOf(holders),
+    logs: listLogNames(holders),
   };
 }
 
-function describeRange({ from, to, term, holders, unreadable }: Range): DiffRange {
-  const committed = committedIn(holders);
+function toDiffRange({ from, to, term, holders, unreadable }: EntryRange): DiffRange {
+  const committed = getHighestCommitted(holders);
   return {
     from: String(from),
     to: String(to),
     term: String(term),
-    logs: namesOf(holders),
+    logs: listLogNames(holders),
     unreadable,
     committedThrough: committed < from ? null : String(committed < to ? committed : to),
   };
 }
 
-function describeLog(cursor: LogCursor, standing: LogStanding): DiffLogSummary {
+function toLogSummary(cursor: LogCursor, standing: LogStanding): DiffLogSummary {
   const { log, first, last, entries, problems, isDamaged, committedThrough } = cursor;
   return {
     log: log.name,
-    first: textOrNull(first?.index),
-    last: textOrNull(last?.index),
-    lastTerm: textOrNull(last?.term),
+    first: toStringOrNull(first?.index),
+    last: toStringOrNull(last?.index),
+    lastTerm: toStringOrNull(last?.term),
     entries,
     problems,
     isDamaged,
     committedThrough: String(committedThrough),
     endsInDamage: problems > 0 && !cursor.hasEnded,
-    twoHistoriesFrom: textOrNull(cursor.repeatedIndex),
+    twoHistoriesFrom: toStringOrNull(cursor.repeatedIndex),
     ...standing,
   };
 }
 
-function lowest(cursors: readonly LogCursor[]): bigint | undefined {
+function findLowestIndex(cursors: readonly LogCursor[]): bigint | undefined {
   let index: bigint | undefined;
   for (const { current } of cursors) {
     if (current !== undefined && (index === undefined || current.index < index)) index = current.index;
@@ -288,10 +293,10 @@ function areSame<T>(some: readonly T[], others: readonly T[]): boolean {
   return some.length === others.length && some.every((item, at) => item === others[at]);
 }
 
-function namesOf(cursors: readonly LogCursor[]): readonly string[] {
+function listLogNames(cursors: readonly LogCursor[]): readonly string[] {
   return cursors.map(({ log }) => log.name);
 }
 
-function textOrNull(value: bigint | undefined): string | null {
+function toStringOrNull(value: bigint | undefined): string | null {
   return value === undefined ? null : String(value);
 }

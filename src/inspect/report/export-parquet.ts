@@ -5,7 +5,7 @@ import type { LogLocation } from '../source/locate.ts';
 import { type ExportCount, exportRows } from './export.ts';
 import { EXPORT_COLUMNS, type ExportRow } from './export-row.ts';
 
-interface ColumnForm {
+interface ColumnSpec {
   readonly element: Omit<SchemaElement, 'name'>;
   readonly source: Pick<ColumnSource, 'encoding' | 'statistics'>;
 }
@@ -20,43 +20,44 @@ const INT32 = { type: 'INT32' } as const;
 const TEXT = { type: 'BYTE_ARRAY', converted_type: 'UTF8', logical_type: { type: 'STRING' } } as const;
 const BYTES = { type: 'BYTE_ARRAY' } as const;
 
-/** The writer needs several times the memory of a page. */
+/** The Parquet page size. It is small because the writer needs several times this much memory. */
 const PAGE_BYTES = 128 * 1024;
 
-/** For values that rise evenly. */
-const RISING = { encoding: 'DELTA_BINARY_PACKED', statistics: true } as const;
-/** With the minimum and maximum of each row group, so that readers can skip groups. */
-const COUNTED = { statistics: true } as const;
-/** Without statistics, because the writer would keep all texts in memory. */
-const PLAIN_TEXT = { statistics: false } as const;
+/** Column options for values that increase steadily. */
+const DELTA_ENCODED = { encoding: 'DELTA_BINARY_PACKED', statistics: true } as const;
+/** Column options that store the minimum and maximum of each row group, so that readers can skip groups. */
+const WITH_STATISTICS = { statistics: true } as const;
+/** Column options for text. Statistics would make the writer keep all texts in memory. */
+const WITHOUT_STATISTICS = { statistics: false } as const;
 
-const FORMS: Readonly<Record<keyof ExportRow, ColumnForm>> = {
-  index: { element: { ...UINT64, ...REQUIRED }, source: RISING },
-  term: { element: { ...UINT64, ...REQUIRED }, source: COUNTED },
-  segment: { element: { ...TEXT, ...REQUIRED }, source: PLAIN_TEXT },
-  offset: { element: { ...INT64, ...REQUIRED }, source: RISING },
-  size: { element: { ...INT32, ...REQUIRED }, source: COUNTED },
-  kind: { element: { ...TEXT, ...REQUIRED }, source: PLAIN_TEXT },
-  session: { element: { ...TEXT, ...OPTIONAL }, source: PLAIN_TEXT },
-  sequence: { element: { ...INT64, ...OPTIONAL }, source: COUNTED },
-  op: { element: { ...TEXT, ...OPTIONAL }, source: PLAIN_TEXT },
-  key: { element: { ...TEXT, ...OPTIONAL }, source: PLAIN_TEXT },
-  value: { element: { ...TEXT, ...OPTIONAL }, source: PLAIN_TEXT },
-  text: { element: { ...TEXT, ...OPTIONAL }, source: PLAIN_TEXT },
-  command: { element: { ...BYTES, ...REQUIRED }, source: PLAIN_TEXT },
-  expect: { element: { ...TEXT, ...OPTIONAL }, source: PLAIN_TEXT },
-  time: { element: { ...TIME, ...OPTIONAL }, source: COUNTED },
-  caller: { element: { ...TEXT, ...OPTIONAL }, source: PLAIN_TEXT },
+const COLUMN_SPECS: Readonly<Record<keyof ExportRow, ColumnSpec>> = {
+  index: { element: { ...UINT64, ...REQUIRED }, source: DELTA_ENCODED },
+  term: { element: { ...UINT64, ...REQUIRED }, source: WITH_STATISTICS },
+  segment: { element: { ...TEXT, ...REQUIRED }, source: WITHOUT_STATISTICS },
+  offset: { element: { ...INT64, ...REQUIRED }, source: DELTA_ENCODED },
+  size: { element: { ...INT32, ...REQUIRED }, source: WITH_STATISTICS },
+  kind: { element: { ...TEXT, ...REQUIRED }, source: WITHOUT_STATISTICS },
+  session: { element: { ...TEXT, ...OPTIONAL }, source: WITHOUT_STATISTICS },
+  sequence: { element: { ...INT64, ...OPTIONAL }, source: WITH_STATISTICS },
+  op: { element: { ...TEXT, ...OPTIONAL }, source: WITHOUT_STATISTICS },
+  key: { element: { ...TEXT, ...OPTIONAL }, source: WITHOUT_STATISTICS },
+  value: { element: { ...TEXT, ...OPTIONAL }, source: WITHOUT_STATISTICS },
+  text: { element: { ...TEXT, ...OPTIONAL }, source: WITHOUT_STATISTICS },
+  command: { element: { ...BYTES, ...REQUIRED }, source: WITHOUT_STATISTICS },
+  expect: { element: { ...TEXT, ...OPTIONAL }, source: WITHOUT_STATISTICS },
+  time: { element: { ...TIME, ...OPTIONAL }, source: WITH_STATISTICS },
+  caller: { element: { ...TEXT, ...OPTIONAL }, source: WITHOUT_STATISTICS },
 };
 
 const SCHEMA: SchemaElement[] = [
   { name: 'log', num_children: EXPORT_COLUMNS.length },
-  ...EXPORT_COLUMNS.map((name) => ({ name, ...FORMS[name].element })),
+  ...EXPORT_COLUMNS.map((name) => ({ name, ...COLUMN_SPECS[name].element })),
 ];
 
 /**
- * The entries of a log as a Parquet file, in pieces. Memory is limited to one row group (`EXPORT_GROUP_ROWS_MAX` rows
- * or `EXPORT_GROUP_BYTES_MAX` of commands), and two or three kilobytes of the footer for each earlier one.
+ * Yields the entries of a log as a Parquet file, in chunks. Memory use is limited to one row group
+ * (`EXPORT_GROUP_ROWS_MAX` rows or `EXPORT_GROUP_BYTES_MAX` of commands), plus 2 to 3 KB of footer for each earlier
+ * group.
  */
 export async function* exportParquet(
   location: LogLocation,
@@ -70,13 +71,13 @@ export async function* exportParquet(
   for await (const row of exportRows(location, count, options)) {
     group.add(row);
     if (!group.isFull) continue;
-    await parquet.write(group.source());
-    yield taken(sink);
+    await parquet.write(group.toWriteOptions());
+    yield drainBytes(sink);
     group = new RowGroup();
   }
-  if (group.rows > 0) await parquet.write(group.source());
+  if (group.rows > 0) await parquet.write(group.toWriteOptions());
   await parquet.finish();
-  yield taken(sink);
+  yield drainBytes(sink);
 }
 
 class RowGroup {
@@ -93,18 +94,18 @@ class RowGroup {
   }
 
   add(row: ExportRow): void {
-    for (const { name, data } of this.#columns) data.push(parquetValue(row, name));
+    for (const { name, data } of this.#columns) data.push(toParquetValue(row, name));
     this.#rows++;
     this.#bytes += row.size;
   }
 
-  /** The arguments for the writer, as one row group. */
-  source(): Parameters<ParquetWriter['write']>[0] {
+  /** Returns the argument of `ParquetWriter.write` that writes these rows as one row group. */
+  toWriteOptions(): Parameters<ParquetWriter['write']>[0] {
     const columnData = this.#columns.map(({ name, data }) => ({
       name,
       data,
       offsetIndex: false,
-      ...FORMS[name].source,
+      ...COLUMN_SPECS[name].source,
     }));
     return { columnData, rowGroupSize: this.#rows, pageSize: PAGE_BYTES };
   }
@@ -114,7 +115,7 @@ class RowGroup {
  * Converts a value for the writer. Texts become small buffers, because the writer would allocate more for a string. A
  * command is copied, because a view would keep the whole chunk in memory.
  */
-function parquetValue(row: ExportRow, name: keyof ExportRow): unknown {
+function toParquetValue(row: ExportRow, name: keyof ExportRow): unknown {
   switch (name) {
     case 'offset':
       return BigInt(row.offset);
@@ -130,8 +131,8 @@ function parquetValue(row: ExportRow, name: keyof ExportRow): unknown {
   }
 }
 
-/** Takes the written bytes out of the buffer. */
-function taken(sink: ByteWriter): Uint8Array {
+/** Returns a copy of the bytes written so far, and empties the writer's buffer. */
+function drainBytes(sink: ByteWriter): Uint8Array {
   const piece = sink.getBytes().slice();
   sink.index = 0;
   return piece;

@@ -22,19 +22,19 @@ export interface ExportRow {
   readonly command: Uint8Array;
   /** The value that a `cas` compares with; null if the key must not exist. */
   readonly expect: string | null;
-  /** The leader's clock, for no-ops and commands in a session. */
+  /** The time on the leader's clock. Only no-ops and session commands have one. */
   readonly time: Date | null;
   /** The client that sent a command. */
   readonly caller: string | null;
 }
 
-/** New columns go to the end, so that the others keep their positions in CSV. */
+/** The column order. Add new columns at the end, so that existing ones keep their CSV positions. */
 export const EXPORT_COLUMNS = [
   ...(['index', 'term', 'segment', 'offset', 'size', 'kind', 'session', 'sequence'] as const),
   ...(['op', 'key', 'value', 'text', 'command', 'expect', 'time', 'caller'] as const),
 ] as const satisfies readonly (keyof ExportRow)[];
 
-export function exportRow(frame: LogEntry, segment: string): ExportRow {
+export function toExportRow(frame: LogEntry, segment: string): ExportRow {
   const values = new EntryValues(frame);
   const { payload } = values;
   const timeMs = getPayloadTime(payload);

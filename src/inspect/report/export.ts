@@ -7,23 +7,27 @@ import { type RowOptions, readSelectedItems } from '../entry/rows.ts';
 import type { LogLocation } from '../source/locate.ts';
 import type { LogProgress } from '../source/progress.ts';
 import { sourceOf } from '../source/source-of.ts';
-import { EXPORT_COLUMNS, type ExportRow, exportRow } from './export-row.ts';
+import { EXPORT_COLUMNS, type ExportRow, toExportRow } from './export-row.ts';
 
+/** Counters that an export updates while it runs. */
 export interface ExportCount {
   entries: number;
-  /** Damaged places, which are skipped. */
+  /** The number of damaged regions that were skipped. */
   problems: number;
-  /** With `exportOriginal`: entries that are not plain commands, although the Go program treats them as such. */
+  /**
+   * The number of entries that are not plain commands, although peterbourgon/raft will treat them as commands. Only
+   * `exportPeterbourgonLog` counts them.
+   */
   foreign: number;
 }
 
 /** A row of CSV or NDJSON. */
 type TextFields = Readonly<Record<keyof ExportRow, string | number | null>>;
 
-/** Rows are written in pieces of about this length. */
-const PIECE_CHARACTERS = 64 * 1024;
+/** Rows are written in chunks of about this length. */
+const CHUNK_CHARACTERS = 64 * 1024;
 
-/** The rows of a log. Damage is skipped and counted. */
+/** Yields the entries of a log as table rows. Damage is skipped and counted. */
 export async function* exportRows(
   location: LogLocation,
   count: ExportCount,
@@ -34,36 +38,37 @@ export async function* exportRows(
       if (!isPreallocated(item.problem)) count.problems++;
       continue;
     }
-    // A table has each index once.
+    // Skip overwritten entries, so that each index appears once.
     if (item.isOverwritten === true) continue;
     count.entries++;
-    yield exportRow(item.frame, segment.name);
+    yield toExportRow(item.frame, segment.name);
   }
 }
 
-/** The entries of a log as NDJSON or CSV, in pieces of many lines. */
+/** Yields the entries of a log as NDJSON or CSV, in chunks of many lines. */
 export async function* exportTable(
   location: LogLocation,
   format: 'ndjson' | 'csv',
   count: ExportCount,
   options: RowOptions = {},
 ): AsyncGenerator<string, void> {
-  let piece = format === 'csv' ? `${EXPORT_COLUMNS.join(',')}\n` : '';
+  let chunk = format === 'csv' ? `${EXPORT_COLUMNS.join(',')}\n` : '';
   for await (const row of exportRows(location, count, options)) {
-    const fields = textFields(row);
-    piece += format === 'csv' ? csvLine(fields) : `${JSON.stringify(fields)}\n`;
-    if (piece.length < PIECE_CHARACTERS) continue;
-    yield piece;
-    piece = '';
+    const fields = toTextFields(row);
+    chunk += format === 'csv' ? formatCsvLine(fields) : `${JSON.stringify(fields)}\n`;
+    if (chunk.length < CHUNK_CHARACTERS) continue;
+    yield chunk;
+    chunk = '';
   }
-  if (piece !== '') yield piece;
+  if (chunk !== '') yield chunk;
 }
 
 /**
- * The entries from index 1 through `through` as a log file of peterbourgon/raft. That program treats every entry in a
- * log as committed, so the caller must not export others. Errors: `damaged` if an entry is damaged or missing.
+ * Yields the entries from index 1 to `through` as a log file of peterbourgon/raft. That program treats every entry in
+ * a log as committed, so the caller must export only committed entries. Throws `damaged` if an entry is damaged or
+ * missing.
  */
-export async function* exportOriginal(
+export async function* exportPeterbourgonLog(
   location: LogLocation,
   through: bigint,
   count: ExportCount,
@@ -75,20 +80,20 @@ export async function* exportOriginal(
     const { item } = found;
     if (item.type === 'problem') {
       if (!item.problem.fatal) continue;
-      throw incomplete(location, last, through);
+      throw createIncompleteLogError(location, last, through);
     }
-    if (item.frame.index !== last + 1n) throw incomplete(location, last, through);
+    if (item.frame.index !== last + 1n) throw createIncompleteLogError(location, last, through);
     progress?.(found);
     last = item.frame.index;
     count.entries++;
     if (new EntryValues(item.frame).kind !== 'command') count.foreign++;
     yield encodeRawFrame(item.frame);
   }
-  if (last < through) throw incomplete(location, last, through);
+  if (last < through) throw createIncompleteLogError(location, last, through);
 }
 
-/** A uint64 becomes a decimal string, so that no reader rounds it. */
-function textFields(row: ExportRow): TextFields {
+/** Converts a row for CSV or NDJSON. A uint64 becomes a decimal string, so that no reader rounds it. */
+function toTextFields(row: ExportRow): TextFields {
   return {
     ...row,
     index: String(row.index),
@@ -99,18 +104,21 @@ function textFields(row: ExportRow): TextFields {
   };
 }
 
-/** RFC 4180 with line feeds. Null is an empty field, and an empty text is in quotes. */
-function csvLine(fields: TextFields): string {
-  return `${EXPORT_COLUMNS.map((column) => csvField(fields[column])).join(',')}\n`;
+/**
+ * Formats a row as in RFC 4180, but ends it with a line feed. Null becomes an empty field, and an empty string is
+ * quoted.
+ */
+function formatCsvLine(fields: TextFields): string {
+  return `${EXPORT_COLUMNS.map((column) => formatCsvField(fields[column])).join(',')}\n`;
 }
 
-function csvField(value: string | number | null): string {
+function formatCsvField(value: string | number | null): string {
   if (value === null) return '';
   const text = String(value);
   return text === '' || /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
-function incomplete(location: LogLocation, last: bigint, through: bigint): RaftError {
+function createIncompleteLogError(location: LogLocation, last: bigint, through: bigint): RaftError {
   const what =
     last === 0n ? 'does not begin with a valid entry of index 1' : `is only valid up to index ${last}`;
   return new RaftError(

@@ -1,9 +1,9 @@
 import type { Tally } from './tally.ts';
 
-interface Hitter {
+interface Counter {
   entries: number;
   bytes: number;
-  /** Only the bytes that were not subtracted. */
+  /** The Misra-Gries counter: `bytes` minus what evictions have subtracted. */
   credit: number;
   firstValueBytes?: number;
   lastValueBytes?: number;
@@ -11,59 +11,59 @@ interface Hitter {
 
 export interface HeavyHitter extends Tally {
   readonly name: string;
-  /** The length of the first and of the last value; undefined if there was none. */
+  /** The lengths of the first and the last value; undefined if there was no value. */
   readonly firstValueBytes?: number;
   readonly lastValueBytes?: number;
 }
 
 /**
- * Finds the names with the most bytes in bounded memory, as Misra and Gries (1982) do: if there are too many names, the
- * lighter half is forgotten, and as much is subtracted from the others. All counts are exact until then, and later lower
- * bounds.
+ * Finds the names with the most bytes in bounded memory, with the algorithm of Misra and Gries (1982). If there are
+ * too many names, the median is subtracted from all counters and the lighter half is evicted. Counts are exact until
+ * the first eviction, and lower bounds after it.
  */
 export class HeavyHitters {
   readonly #namesMax: number;
-  readonly #found = new Map<string, Hitter>();
-  #missedMax = 0;
+  readonly #counters = new Map<string, Counter>();
+  #undercountBytesMax = 0;
 
   constructor(namesMax: number) {
     this.#namesMax = namesMax;
   }
 
-  /** No name has more bytes than this that are not counted. 0: all counts are exact. */
-  get missedMax(): number {
-    return this.#missedMax;
+  /** The maximum number of bytes by which any name is undercounted. 0 means that all counts are exact. */
+  get undercountBytesMax(): number {
+    return this.#undercountBytesMax;
   }
 
   add(name: string, bytes: number, valueBytes?: number): void {
-    let hitter = this.#found.get(name);
-    if (hitter === undefined) {
-      if (this.#found.size >= this.#namesMax) this.#forgetHalf();
-      hitter = { entries: 0, bytes: 0, credit: 0 };
-      this.#found.set(name, hitter);
+    let counter = this.#counters.get(name);
+    if (counter === undefined) {
+      if (this.#counters.size >= this.#namesMax) this.#evictLighterHalf();
+      counter = { entries: 0, bytes: 0, credit: 0 };
+      this.#counters.set(name, counter);
     }
-    hitter.entries++;
-    hitter.bytes += bytes;
-    hitter.credit += bytes;
+    counter.entries++;
+    counter.bytes += bytes;
+    counter.credit += bytes;
     if (valueBytes === undefined) return;
-    hitter.firstValueBytes ??= valueBytes;
-    hitter.lastValueBytes = valueBytes;
+    counter.firstValueBytes ??= valueBytes;
+    counter.lastValueBytes = valueBytes;
   }
 
-  /** The heaviest first. */
-  all(): readonly HeavyHitter[] {
-    return [...this.#found]
-      .map(([name, { credit: _, ...hitter }]) => ({ name, ...hitter }))
+  /** Lists the tracked names, most bytes first. */
+  list(): readonly HeavyHitter[] {
+    return [...this.#counters]
+      .map(([name, { credit: _, ...counter }]) => ({ name, ...counter }))
       .sort((a, b) => b.bytes - a.bytes || b.entries - a.entries);
   }
 
-  #forgetHalf(): void {
-    const credits = Float64Array.from(this.#found.values(), ({ credit }) => credit).sort();
+  #evictLighterHalf(): void {
+    const credits = Float64Array.from(this.#counters.values(), ({ credit }) => credit).sort();
     const median = credits[Math.floor(credits.length / 2)] ?? 0;
-    this.#missedMax += median;
-    for (const [name, hitter] of this.#found) {
-      hitter.credit -= median;
-      if (hitter.credit <= 0) this.#found.delete(name);
+    this.#undercountBytesMax += median;
+    for (const [name, counter] of this.#counters) {
+      counter.credit -= median;
+      if (counter.credit <= 0) this.#counters.delete(name);
     }
   }
 }

@@ -17,49 +17,53 @@ import type { EntryWrites } from '../systems/entry-writes.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import { type HeavyHitter, HeavyHitters } from './heavy-hitters.ts';
 import {
-  byBytes,
-  count,
-  countPrefix,
+  addToBoundedTally,
+  addToTally,
+  getKeyPrefix,
   type PrefixOptions,
-  prefixOf,
+  sortTalliesByBytes,
   type Tallies,
   type Tally,
 } from './tally.ts';
 
 /**
- * Statistics of a log, as `raft log stats --json` prints them. Every uint64 is a decimal string; bytes are of frames.
+ * Statistics of a log, as `raft log stats --json` prints them. Every uint64 is a decimal string. Byte counts include
+ * frame headers.
  */
 export interface LogStats {
   readonly log: string;
   readonly segments: number;
   readonly entries: number;
   readonly bytes: number;
-  /** Damaged places, without preallocated zeros. */
+  /** The number of damaged ranges, excluding preallocated zeros. */
   readonly problems: number;
   readonly first: StatsPosition | null;
   readonly last: StatsPosition | null;
-  /** The first `STATS_TERMS_MAX` terms, in the order of the log. */
+  /** The first `STATS_TERMS_MAX` terms, in log order. */
   readonly terms: readonly TermStats[];
   readonly termsLeftOut: number;
-  /** Terms without an entry, between the first and the last one. */
+  /** The terms without entries, between the first and the last term. */
   readonly emptyTerms: readonly TermRange[];
   readonly kinds: readonly KindStats[];
-  /** Entries by the length of their commands, in powers of two. */
+  /** A histogram of command sizes, with power-of-two buckets. */
   readonly sizes: readonly SizeStats[];
   readonly largest: readonly LargeEntry[];
-  /** Of key-value commands. */
+  /** Key-value commands, grouped by operation. */
   readonly operations: readonly GroupStats[];
-  /** Of the keys in key-value commands. Prefixes beyond `STATS_GROUPS_MAX` are one group with the name null. */
+  /** Key-value commands, grouped by key prefix. Prefixes beyond `STATS_GROUPS_MAX` form one group with a null name. */
   readonly prefixes: readonly PrefixStats[];
-  /** Who sent the commands. Those that do not show it have the name "". Clients beyond `STATS_GROUPS_MAX` have the name null. */
+  /**
+   * Commands, grouped by the client that sent them. Unknown clients have the name "". Clients beyond
+   * `STATS_GROUPS_MAX` form one group with a null name.
+   */
   readonly clients: readonly GroupStats[];
-  /** Those with the most bytes. */
+  /** The keys with the most bytes written. */
   readonly keys: readonly KeyStats[];
-  /** Those whose values have grown most, from the first to the last that the log has. */
+  /** The keys whose values grew most between their first and last write in the log. */
   readonly growingKeys: readonly KeyStats[];
-  /** So many bytes may be missing in the counts of each key. 0: they are exact. */
+  /** The maximum amount by which a key's byte count may be too low; 0 if the counts are exact. */
   readonly keyBytesMissedMax: number;
-  /** The same of each client of a prefix. */
+  /** The maximum amount by which a client's byte count within a prefix may be too low. */
   readonly prefixClientBytesMissedMax: number;
 }
 
@@ -74,7 +78,7 @@ export interface TermStats extends Tally {
   readonly lastIndex: string;
 }
 
-/** Both are included. */
+/** An inclusive range of terms. */
 export interface TermRange {
   readonly from: string;
   readonly to: string;
@@ -84,7 +88,7 @@ export interface KindStats extends Tally {
   readonly kind: PayloadKind;
 }
 
-/** Commands of at least `from` and at most `to` bytes. */
+/** A histogram bucket: commands of `from` to `to` bytes, inclusive. */
 export interface SizeStats extends Tally {
   readonly from: number;
   readonly to: number;
@@ -94,7 +98,7 @@ export interface LargeEntry {
   readonly index: string;
   readonly term: string;
   readonly kind: PayloadKind;
-  /** Bytes of the command. */
+  /** The size of the command in bytes. */
   readonly size: number;
   readonly preview: string;
 }
@@ -104,32 +108,32 @@ export interface GroupStats extends Tally {
 }
 
 export interface PrefixStats extends GroupStats {
-  /** The busiest ones. */
+  /** The busiest clients of this prefix. */
   readonly clients: readonly GroupStats[];
 }
 
 export interface KeyStats extends Tally {
   readonly key: string;
-  /** The length of the first and of the last value in the log; null if it has none. */
+  /** The sizes of the key's first and last value in the log; null if the log contains no value for it. */
   readonly firstValueBytes: number | null;
   readonly lastValueBytes: number | null;
 }
 
-/** Counts a log, or a selection of it, in one pass and bounded memory. */
-export async function statsOf(
+/** Computes the statistics of a log or a selection, in one pass and bounded memory. */
+export async function computeLogStats(
   location: LogLocation,
   options: RowOptions & PrefixOptions = {},
 ): Promise<LogStats> {
-  // Only the largest entries are shown, so only their secrets are masked.
+  // Only the largest entries are printed, so only they need masking.
   const { secrets: _, ...readOptions } = options;
-  const counts = new Counts(options);
-  const writesOf = await sourceOf(location).writes();
+  const counts = new StatsCollector(options);
+  const decodeWrites = await sourceOf(location).writes();
   const items = readSelectedItems(location, { ...readOptions, marksOverwritten: false });
   for await (const { item, segment } of items) {
-    if (item.type === 'entry') counts.add(item.frame, segment, writesOf(item.frame));
+    if (item.type === 'entry') counts.add(item.frame, segment, decodeWrites(item.frame));
     else if (!isPreallocated(item.problem)) counts.problems++;
   }
-  return counts.stats(location);
+  return counts.buildStats(location);
 }
 
 type CountOptions = PrefixOptions & Pick<RowOptions, 'secrets'>;
@@ -142,23 +146,23 @@ interface TermCount {
   bytes: number;
 }
 
-class Counts {
+class StatsCollector {
   problems = 0;
   readonly #kinds: Tallies<PayloadKind> = new Map();
-  /** By the highest power of two that is not longer; 0 for no bytes. */
+  /** Keyed by the command size, rounded down to a power of two; 0 for empty commands. */
   readonly #sizes: Tallies<number> = new Map();
   readonly #operations: Tallies<string> = new Map();
   readonly #prefixes: Tallies<string | null> = new Map();
   readonly #clients: Tallies<string | null> = new Map();
   readonly #keys = new HeavyHitters(STATS_NAMES_MAX);
-  /** By the prefix and the client, with a zero between them. */
-  readonly #clientsOfPrefixes = new HeavyHitters(STATS_NAMES_MAX);
+  /** Keyed by prefix and client, joined with a NUL character. */
+  readonly #prefixClients = new HeavyHitters(STATS_NAMES_MAX);
   readonly #options: CountOptions;
   readonly #terms: TermCount[] = [];
   #termsLeftOut = 0;
   readonly #emptyTerms: TermRange[] = [];
   #term: TermCount | undefined;
-  /** The largest first. */
+  /** The largest entries, in descending order of size. */
   #largest: readonly LargeEntry[] = [];
   #entries = 0;
   #bytes = 0;
@@ -175,34 +179,35 @@ class Counts {
     const bytes = getStoredSize(frame);
     this.#entries++;
     this.#bytes += bytes;
-    count(this.#kinds, kind, bytes);
-    count(this.#sizes, size === 0 ? 0 : 2 ** Math.floor(Math.log2(size)), bytes);
-    if (kind === 'command' || kind === 'session') countPrefix(this.#clients, client, bytes, STATS_GROUPS_MAX);
+    addToTally(this.#kinds, kind, bytes);
+    addToTally(this.#sizes, size === 0 ? 0 : 2 ** Math.floor(Math.log2(size)), bytes);
+    if (kind === 'command' || kind === 'session')
+      addToBoundedTally(this.#clients, client, bytes, STATS_GROUPS_MAX);
     for (const { op, key, group, valueBytes, isRead } of changes) {
-      if (op !== '') count(this.#operations, op, bytes);
+      if (op !== '') addToTally(this.#operations, op, bytes);
       if (key === '') continue;
-      const prefix = this.#hasOwnPrefix || group === undefined ? prefixOf(key, this.#options) : group;
-      countPrefix(this.#prefixes, prefix, bytes, STATS_GROUPS_MAX);
-      if (client !== '') this.#clientsOfPrefixes.add(`${prefix}\0${client}`, bytes);
+      const prefix = this.#hasCustomPrefix || group === undefined ? getKeyPrefix(key, this.#options) : group;
+      addToBoundedTally(this.#prefixes, prefix, bytes, STATS_GROUPS_MAX);
+      if (client !== '') this.#prefixClients.add(`${prefix}\0${client}`, bytes);
       if (isRead !== true) this.#keys.add(key, bytes, valueBytes);
     }
     this.#countTerm(frame, bytes);
-    this.#keepLargest(frame, segment);
+    this.#trackLargest(frame, segment);
     this.#last = { index, term };
     this.#first ??= this.#last;
   }
 
-  stats(location: LogLocation): LogStats {
-    const keys = this.#keys.all();
-    const clientsOf = this.#clientsByPrefix();
+  buildStats(location: LogLocation): LogStats {
+    const keys = this.#keys.list();
+    const clientsByPrefix = this.#groupClientsByPrefix();
     return {
       log: location.path,
       segments: location.segments.length,
       entries: this.#entries,
       bytes: this.#bytes,
       problems: this.problems,
-      first: positionOf(this.#first),
-      last: positionOf(this.#last),
+      first: toStatsPosition(this.#first),
+      last: toStatsPosition(this.#last),
       terms: this.#terms.map(({ term, entries, bytes, firstIndex, lastIndex }) => ({
         term: String(term),
         entries,
@@ -212,32 +217,32 @@ class Counts {
       })),
       termsLeftOut: this.#termsLeftOut,
       emptyTerms: this.#emptyTerms,
-      kinds: byBytes(this.#kinds).map(([kind, tally]) => ({ kind, ...tally })),
+      kinds: sortTalliesByBytes(this.#kinds).map(([kind, tally]) => ({ kind, ...tally })),
       sizes: [...this.#sizes]
         .sort(([a], [b]) => a - b)
         .map(([from, tally]) => ({ from, to: Math.max(0, 2 * from - 1), ...tally })),
       largest: this.#largest,
-      operations: byBytes(this.#operations).map(([name, tally]) => ({ name, ...tally })),
-      prefixes: byBytes(this.#prefixes).map(([name, tally]) => ({
+      operations: sortTalliesByBytes(this.#operations).map(([name, tally]) => ({ name, ...tally })),
+      prefixes: sortTalliesByBytes(this.#prefixes).map(([name, tally]) => ({
         name,
         ...tally,
-        clients: clientsOf.get(name) ?? [],
+        clients: clientsByPrefix.get(name) ?? [],
       })),
-      clients: byBytes(this.#clients).map(([name, tally]) => ({ name, ...tally })),
-      keys: keys.slice(0, STATS_KEYS_MAX).map(keyStats),
+      clients: sortTalliesByBytes(this.#clients).map(([name, tally]) => ({ name, ...tally })),
+      keys: keys.slice(0, STATS_KEYS_MAX).map(toKeyStats),
       growingKeys: keys
-        .filter((key) => growthOf(key) > 0)
-        .sort((a, b) => growthOf(b) - growthOf(a))
+        .filter((key) => computeGrowth(key) > 0)
+        .sort((a, b) => computeGrowth(b) - computeGrowth(a))
         .slice(0, STATS_KEYS_MAX)
-        .map(keyStats),
-      keyBytesMissedMax: this.#keys.missedMax,
-      prefixClientBytesMissedMax: this.#clientsOfPrefixes.missedMax,
+        .map(toKeyStats),
+      keyBytesMissedMax: this.#keys.undercountBytesMax,
+      prefixClientBytesMissedMax: this.#prefixClients.undercountBytesMax,
     };
   }
 
-  #clientsByPrefix(): ReadonlyMap<string | null, readonly GroupStats[]> {
+  #groupClientsByPrefix(): ReadonlyMap<string | null, readonly GroupStats[]> {
     const found = new Map<string, GroupStats[]>();
-    for (const { name, entries, bytes } of this.#clientsOfPrefixes.all()) {
+    for (const { name, entries, bytes } of this.#prefixClients.list()) {
       const end = name.lastIndexOf('\0');
       const prefix = name.slice(0, end);
       const clients = found.get(prefix) ?? [];
@@ -262,35 +267,35 @@ class Counts {
     else this.#termsLeftOut++;
   }
 
-  get #hasOwnPrefix(): boolean {
+  get #hasCustomPrefix(): boolean {
     const { separators, depth } = this.#options;
     return separators !== undefined || depth !== undefined;
   }
 
-  #keepLargest(frame: LogEntry, segment: SegmentFile): void {
+  #trackLargest(frame: LogEntry, segment: SegmentFile): void {
     const smallest = this.#largest[STATS_LARGEST_MAX - 1];
     if (smallest !== undefined && getCommandSize(frame) <= smallest.size) return;
     const shown = this.#options.secrets?.maskEntry(frame, segment) ?? frame;
-    this.#largest = [...this.#largest, largeEntry(shown)]
+    this.#largest = [...this.#largest, toLargeEntry(shown)]
       .sort((a, b) => b.size - a.size)
       .slice(0, STATS_LARGEST_MAX);
   }
 }
 
-function growthOf({ firstValueBytes = 0, lastValueBytes = 0 }: HeavyHitter): number {
+function computeGrowth({ firstValueBytes = 0, lastValueBytes = 0 }: HeavyHitter): number {
   return lastValueBytes - firstValueBytes;
 }
 
-function keyStats({ name, entries, bytes, firstValueBytes, lastValueBytes }: HeavyHitter): KeyStats {
+function toKeyStats({ name, entries, bytes, firstValueBytes, lastValueBytes }: HeavyHitter): KeyStats {
   const values = { firstValueBytes: firstValueBytes ?? null, lastValueBytes: lastValueBytes ?? null };
   return { key: name, entries, bytes, ...values };
 }
 
-function positionOf(position: Position | undefined): StatsPosition | null {
+function toStatsPosition(position: Position | undefined): StatsPosition | null {
   return position === undefined ? null : { index: String(position.index), term: String(position.term) };
 }
 
-function largeEntry(frame: LogEntry): LargeEntry {
+function toLargeEntry(frame: LogEntry): LargeEntry {
   const { index, term } = frame;
   const payload = decodeEntryPayload(frame);
   return {
