@@ -4,7 +4,7 @@ import { replayLog, startReplay } from '../../src/inspect/replay/replay.ts';
 import { StateTimeline } from '../../src/inspect/replay/state-timeline.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
 import { verifySnapshots } from '../../src/inspect/source/snapshot-file.ts';
-import { sourceOf } from '../../src/inspect/source/source-of.ts';
+import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { verifyLog } from '../../src/inspect/source/verify.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
@@ -51,7 +51,7 @@ it('a log that continues from a snapshot is whole, and has the same state as the
 it('the changes of a key begin with its value in the snapshot', async () => {
   await using dir = await TempDir.make();
   const location = await compactedLog(dir);
-  const history = await readKeyHistory(sourceOf(location), 'key-1');
+  const history = await readKeyHistory(createLogSource(location), 'key-1');
   expect(history.startIndex).toBe(6n);
   expect(await collect(history.changes)).toMatchObject([{ index: '8', before: '5', after: '8' }]);
 });

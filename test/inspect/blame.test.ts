@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { readKeyHistory } from '../../src/inspect/replay/blame.ts';
 import type { KeyChange } from '../../src/inspect/replay/log-replay.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
-import { sourceOf } from '../../src/inspect/source/source-of.ts';
+import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { type Content, entriesOf, NOOP, TIME_MS } from './entries.ts';
 import { collect, TempDir } from './temp-dir.ts';
@@ -31,7 +31,7 @@ async function logIn(dir: TempDir): Promise<LogLocation> {
 }
 
 async function changesOf(location: LogLocation, key: string): Promise<readonly KeyChange[]> {
-  return await collect((await readKeyHistory(sourceOf(location), key)).changes);
+  return await collect((await readKeyHistory(createLogSource(location), key)).changes);
 }
 
 describe('the changes of a key', () => {
@@ -56,7 +56,7 @@ describe('the changes of a key', () => {
   it('together are all changes of the log', async () => {
     await using dir = await TempDir.make();
     const location = await logIn(dir);
-    const replay = await sourceOf(location).replay({ goal: 'changes' });
+    const replay = await createLogSource(location).replay({ goal: 'changes' });
     const recorder = replay.createRecorder({});
     const all: KeyChange[] = [];
     for (const entry of (await collect(replay.batches)).flat())

@@ -2,7 +2,7 @@ import { appendFile, mkdir, readFile, rm, truncate, writeFile } from 'node:fs/pr
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { inspectLog } from '../../src/inspect/entry/rows.ts';
-import { refuseLostLog } from '../../src/inspect/source/commit-hint.ts';
+import { throwIfLogLost } from '../../src/inspect/source/commit-hint.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { verifyLog } from '../../src/inspect/source/verify.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
@@ -141,15 +141,15 @@ describe('a log in a data directory whose commit hint is known', () => {
     await mkdir(join(dir.path, 'log'));
     await dir.write('commit', encodeCommitHint(logIndex(9)));
     for (const named of [dir.path, join(dir.path, 'log')]) {
-      await expect(refuseLostLog(named)).rejects.toMatchObject({
+      await expect(throwIfLogLost(named)).rejects.toMatchObject({
         code: 'damaged',
         message: expect.stringContaining('entries up to 9 are known to be committed'),
       });
     }
     await dir.write('commit', encodeCommitHint(logIndex(0)));
-    await refuseLostLog(dir.path);
-    await refuseLostLog(join(dir.path, 'absent'));
-    await refuseLostLog(join(dir.path, 'commit', 'inside'));
+    await throwIfLogLost(dir.path);
+    await throwIfLogLost(join(dir.path, 'absent'));
+    await throwIfLogLost(join(dir.path, 'commit', 'inside'));
   });
 
   it('is shown by inspect with the same weight', async () => {

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { checkStateFile } from '../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
-import type { Verdict } from '../../src/inspect/source/log-source.ts';
-import { sourceOf } from '../../src/inspect/source/source-of.ts';
+import type { VerifySummary } from '../../src/inspect/source/log-source.ts';
+import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { WalWriter } from '../support/etcd-wal.ts';
 import { TempDir } from './temp-dir.ts';
@@ -16,8 +16,8 @@ const STATE = 'member/snap/db';
 const RECORD = 8136;
 const SNAPSHOT = 'member/snap/0000000000000002-0000000000000029.snap';
 
-async function verdictOn(directory: string): Promise<Verdict> {
-  const reports = sourceOf(await locateAnyLog(directory)).verify();
+async function verdictOn(directory: string): Promise<VerifySummary> {
+  const reports = createLogSource(await locateAnyLog(directory)).verify();
   for (;;) {
     const { done, value } = await reports.next();
     if (done === true) return value;

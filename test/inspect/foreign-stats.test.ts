@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { spaceLines, statsLines } from '../../src/cli/log/stats-lines.ts';
 import { computeLogStats } from '../../src/inspect/report/stats.ts';
-import { spaceInFile } from '../../src/inspect/source/foreign/space.ts';
+import { measureStateFile } from '../../src/inspect/source/foreign/space.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
-import { sourceOf } from '../../src/inspect/source/source-of.ts';
+import { createLogSource } from '../../src/inspect/source/source-of.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures');
 
@@ -62,7 +62,7 @@ it('of Consul, nodes are clients, and of Vault its mounts', async () => {
 
 it('the space is that of the log and of each part of the state beside it', async () => {
   const spaceOf = async (name: string) => {
-    const space = await sourceOf(await locateAnyLog(join(FIXTURES, name))).space();
+    const space = await createLogSource(await locateAnyLog(join(FIXTURES, name))).measureSpace();
     return space?.isExact === true
       ? Object.fromEntries(space.parts.map((part) => [part.name, part.bytes]))
       : undefined;
@@ -87,7 +87,7 @@ it('the space is that of the log and of each part of the state beside it', async
 });
 
 it('a backup shows its space, and what frees it', async () => {
-  const space = await spaceInFile(join(FIXTURES, 'etcd/backup.db'));
+  const space = await measureStateFile(join(FIXTURES, 'etcd/backup.db'));
   expect(space && spaceLines({ ...space, file: 'backup.db' })).toBe(
     [
       'space of backup.db',
@@ -97,5 +97,5 @@ it('a backup shows its space, and what frees it', async () => {
       '  free pages      12.0 KiB  etcdctl defrag',
     ].join('\n'),
   );
-  expect(await spaceInFile(join(FIXTURES, 'raft-boltdb/consul.db'))).toBeUndefined();
+  expect(await measureStateFile(join(FIXTURES, 'raft-boltdb/consul.db'))).toBeUndefined();
 });

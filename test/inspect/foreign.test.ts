@@ -14,7 +14,7 @@ import { ForeignIndexer } from '../../src/inspect/source/foreign/indexer.ts';
 import { verifyForeignLog } from '../../src/inspect/source/foreign/verify.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import type { NamedLog } from '../../src/inspect/source/log-cursor.ts';
-import { sourceOf } from '../../src/inspect/source/source-of.ts';
+import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { WalWriter } from '../support/etcd-wal.ts';
 import { collect, TempDir } from './temp-dir.ts';
@@ -199,7 +199,7 @@ it('the advice for a damaged member of etcd has its name, its id and its address
   // In the last record.
   bytes[bytes.findLastIndex((byte) => byte !== 0) - 8] = 0xff;
   const location = await locateAnyLog(await dir.write(WAL, bytes));
-  const reports = sourceOf(location).verify();
+  const reports = createLogSource(location).verify();
   let step = await reports.next();
   while (step.done !== true) step = await reports.next();
   expect(step.value.ok).toBe(false);

@@ -3,7 +3,7 @@ import { dumpLog } from '../../src/inspect/entry/rows.ts';
 import { readKeyHistory } from '../../src/inspect/replay/blame.ts';
 import { replayLog, startReplay } from '../../src/inspect/replay/replay.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
-import { sourceOf } from '../../src/inspect/source/source-of.ts';
+import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodePayload } from '../../src/raft/model/entry.ts';
@@ -47,7 +47,7 @@ it('the log tools apply entries of format 1 by its rules, and show no time for t
     ['z', '1\r'],
   ]);
 
-  const changes = await collect((await readKeyHistory(sourceOf(location), 'y')).changes);
+  const changes = await collect((await readKeyHistory(createLogSource(location), 'y')).changes);
   expect(changes.map(({ op, time, after }) => [op, time, after])).toEqual([
     ['put', null, '1'],
     ['delete', null, null],

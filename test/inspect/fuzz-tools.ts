@@ -18,8 +18,8 @@ import { type ExportCount, exportPeterbourgonLog, exportTable } from '../../src/
 import { exportParquet } from '../../src/inspect/report/export-parquet.ts';
 import { computeLogStats } from '../../src/inspect/report/stats.ts';
 import type { NamedLog } from '../../src/inspect/source/log-cursor.ts';
-import { logProgress } from '../../src/inspect/source/progress.ts';
-import { sourceOf } from '../../src/inspect/source/source-of.ts';
+import { createLogProgress } from '../../src/inspect/source/progress.ts';
+import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { verifyLog } from '../../src/inspect/source/verify.ts';
 import { assert } from '../../src/lib/assert.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
@@ -52,7 +52,7 @@ export async function tryAllTools({ first, second, isNamedTruly }: LogPair): Pro
   await exportAs(log, entries);
   await answered(() => compare(log, other));
   await answered(() => collect(replayLog(log.location, new Replay(), log)));
-  await answered(() => bisectLog(sourceOf(log.location), WHEN, log));
+  await answered(() => bisectLog(createLogSource(log.location), WHEN, log));
   for (const donor of [undefined, other]) await answered(() => planFor(log, donor));
   const [before, donor] = [await goodFrames(log.location), await goodFrames(other.location)];
   await answered(async () => {
@@ -96,7 +96,7 @@ async function lookAt({
     entries += report.entries;
     isWhole &&= report.ok;
   }
-  const progress = await logProgress(location, () => {});
+  const progress = await createLogProgress(location, () => {});
   const options = { writer, progress };
   const rows = await collect(inspectLog(location, options));
   for (const row of rows) inspectLine(row);

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { dumpLog } from '../../src/inspect/entry/rows.ts';
 import { followLog } from '../../src/inspect/source/follow.ts';
-import { serverFiles } from '../../src/inspect/source/foreign/server-files.ts';
+import { createServerFiles } from '../../src/inspect/source/foreign/server-files.ts';
 import { verifyForeignLog } from '../../src/inspect/source/foreign/verify.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
-import type { Verdict } from '../../src/inspect/source/log-source.ts';
-import { sourceOf } from '../../src/inspect/source/source-of.ts';
+import type { VerifySummary } from '../../src/inspect/source/log-source.ts';
+import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { replaceLines } from '../../src/inspect/systems/hashicorp/advice.ts';
 import { conclude } from '../../src/inspect/systems/hashicorp/would-start.ts';
 import { SegmentWriter, segmentFile } from '../support/raft-wal.ts';
@@ -96,11 +96,11 @@ describe('whether a server would start', () => {
     const dir = await TempDir.make();
     await cp(join(FIXTURES, fixture), dir.path, { recursive: true });
     await change(dir);
-    const reports = sourceOf(await locateAnyLog(dir.path)).verify();
+    const reports = createLogSource(await locateAnyLog(dir.path)).verify();
     let step = await reports.next();
     while (step.done !== true) step = await reports.next();
     await dir[Symbol.asyncDispose]();
-    const { ok, failure, advice, states = [] }: Verdict = step.value;
+    const { ok, failure, advice, states = [] }: VerifySummary = step.value;
     const text = advice.join('\n').replaceAll(dir.path, 'DIR');
     return {
       ok,
@@ -276,7 +276,7 @@ describe('whether a server would start', () => {
       const log = { ok: true, isWhole: true, facts, committedThrough: 0n, first: position, last: position };
       const { advice } = await conclude(
         { ...log, members: async () => new Map() },
-        serverFiles(join(FIXTURES, 'vault/v1/raft')),
+        createServerFiles(join(FIXTURES, 'vault/v1/raft')),
         { raftDirectory: '.', onDamage: '', readLast: async () => 1n },
       );
       expect(advice[0]).toMatch(/^If most of the other servers run/);
@@ -324,7 +324,7 @@ describe('whether a server would start', () => {
     await using dir = await TempDir.make();
     await dir.write('raft/wal/wal-meta.db', new Uint8Array(8192));
     const segment = new SegmentWriter(100, 7).batch({ index: 100, term: 2, text: '{}' }).file();
-    const reports = sourceOf(
+    const reports = createLogSource(
       await locateAnyLog(await dir.write(`raft/wal/${segmentFile(100, 7)}`, segment)),
     ).verify();
     let step = await reports.next();

@@ -5,9 +5,9 @@ import { SecretMasker } from '../../src/inspect/entry/secrets.ts';
 import { readKeyHistory } from '../../src/inspect/replay/blame.ts';
 import { readKeyState } from '../../src/inspect/replay/state-after.ts';
 import type { ForeignKeyChange } from '../../src/inspect/source/foreign/key-history.ts';
-import { keysInFile } from '../../src/inspect/source/foreign/state-file.ts';
+import { readStateFileKeys } from '../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
-import { sourceOf } from '../../src/inspect/source/source-of.ts';
+import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { ForeignPart, type KeyChange } from '../../src/inspect/systems/foreign-entry.ts';
 import { KeyReplay } from '../../src/inspect/systems/hashicorp/replay.ts';
 import { decodeUtf8 } from '../../src/lib/bytes.ts';
@@ -16,7 +16,7 @@ import { collect, TempDir } from './temp-dir.ts';
 const FIXTURES = join(import.meta.dirname, '../fixtures');
 
 async function sourceIn(name: string) {
-  return sourceOf(await locateAnyLog(join(FIXTURES, name)));
+  return createLogSource(await locateAnyLog(join(FIXTURES, name)));
 }
 
 async function historyOf(name: string, key: string, secrets?: SecretMasker) {
@@ -98,10 +98,12 @@ describe('the keys of etcd', () => {
     const last = textsOf((await readKeyState(source, { isWanted: all })).items);
     // The state beside the log is that after entry 61, so this replays the log from its beginning.
     const before = textsOf((await readKeyState(source, { at: 60n, isWanted: all })).items);
-    const saved = await keysInFile(join(FIXTURES, 'etcd/kubernetes/member/snap/db'), all);
+    const saved = await readStateFileKeys(join(FIXTURES, 'etcd/kubernetes/member/snap/db'), all);
     expect(before).toEqual(last.filter(([key]) => key !== 'end'));
     expect(textsOf(saved?.items ?? [])).toEqual(last);
-    expect(textsOf((await keysInFile(join(FIXTURES, 'etcd/backup.db'), all))?.items ?? [])).not.toEqual([]);
+    expect(
+      textsOf((await readStateFileKeys(join(FIXTURES, 'etcd/backup.db'), all))?.items ?? []),
+    ).not.toEqual([]);
   });
 
   it('are unknown where the log begins with a restored state that is not there', async () => {
@@ -120,7 +122,7 @@ it('behind damage, no write is said to have failed because of what is missing', 
   bytes[at] = 0;
   await writeFile(log, bytes);
   const history = await readKeyHistory(
-    sourceOf(await locateAnyLog(dir.path)),
+    createLogSource(await locateAnyLog(dir.path)),
     '/registry/pods/default/web-1',
   );
 

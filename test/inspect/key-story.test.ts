@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type KeyChangeContext, KeyHistoryLoader } from '../../src/inspect/replay/key-story.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import type { LogSource } from '../../src/inspect/source/log-source.ts';
-import { sourceOf } from '../../src/inspect/source/source-of.ts';
+import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { entriesOf } from './entries.ts';
 import { TempDir } from './temp-dir.ts';
@@ -48,7 +48,7 @@ async function tellerOf(
     const at = encodeFrames(entries.slice(0, damagedAt - 1)).length + 30;
     bytes[at] = (bytes[at] ?? 0) ^ 1;
   }
-  return new Teller(sourceOf(await locateLog(await dir.write('node.log', bytes))), sideBytesMax);
+  return new Teller(createLogSource(await locateLog(await dir.write('node.log', bytes))), sideBytesMax);
 }
 
 describe('the story of a key', () => {

@@ -6,7 +6,7 @@ import { surveyLog } from '../../src/inspect/repair/survey.ts';
 import { diffLogs } from '../../src/inspect/report/diff.ts';
 import { computeLogStats } from '../../src/inspect/report/stats.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
-import { jointProgress, logProgress } from '../../src/inspect/source/progress.ts';
+import { createCombinedProgress, createLogProgress } from '../../src/inspect/source/progress.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { plainLog } from '../logfmt/logs.ts';
 import { collect, segmentName, TempDir } from './temp-dir.ts';
@@ -43,7 +43,7 @@ describe('how far a log is read', () => {
     await using dir = await TempDir.make();
     const location = await longLog(dir);
     const told = new Told();
-    const progress = await logProgress(location, told.tell);
+    const progress = await createLogProgress(location, told.tell);
     const selection = await Selection.create({ where: 'term == 99' });
 
     expect(await computeLogStats(location, { progress, selection })).toMatchObject({ entries: 0 });
@@ -56,7 +56,7 @@ describe('how far a log is read', () => {
     await using dir = await TempDir.make();
     const location = await longLog(dir);
     const told = new Told();
-    const progress = await jointProgress([location, location], told.tell);
+    const progress = await createCombinedProgress([location, location], told.tell);
     const logs = ['a', 'b'].map((name, at) => ({
       name,
       location,
@@ -74,7 +74,7 @@ describe('how far a log is read', () => {
     await using dir = await TempDir.make();
     const location = await longLog(dir, 100);
     const read = new Told();
-    const survey = await surveyLog(location, await logProgress(location, read.tell));
+    const survey = await surveyLog(location, await createLogProgress(location, read.tell));
     const written = new Told();
 
     await applyRepair(await planRepair(survey, undefined), undefined, written.tell);

@@ -4,7 +4,7 @@ import { bisectLog, compileBisectCondition } from '../../src/inspect/replay/bise
 import { Replay, replayLog } from '../../src/inspect/replay/replay.ts';
 import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
-import { sourceOf } from '../../src/inspect/source/source-of.ts';
+import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { encodeFrames, encodeRawFrame } from '../../src/logfmt/frame.ts';
 import { fixturePath } from '../logfmt/logs.ts';
 import { type Content, entriesOf, NOOP } from './entries.ts';
@@ -81,7 +81,7 @@ describe('the state after an entry', () => {
 
 async function firstEntry(condition: string): Promise<string> {
   await using dir = await TempDir.make();
-  const result = await bisectLog(sourceOf(await logIn(dir)), await compileBisectCondition(condition));
+  const result = await bisectLog(createLogSource(await logIn(dir)), await compileBisectCondition(condition));
   if (result.type === 'found') return result.row.type === 'entry' ? result.row.index : 'damage';
   return result.holdsThroughout ? 'throughout' : 'never';
 }
@@ -105,7 +105,7 @@ describe('the first entry that makes a condition true', () => {
   it('is told with what it changed', async () => {
     await using dir = await TempDir.make();
     const when = await compileBisectCondition('state["greeting"] == "hi"');
-    expect(await bisectLog(sourceOf(await logIn(dir)), when)).toMatchObject({
+    expect(await bisectLog(createLogSource(await logIn(dir)), when)).toMatchObject({
       row: { index: '3', kind: 'session' },
       changes: [{ key: 'greeting', before: 'hello', after: 'hi' }],
       keys: 1,
@@ -134,7 +134,7 @@ describe('the first entry that makes a condition true', () => {
     ],
   ])('is found in the log of another system: %s', async (name, condition, expected) => {
     const location = await locateAnyLog(join(import.meta.dirname, '../fixtures', name));
-    expect(await bisectLog(sourceOf(location), await compileBisectCondition(condition))).toMatchObject(
+    expect(await bisectLog(createLogSource(location), await compileBisectCondition(condition))).toMatchObject(
       expected,
     );
   });

@@ -15,7 +15,7 @@ import { computeLogStats } from '../../src/inspect/report/stats.ts';
 import { ForeignIndexer } from '../../src/inspect/source/foreign/indexer.ts';
 import type { LogLocation } from '../../src/inspect/source/locate.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
-import { sourceOf } from '../../src/inspect/source/source-of.ts';
+import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { collect } from './temp-dir.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures');
@@ -104,7 +104,7 @@ describe.each(Object.entries(SECRETS))('the secrets in %s', (path, secrets) => {
 
   it('are masked in what is copied from the full screen', async () => {
     const location = await locateAnyLog(join(FIXTURES, path));
-    const indexer = sourceOf(location).indexer();
+    const indexer = createLogSource(location).createIndexer();
     await indexer.update();
     const rows = Array.from({ length: indexer.index.rowCount }, (_, row) => indexer.index.getRow(row));
     const copied = await Promise.all(

@@ -6,9 +6,9 @@ import { readKeyHistory } from '../../src/inspect/replay/blame.ts';
 import type { KeyState } from '../../src/inspect/replay/key-state.ts';
 import { readKeyState } from '../../src/inspect/replay/state-after.ts';
 import type { ForeignKeyChange } from '../../src/inspect/source/foreign/key-history.ts';
-import { keysInFile } from '../../src/inspect/source/foreign/state-file.ts';
+import { readStateFileKeys } from '../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
-import { sourceOf } from '../../src/inspect/source/source-of.ts';
+import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { ProgramReplay } from '../../src/inspect/systems/hashicorp/program-replay.ts';
 import { toBytes } from '../../src/lib/bytes.ts';
 import { collect, TempDir } from '../inspect/temp-dir.ts';
@@ -18,7 +18,7 @@ const CONSUL = join(FIXTURES, 'consul-kv');
 const all = () => true;
 
 async function sourceIn(path: string) {
-  return sourceOf(await locateAnyLog(path));
+  return createLogSource(await locateAnyLog(path));
 }
 
 /** As `GET /v1/kv/?recurse` shows the keys. */
@@ -77,7 +77,7 @@ it.each([
   ['nomad', 1, 'nomad/jobs/web', { revision: 13, words: '52 bytes' }],
   ['vault', 33, 'core/audit', { revision: undefined, words: '90 bytes' }],
 ])('the keys in a backup of %s can be read', async (program, count, key, item) => {
-  const state = await keysInFile(join(FIXTURES, `backups/${program}.snap`), all);
+  const state = await readStateFileKeys(join(FIXTURES, `backups/${program}.snap`), all);
   const items = [...(state?.items ?? [])];
   expect(items).toHaveLength(count);
   expect(items.find((each) => each.key === key)).toMatchObject(item);

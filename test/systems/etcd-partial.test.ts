@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
-import { sourceOf } from '../../src/inspect/source/source-of.ts';
+import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { EtcdEffects } from '../../src/inspect/systems/etcd/replay/effects.ts';
 import type { LogEntry } from '../../src/inspect/systems/foreign-entry.ts';
 import type { ForeignChange, ForeignEffect } from '../../src/inspect/systems/foreign-replay.ts';
@@ -11,7 +11,7 @@ const FIXTURES = join(import.meta.dirname, '../fixtures/etcd');
 
 async function entriesIn(name: string): Promise<readonly LogEntry[]> {
   const entries: LogEntry[] = [];
-  for await (const { item } of sourceOf(await locateAnyLog(join(FIXTURES, name))).read())
+  for await (const { item } of createLogSource(await locateAnyLog(join(FIXTURES, name))).read())
     if (item.type === 'entry' && item.isOverwritten !== true) entries.push(item.frame);
   return entries;
 }

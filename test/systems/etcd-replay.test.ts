@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
-import { sourceOf } from '../../src/inspect/source/source-of.ts';
+import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { KeyStore } from '../../src/inspect/systems/etcd/replay/key-store.ts';
 import { PartialStore } from '../../src/inspect/systems/etcd/replay/partial-store.ts';
 import { Permissions } from '../../src/inspect/systems/etcd/replay/permissions.ts';
@@ -21,7 +21,7 @@ const FIXTURES = join(import.meta.dirname, '../fixtures/etcd');
 async function replayed(name: string) {
   const replay = new EtcdReplay({ keys: new KeyStore(), permissions: new Permissions() });
   const effects: string[] = [];
-  for await (const { item } of sourceOf(await locateAnyLog(join(FIXTURES, name))).read()) {
+  for await (const { item } of createLogSource(await locateAnyLog(join(FIXTURES, name))).read()) {
     const request = item.type === 'entry' ? decodeRequest(item.frame.command) : undefined;
     if (item.type !== 'entry' || request === undefined) continue;
     const { changes, refusal } = replay.apply(request);

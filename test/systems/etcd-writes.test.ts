@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
-import { sourceOf } from '../../src/inspect/source/source-of.ts';
+import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { writerOf } from '../../src/inspect/systems/etcd/writer-of.ts';
 import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { field, message } from '../support/etcd-wal.ts';
@@ -11,8 +11,8 @@ const FIXTURES = join(import.meta.dirname, '../fixtures/etcd');
 it.each(['kubernetes', 'mixed', 'member-1', 'overwritten/m3'])(
   'the changes in %s are those that the whole entries have',
   async (name) => {
-    const source = sourceOf(await locateAnyLog(join(FIXTURES, name)));
-    const writesOf = await source.writes();
+    const source = createLogSource(await locateAnyLog(join(FIXTURES, name)));
+    const writesOf = await source.createWriteDecoder();
     const [counted, whole]: unknown[][] = [[], []];
     for await (const { item } of source.read()) {
       if (item.type !== 'entry') continue;

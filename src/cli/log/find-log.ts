@@ -1,11 +1,11 @@
 import { existsSync, lstatSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import * as Args from '@oclif/core/args';
-import { refuseLostLog } from '../../inspect/source/commit-hint.ts';
-import { dataDirectoryOf, type LogLocation } from '../../inspect/source/locate.ts';
+import { throwIfLogLost } from '../../inspect/source/commit-hint.ts';
+import { getDataDirectory, type LogLocation } from '../../inspect/source/locate.ts';
 import { locateAnyLog } from '../../inspect/source/locate-any.ts';
-import type { Writer } from '../../inspect/source/read-log.ts';
-import { sourceOf } from '../../inspect/source/source-of.ts';
+import type { WriterStatus } from '../../inspect/source/read-log.ts';
+import { createLogSource } from '../../inspect/source/source-of.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
@@ -35,7 +35,7 @@ export const optionalLogArgument = {
 
 export interface FoundLog {
   readonly location: LogLocation;
-  readonly writer: Writer;
+  readonly writer: WriterStatus;
 }
 
 /**
@@ -67,7 +67,7 @@ export async function findOwnLog(
   note: (text: string) => void,
 ): Promise<FoundLog> {
   const found = await findLog(name, dir, note);
-  const { system } = sourceOf(found.location);
+  const { system } = createLogSource(found.location);
   if (system === 'raft') return found;
   throw new RaftError('unsupported', `${name} is a log of ${system}. This command cannot use it.`, {
     suggestions: [
@@ -84,7 +84,7 @@ async function locate(path: string, dir: string | undefined): Promise<LogLocatio
   } catch (error) {
     const { code, message } = toRaftError(error);
     if (code !== 'no-such-file') throw error;
-    await refuseLostLog(path);
+    await throwIfLogLost(path);
     const isCluster = isClusterDirectory(path);
     const names = (await clusterAround(isCluster ? path : dir))?.nodes.map((node) => node.name) ?? [];
     const [first] = names;
@@ -99,8 +99,8 @@ async function locate(path: string, dir: string | undefined): Promise<LogLocatio
   }
 }
 
-async function writerOf(location: LogLocation, note: (text: string) => void): Promise<Writer> {
-  const dataDir = dataDirectoryOf(location) ?? dirname(resolve(location.segments[0].path));
+async function writerOf(location: LogLocation, note: (text: string) => void): Promise<WriterStatus> {
+  const dataDir = getDataDirectory(location) ?? dirname(resolve(location.segments[0].path));
   // Most logs have no lock, so the code that reads locks is only loaded if there is one.
   if (isAbsent(join(dataDir, LOCK_FILE))) return 'none';
   const [{ createSystemProcessTable }, { readLiveLock }] = await Promise.all([

@@ -1,6 +1,6 @@
 import { PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
 import type { InspectRow } from '../../inspect/entry/rows.ts';
-import type { LogSummary, StateFileReport, Verdict } from '../../inspect/source/log-source.ts';
+import type { LogSummary, StateFileReport, VerifySummary } from '../../inspect/source/log-source.ts';
 import type { SnapshotReport } from '../../inspect/source/snapshot-file.ts';
 import type { VerifyProblem, VerifyReport } from '../../inspect/source/verify.ts';
 import { sum } from '../../lib/sum.ts';
@@ -75,7 +75,7 @@ export function factName(name: string): string {
 }
 
 /** The verdict has the last word, whatever the facts are called. */
-export function summaryJson({ system, facts }: LogSummary, { ok, failure, advice }: Verdict): object {
+export function summaryJson({ system, facts }: LogSummary, { ok, failure, advice }: VerifySummary): object {
   return {
     system,
     ...Object.fromEntries(facts.map(({ name, value }) => [name, value])),

@@ -1,11 +1,11 @@
 import type { DiffSummary } from '../../inspect/report/diff.ts';
-import { identityOf } from '../../inspect/source/identity-of.ts';
+import { readLogIdentity } from '../../inspect/source/identity-of.ts';
 import type { NamedLog } from '../../inspect/source/log-cursor.ts';
 import { maxBigInt } from '../../lib/bigint.ts';
 
 /** Adds the keys of the first release (f11d6a8) that do not depend on who votes. */
 export async function withOldKeys(summary: DiffSummary, logs: readonly NamedLog[]): Promise<object> {
-  const owners = await Promise.all(logs.map(({ location }) => identityOf(location)));
+  const owners = await Promise.all(logs.map(({ location }) => readLogIdentity(location)));
   const lastIndex = summary.logs.map(({ last }) => BigInt(last ?? 0)).reduce(maxBigInt);
   return {
     ...summary,

@@ -1,8 +1,8 @@
 import { Selection, type SelectionRequest } from '../../inspect/entry/selection.ts';
-import type { DatedRange } from '../../inspect/source/foreign/log-times.ts';
+import type { TimedIndexRange } from '../../inspect/source/foreign/log-times.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
-import { logProgress } from '../../inspect/source/progress.ts';
-import { sourceOf } from '../../inspect/source/source-of.ts';
+import { createLogProgress } from '../../inspect/source/progress.ts';
+import { createLogSource } from '../../inspect/source/source-of.ts';
 import { formatZonedTime } from '../../lib/sys/time-text.ts';
 import { describeTimeFlags } from '../flags/time-flag.ts';
 import { usage } from '../flags/values.ts';
@@ -23,7 +23,7 @@ export async function selectionIn(
   const understood = describeTimeFlags({ since: flags.since, until: flags.until });
   if (understood !== undefined) note(understood);
   const times = await withProgressBar('Reading times', async ({ update }) =>
-    sourceOf(location).times(await logProgress(location, update)),
+    createLogSource(location).estimateTimes(await createLogProgress(location, update)),
   );
   if (times === undefined) return selection;
   if (!times.areKnown)
@@ -36,7 +36,7 @@ export async function selectionIn(
 }
 
 /** What the log says about the time of the selected entries. */
-function datedWords({ from, to, afterMs, beforeMs }: DatedRange): string {
+function datedWords({ from, to, afterMs, beforeMs }: TimedIndexRange): string {
   // To whole seconds, away from the entries.
   const known = [
     ...(afterMs === undefined ? [] : [`after ${formatZonedTime(afterMs)}`]),

@@ -14,9 +14,9 @@ import {
   bisectLog,
   compileBisectCondition,
 } from '../../inspect/replay/bisect.ts';
-import { logProgress } from '../../inspect/source/progress.ts';
+import { createLogProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
-import { sourceOf } from '../../inspect/source/source-of.ts';
+import { createLogSource } from '../../inspect/source/source-of.ts';
 import { RaftError } from '../../lib/errors.ts';
 
 export class LogBisect extends BaseCommand {
@@ -52,7 +52,11 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
     await requireLog(location);
     const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
     const result = await withProgressBar('Replaying', async ({ update }) =>
-      bisectLog(sourceOf(location), when, { writer, secrets, progress: await logProgress(location, update) }),
+      bisectLog(createLogSource(location), when, {
+        writer,
+        secrets,
+        progress: await createLogProgress(location, update),
+      }),
     );
     for (const gap of result.gaps) this.note(gap);
     if (result.type === 'none') throw notFound(result);

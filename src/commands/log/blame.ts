@@ -11,9 +11,9 @@ import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts'
 import { readKeyHistory } from '../../inspect/replay/blame.ts';
 import { toText } from '../../inspect/replay/key-state.ts';
 import { formatLockChange } from '../../inspect/replay/lock-changes.ts';
-import { logProgress } from '../../inspect/source/progress.ts';
+import { createLogProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
-import { sourceOf } from '../../inspect/source/source-of.ts';
+import { createLogSource } from '../../inspect/source/source-of.ts';
 import { RaftError } from '../../lib/errors.ts';
 
 /** Shows who changed a key when. */
@@ -45,8 +45,8 @@ writing.`;
     await requireLog(location);
     const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
     const history = await withProgressBar('Replaying', async (bar) => {
-      const progress = await logProgress(location, bar.update);
-      const found = await readKeyHistory(sourceOf(location), key, { writer, progress, secrets });
+      const progress = await createLogProgress(location, bar.update);
+      const found = await readKeyHistory(createLogSource(location), key, { writer, progress, secrets });
       if (found.startIndex > 0n)
         this.note(
           `A snapshot has replaced the log up to index ${found.startIndex}. Earlier changes are gone.`,

@@ -18,9 +18,9 @@ import {
   verifyNamedLog,
 } from '../../inspect/report/continue-with.ts';
 import { type DiffEntry, type DiffSummary, diffLogs, isNothingCompared } from '../../inspect/report/diff.ts';
-import { refuseDifferentClusters, refuseDifferentPrograms } from '../../inspect/source/cluster-id.ts';
+import { throwIfDifferentClusters, throwIfDifferentPrograms } from '../../inspect/source/cluster-id.ts';
 import type { NamedLog } from '../../inspect/source/log-cursor.ts';
-import { jointProgress } from '../../inspect/source/progress.ts';
+import { createCombinedProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
 import { getExitCode, type RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
@@ -67,8 +67,8 @@ common. The command is read-only and works while nodes are writing.`;
     if (new Set(names).size < names.length) throw usage('One log is named twice.', ['Name each log once.']);
     const { logs, withoutLog } = await this.#find(names, flags.dir);
     const locations = logs.map(({ location }) => location);
-    await refuseDifferentPrograms(locations);
-    await refuseDifferentClusters(locations);
+    await throwIfDifferentPrograms(locations);
+    await throwIfDifferentClusters(locations);
     const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
     const summary = await this.#compare(logs, flags.entries ? secrets : undefined);
     this.noteIf(secretsNote(flags, secrets));
@@ -102,7 +102,7 @@ common. The command is read-only and works while nodes are writing.`;
   async #compare(logs: readonly NamedLog[], secrets: SecretMasker | undefined): Promise<DiffSummary> {
     const locations = logs.map(({ location }) => location);
     return await withProgressBar('Comparing', async (bar) => {
-      const progress = await jointProgress(locations, bar.update);
+      const progress = await createCombinedProgress(locations, bar.update);
       const comparison = diffLogs(
         logs.map((log, at) => ({ ...log, progress: progress[at] })),
         { secrets },

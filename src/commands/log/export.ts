@@ -16,7 +16,7 @@ import { type ExportCount, exportPeterbourgonLog, exportTable } from '../../insp
 import { exportParquet } from '../../inspect/report/export-parquet.ts';
 import { readCommitHint } from '../../inspect/source/commit-hint.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
-import { logProgress } from '../../inspect/source/progress.ts';
+import { createLogProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
 import { assertNever } from '../../lib/assert.ts';
 import { pluralize } from '../../lib/text/counted.ts';
@@ -88,7 +88,7 @@ directory that records it. The command is read-only and works while a node is wr
     await withProgressBar('Exporting', async ({ update }) => {
       // On a terminal, the bar and the rows would overwrite each other.
       const progress =
-        output === undefined && process.stdout.isTTY ? undefined : await logProgress(location, update);
+        output === undefined && process.stdout.isTTY ? undefined : await createLogProgress(location, update);
       const options = { writer, selection, progress, secrets };
       await this.#write(await piecesOf(location, { format, committed }, count, options), output);
     });

@@ -23,8 +23,8 @@ import {
 } from '../../inspect/repair/report.ts';
 import { surveyLog } from '../../inspect/repair/survey.ts';
 import { requireSameCluster } from '../../inspect/source/cluster-id.ts';
-import { dataDirectoryOf, type LogLocation } from '../../inspect/source/locate.ts';
-import { logProgress, type OnProgress } from '../../inspect/source/progress.ts';
+import { getDataDirectory, type LogLocation } from '../../inspect/source/locate.ts';
+import { createLogProgress, type OnProgress } from '../../inspect/source/progress.ts';
 import { verifyLog } from '../../inspect/source/verify.ts';
 import { getExitCode, RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
@@ -86,7 +86,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
 
   async #apply(location: LogLocation, other: FoundLog | undefined): Promise<void> {
     this.continueWithoutOutput();
-    const directory = dataDirectoryOf(location);
+    const directory = getDataDirectory(location);
     const lock =
       directory === undefined
         ? undefined
@@ -113,7 +113,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
 
   /** Prints a plan and what it would lose. Ends the command if nothing can be done. */
   async #show(plan: RepairPlan): Promise<void> {
-    const directory = dataDirectoryOf(plan.survey.location);
+    const directory = getDataDirectory(plan.survey.location);
     const report = await withDonor(toPlanReport(plan), directory);
     this.printResult(report, () => this.pasteable(planLines(report, directory !== undefined)));
     const loss: Loss = { entries: 0, damages: 0, from: undefined, to: undefined };
@@ -162,7 +162,7 @@ async function withDonor(report: PlanReport, directory: string | undefined): Pro
 
 async function planFor(location: LogLocation, other: FoundLog | undefined): Promise<RepairPlan> {
   const survey = await withProgressBar('Reading', async ({ update }) =>
-    surveyLog(location, await logProgress(location, update)),
+    surveyLog(location, await createLogProgress(location, update)),
   );
   if (other === undefined) return await planRepair(survey, undefined);
   return await withProgressBar('Comparing', async ({ update }) => {
@@ -172,7 +172,7 @@ async function planFor(location: LogLocation, other: FoundLog | undefined): Prom
 }
 
 async function donorOf({ location, writer }: FoundLog, onProgress: OnProgress): Promise<Donor> {
-  const progress = await logProgress(location, onProgress);
+  const progress = await createLogProgress(location, onProgress);
   return await Donor.open({ name: location.path, location, writer, progress });
 }
 
@@ -184,7 +184,7 @@ function refuseStream(log: string): void {
 }
 
 function refusePart(location: LogLocation): void {
-  const directory = dataDirectoryOf(location);
+  const directory = getDataDirectory(location);
   if (location.kind !== 'file' || directory === undefined) return;
   throw new RaftError('usage', `${location.path} is only one segment of a log. Repair the whole log.`, {
     suggestions: [`raft log repair ${quoteShellArg(directory)}`],
@@ -201,7 +201,7 @@ async function refuseSame({ location }: FoundLog, other: FoundLog): Promise<void
 
 function refuseRunning({ location, writer }: FoundLog): void {
   if (writer === 'none') return;
-  const node = basename(dataDirectoryOf(location) ?? 'NODE');
+  const node = basename(getDataDirectory(location) ?? 'NODE');
   const why = writer === 'running' ? 'A node is using' : 'A node may be using';
   throw new RaftError('already-running', `${why} ${location.path}. Nothing was changed.`, {
     suggestions: [

@@ -13,10 +13,10 @@ import { formatCommandPreview } from '../../inspect/entry/preview.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import type { KeyStateItem } from '../../inspect/replay/key-state.ts';
 import { readKeyState } from '../../inspect/replay/state-after.ts';
-import { keysInFile } from '../../inspect/source/foreign/state-file.ts';
-import { logProgress } from '../../inspect/source/progress.ts';
+import { readStateFileKeys } from '../../inspect/source/foreign/state-file.ts';
+import { createLogProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
-import { sourceOf } from '../../inspect/source/source-of.ts';
+import { createLogSource } from '../../inspect/source/source-of.ts';
 import { toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/counted.ts';
@@ -56,7 +56,9 @@ command is read-only and works while a node is writing.`;
     const { prefix = '', value: wanted } = flags;
     const isWanted = (key: string) => (wanted === undefined ? key.startsWith(prefix) : key === wanted);
     const found =
-      flags.at === undefined && existsSync(args.log) ? await keysInFile(args.log, isWanted) : undefined;
+      flags.at === undefined && existsSync(args.log)
+        ? await readStateFileKeys(args.log, isWanted)
+        : undefined;
     const { index, term, items, committed } =
       found === undefined
         ? await this.#replay(args.log, flags, isWanted)
@@ -81,10 +83,10 @@ command is read-only and works while a node is writing.`;
     const { location, writer } = await findLog(log, dir, (text) => this.note(text));
     await requireLog(location);
     this.noteIf(describeTimeFlags({ at }));
-    const source = sourceOf(location);
-    const committed = await source.committedThrough();
+    const source = createLogSource(location);
+    const committed = await source.readCommitIndex();
     const state = await withProgressBar('Replaying', async ({ update }) =>
-      readKeyState(source, { at, writer, isWanted, progress: await logProgress(location, update) }),
+      readKeyState(source, { at, writer, isWanted, progress: await createLogProgress(location, update) }),
     );
     this.noteIf(state.note);
     if (typeof at === 'bigint' && state.index < at)

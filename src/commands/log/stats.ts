@@ -11,10 +11,10 @@ import { selectionFlags, selectionWords } from '../../cli/log/selection.ts';
 import { selectionIn } from '../../cli/log/selection-in.ts';
 import { spaceLines, statsLines } from '../../cli/log/stats-lines.ts';
 import { computeLogStats } from '../../inspect/report/stats.ts';
-import { spaceInFile } from '../../inspect/source/foreign/space.ts';
-import { logProgress } from '../../inspect/source/progress.ts';
+import { measureStateFile } from '../../inspect/source/foreign/space.ts';
+import { createLogProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
-import { sourceOf } from '../../inspect/source/source-of.ts';
+import { createLogSource } from '../../inspect/source/source-of.ts';
 import { KEY_BYTES_MAX } from '../../lib/limits.ts';
 
 export class LogStats extends BaseCommand {
@@ -58,7 +58,7 @@ writing.`;
     const { args, flags } = await this.parse(LogStats);
     if (args.log === STREAM) requireRedirected('A log');
     const file = args.log === STREAM ? await copyOfInput() : args.log;
-    const state = await withProgressBar('Measuring', ({ update }) => spaceInFile(file, update));
+    const state = await withProgressBar('Measuring', ({ update }) => measureStateFile(file, update));
     if (state !== undefined) {
       const space = { ...state, file: args.log };
       return this.printResult({ space }, () => spaceLines(space));
@@ -74,13 +74,13 @@ writing.`;
         writer,
         selection,
         secrets,
-        progress: await logProgress(location, update),
+        progress: await createLogProgress(location, update),
       }),
     );
     // A selection asks about the entries only.
     const space =
       selectionWords(flags) === undefined
-        ? await withProgressBar('Measuring', ({ update }) => sourceOf(location).space(update))
+        ? await withProgressBar('Measuring', ({ update }) => createLogSource(location).measureSpace(update))
         : undefined;
     this.printResult({ ...stats, space: space ?? null }, () => {
       const lines = statsLines(stats, process.stdout.columns);

@@ -16,7 +16,7 @@ import {
 import { withProgressBar } from '../../cli/log/progress.ts';
 import { checkStateFile } from '../../inspect/source/foreign/state-file.ts';
 import type { CheckedState } from '../../inspect/source/log-source.ts';
-import { sourceOf } from '../../inspect/source/source-of.ts';
+import { createLogSource } from '../../inspect/source/source-of.ts';
 import { getExitCode } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 
@@ -44,7 +44,7 @@ The command is read-only and works while a node is writing: an unfinished write 
     if (state !== undefined) return this.#showState(state);
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     const verdict = await withProgressBar('Checking', async (bar) => {
-      const reports = sourceOf(location).verify({ writer, onProgress: bar.update });
+      const reports = createLogSource(location).verify({ writer, onProgress: bar.update });
       for (;;) {
         const { done, value } = await reports.next();
         if (done === true) return value;

@@ -8,7 +8,7 @@ import { writeNewFile } from '../../cli/io/new-file.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { refuseTerminal } from '../../cli/io/standard-streams.ts';
 import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
-import { inspectSnapshot } from '../../inspect/source/snapshot-file.ts';
+import { verifySnapshotFile } from '../../inspect/source/snapshot-file.ts';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
@@ -49,7 +49,7 @@ writes continue meanwhile. The command checks the file before it reports success
     if (isStream) return this.#pass(pieces);
     let info: SnapshotInfo | undefined;
     await writeNewFile(args.file, pieces, async (temporary) => {
-      info = await inspectSnapshot(temporary);
+      info = await verifySnapshotFile(temporary);
       if (info === undefined) throw arrivedDamaged('Nothing was saved. Try again.');
     });
     const { size: bytes } = await stat(args.file);

@@ -1,7 +1,7 @@
 import { RaftError } from '../../lib/errors.ts';
 import { decodeEntryPayload, getPayloadTime } from '../entry/payload.ts';
 import type { LogLocation } from '../source/locate.ts';
-import { sourceOf } from '../source/source-of.ts';
+import { createLogSource } from '../source/source-of.ts';
 import type { RowLookup } from './log-index.ts';
 import { decodeRowEntry, readEntryExcerpts } from './row-content.ts';
 
@@ -39,7 +39,7 @@ export async function findRowByTime(
   { timeMs: timeNear, fromRow }: TimeRequest,
   signal: AbortSignal,
 ): Promise<FoundTime | undefined> {
-  const times = await sourceOf(location).times();
+  const times = await createLogSource(location).estimateTimes();
   if (times === undefined) {
     const near = await findTimedRow(log, fromRow, Math.min(log.rowCount, fromRow + PROBE_ROWS_MAX), signal);
     const row = await findFirstRowSince(log, timeNear(near?.timeMs), signal);
@@ -47,8 +47,8 @@ export async function findRowByTime(
   }
   if (!times.areKnown) throw createNoTimesError();
   const here = fromRow < log.rowCount ? log.getRow(fromRow) : undefined;
-  const near = here?.type === 'entry' ? times.timeOf(here.index) : undefined;
-  const { from } = times.between(timeNear(near?.timeMs), Number.POSITIVE_INFINITY);
+  const near = here?.type === 'entry' ? times.estimateTime(here.index) : undefined;
+  const { from } = times.findRange(timeNear(near?.timeMs), Number.POSITIVE_INFINITY);
   const found = from > log.extent.index ? undefined : log.findRowByIndex(from);
   return found && { row: found.row, note: ESTIMATED_TIME_NOTE };
 }

@@ -5,18 +5,18 @@ import { BatchCrcChecker } from '../../logfmt/fold.ts';
 import { decodeFrameUnchecked, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import { type ScanVisitor, scanLog } from '../../logfmt/scan.ts';
 import { type Selection, Selector } from '../entry/selection.ts';
-import { judgedByHint, missingCommitted } from '../source/commit-hint.ts';
-import { readHeaderAt } from '../source/frame-at.ts';
-import { type LogLocation, type SegmentFile, segmentsFrom } from '../source/locate.ts';
+import { applyCommitHint, findMissingCommitted } from '../source/commit-hint.ts';
+import { readFrameHeader } from '../source/frame-at.ts';
+import { type LogLocation, listSegmentsFrom, type SegmentFile } from '../source/locate.ts';
 import { LogFile } from '../source/log-file.ts';
-import { fileBytes } from '../source/progress.ts';
+import { readFileSize } from '../source/progress.ts';
 import {
+  advanceContinuity,
+  buildScanOptions,
   type Continuity,
-  continuityAfter,
-  hintFor,
   isUnfinishedTail,
   type ReadOptions,
-  segmentOptions,
+  readSegmentHint,
 } from '../source/read-log.ts';
 import { RowIndex } from './log-index.ts';
 
@@ -88,7 +88,7 @@ export class LogIndexer implements Indexer {
     await this.#refreshSegments();
     if (await this.#wasTruncated()) this.#reset();
     const sizes: number[] = [];
-    for (const { path } of this.#location.segments) sizes.push(await fileBytes(path));
+    for (const { path } of this.#location.segments) sizes.push(await readFileSize(path));
     const onBytes = async (bytes: number) => {
       const doneBytes = sum(sizes.slice(0, this.#segmentNumber)) + bytes;
       await onProgress?.({ doneBytes, totalBytes: Math.max(doneBytes, sum(sizes)) });
@@ -112,10 +112,10 @@ export class LogIndexer implements Indexer {
     const segment = this.#segment;
     const { offset: startOffset, rowCount, skippedCount, continuity } = this.#checkpoint;
     // Ignore an unreadable commit hint: only `raft log verify` has to report it.
-    const hint = await hintFor(this.#location, segment).catch(() => 0n);
-    const scanOptions = segmentOptions(this.#location, segment, continuity);
+    const hint = await readSegmentHint(this.#location, segment).catch(() => 0n);
+    const scanOptions = buildScanOptions(this.#location, segment, continuity);
     await using file = await LogFile.open(segment.path);
-    const { bytes, modifiedMs } = await file.version();
+    const { bytes, modifiedMs } = await file.readVersion();
     const version = `${segment.path} ${scanOptions.segment} ${bytes} ${modifiedMs}`;
     if (version === this.#scannedVersion) return false;
     this.index.truncate(rowCount, skippedCount);
@@ -135,10 +135,10 @@ export class LogIndexer implements Indexer {
         offset: last.end,
         rowCount: last.rowCount,
         skippedCount: this.index.skippedCount,
-        continuity: continuityAfter(continuity, step.value),
+        continuity: advanceContinuity(continuity, step.value),
         lastOffset: last.offset,
       };
-    const missing = missingCommitted(step.value, scanOptions.firstIndex, hint);
+    const missing = findMissingCommitted(step.value, scanOptions.firstIndex, hint);
     if (missing !== undefined) visitor.problem(missing);
     this.#scannedVersion = version;
     return true;
@@ -164,7 +164,7 @@ export class LogIndexer implements Indexer {
         last.rowCount = this.index.rowCount;
       },
       problem: (found) => {
-        const problem = judgedByHint(found, hint);
+        const problem = applyCommitHint(found, hint);
         if (this.#isPastRange || (this.#options.writer === 'running' && isUnfinishedTail(problem))) return;
         if (this.#selector?.evaluate({ type: 'problem', problem }).isShown !== false)
           this.index.addDamage(problem);
@@ -179,7 +179,7 @@ export class LogIndexer implements Indexer {
   /** Lists the segment files again, and starts over if one that was already indexed is gone. */
   async #refreshSegments(): Promise<void> {
     if (this.#location.kind === 'file') return;
-    const [first, ...later] = await segmentsFrom(this.#location.segments[0]);
+    const [first, ...later] = await listSegmentsFrom(this.#location.segments[0]);
     if (first === undefined) return;
     const known = this.#location.segments.slice(0, this.#segmentNumber + 1);
     // A node deletes a segment only after a snapshot covers its entries.
@@ -206,7 +206,7 @@ export class LogIndexer implements Indexer {
   async #wasTruncated(): Promise<boolean> {
     const { lastOffset, continuity } = this.#checkpoint;
     if (lastOffset === undefined || continuity.firstIndex === undefined) return false;
-    const header = await readHeaderAt(this.#segment, lastOffset);
+    const header = await readFrameHeader(this.#segment, lastOffset);
     return header?.index !== continuity.firstIndex - 1n || header.term !== continuity.previousTerm;
   }
 }

@@ -7,7 +7,7 @@ import type { PayloadKind } from '../../raft/model/entry.ts';
 import { formatEntrySummary } from '../entry/entry-words.ts';
 import { decodeEntryPayload, getPayloadKind, getPayloadTime } from '../entry/payload.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
-import { headerOf } from '../source/frame-at.ts';
+import { decodeFrameHeader } from '../source/frame-at.ts';
 import type { SegmentFile } from '../source/locate.ts';
 import { readBytes } from '../source/log-file.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
@@ -136,7 +136,7 @@ export function decodeRowEntry({ row, bytes, earlier }: RowBytes<IndexedEntry>):
       ...(foreign === undefined ? {} : { foreign }),
     };
   }
-  const header = headerOf(bytes);
+  const header = decodeFrameHeader(bytes);
   if (header?.index !== row.index || header.term !== row.term) return undefined;
   const isComplete = bytes.length >= FRAME_HEADER_BYTES + header.size;
   if (isComplete && decodeFrame(bytes).type !== 'frame') return undefined;
@@ -164,7 +164,7 @@ function getExcerptLength(segment: SegmentFile, bytes: Uint8Array): number {
 /** Returns the length on disk of the entry at the start of `bytes`. */
 function getRecordLength({ format }: SegmentFile, bytes: Uint8Array): number {
   if (format !== undefined) return format.recordBytes(bytes);
-  return FRAME_HEADER_BYTES + Math.min(headerOf(bytes)?.size ?? 0, FRAME_COMMAND_BYTES_MAX);
+  return FRAME_HEADER_BYTES + Math.min(decodeFrameHeader(bytes)?.size ?? 0, FRAME_COMMAND_BYTES_MAX);
 }
 
 function buildRowContent(

@@ -8,7 +8,7 @@ import type { LogLocation } from '../source/locate.ts';
 import type { SegmentItem } from '../source/log-file.ts';
 import type { LogProgress } from '../source/progress.ts';
 import type { ReadOptions } from '../source/read-log.ts';
-import { sourceOf } from '../source/source-of.ts';
+import { createLogSource } from '../source/source-of.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { TimeHint } from '../systems/foreign-replay.ts';
 import { formatConfigurationSummary } from './entry-words.ts';
@@ -139,7 +139,9 @@ export async function* readSelectedItems(
   { selection, progress, matches, secrets, ...options }: RowOptions,
 ): AsyncGenerator<SegmentItem, void> {
   const selector = selection === undefined ? undefined : new Selector(selection, location);
-  for await (const found of sourceOf(selection?.skipEarlierSegments(location) ?? location).read(options)) {
+  for await (const found of createLogSource(selection?.skipEarlierSegments(location) ?? location).read(
+    options,
+  )) {
     progress?.(found);
     const verdict = selector?.evaluate(found.item) ?? { isShown: true, isOver: false };
     matches?.observe(found.item, verdict);

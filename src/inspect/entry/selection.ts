@@ -1,7 +1,7 @@
 // Filters the entries of a log by index, term, time, kind, `--grep` and `--where`.
 
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
-import type { DatedRange, LogTimes } from '../source/foreign/log-times.ts';
+import type { LogTimes, TimedIndexRange } from '../source/foreign/log-times.ts';
 import type { LogLocation } from '../source/locate.ts';
 import type { LogItem } from '../source/log-file.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
@@ -71,7 +71,7 @@ export class Selection {
   /** The estimated times, for a log whose entries have no timestamps. */
   readonly #times: LogTimes | undefined;
   /** The indexes that may fall in the time range, for a log whose entries have no timestamps. */
-  readonly dated: DatedRange | undefined;
+  readonly dated: TimedIndexRange | undefined;
 
   private constructor(
     { from = 0n, to = UINT64_MAX, term, since, until, kind, grep }: SelectionRequest,
@@ -90,7 +90,7 @@ export class Selection {
     this.#grep = grep === undefined ? undefined : compileGrepPattern(grep);
     this.#where = where;
     this.#times = times;
-    this.dated = times?.between(this.#sinceMs, this.#untilMs);
+    this.dated = times?.findRange(this.#sinceMs, this.#untilMs);
   }
 
   /**
@@ -108,7 +108,7 @@ export class Selection {
 
   /** Returns the estimated time of an entry without a timestamp, if estimates were loaded. */
   estimateTime({ index }: LogEntry): TimeHint | undefined {
-    return this.#times?.timeOf(index);
+    return this.#times?.estimateTime(index);
   }
 
   /** Whether entries are selected by their time. */
@@ -151,7 +151,7 @@ export class Selection {
     const [first, ...rest] = segments.slice(Math.max(0, start));
     return first === undefined || start <= 0
       ? location
-      : { ...location, segments: [first, ...rest], isPart: true };
+      : { ...location, segments: [first, ...rest], omitsEarlierSegments: true };
   }
 }
 

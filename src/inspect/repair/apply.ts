@@ -12,7 +12,7 @@ import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { encodeRawFrame } from '../../logfmt/frame.ts';
 import { decodeState, encodeState } from '../../logfmt/records.ts';
 import { logIndex } from '../../raft/model/brands.ts';
-import { dataDirectoryOf, type LogLocation, type SegmentFile } from '../source/locate.ts';
+import { getDataDirectory, type LogLocation, type SegmentFile } from '../source/locate.ts';
 import { LogFile, readBytes } from '../source/log-file.ts';
 import type { OnProgress } from '../source/progress.ts';
 import type { Donor } from './donor.ts';
@@ -41,7 +41,7 @@ export async function applyRepair(
 ): Promise<readonly RepairedFile[]> {
   if (plan.verdict !== 'repairable') return [];
   const { location } = plan.survey;
-  const directory = dataDirectoryOf(location);
+  const directory = getDataDirectory(location);
   try {
     if (directory !== undefined && plan.abstainThrough !== undefined)
       await recordAbstention(directory, plan.abstainThrough);

@@ -5,7 +5,7 @@ import { maxBigInt } from '../../lib/bigint.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { FRAME_BYTES_MIN } from '../../logfmt/frame.ts';
-import { dataDirectoryOf, type SegmentFile } from '../source/locate.ts';
+import { getDataDirectory, type SegmentFile } from '../source/locate.ts';
 import { hasSnapshotBefore } from '../source/read-log.ts';
 import type { Donor } from './donor.ts';
 import type { EntryFingerprint, Hole, LogSurvey, SpareBytes, ValidRange } from './survey.ts';
@@ -280,7 +280,7 @@ function createRefusedPlan(
   refusal: string,
   suggestions: readonly string[] = [],
 ): RepairPlan {
-  const directory = dataDirectoryOf(survey.location);
+  const directory = getDataDirectory(survey.location);
   const rejoin = directory === undefined ? [] : [suggestNodeRejoin(directory)];
   return { ...createEmptyPlan(survey), refusal, suggestions: [...suggestions, ...rejoin] };
 }

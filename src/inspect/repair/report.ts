@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import { assertNever } from '../../lib/assert.ts';
 import { type InspectRow, toInspectRow } from '../entry/rows.ts';
-import { type LogLocation, segmentsIn } from '../source/locate.ts';
+import { type LogLocation, listSegments } from '../source/locate.ts';
 import { readLog } from '../source/read-log.ts';
 import type { RepairAction, RepairPlan } from './plan.ts';
 
@@ -69,7 +69,11 @@ export async function* readLostRows(plan: RepairPlan): AsyncGenerator<InspectRow
   const segments = survey.location.segments.slice(survey.location.segments.indexOf(end.segment));
   const [first, ...rest] = segments;
   if (first === undefined) return;
-  const location: LogLocation = { ...survey.location, segments: [first, ...rest], isPart: true };
+  const location: LogLocation = {
+    ...survey.location,
+    segments: [first, ...rest],
+    omitsEarlierSegments: true,
+  };
   for await (const found of readLog(location)) {
     const { item } = found;
     const offset = item.type === 'entry' ? item.frame.offset : item.problem.offset;
@@ -83,6 +87,6 @@ export async function* readLostRows(plan: RepairPlan): AsyncGenerator<InspectRow
 /** Lists the log's segments again, because a repair may have removed some. */
 export async function locateRepairedLog(location: LogLocation): Promise<LogLocation> {
   if (location.segments[0].firstIndex === undefined || location.kind === 'file') return location;
-  const [first, ...rest] = await segmentsIn(dirname(location.segments[0].path));
+  const [first, ...rest] = await listSegments(dirname(location.segments[0].path));
   return first === undefined ? location : { ...location, segments: [first, ...rest] };
 }

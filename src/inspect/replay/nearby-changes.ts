@@ -1,6 +1,6 @@
 import { TimeSlice } from '../browse/short-steps.ts';
 import { SecretMasker } from '../entry/secrets.ts';
-import type { Writer } from '../source/read-log.ts';
+import type { WriterStatus } from '../source/read-log.ts';
 import { type AdjacentChanges, ChangeWindow } from './change-window.ts';
 import type { ChangeRecorder, ChangeSink, KeyChange, ReplaySource } from './log-replay.ts';
 
@@ -8,7 +8,7 @@ import type { ChangeRecorder, ChangeSink, KeyChange, ReplaySource } from './log-
 const FULL_STATE_BYTES_MAX = 128 * 1024 * 1024;
 
 export interface NearbyOptions {
-  readonly writer?: Writer | undefined;
+  readonly writer?: WriterStatus | undefined;
   readonly areSecretsMasked: boolean;
   /** The memory limit for the changes on each side of the entry. `ChangeWindow` supplies the default. */
   readonly sideBytesMax?: number | undefined;

@@ -14,11 +14,11 @@ import { decodePayload, getPayloadLevel, getPayloadTime, type Payload } from '..
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Change } from '../../raft/state-machine.ts';
 import { parseKvPayload } from '../entry/expression/entry-values.ts';
-import { dataDirectoryOf, type LogLocation } from '../source/locate.ts';
+import { getDataDirectory, type LogLocation } from '../source/locate.ts';
 import type { SegmentItem } from '../source/log-file.ts';
 import type { LogProgress } from '../source/progress.ts';
 import { type ReadOptions, readLog } from '../source/read-log.ts';
-import { loadSnapshot, snapshotsIn } from '../source/snapshot-file.ts';
+import { listSnapshotFiles, loadSnapshot } from '../source/snapshot-file.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import { type LockChange, LockChangeTracker } from './lock-changes.ts';
 
@@ -193,8 +193,8 @@ export async function startReplay(
 ): Promise<Replay> {
   const [{ firstIndex = 1n }] = location.segments;
   if (firstIndex === 1n) return new Replay(undefined, key);
-  const directory = dataDirectoryOf(location);
-  for (const file of directory === undefined ? [] : await snapshotsIn(directory)) {
+  const directory = getDataDirectory(location);
+  for (const file of directory === undefined ? [] : await listSnapshotFiles(directory)) {
     if (file.index + 1n < firstIndex || (at !== undefined && file.index > at)) continue;
     const snapshot = await loadSnapshot(file.path);
     if (snapshot !== undefined) return new Replay(snapshot, key);

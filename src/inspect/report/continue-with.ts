@@ -6,12 +6,12 @@ import { dirname, join } from 'node:path';
 import { requirePresent } from '../../lib/assert.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { Position } from '../../logfmt/frame.ts';
-import { serverFiles } from '../source/foreign/server-files.ts';
-import { dataDirectoryOf } from '../source/locate.ts';
+import { createServerFiles } from '../source/foreign/server-files.ts';
+import { getDataDirectory } from '../source/locate.ts';
 import type { NamedLog } from '../source/log-cursor.ts';
-import type { Verdict } from '../source/log-source.ts';
+import type { VerifySummary } from '../source/log-source.ts';
 import type { OnProgress } from '../source/progress.ts';
-import { sourceOf } from '../source/source-of.ts';
+import { createLogSource } from '../source/source-of.ts';
 import { WITHOUT_LOG } from '../systems/formats.ts';
 import type { Continuation, RestorableState } from '../systems/log-format.ts';
 import type { DiffSummary } from './diff.ts';
@@ -48,7 +48,7 @@ interface Candidate {
 export async function chooseRecoverySource(
   logs: readonly NamedLog[],
   summary: DiffSummary,
-  verify: (log: NamedLog) => Promise<Verdict> = verifyNamedLog,
+  verify: (log: NamedLog) => Promise<VerifySummary> = verifyNamedLog,
   directoriesWithoutLog: readonly string[] = [],
 ): Promise<RecoveryChoice> {
   const format = logs[0]?.location.segments[0].format;
@@ -87,7 +87,7 @@ function pickNewerState(
 
 async function findStateWithoutLog(path: string): Promise<RestorableState | undefined> {
   const server = WITHOUT_LOG.find(({ file }) => existsSync(join(path, file)));
-  return await server?.restorable?.(serverFiles(join(path, dirname(server.file))));
+  return await server?.restorable?.(createServerFiles(join(path, dirname(server.file))));
 }
 
 /** Returns undefined if the log is damaged or has no entries. */
@@ -102,8 +102,8 @@ function toCandidate(log: NamedLog, { logs, newest }: DiffSummary, at: number): 
 export async function verifyNamedLog(
   { location, writer }: NamedLog,
   onProgress: OnProgress = () => {},
-): Promise<Verdict> {
-  const reports = sourceOf(location).verify({ writer, onProgress });
+): Promise<VerifySummary> {
+  const reports = createLogSource(location).verify({ writer, onProgress });
   for (;;) {
     const { done, value } = await reports.next();
     if (done === true) return value;
@@ -117,7 +117,7 @@ function isBetter(one: Candidate, other: Candidate, { discardsUncommitted }: Con
 
 /** Defers to `raft recover plan` for native logs, because it also compares the nodes' votes and snapshots. */
 function createNativeRecovery(logs: readonly NamedLog[]): Continuation | undefined {
-  if (logs.some(({ location }) => dataDirectoryOf(location) === undefined)) return undefined;
+  if (logs.some(({ location }) => getDataDirectory(location) === undefined)) return undefined;
   const names = logs.map(({ name }) => quoteShellArg(name)).join(' ');
   return { discardsUncommitted: false, command: () => `raft recover plan ${names}` };
 }

@@ -214,7 +214,7 @@ function collectVersions(index: bigint, cursors: readonly LogCursor[]): readonly
   for (const cursor of cursors) {
     const frame = cursor.current;
     if (frame?.index !== index) continue;
-    const isOwn = cursor.isOwnCurrent;
+    const isOwn = cursor.isCurrentWrittenLocally;
     const same = versions.find(
       (version) =>
         version.frame.term === frame.term &&

@@ -6,7 +6,7 @@ import { EntryValues } from '../entry/expression/entry-values.ts';
 import { type RowOptions, readSelectedItems } from '../entry/rows.ts';
 import type { LogLocation } from '../source/locate.ts';
 import type { LogProgress } from '../source/progress.ts';
-import { sourceOf } from '../source/source-of.ts';
+import { createLogSource } from '../source/source-of.ts';
 import { EXPORT_COLUMNS, type ExportRow, toExportRow } from './export-row.ts';
 
 /** Counters that an export updates while it runs. */
@@ -75,7 +75,7 @@ export async function* exportPeterbourgonLog(
   progress?: LogProgress,
 ): AsyncGenerator<Uint8Array, void> {
   let last = 0n;
-  for await (const found of sourceOf(location).read()) {
+  for await (const found of createLogSource(location).read()) {
     if (last >= through) return;
     const { item } = found;
     if (item.type === 'problem') {

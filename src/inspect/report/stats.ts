@@ -12,7 +12,7 @@ import type { PayloadKind } from '../../raft/model/entry.ts';
 import { decodeEntryPayload, getCommandSize, getPayloadKind, getStoredSize } from '../entry/payload.ts';
 import { formatPayloadPreview, type RowOptions, readSelectedItems } from '../entry/rows.ts';
 import type { LogLocation, SegmentFile } from '../source/locate.ts';
-import { sourceOf } from '../source/source-of.ts';
+import { createLogSource } from '../source/source-of.ts';
 import type { EntryWrites } from '../systems/entry-writes.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import { type HeavyHitter, HeavyHitters } from './heavy-hitters.ts';
@@ -127,7 +127,7 @@ export async function computeLogStats(
   // Only the largest entries are printed, so only they need masking.
   const { secrets: _, ...readOptions } = options;
   const counts = new StatsCollector(options);
-  const decodeWrites = await sourceOf(location).writes();
+  const decodeWrites = await createLogSource(location).createWriteDecoder();
   const items = readSelectedItems(location, { ...readOptions, marksOverwritten: false });
   for await (const { item, segment } of items) {
     if (item.type === 'entry') counts.add(item.frame, segment, decodeWrites(item.frame));

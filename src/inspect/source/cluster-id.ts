@@ -1,40 +1,42 @@
+// Checks that logs which are compared or merged come from the same program and the same cluster.
+
 import { RaftError } from '../../lib/errors.ts';
 import type { LogLocation } from './locate.ts';
 import type { LogWriter } from './log-source.ts';
-import { sourceOf } from './source-of.ts';
+import { createLogSource } from './source-of.ts';
 
-/** Throws `usage` if the logs are known to be those of different programs. */
-export async function refuseDifferentPrograms(locations: readonly LogLocation[]): Promise<void> {
+/** Throws `usage` if the logs are known to have been written by different programs. */
+export async function throwIfDifferentPrograms(locations: readonly LogLocation[]): Promise<void> {
   const seen: { readonly path: string; readonly writer: LogWriter }[] = [];
   for (const location of locations) {
     const { path } = location;
-    const writer = await sourceOf(location).writer();
-    const other = seen.find((earlier) => areDifferent(earlier.writer, writer));
+    const writer = await createLogSource(location).identifyWriter();
+    const other = seen.find((earlier) => areDifferentWriters(earlier.writer, writer));
     if (other !== undefined)
       throw new RaftError(
         'usage',
-        `${other.path} is a log of ${nameOf(other.writer)}, but ${path} is one of ${nameOf(writer)}.`,
+        `${other.path} is a log of ${getWriterName(other.writer)}, but ${path} is one of ${getWriterName(writer)}.`,
         { suggestions: ['Use logs of the same cluster.'] },
       );
     seen.push({ path, writer });
   }
 }
 
-function areDifferent(one: LogWriter, other: LogWriter): boolean {
+function areDifferentWriters(one: LogWriter, other: LogWriter): boolean {
   if (one.library !== other.library) return true;
   return one.program !== undefined && other.program !== undefined && one.program !== other.program;
 }
 
-function nameOf({ library, program = library }: LogWriter): string {
+function getWriterName({ library, program = library }: LogWriter): string {
   return program;
 }
 
 /** Throws `configuration` if the logs are known to belong to different clusters. */
-export async function refuseDifferentClusters(locations: readonly LogLocation[]): Promise<void> {
+export async function throwIfDifferentClusters(locations: readonly LogLocation[]): Promise<void> {
   let first: { readonly path: string; readonly clusterId: string } | undefined;
   for (const location of locations) {
     const { path } = location;
-    const clusterId = await sourceOf(location).clusterId();
+    const clusterId = await createLogSource(location).readClusterId();
     if (clusterId === undefined) continue;
     first ??= { path, clusterId };
     if (clusterId === first.clusterId) continue;
@@ -47,14 +49,14 @@ export async function refuseDifferentClusters(locations: readonly LogLocation[])
 }
 
 /**
- * Throws `configuration` unless entries of the other log may be copied into this one. In the log of a node, entries of
- * another cluster would do harm. A single file may take entries from any log.
+ * Throws `configuration` unless entries of `other` may be copied into `location`. Entries of another cluster would
+ * corrupt a node's log. A log without a cluster id, such as a single file, accepts entries from any log.
  */
 export async function requireSameCluster(location: LogLocation, other: LogLocation): Promise<void> {
-  await refuseDifferentClusters([location, other]);
+  await throwIfDifferentClusters([location, other]);
   if (
-    (await sourceOf(location).clusterId()) === undefined ||
-    (await sourceOf(other).clusterId()) !== undefined
+    (await createLogSource(location).readClusterId()) === undefined ||
+    (await createLogSource(other).readClusterId()) !== undefined
   )
     return;
   throw new RaftError('configuration', `Nothing shows that ${other.path} belongs to the same cluster.`, {

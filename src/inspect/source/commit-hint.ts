@@ -4,37 +4,37 @@ import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import type { Problem } from '../../logfmt/damage.ts';
 import { decodeCommitHint } from '../../logfmt/records.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
-import { LOG_DIRECTORY, type LogLocation, roleOf } from './locate.ts';
+import { classifySegment, LOG_DIRECTORY, type LogLocation } from './locate.ts';
 import { readBytes } from './log-file.ts';
 
 const COMMIT_FILE = 'commit';
 
 /**
- * The index up to which a log is known to be committed, from the `commit` file of its data directory. A node refuses to
- * start if its log ends before this index. It is 0 for a single file, for segments that are not the end of a log, and
- * if the hint is missing or damaged.
+ * Reads the commit hint: the index up to which a log is known to be committed, from the `commit` file of its data
+ * directory. A node refuses to start if its log ends before this index. Returns 0 for a single file, for segments
+ * that are not the end of a log, and if the hint is missing or damaged.
  *
- * Read it before the log: a running node may raise it later. Errors: `not-permitted`, `disk-failed`.
+ * Read the hint before the log, because a running node may raise it. Errors: `not-permitted`, `disk-failed`.
  */
 export async function readCommitHint(location: LogLocation): Promise<bigint> {
   const last = location.segments.at(-1);
   if (last?.firstIndex === undefined) return 0n;
   const directory = dirname(resolve(last.path));
   if (basename(directory) !== LOG_DIRECTORY) return 0n;
-  const hint = await commitHintIn(dirname(directory));
-  // Check this after reading the hint: a running node may have started another segment, which can have the committed
+  const hint = await readCommitHintFile(dirname(directory));
+  // Check this after reading the hint: a running node may have started another segment that contains the committed
   // entries.
-  return (await roleOf(last)) === 'last' ? hint : 0n;
+  return (await classifySegment(last)) === 'last' ? hint : 0n;
 }
 
 /**
- * Throws `damaged` if a data directory without segments has a commit hint, which means that all segments are lost. Call
- * it if there is no log at `path`. Other errors: `not-permitted`, `disk-failed`.
+ * Throws `damaged` if a data directory has a commit hint but no segments, which means that all segments are lost.
+ * Call it only if there is no log at `path`. Other errors: `not-permitted`, `disk-failed`.
  */
-export async function refuseLostLog(path: string): Promise<void> {
+export async function throwIfLogLost(path: string): Promise<void> {
   const directory = resolve(path);
   const dataDirectory = basename(directory) === LOG_DIRECTORY ? dirname(directory) : directory;
-  const hint = await commitHintIn(dataDirectory);
+  const hint = await readCommitHintFile(dataDirectory);
   if (hint === 0n) return;
   throw new RaftError(
     'damaged',
@@ -49,7 +49,7 @@ export async function refuseLostLog(path: string): Promise<void> {
 }
 
 /** Applies the commit hint to a problem: a torn tail is fatal if it contains committed entries. */
-export function judgedByHint(problem: Problem, hint: bigint): Problem {
+export function applyCommitHint(problem: Problem, hint: bigint): Problem {
   const { kind, index, detail } = problem;
   if (kind !== 'torn-tail' || index === undefined || index > hint) return problem;
   const why = `entries up to ${hint} are committed and must not be cut`;
@@ -57,10 +57,10 @@ export function judgedByHint(problem: Problem, hint: bigint): Problem {
 }
 
 /**
- * The problem of a log that ends before the commit hint without a torn tail. `firstIndex` is the expected first index
- * of the last segment.
+ * Returns a problem if the log ends before the commit hint and has no torn tail. `firstIndex` is the expected first
+ * index of the last segment.
  */
-export function missingCommitted(
+export function findMissingCommitted(
   result: ScanResult,
   firstIndex: bigint | undefined,
   hint: bigint,
@@ -77,8 +77,8 @@ export function missingCommitted(
   };
 }
 
-/** 0 if it is missing or damaged. */
-export async function commitHintIn(dataDirectory: string): Promise<bigint> {
+/** Reads the commit hint of a data directory. Returns 0 if the file is missing or damaged. */
+export async function readCommitHintFile(dataDirectory: string): Promise<bigint> {
   const decoded = decodeCommitHint(
     await readBytes(join(dataDirectory, COMMIT_FILE), 0, SMALL_BODY_BYTES_MAX),
   );

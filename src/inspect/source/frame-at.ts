@@ -9,8 +9,8 @@ export interface FrameHeader {
   readonly size: number;
 }
 
-/** The header at the start of a frame; undefined if there are too few bytes. */
-export function headerOf(bytes: Uint8Array): FrameHeader | undefined {
+/** Decodes the header at the start of a frame. Returns undefined if there are too few bytes. */
+export function decodeFrameHeader(bytes: Uint8Array): FrameHeader | undefined {
   if (bytes.length < FRAME_HEADER_BYTES) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   return {
@@ -21,7 +21,10 @@ export function headerOf(bytes: Uint8Array): FrameHeader | undefined {
   };
 }
 
-/** The header at an offset of a segment; undefined if the file is shorter or gone. */
-export async function readHeaderAt({ path }: SegmentFile, offset: number): Promise<FrameHeader | undefined> {
-  return headerOf(await readBytes(path, offset, FRAME_HEADER_BYTES));
+/** Reads the frame header at an offset of a segment. Returns undefined if the file is too short or missing. */
+export async function readFrameHeader(
+  { path }: SegmentFile,
+  offset: number,
+): Promise<FrameHeader | undefined> {
+  return decodeFrameHeader(await readBytes(path, offset, FRAME_HEADER_BYTES));
 }

@@ -2,17 +2,20 @@ import { join } from 'node:path';
 import { toRaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { decodeIdentity, type NodeIdentity } from '../../logfmt/identity.ts';
-import { dataDirectoryOf, type LogLocation } from './locate.ts';
+import { getDataDirectory, type LogLocation } from './locate.ts';
 import { readBytes } from './log-file.ts';
 
 const IDENTITY_FILE = 'node.json';
 
-/** The node that the log belongs to; undefined for a single file, or if its identity cannot be read. */
-export async function identityOf(location: LogLocation): Promise<NodeIdentity | undefined> {
-  const directory = dataDirectoryOf(location);
+/**
+ * Reads the identity of the node that owns the log. Returns undefined for a single file, or if the identity file is
+ * unreadable.
+ */
+export async function readLogIdentity(location: LogLocation): Promise<NodeIdentity | undefined> {
+  const directory = getDataDirectory(location);
   if (directory === undefined) return undefined;
   try {
-    // One byte more than the limit, so that a longer file is recognized.
+    // Read one byte more than the limit, to detect an oversized file.
     const decoded = decodeIdentity(
       await readBytes(join(directory, IDENTITY_FILE), 0, SMALL_BODY_BYTES_MAX + 1),
     );

@@ -6,19 +6,19 @@ import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { LogLocation } from './locate.ts';
 import type { SegmentItem } from './log-file.ts';
 import type { LogProgress } from './progress.ts';
-import type { Writer } from './read-log.ts';
-import { sourceOf } from './source-of.ts';
+import type { WriterStatus } from './read-log.ts';
+import { createLogSource } from './source-of.ts';
 
-/** A log that is read together with others. */
+/** One of several logs that are read side by side. */
 export interface NamedLog {
   /** The name that the user gave. */
   readonly name: string;
   readonly location: LogLocation;
-  readonly writer: Writer;
+  readonly writer: WriterStatus;
   readonly progress?: LogProgress | undefined;
 }
 
-/** Steps through the entries of a log by rising index. It skips entries out of order, because they are damage. */
+/** Steps through the entries of a log in index order. Out-of-order entries are damage, and are skipped. */
 export class LogCursor {
   readonly log: NamedLog;
   readonly #commitHint: bigint;
@@ -36,11 +36,11 @@ export class LogCursor {
   private constructor(log: NamedLog, commitHint: bigint) {
     this.log = log;
     this.#commitHint = commitHint;
-    this.#items = sourceOf(log.location).read({ writer: log.writer });
+    this.#items = createLogSource(log.location).read({ writer: log.writer });
   }
 
   static async open(log: NamedLog): Promise<LogCursor> {
-    const cursor = new LogCursor(log, await sourceOf(log.location).committedThrough());
+    const cursor = new LogCursor(log, await createLogSource(log.location).readCommitIndex());
     await cursor.advance();
     return cursor;
   }
@@ -50,11 +50,18 @@ export class LogCursor {
     return this.#current;
   }
 
-  /** Whether the server of this log has written the current entry itself, instead of its leader. */
-  get isOwnCurrent(): boolean {
-    const hasOwn = this.log.location.segments[0].format?.hasOwnFirstConfiguration === true;
+  /**
+   * Whether the server wrote the current entry itself instead of receiving it from a leader. Some formats do this for
+   * the initial configuration.
+   */
+  get isCurrentWrittenLocally(): boolean {
+    const writesOwnFirstEntry = this.log.location.segments[0].format?.hasOwnFirstConfiguration === true;
     const current = this.#current;
-    return hasOwn && current?.index === 1n && getPayloadKind(decodeEntryPayload(current)) === 'configuration';
+    return (
+      writesOwnFirstEntry &&
+      current?.index === 1n &&
+      getPayloadKind(decodeEntryPayload(current)) === 'configuration'
+    );
   }
 
   get first(): Position | undefined {
@@ -73,7 +80,7 @@ export class LogCursor {
     return this.#problems;
   }
 
-  /** Its server would not start on what was read so far. */
+  /** Whether the part read so far has damage that would prevent its server from starting. */
   get isDamaged(): boolean {
     return this.#isDamaged;
   }
@@ -87,13 +94,19 @@ export class LogCursor {
     return this.#repeatedIndex;
   }
 
-  /** The entries up to this index are known to be committed; 0 if none is. It can fall until the whole log is read. */
+  /**
+   * The index up to which entries are known to be committed; 0 if none are. It can decrease until the entire log has
+   * been read.
+   */
   get committedThrough(): bigint {
     const repeated = this.#repeatedIndex;
     return repeated === undefined || repeated > this.#commitHint ? this.#commitHint : repeated - 1n;
   }
 
-  /** Whether the log has ended, and not in damage that may hide more entries. */
+  /**
+   * Whether the cursor has reached the true end of the log. False if the log ends in damage that may hide more
+   * entries.
+   */
   get hasEnded(): boolean {
     return this.#current === undefined && this.log.location.end === 'last' && !this.#endsInDamage;
   }
@@ -106,7 +119,7 @@ export class LogCursor {
       this.log.progress?.(value);
       const { item } = value;
       if (item.type === 'entry') {
-        if (item.isOverwritten !== true) this.#take(item.frame);
+        if (item.isOverwritten !== true) this.#acceptEntry(item.frame);
       } else if (!isPreallocated(item.problem)) {
         this.#problems++;
         this.#endsInDamage ||= item.problem.fatal;
@@ -119,7 +132,7 @@ export class LogCursor {
     await this.#items.return();
   }
 
-  #take(frame: LogEntry): void {
+  #acceptEntry(frame: LogEntry): void {
     const { index, term } = frame;
     if (this.#last !== undefined && index <= this.#last.index) {
       if (this.#repeatedIndex === undefined || index < this.#repeatedIndex) this.#repeatedIndex = index;

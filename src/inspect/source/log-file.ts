@@ -8,17 +8,17 @@ import { type ScanOptions, type ScanResult, scanLog } from '../../logfmt/scan.ts
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { TimeHint } from '../systems/foreign-replay.ts';
 import type { SegmentFile } from './locate.ts';
-import { unreadableLog } from './unreadable.ts';
+import { createUnreadableLogError } from './unreadable.ts';
 
-/** An entry or a damaged place of a log file. */
+/** An entry or a damaged region of a log file. */
 export type LogItem =
-  /** The command is a view of a buffer that is not reused. */
+  /** An entry. Its command is a view of a buffer that is never reused. */
   | {
       readonly type: 'entry';
       readonly frame: LogEntry;
-      /** Only in logs of other systems: a later entry of the log has replaced it. */
+      /** Set if a later entry of the log has replaced this one. Only in foreign logs. */
       readonly isOverwritten?: true;
-      /** Only if the log has no times, and the selection needed them. */
+      /** The estimated time of the entry. Set only if the log has no timestamps and the selection needs times. */
       readonly time?: TimeHint | undefined;
     }
   | { readonly type: 'problem'; readonly problem: Problem };
@@ -30,8 +30,8 @@ export interface SegmentItem {
 
 export type FileScanOptions = Omit<ScanOptions, 'fileBytes'>;
 
-export interface ScanHelp {
-  /** Two scans must not use it at the same time. */
+export interface ScanHooks {
+  /** A faster way to check the frames. Concurrent scans must not share one. */
   readonly fold?: BatchCrcChecker | undefined;
   /** Called after each chunk with the number of bytes read so far. */
   readonly onBytes?: ((doneBytes: number) => void) | undefined;
@@ -53,24 +53,24 @@ export class LogFile {
     this.#handle = handle;
   }
 
-  /** Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
+  /** Opens a file read-only. Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
   static async open(path: string): Promise<LogFile> {
     try {
       return new LogFile(path, await open(path, 'r'));
     } catch (error) {
-      throw unreadableLog(path, error);
+      throw createUnreadableLogError(path, error);
     }
   }
 
-  /** The length and the modification time: one of them changes with every write. */
-  async version(): Promise<{ readonly bytes: number; readonly modifiedMs: number }> {
+  /** Returns the file's size and modification time. Every write changes at least one of them. */
+  async readVersion(): Promise<{ readonly bytes: number; readonly modifiedMs: number }> {
     const { size, mtimeMs } = await this.#handle.stat();
     return { bytes: size, modifiedMs: mtimeMs };
   }
 
   /** Scans the whole file for damage, without creating an item for each entry. */
-  async scan(options: FileScanOptions, { fold, onBytes }: ScanHelp = {}): Promise<ScanResult> {
-    const { bytes: fileBytes } = await this.version();
+  async scan(options: FileScanOptions, { fold, onBytes }: ScanHooks = {}): Promise<ScanResult> {
+    const { bytes: fileBytes } = await this.readVersion();
     const chunk = fold === undefined ? {} : { chunkBytes: BATCH_CRC_CHUNK_BYTES };
     const scan = scanLog({ ...options, fileBytes, fold, ...chunk });
     let buffer = EMPTY_BYTES;
@@ -86,9 +86,9 @@ export class LogFile {
     return step.value;
   }
 
-  /** The items of the file in chunks. Returns the result of the scan. */
-  async *items(options: FileScanOptions): AsyncGenerator<readonly LogItem[], ScanResult> {
-    const { bytes: fileBytes } = await this.version();
+  /** Yields the file's items in batches, and returns the result of the scan. */
+  async *readItems(options: FileScanOptions): AsyncGenerator<readonly LogItem[], ScanResult> {
+    const { bytes: fileBytes } = await this.readVersion();
     let items: LogItem[] = [];
     const scan = scanLog(
       { chunkBytes: ITEM_CHUNK_BYTES, ...options, fileBytes },
@@ -103,7 +103,7 @@ export class LogFile {
     );
     let step = scan.next();
     while (!step.done) {
-      // A new buffer for each chunk, because the items are views of it.
+      // Each chunk gets a new buffer, because the items are views of it.
       step = scan.next(await this.read(step.value.position, step.value.length));
       if (items.length > 0) yield items;
       items = [];
@@ -111,7 +111,7 @@ export class LogFile {
     return step.value;
   }
 
-  /** Up to `length` bytes at `position`; fewer at the end of the file. */
+  /** Reads up to `length` bytes at `position`; fewer at the end of the file. */
   async read(position: number, length: number): Promise<Uint8Array> {
     return this.#readInto(Buffer.allocUnsafeSlow(length), position, length);
   }
@@ -129,13 +129,16 @@ export class LogFile {
         filled += bytesRead;
       }
     } catch (error) {
-      throw unreadableLog(this.path, error);
+      throw createUnreadableLogError(this.path, error);
     }
     return buffer.subarray(0, filled);
   }
 }
 
-/** Up to `length` bytes of a file; none if it does not exist. Errors: `not-permitted`, `disk-failed`. */
+/**
+ * Reads up to `length` bytes of a file. Returns no bytes if the file does not exist. Errors: `not-permitted`,
+ * `disk-failed`.
+ */
 export async function readBytes(path: string, position: number, length: number): Promise<Uint8Array> {
   try {
     await using file = await LogFile.open(path);

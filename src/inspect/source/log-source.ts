@@ -10,17 +10,17 @@ import type { ReadOptions } from './read-log.ts';
 import type { SnapshotReport } from './snapshot-file.ts';
 import type { VerifyOptions, VerifyReport } from './verify.ts';
 
-/** What a check of a log found out. */
-export interface Verdict {
-  /** A server would start on the log. */
+/** The overall result of verifying a log. */
+export interface VerifySummary {
+  /** Whether a node would start with this log. */
   readonly ok: boolean;
-  /** What the log of another system says about itself. */
+  /** The metadata that a foreign log contains. */
   readonly summary?: LogSummary;
-  /** The databases beside the log that were checked, as `raft log verify --json` prints them. */
+  /** The reports for the databases next to the log, as `raft log verify --json` prints them. */
   readonly states?: readonly StateFileReport[];
-  /** Why a server would not start although the log itself is whole, as a sentence. */
+  /** A sentence that explains why a node would not start although the log itself is intact. */
   readonly failure?: string | undefined;
-  /** What to do next, line by line. */
+  /** Suggested next steps, one per line. */
   readonly advice: readonly string[];
   readonly restorable?: RestorableState | undefined;
 }
@@ -29,7 +29,7 @@ export interface StateFileReport extends StateReport {
   readonly file: string;
 }
 
-/** A file that is no log: a database of another system, or a backup. */
+/** The result of checking a file that is not a log: a foreign database or a backup. */
 export interface CheckedState {
   readonly report: StateFileReport;
   readonly system: string;
@@ -41,38 +41,44 @@ export interface LogSummary {
   readonly facts: readonly { readonly name: string; readonly value: string }[];
 }
 
-/** What takes the space in a database, and in the log beside it. */
+/** The disk usage of a database and of the log next to it. */
 export interface SpaceReport extends StateSpace {
-  /** The database. */
+  /** The path of the database. */
   readonly file: string;
 }
 
-/** Who writes logs of this kind. */
+/** The Raft library and program that wrote a log. */
 export interface LogWriter {
   readonly library: 'raft' | 'etcd' | 'hashicorp/raft';
-  /** Consul, Nomad or Vault, if the entries show it. */
+  /** Consul, Nomad or Vault, if the entries identify the program. */
   readonly program?: string | undefined;
 }
 
-/** A log, whatever system has written it. All methods can fail with `no-such-file`, `not-permitted` and `disk-failed`. */
+/**
+ * The common interface of native and foreign logs. Every method can fail with `no-such-file`, `not-permitted` or
+ * `disk-failed`.
+ */
 export interface LogSource extends ReplaySource {
-  /** `raft` for the logs of this program. Only they can be repaired. */
+  /** The system that wrote the log; `raft` for native logs, the only ones that can be repaired. */
   readonly system: string;
-  writer(): Promise<LogWriter>;
-  /** The entries and the damage, in order and in bounded memory. */
+  identifyWriter(): Promise<LogWriter>;
+  /** Yields the entries and the damage in log order, in bounded memory. */
   read(options?: ReadOptions): AsyncGenerator<SegmentItem, void>;
-  /** What the entries write, and for whom. */
-  writes(): Promise<WritesOf>;
-  /** Undefined if the log lies alone. */
-  space(onProgress?: OnProgress): Promise<SpaceReport | undefined>;
-  /** Yields a report for each file. */
-  verify(options?: VerifyOptions): AsyncGenerator<VerifyReport | SnapshotReport, Verdict>;
-  indexer(options?: IndexOptions): Indexer;
-  follower(): Follower;
-  /** When the entries were written, from what some of them say. Undefined if they have times of their own. */
-  times(progress?: LogProgress): Promise<LogTimes | undefined>;
-  /** The index up to which entries are known to be committed; 0 if nothing says so. */
-  committedThrough(): Promise<bigint>;
-  /** Undefined if nothing says so. */
-  clusterId(): Promise<string | undefined>;
+  /** Returns a function that lists the keys that an entry writes and the client that sent it. */
+  createWriteDecoder(): Promise<WritesOf>;
+  /** Measures the disk usage of the database and the log. Returns undefined if there is no database next to the log. */
+  measureSpace(onProgress?: OnProgress): Promise<SpaceReport | undefined>;
+  /** Yields a report for each file, then returns the overall result. */
+  verify(options?: VerifyOptions): AsyncGenerator<VerifyReport | SnapshotReport, VerifySummary>;
+  createIndexer(options?: IndexOptions): Indexer;
+  createFollower(): Follower;
+  /**
+   * Estimates when entries were written, from the timestamps inside some commands. Returns undefined if the log
+   * format records times itself.
+   */
+  estimateTimes(progress?: LogProgress): Promise<LogTimes | undefined>;
+  /** Returns the highest index that is known to be committed; 0 if unknown. */
+  readCommitIndex(): Promise<bigint>;
+  /** Returns the cluster ID; undefined if it is not recorded. */
+  readClusterId(): Promise<string | undefined>;
 }

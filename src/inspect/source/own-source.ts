@@ -4,18 +4,18 @@ import type { LogReplay, ReplayRequest } from '../replay/log-replay.ts';
 import { openNativeReplay } from '../replay/own-replay.ts';
 import type { WritesOf } from '../systems/entry-writes.ts';
 import { readCommitHint } from './commit-hint.ts';
-import { identityOf } from './identity-of.ts';
-import { dataDirectoryOf, type LogLocation } from './locate.ts';
+import { readLogIdentity } from './identity-of.ts';
+import { getDataDirectory, type LogLocation } from './locate.ts';
 import type { SegmentItem } from './log-file.ts';
-import type { LogSource, LogWriter, Verdict } from './log-source.ts';
-import { OwnFollower } from './own-follower.ts';
-import { ownWrites } from './own-writes.ts';
+import type { LogSource, LogWriter, VerifySummary } from './log-source.ts';
+import { NativeFollower } from './own-follower.ts';
+import { decodeNativeWrites } from './own-writes.ts';
 import { hasSnapshotBefore, type ReadOptions, readLog } from './read-log.ts';
 import { type SnapshotReport, verifySnapshots } from './snapshot-file.ts';
 import { type VerifyOptions, type VerifyReport, verifyLog } from './verify.ts';
 
-/** A log of this program. */
-export class OwnSource implements LogSource {
+/** The `LogSource` for native logs: those that this program writes. */
+export class NativeSource implements LogSource {
   readonly system = 'raft';
   readonly #location: LogLocation;
 
@@ -23,7 +23,7 @@ export class OwnSource implements LogSource {
     this.#location = location;
   }
 
-  async writer(): Promise<LogWriter> {
+  async identifyWriter(): Promise<LogWriter> {
     return { library: 'raft' };
   }
 
@@ -31,17 +31,17 @@ export class OwnSource implements LogSource {
     return readLog(this.#location, options);
   }
 
-  async writes(): Promise<WritesOf> {
-    return ownWrites;
+  async createWriteDecoder(): Promise<WritesOf> {
+    return decodeNativeWrites;
   }
 
-  async space(): Promise<undefined> {
+  async measureSpace(): Promise<undefined> {
     return undefined;
   }
 
-  async *verify(options?: VerifyOptions): AsyncGenerator<VerifyReport | SnapshotReport, Verdict> {
+  async *verify(options?: VerifyOptions): AsyncGenerator<VerifyReport | SnapshotReport, VerifySummary> {
     const location = this.#location;
-    const directory = dataDirectoryOf(location);
+    const directory = getDataDirectory(location);
     let intactThrough = 0n;
     if (location.kind === 'directory' && directory !== undefined) {
       for await (const report of verifySnapshots(directory)) {
@@ -49,44 +49,47 @@ export class OwnSource implements LogSource {
         if (report.ok) intactThrough = BigInt(report.snapshotOf);
       }
     }
-    // A node needs an intact snapshot only if its log does not begin with index 1.
+    // A node needs an intact snapshot only if its log does not start at index 1.
     let ok = !hasSnapshotBefore(location) || hasSnapshotBefore({ ...location, snapshotIndex: intactThrough });
     let isRepairable = false;
     for await (const report of verifyLog(location, options)) {
       yield report;
       ok &&= report.ok;
-      // Nothing can be saved from a file that is not a log.
+      // Repair cannot recover anything from a file that is not a log.
       isRepairable ||= report.problems.some(({ fatal, problem }) => fatal && problem !== 'not-a-log');
     }
-    const advice = `raft log repair ${quoteShellArg(wholeLog(location))}   # shows what can be done`;
+    const advice = `raft log repair ${quoteShellArg(getRepairPath(location))}   # shows what can be done`;
     return { ok, advice: isRepairable ? [advice] : [] };
   }
 
-  indexer(options?: IndexOptions): LogIndexer {
+  createIndexer(options?: IndexOptions): LogIndexer {
     return new LogIndexer(this.#location, options);
   }
 
-  async times(): Promise<undefined> {}
+  async estimateTimes(): Promise<undefined> {}
 
-  follower(): OwnFollower {
-    return new OwnFollower(this.#location);
+  createFollower(): NativeFollower {
+    return new NativeFollower(this.#location);
   }
 
   replay(request: ReplayRequest): Promise<LogReplay> {
     return openNativeReplay(this.#location, request);
   }
 
-  async committedThrough(): Promise<bigint> {
+  async readCommitIndex(): Promise<bigint> {
     return await readCommitHint(this.#location);
   }
 
-  async clusterId(): Promise<string | undefined> {
-    return (await identityOf(this.#location))?.clusterId;
+  async readClusterId(): Promise<string | undefined> {
+    return (await readLogIdentity(this.#location))?.clusterId;
   }
 }
 
-/** A log is repaired as a whole, so of a segment this is the data directory that it belongs to. */
-function wholeLog(location: LogLocation): string {
+/**
+ * Returns the path to suggest for `raft log repair`. Repair works on a complete log, so a segment maps to its data
+ * directory.
+ */
+function getRepairPath(location: LogLocation): string {
   if (location.segments[0].shownAs !== undefined) return 'FILE';
-  return (location.kind === 'file' ? dataDirectoryOf(location) : undefined) ?? location.path;
+  return (location.kind === 'file' ? getDataDirectory(location) : undefined) ?? location.path;
 }

@@ -4,19 +4,19 @@ import { findEntryCaller, getPayloadKind } from '../entry/payload.ts';
 import type { EntryWrites, KeyWrite } from '../systems/entry-writes.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 
-/** What an entry of this program writes, and the client that sent it. */
-export function ownWrites(entry: LogEntry): EntryWrites {
+/** Returns the keys that a native entry writes, and the client that sent it. */
+export function decodeNativeWrites(entry: LogEntry): EntryWrites {
   const [first, ...parts] = EntryValues.listForEntry(entry);
-  const whole = requirePresent(first, 'the values of an entry');
-  // A transaction is one operation with several keys.
+  const command = requirePresent(first, 'the values of an entry');
+  // A transaction counts as one operation with several keys.
   const changes =
     parts.length === 0
-      ? writeIn(whole)
-      : [{ op: whole.op, key: '' }, ...parts.flatMap(writeIn).map((write) => ({ ...write, op: '' }))];
-  return { kind: getPayloadKind(whole.payload), client: findEntryCaller(entry), changes };
+      ? toKeyWrites(command)
+      : [{ op: command.op, key: '' }, ...parts.flatMap(toKeyWrites).map((write) => ({ ...write, op: '' }))];
+  return { kind: getPayloadKind(command.payload), client: findEntryCaller(entry), changes };
 }
 
-function writeIn({ op, key, written }: EntryValues): readonly KeyWrite[] {
+function toKeyWrites({ op, key, written }: EntryValues): readonly KeyWrite[] {
   if (op === '') return [];
   if (op === 'lock' || op === 'release' || op === 'expire') return [{ op, key: '' }];
   const value = written === null ? {} : { valueBytes: Buffer.byteLength(written) };

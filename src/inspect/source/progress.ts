@@ -3,43 +3,43 @@ import type { LogLocation } from './locate.ts';
 import type { SegmentItem } from './log-file.ts';
 import { LogFile } from './log-file.ts';
 
-/** Called with the number of bytes that are done, and of all bytes. */
+/** A progress callback that receives the number of bytes processed and the total. */
 export type OnProgress = (doneBytes: number, totalBytes: number) => void;
 
-/** Called with each item that was read. */
+/** A callback that receives each item read from a log. */
 export type LogProgress = (found: SegmentItem) => void;
 
-/** Progress is reported once per MiB: often enough for a bar, and too seldom to cost time. */
-const BYTES_BETWEEN = 1024 * 1024;
+/** Progress is reported once per MiB: often enough for a progress bar, and rarely enough to be cheap. */
+const REPORT_INTERVAL_BYTES = 1024 * 1024;
 
-/** Reports how much of a log has been read. */
-export async function logProgress(location: LogLocation, onProgress: OnProgress): Promise<LogProgress> {
+/** Creates a per-item callback that reports to `onProgress` how many bytes of the log have been read. */
+export async function createLogProgress(location: LogLocation, onProgress: OnProgress): Promise<LogProgress> {
   const starts = new Map<string, number>();
   let totalBytes = 0;
   for (const { path } of location.segments) {
     starts.set(path, totalBytes);
-    totalBytes += await fileBytes(path);
+    totalBytes += await readFileSize(path);
   }
   let reportedBytes = 0;
   return ({ segment, item }) => {
     const { offset } = item.type === 'entry' ? item.frame : item.problem;
     const doneBytes = (starts.get(segment.path) ?? 0) + offset;
-    if (doneBytes < reportedBytes + BYTES_BETWEEN) return;
+    if (doneBytes < reportedBytes + REPORT_INTERVAL_BYTES) return;
     reportedBytes = doneBytes;
     onProgress(doneBytes, totalBytes);
   };
 }
 
-/** Reports the progress of several logs as one. */
-export async function jointProgress(
+/** Creates one callback per log. Together they report the combined progress to `onProgress`. */
+export async function createCombinedProgress(
   locations: readonly LogLocation[],
   onProgress: OnProgress,
 ): Promise<readonly LogProgress[]> {
   const doneBytes = locations.map(() => 0);
-  const totalBytes = sum(await Promise.all(locations.map(logBytes)));
+  const totalBytes = sum(await Promise.all(locations.map(readLogSize)));
   return await Promise.all(
     locations.map((location, at) =>
-      logProgress(location, (done) => {
+      createLogProgress(location, (done) => {
         doneBytes[at] = done;
         onProgress(sum(doneBytes), totalBytes);
       }),
@@ -47,14 +47,14 @@ export async function jointProgress(
   );
 }
 
-/** The total length of a log's files. */
-export async function logBytes(location: LogLocation): Promise<number> {
+/** Returns the total size of a log's files in bytes. */
+export async function readLogSize(location: LogLocation): Promise<number> {
   let bytes = 0;
-  for (const { path } of location.segments) bytes += await fileBytes(path);
+  for (const { path } of location.segments) bytes += await readFileSize(path);
   return bytes;
 }
 
-export async function fileBytes(path: string): Promise<number> {
+export async function readFileSize(path: string): Promise<number> {
   await using file = await LogFile.open(path);
-  return (await file.version()).bytes;
+  return (await file.readVersion()).bytes;
 }

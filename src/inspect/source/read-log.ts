@@ -1,28 +1,25 @@
 import type { Problem } from '../../logfmt/damage.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
-import { judgedByHint, missingCommitted, readCommitHint } from './commit-hint.ts';
+import { applyCommitHint, findMissingCommitted, readCommitHint } from './commit-hint.ts';
 import type { LogLocation, SegmentFile } from './locate.ts';
 import { type FileScanOptions, LogFile, type LogItem, type SegmentItem } from './log-file.ts';
 
-/** What the next segment has to continue. */
+/** The index and preceding term with which the next segment must start. */
 export type Continuity = Pick<FileScanOptions, 'firstIndex' | 'previousTerm'>;
 
-/**
- * Whether a node is writing to the log. If it is `running`, an unfinished tail is not a problem. If that is `unknown`,
- * it is reported as one.
- */
-export type Writer = 'none' | 'running' | 'unknown';
+/** Whether a node is writing to the log. An unfinished tail is reported as a problem unless the status is `running`. */
+export type WriterStatus = 'none' | 'running' | 'unknown';
 
 export interface ReadOptions {
-  /** The default is `none`. */
-  readonly writer?: Writer;
-  /** Whether it matters which entries later ones have replaced: logs of other systems are then read twice. Default: true. */
+  /** Default: `none`. */
+  readonly writer?: WriterStatus;
+  /** Whether to mark entries that later ones have replaced. This reads a foreign log twice. Default: true. */
   readonly marksOverwritten?: boolean;
 }
 
 /**
- * The entries and the damage of a log of this program, in order and in bounded memory. It checks the order of entries across segments,
- * and compares the end of the log with the commit hint.
+ * Yields the entries and the damage of a native log in order, in bounded memory. Also checks the order of entries
+ * across segments, and compares the end of the log with the commit hint.
  */
 export async function* readLog(
   location: LogLocation,
@@ -30,43 +27,46 @@ export async function* readLog(
 ): AsyncGenerator<SegmentItem, void> {
   let continuity: Continuity = {};
   for (const segment of location.segments) {
-    // An unreadable hint does not matter here: only `raft log verify` gives a verdict.
-    const hint = await hintFor(location, segment).catch(() => 0n);
+    // Ignore an unreadable commit hint: only `raft log verify` has to report it.
+    const hint = await readSegmentHint(location, segment).catch(() => 0n);
     await using file = await LogFile.open(segment.path);
-    const scanOptions = segmentOptions(location, segment, continuity);
-    const chunks = file.items(scanOptions);
+    const scanOptions = buildScanOptions(location, segment, continuity);
+    const chunks = file.readItems(scanOptions);
     let step = await chunks.next();
     while (!step.done) {
       for (const found of step.value) {
-        const item = itemByHint(found, hint);
+        const item = applyHintToItem(found, hint);
         if (options.writer !== 'running' || !isUnfinished(item)) yield { segment, item };
       }
       step = await chunks.next();
     }
-    const missing = missingCommitted(step.value, scanOptions.firstIndex, hint);
+    const missing = findMissingCommitted(step.value, scanOptions.firstIndex, hint);
     if (missing !== undefined) yield { segment, item: { type: 'problem', problem: missing } };
     options.onScanned?.(step.value);
-    continuity = continuityAfter(continuity, step.value);
+    continuity = advanceContinuity(continuity, step.value);
   }
 }
 
-/** The index that a segment has to reach: the commit hint for the last one, else 0. Call it before a scan. */
-export async function hintFor(location: LogLocation, segment: SegmentFile): Promise<bigint> {
+/**
+ * Returns the index that a segment must reach: the commit hint for the last segment, else 0. Call it before scanning
+ * the segment.
+ */
+export async function readSegmentHint(location: LogLocation, segment: SegmentFile): Promise<bigint> {
   return segment === location.segments.at(-1) ? await readCommitHint(location) : 0n;
 }
 
 /**
- * The options to scan a segment. The previous segments count more than its name. The first one has to begin with index
- * 1, unless a snapshot has the entries before it.
+ * Builds the options for scanning a segment. The expected first index comes from the preceding segments, or else from
+ * the file name. The first segment must start at index 1 unless a snapshot covers the entries before it.
  */
-export function segmentOptions(
+export function buildScanOptions(
   location: LogLocation,
   segment: SegmentFile,
   before: Continuity,
 ): FileScanOptions {
   const isLast = segment === location.segments.at(-1);
   const isComplete =
-    location.kind === 'directory' && location.isPart !== true && !hasSnapshotBefore(location);
+    location.kind === 'directory' && location.omitsEarlierSegments !== true && !hasSnapshotBefore(location);
   const firstIndex = isComplete ? 1n : segment.firstIndex;
   return {
     segment: isLast ? location.end : 'earlier',
@@ -75,7 +75,7 @@ export function segmentOptions(
   };
 }
 
-/** Whether a snapshot has the entries before the first segment. */
+/** Whether a snapshot covers the entries before the first segment. */
 export function hasSnapshotBefore({
   segments: [{ firstIndex = 1n }],
   snapshotIndex = 0n,
@@ -83,7 +83,7 @@ export function hasSnapshotBefore({
   return firstIndex > 1n && firstIndex <= snapshotIndex + 1n;
 }
 
-export function continuityAfter(before: Continuity, result: ScanResult): Continuity {
+export function advanceContinuity(before: Continuity, result: ScanResult): Continuity {
   if (result.last === undefined) return before;
   return { firstIndex: result.last.index + 1n, previousTerm: result.last.term };
 }
@@ -93,8 +93,8 @@ export function isUnfinishedTail(problem: Problem): boolean {
   return !problem.fatal && (problem.kind === 'torn-tail' || problem.kind === 'zero-tail');
 }
 
-function itemByHint(item: LogItem, hint: bigint): LogItem {
-  return item.type === 'problem' ? { ...item, problem: judgedByHint(item.problem, hint) } : item;
+function applyHintToItem(item: LogItem, hint: bigint): LogItem {
+  return item.type === 'problem' ? { ...item, problem: applyCommitHint(item.problem, hint) } : item;
 }
 
 function isUnfinished(item: LogItem): boolean {

@@ -1,10 +1,10 @@
 import { ForeignSource } from './foreign/source.ts';
 import type { LogLocation } from './locate.ts';
 import type { LogSource } from './log-source.ts';
-import { OwnSource } from './own-source.ts';
+import { NativeSource } from './own-source.ts';
 
-/** Chooses how a log is read. Other code does not ask which system has written it. */
-export function sourceOf(location: LogLocation): LogSource {
+/** Creates the native or foreign `LogSource` for a log, so that callers need not know which system wrote it. */
+export function createLogSource(location: LogLocation): LogSource {
   const { format } = location.segments[0];
-  return format === undefined ? new OwnSource(location) : new ForeignSource(location, format);
+  return format === undefined ? new NativeSource(location) : new ForeignSource(location, format);
 }

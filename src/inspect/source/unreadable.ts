@@ -1,12 +1,12 @@
 import type { RaftError } from '../../lib/errors.ts';
 import { createReadError, isNotFoundError, isPermissionError } from '../../lib/fs-errors.ts';
 
-/** The error for a log that cannot be read: `no-such-file`, `not-permitted` or `disk-failed`. */
-export function unreadableLog(path: string, cause: unknown): RaftError {
-  return createReadError(path, cause, [adviceFor(path, cause)]);
+/** Creates the error for a log that cannot be read: `no-such-file`, `not-permitted` or `disk-failed`. */
+export function createUnreadableLogError(path: string, cause: unknown): RaftError {
+  return createReadError(path, cause, [suggestFix(path, cause)]);
 }
 
-function adviceFor(path: string, cause: unknown): string {
+function suggestFix(path: string, cause: unknown): string {
   if (isNotFoundError(cause))
     return 'Use a log file, a data directory, or the name of a node. Use --dir if its cluster is in another directory.';
   return isPermissionError(cause) ? 'Run the command as the user of the node.' : `Check the disk of ${path}.`;

@@ -2,18 +2,18 @@ import type { Problem, ProblemKind } from '../../logfmt/damage.ts';
 import { BatchCrcChecker } from '../../logfmt/fold.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
-import { judgedByHint, missingCommitted } from './commit-hint.ts';
+import { applyCommitHint, findMissingCommitted } from './commit-hint.ts';
 import type { LogLocation, SegmentFile } from './locate.ts';
-import { type FileScanOptions, LogFile, type ScanHelp } from './log-file.ts';
-import { logBytes, type OnProgress } from './progress.ts';
+import { type FileScanOptions, LogFile, type ScanHooks } from './log-file.ts';
+import { type OnProgress, readLogSize } from './progress.ts';
 import {
+  advanceContinuity,
+  buildScanOptions,
   type Continuity,
-  continuityAfter,
-  hintFor,
   isUnfinishedTail,
   type ReadOptions,
-  segmentOptions,
-  type Writer,
+  readSegmentHint,
+  type WriterStatus,
 } from './read-log.ts';
 
 /** The result for one file, as `raft log verify --json` prints it. Every uint64 is a decimal string. */
@@ -25,9 +25,9 @@ export interface VerifyReport {
   readonly first: VerifyPosition | null;
   readonly last: VerifyPosition | null;
   readonly problems: readonly VerifyProblem[];
-  /** The number of problems beyond `PROBLEMS_KEPT_MAX`. */
+  /** The number of problems omitted because of `PROBLEMS_KEPT_MAX`. */
   readonly problemsLeftOut: number;
-  /** No problem is fatal, so a node would start on the file. */
+  /** Whether a node would start with this file, because no problem is fatal. */
   readonly ok: boolean;
 }
 
@@ -38,7 +38,7 @@ interface VerifyPosition {
 
 export interface VerifyProblem {
   readonly problem: ProblemKind;
-  /** The same as `problem`, by its name in the first release (f11d6a8). */
+  /** An alias of `problem`, kept for compatibility with the first release (f11d6a8). */
   readonly kind: ProblemKind;
   readonly offset: number;
   readonly length: number;
@@ -51,67 +51,67 @@ export interface VerifyOptions extends ReadOptions {
   readonly onProgress?: OnProgress;
 }
 
-/** The limit for reading a file again because it changed during the scan. */
-const RACES_MAX = 5;
+/** The maximum number of times to rescan a file that changed during the scan. */
+const RESCANS_MAX = 5;
 
 /**
- * Checks a log and yields a report for each file, in order. It also checks the order of entries across files, that the
- * log of a data directory begins with index 1, and that no committed entries are missing at the end.
+ * Verifies a log and yields a report for each file, in order. Also checks the order of entries across files, that a
+ * data directory's log starts at index 1, and that no committed entries are missing at the end.
  */
 export async function* verifyLog(
   location: LogLocation,
   options: VerifyOptions = {},
 ): AsyncGenerator<VerifyReport, void> {
   const writer = options.writer ?? 'none';
-  const totalBytes = await logBytes(location);
+  const totalBytes = await readLogSize(location);
   const fold = BatchCrcChecker.create();
   let continuity: Continuity = {};
   let bytesBefore = 0;
   const onBytes = (doneBytes: number) => options.onProgress?.(bytesBefore + doneBytes, totalBytes);
   for (const segment of location.segments) {
-    const hint = await hintFor(location, segment);
-    const scanOptions = segmentOptions(location, segment, continuity);
-    const result = await scanSettled(segment, { scanOptions, writer, help: { fold, onBytes } });
+    const hint = await readSegmentHint(location, segment);
+    const scanOptions = buildScanOptions(location, segment, continuity);
+    const result = await scanUntilStable(segment, { scanOptions, writer, help: { fold, onBytes } });
     bytesBefore += result.bytes;
-    const whole = location.kind === 'directory' ? resultByName(result, scanOptions, segment) : result;
-    yield report(segment, resultByHint(whole, scanOptions, hint), writer);
-    continuity = continuityAfter(continuity, result);
+    const checked = location.kind === 'directory' ? checkSegmentName(result, scanOptions, segment) : result;
+    yield buildVerifyReport(segment, applyCommitHintToResult(checked, scanOptions, hint), writer);
+    continuity = advanceContinuity(continuity, result);
   }
 }
 
 /**
- * Scans a file. If a node may be writing to it, a problem may be a half-finished write, so the file is read again as
- * long as it changed during the scan, up to a limit.
+ * Scans a file. If a node may be writing to it, a fatal problem could be an unfinished write, so the scan is repeated
+ * while the file keeps changing, up to `RESCANS_MAX` times.
  */
-async function scanSettled(
+async function scanUntilStable(
   segment: SegmentFile,
   {
     scanOptions,
     writer,
     help,
-  }: { readonly scanOptions: FileScanOptions; readonly writer: Writer; readonly help: ScanHelp },
+  }: { readonly scanOptions: FileScanOptions; readonly writer: WriterStatus; readonly help: ScanHooks },
 ): Promise<ScanResult> {
   await using file = await LogFile.open(segment.path);
-  for (let races = 0; ; races++) {
-    const before = await file.version();
+  for (let rescans = 0; ; rescans++) {
+    const before = await file.readVersion();
     const result = await file.scan(scanOptions, help);
-    if (writer === 'none' || !result.fatal || races === RACES_MAX) return result;
-    const after = await file.version();
+    if (writer === 'none' || !result.fatal || rescans === RESCANS_MAX) return result;
+    const after = await file.readVersion();
     if (after.bytes === before.bytes && after.modifiedMs === before.modifiedMs) return result;
   }
 }
 
 /**
- * Adds a problem if the name of a segment does not match its expected first index. If its first entry does not match
- * either, the scan has reported that.
+ * Adds a problem if a segment's file name does not match its expected first index. If the first entry does not match
+ * either, the scan has already reported it.
  */
-function resultByName(
+function checkSegmentName(
   result: ScanResult,
   { firstIndex }: FileScanOptions,
-  { name, firstIndex: named }: SegmentFile,
+  { name, firstIndex: indexInName }: SegmentFile,
 ): ScanResult {
-  const isKnown = firstIndex === undefined || named === firstIndex;
-  if (isKnown || (result.first !== undefined && result.first.index !== firstIndex)) return result;
+  const isNameValid = firstIndex === undefined || indexInName === firstIndex;
+  if (isNameValid || (result.first !== undefined && result.first.index !== firstIndex)) return result;
   const problem: Problem = {
     kind: 'index-gap',
     offset: 0,
@@ -123,33 +123,37 @@ function resultByName(
   return { ...result, problems: [problem, ...result.problems], fatal: true };
 }
 
-/** Applies the commit hint to the result. */
-function resultByHint(result: ScanResult, { firstIndex }: FileScanOptions, hint: bigint): ScanResult {
-  const judged = result.problems.map((problem) => judgedByHint(problem, hint));
-  const missing = missingCommitted(result, firstIndex, hint);
+/** Reclassifies the problems using the commit hint, and adds one if committed entries are missing. */
+function applyCommitHintToResult(
+  result: ScanResult,
+  { firstIndex }: FileScanOptions,
+  hint: bigint,
+): ScanResult {
+  const judged = result.problems.map((problem) => applyCommitHint(problem, hint));
+  const missing = findMissingCommitted(result, firstIndex, hint);
   const problems = missing === undefined ? judged : [...judged, missing];
   return { ...result, problems, fatal: result.fatal || problems.some((problem) => problem.fatal) };
 }
 
-function report(segment: SegmentFile, result: ScanResult, writer: Writer): VerifyReport {
+function buildVerifyReport(segment: SegmentFile, result: ScanResult, writer: WriterStatus): VerifyReport {
   const problems = result.problems.filter((problem) => writer !== 'running' || !isUnfinishedTail(problem));
   return {
     file: segment.shownAs ?? segment.path,
     bytes: result.bytes,
     entries: result.entries,
-    first: positionJson(result.first),
-    last: positionJson(result.last),
-    problems: problems.map(problemJson),
+    first: toPositionJson(result.first),
+    last: toPositionJson(result.last),
+    problems: problems.map(toProblemJson),
     problemsLeftOut: result.problemsLeftOut,
     ok: !result.fatal,
   };
 }
 
-export function positionJson(position: Position | undefined): VerifyPosition | null {
+export function toPositionJson(position: Position | undefined): VerifyPosition | null {
   return position === undefined ? null : { index: position.index.toString(), term: position.term.toString() };
 }
 
-export function problemJson(problem: Problem): VerifyProblem {
+export function toProblemJson(problem: Problem): VerifyProblem {
   const { kind, offset, length, index, detail, fatal } = problem;
   return { problem: kind, kind, offset, length, index: index?.toString() ?? null, detail, fatal };
 }

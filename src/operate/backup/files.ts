@@ -3,7 +3,7 @@ import { readFile, rename } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { constants, gunzip, gzip } from 'node:zlib';
-import { inspectSnapshot, loadSnapshot } from '../../inspect/source/snapshot-file.ts';
+import { loadSnapshot, verifySnapshotFile } from '../../inspect/source/snapshot-file.ts';
 import { requirePresent } from '../../lib/assert.ts';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
@@ -109,12 +109,12 @@ export async function writeSnapshot(
   let info: SnapshotInfo | undefined;
   await write(snapshotPath(dir, 0), pieces, {
     async choosePath(temporary) {
-      info = await inspectSnapshot(temporary);
+      info = await verifySnapshotFile(temporary);
       if (info === undefined) throw new RaftError('unreachable', 'The snapshot arrived damaged.');
       await accept?.(info);
       const path = snapshotPath(dir, info.index);
       // A damaged file with this name would be kept in place of the new one.
-      if (existsSync(path) && (await inspectSnapshot(path))?.index !== info.index)
+      if (existsSync(path) && (await verifySnapshotFile(path))?.index !== info.index)
         await rename(path, `${path}.damaged`);
       return path;
     },
@@ -148,7 +148,7 @@ export async function readSnapshot(file: SnapshotFile): Promise<Snapshot> {
 }
 
 export async function readSnapshotInfo(file: SnapshotFile): Promise<SnapshotInfo> {
-  const info = await inspectSnapshot(file.path).catch(failing(file));
+  const info = await verifySnapshotFile(file.path).catch(failing(file));
   if (info?.index !== file.index) throw damaged(file, 'is damaged');
   return info;
 }

@@ -1,9 +1,13 @@
 import { join } from 'node:path';
-import { commitHintIn } from '../../inspect/source/commit-hint.ts';
-import { LOG_DIRECTORY, type LogLocation, locateLog, segmentsIn } from '../../inspect/source/locate.ts';
+import { readCommitHintFile } from '../../inspect/source/commit-hint.ts';
+import { LOG_DIRECTORY, type LogLocation, listSegments, locateLog } from '../../inspect/source/locate.ts';
 import { readBytes } from '../../inspect/source/log-file.ts';
 import { isUnfinishedTail, readLog } from '../../inspect/source/read-log.ts';
-import { inspectSnapshot, installingIn, snapshotsIn } from '../../inspect/source/snapshot-file.ts';
+import {
+  findInstallingSnapshot,
+  listSnapshotFiles,
+  verifySnapshotFile,
+} from '../../inspect/source/snapshot-file.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { createOtherVersionError } from '../../lib/other-version.ts';
@@ -56,12 +60,12 @@ export interface Survivor {
 /** Errors: `no-such-file`, `damaged`. */
 export async function readSurvivor(name: string, directory: string): Promise<Survivor> {
   const identity = await readIdentity(directory);
-  const installing = await installingIn(directory);
-  const hasLog = installing === undefined && (await segmentsIn(join(directory, LOG_DIRECTORY))).length > 0;
+  const installing = await findInstallingSnapshot(directory);
+  const hasLog = installing === undefined && (await listSegments(join(directory, LOG_DIRECTORY))).length > 0;
   const location = hasLog ? await locateLog(directory) : undefined;
-  const hint = await commitHintIn(directory);
+  const hint = await readCommitHintFile(directory);
   const paths =
-    installing === undefined ? (await snapshotsIn(directory)).map(({ path }) => path) : [installing];
+    installing === undefined ? (await listSnapshotFiles(directory)).map(({ path }) => path) : [installing];
   const { path, info } = await newestIntact(paths);
   const snapshotIndex = BigInt(info?.index ?? 0);
   const { logEnd, cutThrough, damage, ...content } = await readContent(location, info);
@@ -179,7 +183,7 @@ async function newestIntact(
   paths: readonly string[],
 ): Promise<{ readonly path?: string; readonly info?: SnapshotInfo }> {
   for (const path of paths.toReversed()) {
-    const info = await inspectSnapshot(path);
+    const info = await verifySnapshotFile(path);
     if (info !== undefined) return { path, info };
   }
   return {};

@@ -4,7 +4,7 @@ import type { Indexer, IndexOptions } from '../../../inspect/browse/log-indexer.
 import { findNearestMatch } from '../../../inspect/browse/search.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
-import { sourceOf } from '../../../inspect/source/source-of.ts';
+import { createLogSource } from '../../../inspect/source/source-of.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import { copyToClipboard, terminalSize } from '../screen/full-screen.ts';
@@ -71,7 +71,7 @@ class Inspector {
 
   constructor(request: InspectRequest) {
     this.#request = request;
-    this.#indexer = sourceOf(request.location).indexer(request);
+    this.#indexer = createLogSource(request.location).createIndexer(request);
     this.#states = new StateLoader(request.location, this.#indexer.index, {
       name: request.name,
       onUpdate: () => this.#redraw(),

@@ -5,7 +5,7 @@ import {
   type TimelineOptions,
 } from '../../../inspect/replay/state-timeline.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
-import { sourceOf } from '../../../inspect/source/source-of.ts';
+import { createLogSource } from '../../../inspect/source/source-of.ts';
 import { type InspectorState, layoutOf } from './inspector-state.ts';
 
 /** Provides the key-value state. It replays the log only if the user wants to see the state. */
@@ -30,7 +30,7 @@ export class StateLoader {
     if (row.type === 'damage') {
       return { type: 'refused', reason: 'Select an entry to see the state after it.' };
     }
-    if (sourceOf(this.#location).system !== 'raft')
+    if (createLogSource(this.#location).system !== 'raft')
       return { type: 'refused', reason: 'The state is available only for logs of this program.' };
     const damage = this.#damageBefore(state.cursor);
     if (damage !== undefined) return { type: 'refused', reason: damage };

@@ -9,7 +9,7 @@ import {
   type KeyHistoryResult,
 } from '../../../inspect/replay/key-story.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
-import { sourceOf } from '../../../inspect/source/source-of.ts';
+import { createLogSource } from '../../../inspect/source/source-of.ts';
 import { type InspectorState, isAwaitingChange, layoutOf } from './inspector-state.ts';
 import { isSameRow } from './list-view.ts';
 
@@ -74,7 +74,7 @@ export class StoryLoader {
 
   constructor(location: LogLocation, log: GrowingLog, options: KeyHistoryLoaderOptions) {
     this.#log = log;
-    this.#stories = new KeyHistoryLoader(sourceOf(location), options);
+    this.#stories = new KeyHistoryLoader(createLogSource(location), options);
     log.onCut.add(this.#forget);
   }
 

@@ -7,23 +7,23 @@ import { BackupCheck } from '../../systems/hashicorp/backup.ts';
 import { SavedRows } from '../../systems/hashicorp/saved-rows.ts';
 import { factIn } from '../../systems/log-format.ts';
 import type { CheckedState } from '../log-source.ts';
-import { fileBytes, type OnProgress } from '../progress.ts';
-import { unreadableLog } from '../unreadable.ts';
+import { type OnProgress, readFileSize } from '../progress.ts';
+import { createUnreadableLogError } from '../unreadable.ts';
 
-const GZIP = [0x1f, 0x8b] as const;
+const GZIP_MAGIC = [0x1f, 0x8b] as const;
 
 export function isGzip(bytes: Uint8Array): boolean {
-  return GZIP.every((byte, i) => bytes[i] === byte);
+  return GZIP_MAGIC.every((byte, i) => bytes[i] === byte);
 }
 
-/** Checks a compressed backup of Consul, Nomad or Vault; undefined if the file is something else. */
+/** Checks a compressed backup of Consul, Nomad or Vault. Returns undefined for any other file. */
 export async function checkBackup(
   path: string,
   quotedPath: string,
   onProgress?: OnProgress,
 ): Promise<CheckedState | undefined> {
   const check = new BackupCheck();
-  const totalBytes = await fileBytes(path);
+  const totalBytes = await readFileSize(path);
   const readingProblem = await readCompressed(path, check, (bytes) => onProgress?.(bytes, totalBytes));
   if (!check.isBackup) return undefined;
   const report = check.report(readingProblem);
@@ -32,10 +32,10 @@ export async function checkBackup(
 }
 
 /**
- * The keys in a compressed backup of Consul, Nomad or Vault; undefined if the file is something else or damaged. Errors:
- * `not-permitted`, `disk-failed`.
+ * Reads the keys in a compressed backup of Consul, Nomad or Vault. Returns undefined if the file is damaged or is not
+ * such a backup. Errors: `not-permitted`, `disk-failed`.
  */
-export async function keysInBackup(
+export async function readBackupKeys(
   path: string,
   isWanted: (key: string) => boolean,
 ): Promise<SavedReplay | undefined> {
@@ -48,7 +48,10 @@ export async function keysInBackup(
   return { replay, index: index ?? 0n, term: term ?? 0n };
 }
 
-/** Returns why not all of it could be read. Errors: `not-permitted`, `disk-failed`. */
+/**
+ * Decompresses a file into `check`. Returns a description of the damage if decompression fails. Errors:
+ * `not-permitted`, `disk-failed`.
+ */
 async function readCompressed(
   path: string,
   check: BackupCheck,
@@ -56,8 +59,8 @@ async function readCompressed(
 ): Promise<string | undefined> {
   const file = createReadStream(path);
   const contents = createGunzip({ chunkSize: SCAN_CHUNK_BYTES });
-  // Only the errors of the decompression say something about the backup.
-  file.once('error', (error) => contents.destroy(unreadableLog(path, error)));
+  // Convert read errors, because only decompression errors indicate a damaged backup.
+  file.once('error', (error) => contents.destroy(createUnreadableLogError(path, error)));
   try {
     for await (const chunk of file.pipe(contents)) {
       check.add(chunk);

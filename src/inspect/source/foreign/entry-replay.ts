@@ -11,11 +11,11 @@ import type { ForeignEffect, ForeignReplay, SavedReplay } from '../../systems/fo
 import type { ForeignFormat, ForeignReader } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
 import { ForeignRecorder } from './key-history.ts';
-import { readForeignPieces } from './read.ts';
-import { serverFiles } from './server-files.ts';
+import { readForeignBatches } from './read.ts';
+import { createServerFiles } from './server-files.ts';
 
-/** Replays the log of another system for the goal `changes`: from its first entry, and also if entries are missing. */
-export class EntryReplay implements LogReplay<ForeignEffect> {
+/** Replays a foreign log for the goal `changes`. It starts at the first available entry and continues across gaps. */
+export class ForeignChangeReplay implements LogReplay<ForeignEffect> {
   readonly start: Position;
   readonly gaps = { startIndex: 0n, isStartUnknown: false, resumptions: [] as bigint[] };
   readonly batches: LogReplay<ForeignEffect>['batches'];
@@ -42,46 +42,46 @@ export class EntryReplay implements LogReplay<ForeignEffect> {
     const format = this.#format;
     const [{ path }] = location.segments;
     const isWanted = (name: string) => key === undefined || name === key;
-    const states = (await format.savedKeys?.(serverFiles(dirname(path), stateBytesMax))) ?? [];
-    const steps = new TimeSlice();
-    const savedAt = async (index: bigint) =>
+    const states = (await format.savedKeys?.(createServerFiles(dirname(path), stateBytesMax))) ?? [];
+    const slice = new TimeSlice();
+    const readSavedState = async (index: bigint) =>
       await states.find((state) => state.index === index)?.read(isWanted);
     let replay: ForeignReplay | undefined;
-    let next: bigint | undefined;
-    /** The replay began with all keys. */
+    let nextIndex: bigint | undefined;
+    /** Whether the replay started from a complete state, and so knows all keys. */
     let isWhole = false;
     let hasEarlierState = false;
-    const learn = (reader: ForeignReader) => {
+    const onStartKnown = (reader: ForeignReader) => {
       hasEarlierState = reader.hasEarlierState === true;
     };
-    for await (const piece of readForeignPieces(location, learn, { signal })) {
+    for await (const batch of readForeignBatches(location, onStartKnown, { signal })) {
       let entries: ReplayedEntry<ForeignEffect>[] = [];
-      steps.restart();
-      for (const found of piece) {
+      slice.restart();
+      for (const found of batch) {
         progress?.(found);
         const { item } = found;
-        // What damaged or missing entries did is not known, so the replay begins anew behind them.
-        if (item.type === 'problem' && item.problem.fatal) next = undefined;
+        // The effects of damaged or missing entries are unknown, so the replay restarts after them.
+        if (item.type === 'problem' && item.problem.fatal) nextIndex = undefined;
         if (item.type === 'problem' || item.isOverwritten === true) continue;
         const { frame } = item;
         const { index } = frame;
         const isFirst = replay === undefined;
-        if (replay === undefined || index !== next) {
+        if (replay === undefined || index !== nextIndex) {
           if (isFirst) this.gaps.startIndex = index - 1n;
           else this.gaps.resumptions.push(index);
           isWhole = index === 1n && !hasEarlierState;
           replay = format.replay({ isWhole, isWanted });
         }
-        const state: SavedReplay | undefined = isWhole ? undefined : await savedAt(index - 1n);
+        const state: SavedReplay | undefined = isWhole ? undefined : await readSavedState(index - 1n);
         if (state !== undefined) [replay, isWhole] = [state.replay, true];
         const restored = needsRestored && state !== undefined ? [...state.replay.items()] : undefined;
         if (isFirst) this.gaps.isStartUnknown = !isWhole;
-        next = index + 1n;
+        nextIndex = index + 1n;
         entries.push({ found, frame, restored, effect: replay.apply(frame) });
-        if (!steps.isExpired) continue;
+        if (!slice.isExpired) continue;
         yield entries;
         entries = [];
-        steps.restart();
+        slice.restart();
       }
       yield entries;
     }

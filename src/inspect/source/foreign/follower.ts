@@ -3,30 +3,30 @@ import type { FollowEvent, Follower } from '../own-follower.ts';
 import { isUnfinishedTail } from '../read-log.ts';
 import { ForeignTail, type TailItem } from './tail.ts';
 
-/** Follows the log of another system. */
+/** Follows a foreign log as it grows. */
 export class ForeignFollower implements Follower {
   readonly #tail: ForeignTail;
-  /** Damage at the end that the last look found. */
-  #suspected: TailItem | undefined;
+  /** Damage that the previous poll found at the tail. It may be a write in progress. */
+  #suspectedDamage: TailItem | undefined;
 
   constructor(location: LogLocation) {
     this.#tail = new ForeignTail(location);
   }
 
-  async *look(): AsyncGenerator<FollowEvent, void> {
-    // It did not change since the last look, so it is no write in progress.
-    let settled = this.#suspected;
-    for await (const items of this.#tail.look()) {
-      settled = undefined;
-      this.#suspected = undefined;
+  async *poll(): AsyncGenerator<FollowEvent, void> {
+    // If the files are unchanged since the previous poll, the suspected damage is not a write in progress.
+    let confirmedDamage = this.#suspectedDamage;
+    for await (const items of this.#tail.poll()) {
+      confirmedDamage = undefined;
+      this.#suspectedDamage = undefined;
       for (const found of items) {
-        if (!found.isOpen) yield { type: 'item', ...found };
+        if (!found.isProvisional) yield { type: 'item', ...found };
         else if (found.item.type === 'problem' && !isUnfinishedTail(found.item.problem))
-          this.#suspected = found;
+          this.#suspectedDamage = found;
       }
     }
-    if (settled === undefined) return;
-    this.#suspected = undefined;
-    yield { type: 'item', ...settled };
+    if (confirmedDamage === undefined) return;
+    this.#suspectedDamage = undefined;
+    yield { type: 'item', ...confirmedDamage };
   }
 }

@@ -1,35 +1,35 @@
 import type { SegmentItem } from '../log-file.ts';
 
 /**
- * Holds the entries of a log that keeps replaced ones, until it is known which these are: a new leader replaces only entries that
- * are not committed.
+ * Buffers the items of an append-only log until it is known whether they were overwritten. A new leader overwrites
+ * only uncommitted entries.
  */
-export class HeldItems {
+export class UncommittedBuffer {
   #items: SegmentItem[] = [];
 
   add(found: SegmentItem): void {
-    if (found.item.type === 'entry') this.#markFrom(found.item.frame.index);
+    if (found.item.type === 'entry') this.#markOverwrittenFrom(found.item.frame.index);
     this.#items.push(found);
   }
 
-  /** Takes those that stay as they are, in order. */
-  take(committedThrough: bigint): readonly SegmentItem[] {
-    const open = this.#items.findIndex(
+  /** Removes and returns, in order, the items before the first entry that can still be overwritten. */
+  takeCommitted(committedThrough: bigint): readonly SegmentItem[] {
+    const firstUncommitted = this.#items.findIndex(
       ({ item }) =>
         item.type === 'entry' && item.isOverwritten !== true && item.frame.index > committedThrough,
     );
-    return open === -1 ? this.takeAll() : this.#items.splice(0, open);
+    return firstUncommitted === -1 ? this.takeAll() : this.#items.splice(0, firstUncommitted);
   }
 
-  /** At the end of the log. */
+  /** Removes and returns all items. Call it at the end of the log. */
   takeAll(): readonly SegmentItem[] {
     const items = this.#items;
     this.#items = [];
     return items;
   }
 
-  /** Raft writes an index again only after it has removed everything from there on. */
-  #markFrom(index: bigint): void {
+  /** Marks the entries from `index` on as overwritten: Raft rewrites an index only after truncating the log there. */
+  #markOverwrittenFrom(index: bigint): void {
     for (let at = this.#items.length - 1; at >= 0; at--) {
       const found = this.#items[at];
       if (found?.item.type !== 'entry' || found.item.isOverwritten === true) continue;

@@ -4,19 +4,19 @@ import type { Indexer, IndexOptions, UpdateOptions } from '../../browse/log-inde
 import { Selector } from '../../entry/selection.ts';
 import type { LogLocation } from '../locate.ts';
 import type { SegmentItem } from '../log-file.ts';
-import { fileBytes } from '../progress.ts';
+import { readFileSize } from '../progress.ts';
 import { ForeignTail, type TailItem } from './tail.ts';
 
-/** Builds the index of another system's log, and updates it when that grows. */
+/** Builds the row index of a foreign log, and updates it as the log grows. */
 export class ForeignIndexer implements Indexer {
   readonly index = new RowIndex();
   readonly #location: LogLocation;
   readonly #tail: ForeignTail;
   readonly #selector: Selector | undefined;
-  /** The rows without damage at the end, which may be a write in progress. */
+  /** The row counts without any damage at the tail, which may be a write in progress. */
   #settled = { rowCount: 0, skippedCount: 0 };
-  /** Of commands that are in several entries, and whose last one has not come. */
-  readonly #parts = new Map<bigint, readonly RecordLocation[]>();
+  /** The locations of the parts seen so far, for each multi-entry command whose last part has not arrived. */
+  readonly #pendingParts = new Map<bigint, readonly RecordLocation[]>();
 
   constructor(location: LogLocation, { selection }: IndexOptions = {}) {
     this.#location = location;
@@ -28,9 +28,9 @@ export class ForeignIndexer implements Indexer {
   async update({ signal, onProgress }: UpdateOptions = {}): Promise<boolean> {
     let isChanged = false;
     const totalBytes = sum(
-      await Promise.all(this.#location.segments.map(({ path }) => fileBytes(path).catch(() => 0))),
+      await Promise.all(this.#location.segments.map(({ path }) => readFileSize(path).catch(() => 0))),
     );
-    for await (const items of this.#tail.look()) {
+    for await (const items of this.#tail.poll()) {
       if (!isChanged) this.index.truncate(this.#settled.rowCount, this.#settled.skippedCount);
       isChanged = true;
       for (const item of items) this.#add(item);
@@ -40,27 +40,31 @@ export class ForeignIndexer implements Indexer {
     return isChanged;
   }
 
-  #add({ segment, item, isOpen }: TailItem): void {
+  #add({ segment, item, isProvisional }: TailItem): void {
     this.index.startSegment(segment);
     const isShown = this.#selector?.evaluate(item).isShown !== false;
     if (item.type === 'entry')
-      this.index.addForeign(item.frame, { isShown, ...this.#earlierParts(segment, item) });
+      this.index.addForeign(item.frame, { isShown, ...this.#trackParts(segment, item) });
     else if (isShown) this.index.addDamage(item.problem);
-    if (!isOpen) this.#settled = { rowCount: this.index.rowCount, skippedCount: this.index.skippedCount };
+    if (!isProvisional)
+      this.#settled = { rowCount: this.index.rowCount, skippedCount: this.index.skippedCount };
   }
 
-  /** What the last part of a command needs to be shown as a whole. */
-  #earlierParts(
+  /**
+   * Tracks the parts of a multi-entry command. For the last part, returns the locations of the earlier ones, which
+   * are needed to display the complete command.
+   */
+  #trackParts(
     segment: SegmentItem['segment'],
     { frame: { offset, foreign } }: Extract<SegmentItem['item'], { readonly type: 'entry' }>,
   ): { readonly earlierParts?: readonly RecordLocation[] } {
     if (foreign?.partOf === undefined) return {};
-    const earlierParts = this.#parts.get(foreign.partOf) ?? [];
+    const earlierParts = this.#pendingParts.get(foreign.partOf) ?? [];
     if (foreign.payload.whole === null) {
-      this.#parts.set(foreign.partOf, [...earlierParts, { segment, offset }]);
+      this.#pendingParts.set(foreign.partOf, [...earlierParts, { segment, offset }]);
       return {};
     }
-    this.#parts.delete(foreign.partOf);
+    this.#pendingParts.delete(foreign.partOf);
     return { earlierParts };
   }
 }

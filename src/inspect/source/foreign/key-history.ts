@@ -18,22 +18,25 @@ import {
 import type { ForeignFormat } from '../../systems/log-format.ts';
 import { LogTimes } from './log-times.ts';
 
-/** A line of `raft log blame` about a log of another system. */
+/** A row of `raft log blame` for a foreign log. */
 export interface ForeignKeyChange extends KeyChange {
-  /** Null if the system has none, or if the entry changed nothing. */
+  /** The revision that the change created. Null if the system has no revisions, or if the entry changed nothing. */
   readonly revision: string | null;
-  /** Whether `time` is the time of the entry, one close to it, or one before it. Null without a time. */
+  /**
+   * The precision of `time`: the entry was written exactly at it, about then, or at some point after it. Null without
+   * a time.
+   */
   readonly timeIs: TimeHint['is'] | null;
-  /** The member that took the request from the client, as far as it is known; so is the program that sent it. */
+  /** The member that received the request, and the client program that sent it. Null if unknown. */
   readonly member: string | null;
   readonly program: string | null;
   readonly change: string;
-  /** Why the entry did not change the key although it says so; null if it did. */
+  /** The reason why the requested change was rejected; null if it was applied. */
   readonly refusal: string | null;
 }
 
-/** What an entry did to a key, or was meant to do. */
-interface Attempt {
+/** A change that an entry made to a key, or tried to make. `change` is undefined if it was rejected. */
+interface ChangeAttempt {
   readonly index: bigint;
   readonly term: bigint;
   readonly op: string;
@@ -42,8 +45,8 @@ interface Attempt {
   revision: number | undefined;
 }
 
-/** Records the changes of keys in the log of another system, with the attempts that failed. */
-export class ForeignRecorder implements ChangeRecorder<Attempt, ForeignEffect> {
+/** Records the key changes in a foreign log, including rejected attempts. */
+export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEffect> {
   readonly revisesRows = true;
   readonly #format: ForeignFormat;
   readonly #options: RecorderOptions;
@@ -56,14 +59,14 @@ export class ForeignRecorder implements ChangeRecorder<Attempt, ForeignEffect> {
     this.#options = options;
   }
 
-  record({ found, frame, effect }: ReplayedEntry<ForeignEffect>, sink: ChangeSink<Attempt>): void {
+  record({ found, frame, effect }: ReplayedEntry<ForeignEffect>, sink: ChangeSink<ChangeAttempt>): void {
     const { index } = frame;
     const { key: onlyKey, secrets } = this.#options;
-    if (effect.time !== undefined) this.#times.see(index, effect.time);
+    if (effect.time !== undefined) this.#times.addHint(index, effect.time);
     if (onlyKey === undefined) recordRangeDeletes(frame, effect, sink);
     let isSecretEntry: boolean | undefined;
     for (const key of onlyKey === undefined ? collectNamedKeys(frame, effect) : [onlyKey]) {
-      const attempt = attemptIn(frame, effect, key);
+      const attempt = findAttempt(frame, effect, key);
       if (attempt === undefined) continue;
       const { change } = attempt;
       isSecretEntry ??= secrets?.isSecret(frame, found.segment);
@@ -78,26 +81,27 @@ export class ForeignRecorder implements ChangeRecorder<Attempt, ForeignEffect> {
     }
   }
 
-  toKeyChange(attempt: Attempt, key: string): ForeignKeyChange {
+  toKeyChange(attempt: ChangeAttempt, key: string): ForeignKeyChange {
     const { secrets, decodesValues = false } = this.#options;
-    return changeIn(attempt, {
-      time: this.#times.timeOf(attempt.index),
+    return toForeignKeyChange(attempt, {
+      time: this.#times.estimateTime(attempt.index),
       areMasked: secrets?.areMasked === true && this.#secretKeys.has(key),
-      textIn: (value) => (decodesValues ? this.#format.valueText?.(value) : undefined) ?? decodeUtf8(value),
+      decodeValue: (value) =>
+        (decodesValues ? this.#format.valueText?.(value) : undefined) ?? decodeUtf8(value),
     });
   }
 }
 
 /** Records the deletes that also cover keys that no entry has shown. */
-function recordRangeDeletes(frame: LogEntry, effect: ForeignEffect, sink: ChangeSink<Attempt>): void {
+function recordRangeDeletes(frame: LogEntry, effect: ForeignEffect, sink: ChangeSink<ChangeAttempt>): void {
   for (const change of effect.changes) {
     const { key, covers } = change;
     if (covers !== undefined)
-      sink.add({ key, index: frame.index, covers, item: attemptOf(frame, effect, change), valueBytes: 0 });
+      sink.add({ key, index: frame.index, covers, item: toAttempt(frame, effect, change), valueBytes: 0 });
   }
 }
 
-/** Collects the single keys that an entry changed or, if it was rejected, was meant to change. */
+/** Collects the individual keys that an entry changed or, if it was rejected, tried to change. */
 function collectNamedKeys(frame: LogEntry, { changes, refusal }: ForeignEffect): ReadonlySet<string> {
   const keys = new Set<string>();
   for (const { key, covers } of changes) if (covers === undefined) keys.add(key);
@@ -106,42 +110,41 @@ function collectNamedKeys(frame: LogEntry, { changes, refusal }: ForeignEffect):
   return keys;
 }
 
-/** What an entry did to the key, or was meant to do; undefined if it is about others. */
-function attemptIn(frame: LogEntry, effect: ForeignEffect, key: string): Attempt | undefined {
+/** Returns the change that an entry made to `key` or tried to make; undefined if the entry does not write that key. */
+function findAttempt(frame: LogEntry, effect: ForeignEffect, key: string): ChangeAttempt | undefined {
   const { index, term } = frame;
-  // A transaction can only delete a key before it puts it.
+  // Take the last match: a transaction can change a key twice only by deleting it and then putting it.
   const change = effect.changes.findLast((each) => each.covers?.(key) ?? each.key === key);
-  if (change !== undefined) return attemptOf(frame, effect, change);
+  if (change !== undefined) return toAttempt(frame, effect, change);
   if (effect.refusal === undefined) return undefined;
-  const asked = frame.foreign?.payload.changes.find((each) => each.key === key && !each.isRead);
-  return asked && { index, term, op: asked.op, effect, change, revision: undefined };
+  const requested = frame.foreign?.payload.changes.find((each) => each.key === key && !each.isRead);
+  return requested && { index, term, op: requested.op, effect, change, revision: undefined };
 }
 
-function attemptOf({ index, term }: LogEntry, effect: ForeignEffect, change: ForeignChange): Attempt {
+function toAttempt({ index, term }: LogEntry, effect: ForeignEffect, change: ForeignChange): ChangeAttempt {
   const op = change.isUnsure ? 'unknown' : change.after === null ? 'delete' : 'put';
   return { index, term, op, effect, change, revision: effect.revision };
 }
 
-/** How a change is shown, besides what it did. */
-interface Shown {
+interface DisplayOptions {
   readonly time: TimeHint | undefined;
   readonly areMasked: boolean;
-  readonly textIn: (value: Uint8Array) => string;
+  readonly decodeValue: (value: Uint8Array) => string;
 }
 
-/** Changes are described when they are shown, because that takes long. */
-function changeIn(
-  { index, term, op, effect, change, revision }: Attempt,
-  { time, areMasked, textIn }: Shown,
+/** Builds a blame row. Its description and values are lazy getters, because they are slow to compute. */
+function toForeignKeyChange(
+  { index, term, op, effect, change, revision }: ChangeAttempt,
+  { time, areMasked, decodeValue }: DisplayOptions,
 ): ForeignKeyChange {
   const { user = null, member = null, refusal = null } = effect;
-  let words: ChangeWords | undefined;
-  const described = () => {
-    words ??= change?.describe();
-    return words;
+  let description: ChangeWords | undefined;
+  const getDescription = () => {
+    description ??= change?.describe();
+    return description;
   };
-  const shown = (value: Uint8Array | null | undefined) =>
-    value == null ? null : textIn(areMasked && value.length > 0 ? MASK : value);
+  const formatValue = (value: Uint8Array | null | undefined) =>
+    value == null ? null : decodeValue(areMasked && value.length > 0 ? MASK : value);
   return {
     index: String(index),
     term: String(term),
@@ -151,28 +154,29 @@ function changeIn(
     op,
     caller: user,
     get program() {
-      return described()?.program ?? null;
+      return getDescription()?.program ?? null;
     },
     member,
     get change() {
-      const found = described();
+      const found = getDescription();
       if (found === undefined) return `not changed: ${refusal}`;
-      const what = areMasked && found.words !== '' ? maskedWords(found.words, change?.after) : found.words;
-      // The next change of the key has shown its revision, so it took place.
-      const doubt = change === undefined || revision !== undefined ? '' : assumptionWords(change);
-      return [what, found.more, doubt].filter(Boolean).join(', ');
+      const summary =
+        areMasked && found.words !== '' ? describeMaskedChange(found.words, change?.after) : found.words;
+      // A known revision, which the key's next change can supply, proves that this change was applied.
+      const caveat = change === undefined || revision !== undefined ? '' : assumptionWords(change);
+      return [summary, found.more, caveat].filter(Boolean).join(', ');
     },
     refusal: change === undefined ? refusal : null,
     get before() {
-      return shown(change?.before);
+      return formatValue(change?.before);
     },
     get after() {
-      return shown(change?.after);
+      return formatValue(change?.after);
     },
   };
 }
 
-function maskedWords(words: string, after: Uint8Array | null | undefined): string {
-  const verb = after === null ? 'DELETED' : words.startsWith('created') ? 'created' : 'changed';
+function describeMaskedChange(description: string, after: Uint8Array | null | undefined): string {
+  const verb = after === null ? 'DELETED' : description.startsWith('created') ? 'created' : 'changed';
   return `${verb} (masked)`;
 }

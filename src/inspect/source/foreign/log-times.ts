@@ -1,66 +1,71 @@
 import type { TimeHint } from '../../systems/foreign-replay.ts';
 
-/** Hints this close together are those of one moment. */
-const CLOSE_MS = 60_000;
+/** Hints less than this far apart count as approximately the same time. */
+const SAME_TIME_TOLERANCE_MS = 60_000;
 
-/** Fewer hints are enough, and a long log has many. */
-const KEPT_EVERY_MS = 100;
+/** Inexact hints are thinned to one per this interval, because a long log has many. */
+const HINT_INTERVAL_MS = 100;
 
-interface Mark extends TimeHint {
+interface IndexedHint extends TimeHint {
   readonly index: bigint;
 }
 
-/** Entries that may have been written in a span of time. */
-export interface DatedRange {
+/** The range of entries that may have been written in a time span. */
+export interface TimedIndexRange {
   readonly from: bigint;
-  /** Undefined if no later entry is known to be too new. */
+  /** The last index of the range. Undefined if no entry is known to be newer than the span. */
   readonly to: bigint | undefined;
-  /** All of them are later than this, as far as the log says. */
+  /**
+   * The nearest known times before and after the range, in Unix milliseconds. Undefined if the log has no such hint.
+   */
   readonly afterMs: number | undefined;
   readonly beforeMs: number | undefined;
 }
 
-/** The last entry that is known to be as old as a time. */
-export interface LastEntry {
+/** The last entry known to have been written by a given time. */
+export interface LastEntryEstimate {
   readonly index: bigint;
-  /** Later ones up to this may be as old, too. */
+  /** Later entries up to this index may also have been written by that time. */
   readonly mayBeThrough?: bigint;
 }
 
-/** Tells when the entries of a log were written, from those that say something about it. */
+/** Estimates when the entries of a foreign log were written, from the time hints that some entries contain. */
 export class LogTimes {
-  readonly #marks: Mark[] = [];
-  /** Entries up to an index, and a time before which they were written. */
-  readonly #ends: { readonly index: bigint; readonly timeMs: number }[] = [];
+  readonly #hints: IndexedHint[] = [];
+  /** For each file, its last index and its modification time, which is an upper bound for its entries. */
+  readonly #fileEnds: { readonly index: bigint; readonly timeMs: number }[] = [];
 
-  /** Whether anything says when an entry was written. */
+  /** Whether any entry has provided a time hint. */
   get areKnown(): boolean {
-    return this.#marks.length > 0;
+    return this.#hints.length > 0;
   }
 
-  /** Entries must come in order. Some clients are late, so no time goes back. */
-  see(index: bigint, hint: TimeHint): void {
-    // A new leader has replaced the end of the log.
-    while ((this.#marks.at(-1)?.index ?? -1n) >= index) this.#marks.pop();
-    const last = this.#marks.at(-1);
-    const isLate = last !== undefined && hint.timeMs < last.timeMs + KEPT_EVERY_MS;
+  /**
+   * Records an entry's time hint. Entries must arrive in log order. An inexact hint that is older than the previous
+   * hint is ignored, because some client requests arrive late.
+   */
+  addHint(index: bigint, hint: TimeHint): void {
+    // A repeated index means that a new leader has overwritten the tail of the log.
+    while ((this.#hints.at(-1)?.index ?? -1n) >= index) this.#hints.pop();
+    const last = this.#hints.at(-1);
+    const isTooSoon = last !== undefined && hint.timeMs < last.timeMs + HINT_INTERVAL_MS;
     if (
       hint.is === 'exact' ||
-      !isLate ||
+      !isTooSoon ||
       (last.is === 'after' && hint.is === 'about' && hint.timeMs >= last.timeMs)
     )
-      this.#marks.push({ index, ...hint });
+      this.#hints.push({ index, ...hint });
   }
 
-  /** The file that has the entries up to `index` was last written at `timeMs`, or copied then. */
-  seeFile(index: bigint, timeMs: number): void {
-    this.#ends.push({ index, timeMs });
+  /** Records that the file whose last entry is `index` was last written or copied at `timeMs`. */
+  addFileEnd(index: bigint, timeMs: number): void {
+    this.#fileEnds.push({ index, timeMs });
   }
 
-  between(sinceMs: number, untilMs: number): DatedRange {
-    const before = this.#marks.findLast(({ timeMs, is }) => is !== 'after' && timeMs < sinceMs);
-    const oldFile = this.#ends.findLast(({ timeMs }) => timeMs < sinceMs);
-    const next = this.#marks.find(({ timeMs }) => timeMs > untilMs);
+  findRange(sinceMs: number, untilMs: number): TimedIndexRange {
+    const before = this.#hints.findLast(({ timeMs, is }) => is !== 'after' && timeMs < sinceMs);
+    const oldFile = this.#fileEnds.findLast(({ timeMs }) => timeMs < sinceMs);
+    const next = this.#hints.find(({ timeMs }) => timeMs > untilMs);
     const lastBefore = [before?.index ?? 0n, oldFile?.index ?? 0n].reduce((a, b) => (a > b ? a : b));
     return {
       from: lastBefore + 1n,
@@ -70,37 +75,40 @@ export class LogTimes {
     };
   }
 
-  /** The last entry that was written by `timeMs`. Undefined if that is not known. */
-  lastBy(timeMs: number, lastIndex: bigint): LastEntry | undefined {
-    if ((this.#ends.at(-1)?.timeMs ?? Number.POSITIVE_INFINITY) <= timeMs) return { index: lastIndex };
-    const next = this.#marks.find((mark) => mark.timeMs > timeMs);
-    const last = this.#marks.findLast((mark) => mark.timeMs <= timeMs);
+  /** Returns the last entry written at or before `timeMs`, or undefined if the hints do not determine it. */
+  findLastEntryBy(timeMs: number, lastIndex: bigint): LastEntryEstimate | undefined {
+    if ((this.#fileEnds.at(-1)?.timeMs ?? Number.POSITIVE_INFINITY) <= timeMs) return { index: lastIndex };
+    const next = this.#hints.find((hint) => hint.timeMs > timeMs);
+    const last = this.#hints.findLast((hint) => hint.timeMs <= timeMs);
     if (last === undefined) return undefined;
     const through = next === undefined ? lastIndex : next.index - 1n;
     if (last.is === 'about') return { index: last.index, mayBeThrough: through };
-    // The entries since then can be from any time.
+    // Entries after an `after` hint may have been written at any time before the next hint.
     const untilMs = next?.timeMs ?? Number.POSITIVE_INFINITY;
-    return last.is === 'after' && untilMs - last.timeMs >= CLOSE_MS ? undefined : { index: through };
+    return last.is === 'after' && untilMs - last.timeMs >= SAME_TIME_TOLERANCE_MS
+      ? undefined
+      : { index: through };
   }
 
-  /** Undefined if no entry says anything. */
-  timeOf(index: bigint): TimeHint | undefined {
-    const at = this.#lastMarkAt(index);
-    const [before, next] = [this.#marks[at], this.#marks[at + 1]];
+  /** Estimates when an entry was written. Returns undefined if no hint applies to it. */
+  estimateTime(index: bigint): TimeHint | undefined {
+    const at = this.#findLastHint(index);
+    const [before, next] = [this.#hints[at], this.#hints[at + 1]];
     if (before?.index === index && before.is !== 'after') return { timeMs: before.timeMs, is: before.is };
-    const isClose = next !== undefined && next.timeMs - (before?.timeMs ?? next.timeMs) < CLOSE_MS;
+    const isClose =
+      next !== undefined && next.timeMs - (before?.timeMs ?? next.timeMs) < SAME_TIME_TOLERANCE_MS;
     const near = before?.is === 'after' ? next : (before ?? next);
     if (isClose && near !== undefined && near.is !== 'after') return { timeMs: near.timeMs, is: 'about' };
-    // Much time can have passed since then.
+    // The previous hint is only a lower bound: much time may have passed since.
     return before && { timeMs: before.timeMs, is: 'after' };
   }
 
-  /** The number of the last mark that is not behind an entry; -1 if there is none. */
-  #lastMarkAt(index: bigint): number {
-    let [low, high] = [0, this.#marks.length];
+  /** Returns the position of the last hint at or before `index`, or -1 if there is none. */
+  #findLastHint(index: bigint): number {
+    let [low, high] = [0, this.#hints.length];
     while (low < high) {
       const middle = (low + high) >> 1;
-      if ((this.#marks[middle]?.index ?? 0n) <= index) low = middle + 1;
+      if ((this.#hints[middle]?.index ?? 0n) <= index) low = middle + 1;
       else high = middle;
     }
     return low - 1;

@@ -6,8 +6,8 @@ import type { LogProgress } from '../progress.ts';
 import { LogTimes } from './log-times.ts';
 import { ForeignScan } from './scan.ts';
 
-/** Reads the log of another system, and finds out what dates its entries. */
-export async function readTimes(
+/** Scans a foreign log and collects the time hints of its entries and files. */
+export async function readLogTimes(
   location: LogLocation,
   progress?: LogProgress,
 ): Promise<{ readonly times: LogTimes; readonly lastIndex: bigint }> {
@@ -17,20 +17,20 @@ export async function readTimes(
   const scan = new ForeignScan(location, {
     entry: (frame) => {
       last = frame;
-      const hint = clock === undefined ? ownTime(frame) : clock.see(frame);
-      if (hint !== undefined) times.see(frame.index, hint);
+      const hint = clock === undefined ? getExactTime(frame) : clock.see(frame);
+      if (hint !== undefined) times.addHint(frame.index, hint);
     },
     problem: () => {},
   });
   for (const segment of location.segments) {
     for await (const _ of scan.read(segment, location))
       if (last !== undefined) progress?.({ segment, item: { type: 'entry', frame: last } });
-    if (last !== undefined) times.seeFile(last.index, (await stat(segment.path)).mtimeMs);
+    if (last !== undefined) times.addFileEnd(last.index, (await stat(segment.path)).mtimeMs);
   }
   return { times, lastIndex: last?.index ?? 0n };
 }
 
-function ownTime({ foreign }: LogEntry): TimeHint | undefined {
+function getExactTime({ foreign }: LogEntry): TimeHint | undefined {
   const timeMs = foreign?.payload.timeMs;
   return timeMs === undefined ? undefined : { timeMs, is: 'exact' };
 }

@@ -4,81 +4,82 @@ import type { ForeignReader } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
 import type { LogItem, SegmentItem } from '../log-file.ts';
 import type { ReadOptions } from '../read-log.ts';
-import { HeldItems } from './held-items.ts';
+import { UncommittedBuffer } from './held-items.ts';
 import { ForeignScan } from './scan.ts';
 
-interface Options extends ReadOptions {
+interface ForeignReadOptions extends ReadOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** As `readForeignPieces`, one by one. */
+/** Reads a foreign log one item at a time. See `readForeignBatches`. */
 export async function* readForeignLog(
-  ...args: Parameters<typeof readForeignPieces>
+  ...args: Parameters<typeof readForeignBatches>
 ): AsyncGenerator<SegmentItem, void> {
-  for await (const piece of readForeignPieces(...args)) yield* piece;
+  for await (const batch of readForeignBatches(...args)) yield* batch;
 }
 
 /**
- * Reads the log of another system, many items at a time: to wait for each takes longer than to read it. `onLearned` gets what it says about its start. Throws if the signal comes.
+ * Reads a foreign log in batches, because awaiting each item takes longer than reading it. `onStartKnown` receives
+ * the reader once it knows how the log starts. Throws if `signal` aborts.
  *
- * In some logs, a new leader overwrites entries by writing others with the same indexes behind them. Entries that are committed
- * stay in force, so a log that names them is read once. Another one is read twice, if it matters: first to learn what is no
- * longer in force.
+ * In an append-only log, a new leader overwrites entries by appending others with the same indexes. Committed entries
+ * are never overwritten, so a log that records its commit index is read in one pass. Any other append-only log is
+ * first scanned for overwritten entries, unless `marksOverwritten` is false.
  */
-export async function* readForeignPieces(
+export async function* readForeignBatches(
   location: LogLocation,
   onLearned: (reader: ForeignReader) => void = () => {},
-  { marksOverwritten = true, signal }: Options = {},
+  { marksOverwritten = true, signal }: ForeignReadOptions = {},
 ): AsyncGenerator<readonly SegmentItem[], void> {
   const [{ format }] = location.segments;
   const marks = marksOverwritten && format?.isAppendOnly === true;
-  if (marks && format.namesCluster) yield* readOnce(location, onLearned, signal);
-  else yield* readAgain(location, { marks, onLearned, signal });
+  if (marks && format.namesCluster) yield* readInOnePass(location, onLearned, signal);
+  else yield* readWithPrescan(location, { marks, onStartKnown: onLearned, signal });
 }
 
-async function* readOnce(
+async function* readInOnePass(
   location: LogLocation,
   onLearned: (reader: ForeignReader) => void,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<readonly SegmentItem[], void> {
-  const held = new HeldItems();
+  const buffer = new UncommittedBuffer();
   let [segment] = location.segments;
   const scan = new ForeignScan(location, {
-    entry: (frame) => held.add({ segment, item: { type: 'entry', frame } }),
-    problem: (problem) => held.add({ segment, item: { type: 'problem', problem } }),
+    entry: (frame) => buffer.add({ segment, item: { type: 'entry', frame } }),
+    problem: (problem) => buffer.add({ segment, item: { type: 'problem', problem } }),
   });
-  let isLearned = false;
+  let hasNotified = false;
   for (segment of location.segments) {
     for await (const _ of scan.read(segment, location)) {
       signal?.throwIfAborted();
       if (scan.reader.isStartKnown !== true) continue;
-      if (!isLearned) onLearned(scan.reader);
-      isLearned = true;
-      yield held.take(scan.reader.committedThrough);
+      if (!hasNotified) onLearned(scan.reader);
+      hasNotified = true;
+      yield buffer.takeCommitted(scan.reader.committedThrough);
     }
   }
-  if (!isLearned) onLearned(scan.reader);
-  yield held.takeAll();
+  if (!hasNotified) onLearned(scan.reader);
+  yield buffer.takeAll();
 }
 
-async function* readAgain(
+async function* readWithPrescan(
   location: LogLocation,
   {
     marks,
-    onLearned,
+    onStartKnown,
     signal,
-  }: Pick<Options, 'signal'> & {
+  }: Pick<ForeignReadOptions, 'signal'> & {
     readonly marks: boolean;
-    readonly onLearned: (reader: ForeignReader) => void;
+    readonly onStartKnown: (reader: ForeignReader) => void;
   },
 ): AsyncGenerator<readonly SegmentItem[], void> {
   const overwrites = new OverwriteTracker();
   if (marks) {
     let seen = 0;
     const entry = ({ index }: LogEntry) => overwrites.observe(seen++, index);
-    const first = new ForeignScan(location, { entry, problem: () => {} });
-    await first.readAll(location, signal);
-    onLearned(first.reader);
+    const prescan = new ForeignScan(location, { entry, problem: () => {} });
+    await prescan.readAll(location, signal);
+    onStartKnown(prescan.reader);
   }
   let items: LogItem[] = [];
   let position = 0;

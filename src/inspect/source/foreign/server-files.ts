@@ -5,10 +5,16 @@ import { isNotFoundError } from '../../../lib/fs-errors.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import type { ServerFiles } from '../../systems/log-format.ts';
 import { LogFile } from '../log-file.ts';
-import { unreadableLog } from '../unreadable.ts';
+import { createUnreadableLogError } from '../unreadable.ts';
 
-/** The files around the log in a directory. Errors: `not-permitted`, `disk-failed`; `too-large` for a file over `bytesMax`. */
-export function serverFiles(directory: string, bytesMax: number = Number.POSITIVE_INFINITY): ServerFiles {
+/**
+ * Gives a format read access to the files around its log directory. Errors: `not-permitted`, `disk-failed`;
+ * `too-large` for a file over `bytesMax`.
+ */
+export function createServerFiles(
+  directory: string,
+  bytesMax: number = Number.POSITIVE_INFINITY,
+): ServerFiles {
   return {
     directory,
     absoluteDirectory: resolve(directory),
@@ -16,11 +22,11 @@ export function serverFiles(directory: string, bytesMax: number = Number.POSITIV
       const wanted = join(directory, path);
       return await readdir(wanted).catch((error: unknown) => {
         if (isNotFoundError(error)) return [];
-        throw unreadableLog(wanted, error);
+        throw createUnreadableLogError(wanted, error);
       });
     },
     read: async (path, reading) =>
-      await readFile(join(directory, path), (fileBytes) => {
+      await runFileReader(join(directory, path), (fileBytes) => {
         if (fileBytes > bytesMax)
           throw new RaftError('too-large', `${path} has more than ${bytesMax} bytes.`);
         return reading(fileBytes);
@@ -28,10 +34,13 @@ export function serverFiles(directory: string, bytesMax: number = Number.POSITIV
   };
 }
 
-/** Runs a computation over a file. Undefined if there is no such file. Errors: `not-permitted`, `disk-failed`. */
-export async function readFile<T>(
+/**
+ * Runs a reader, a generator that requests byte ranges, against a file and returns its result. Returns undefined if
+ * the file does not exist. Errors: `not-permitted`, `disk-failed`.
+ */
+export async function runFileReader<T>(
   path: string,
-  reading: (fileBytes: number) => Reading<T>,
+  createReader: (fileBytes: number) => Reading<T>,
 ): Promise<T | undefined> {
   const file = await LogFile.open(path).catch((error: unknown) => {
     if (error instanceof RaftError && error.code === 'no-such-file') return undefined;
@@ -39,10 +48,9 @@ export async function readFile<T>(
   });
   if (file === undefined) return undefined;
   try {
-    const computation = reading((await file.version()).bytes);
-    let step = computation.next();
-    while (step.done !== true)
-      step = computation.next(await file.read(step.value.position, step.value.length));
+    const reader = createReader((await file.readVersion()).bytes);
+    let step = reader.next();
+    while (step.done !== true) step = reader.next(await file.read(step.value.position, step.value.length));
     return step.value;
   } finally {
     await file[Symbol.asyncDispose]();

@@ -8,23 +8,23 @@ import type { ForeignMember, ForeignPart } from '../../systems/foreign-entry.ts'
 import { type ForeignFormat, type ForeignReader, factIn } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
 import { readBytes, type SegmentItem } from '../log-file.ts';
-import type { LogSource, LogWriter, SpaceReport, Verdict } from '../log-source.ts';
+import type { LogSource, LogWriter, SpaceReport, VerifySummary } from '../log-source.ts';
 import type { LogProgress, OnProgress } from '../progress.ts';
 import type { ReadOptions } from '../read-log.ts';
 import type { VerifyOptions, VerifyReport } from '../verify.ts';
-import { EntryReplay } from './entry-replay.ts';
+import { ForeignChangeReplay } from './entry-replay.ts';
 import { ForeignFollower } from './follower.ts';
 import { ForeignIndexer } from './indexer.ts';
 import type { LogTimes } from './log-times.ts';
 import { readForeignLog } from './read.ts';
-import { readTimes } from './read-times.ts';
+import { readLogTimes } from './read-times.ts';
 import { ForeignScan } from './scan.ts';
-import { serverFiles } from './server-files.ts';
-import { spaceBeside } from './space.ts';
+import { createServerFiles } from './server-files.ts';
+import { measureLogAndState } from './space.ts';
 import { openStateReplay } from './state-after.ts';
 import { verifyForeignLog } from './verify.ts';
 
-/** A log of another system. */
+/** The `LogSource` for a foreign log: one written by etcd, Consul, Nomad or Vault. */
 export class ForeignSource implements LogSource {
   readonly #location: LogLocation;
   readonly #format: ForeignFormat;
@@ -38,31 +38,34 @@ export class ForeignSource implements LogSource {
     return this.#format.system;
   }
 
-  async writer(): Promise<LogWriter> {
+  async identifyWriter(): Promise<LogWriter> {
     const { library, hasPrograms } = this.#format;
-    return { library, program: hasPrograms ? await this.#program() : undefined };
+    return { library, program: hasPrograms ? await this.#detectProgram() : undefined };
   }
 
   read(options?: ReadOptions): AsyncGenerator<SegmentItem, void> {
     return readForeignLog(this.#location, undefined, options);
   }
 
-  async writes(): Promise<WritesOf> {
-    return this.#format.writes(await this.#membersInSnapshot());
+  async createWriteDecoder(): Promise<WritesOf> {
+    return this.#format.writes(await this.#readSnapshotMembers());
   }
 
-  space(onProgress?: OnProgress): Promise<SpaceReport | undefined> {
-    return spaceBeside(this.#location, onProgress);
+  measureSpace(onProgress?: OnProgress): Promise<SpaceReport | undefined> {
+    return measureLogAndState(this.#location, onProgress);
   }
 
-  async *verify(options?: VerifyOptions): AsyncGenerator<VerifyReport, Verdict> {
+  async *verify(options?: VerifyOptions): AsyncGenerator<VerifyReport, VerifySummary> {
     const reports = verifyForeignLog(this.#location, options);
     let step = await reports.next();
     for (; step.done !== true; step = await reports.next()) yield step.value;
     const isWhole = this.#format.names === undefined || this.#location.kind === 'directory';
-    const log = { ...step.value, isWhole, members: () => this.#members() };
+    const log = { ...step.value, isWhole, members: () => this.#readMembers() };
     const directory = dirname(this.#location.segments[0].path);
-    const { states, failure, advice, restorable } = await this.#format.conclude(log, serverFiles(directory));
+    const { states, failure, advice, restorable } = await this.#format.conclude(
+      log,
+      createServerFiles(directory),
+    );
     const ok = log.ok && failure === undefined && [...states.values()].every((state) => state.ok);
     return {
       ok,
@@ -74,34 +77,36 @@ export class ForeignSource implements LogSource {
     };
   }
 
-  indexer(options?: IndexOptions): ForeignIndexer {
+  createIndexer(options?: IndexOptions): ForeignIndexer {
     return new ForeignIndexer(this.#location, options);
   }
 
-  follower(): ForeignFollower {
+  createFollower(): ForeignFollower {
     return new ForeignFollower(this.#location);
   }
 
   async replay(request: ReplayRequest): Promise<LogReplay> {
     return request.goal === 'state'
       ? await openStateReplay(this.#location, this.#format, request)
-      : new EntryReplay(this.#location, this.#format, request);
+      : new ForeignChangeReplay(this.#location, this.#format, request);
   }
 
-  async times(progress?: LogProgress): Promise<LogTimes | undefined> {
-    return this.#format.clock === undefined ? undefined : (await readTimes(this.#location, progress)).times;
+  async estimateTimes(progress?: LogProgress): Promise<LogTimes | undefined> {
+    return this.#format.clock === undefined
+      ? undefined
+      : (await readLogTimes(this.#location, progress)).times;
   }
 
-  async committedThrough(): Promise<bigint> {
-    return (await this.#readEnd())?.committedThrough ?? 0n;
+  async readCommitIndex(): Promise<bigint> {
+    return (await this.#scanLastSegment())?.committedThrough ?? 0n;
   }
 
-  async clusterId(): Promise<string | undefined> {
-    return factIn((await this.#readEnd())?.facts ?? [], 'cluster');
+  async readClusterId(): Promise<string | undefined> {
+    return factIn((await this.#scanLastSegment())?.facts ?? [], 'cluster');
   }
 
-  /** Reads until an entry shows it. */
-  async #program(): Promise<string | undefined> {
+  /** Scans the log until an entry reveals which program wrote it. */
+  async #detectProgram(): Promise<string | undefined> {
     const scan = new ForeignScan(this.#location, { entry: () => {}, problem: () => {} });
     for (const segment of this.#location.segments) {
       for await (const _ of scan.read(segment, this.#location)) {
@@ -112,8 +117,10 @@ export class ForeignSource implements LogSource {
     return factIn(scan.reader.facts, 'program');
   }
 
-  /** Reads the last file, if that is enough to know the cluster. */
-  async #readEnd(): Promise<ForeignReader | undefined> {
+  /**
+   * Scans the last file and returns the reader. Returns undefined if the format does not record the cluster id there.
+   */
+  async #scanLastSegment(): Promise<ForeignReader | undefined> {
     const last = this.#location.segments.at(-1);
     if (!this.#format.namesCluster || last === undefined) return undefined;
     const scan = new ForeignScan(this.#location, { entry: () => {}, problem: () => {} });
@@ -121,19 +128,19 @@ export class ForeignSource implements LogSource {
     return scan.reader;
   }
 
-  /** The members of the cluster by their ids, as far as the log and its newest snapshot describe them. */
-  async #members(): Promise<ReadonlyMap<string, ForeignMember>> {
+  /** Returns the cluster's members by id, as described by the log and its newest snapshot. */
+  async #readMembers(): Promise<ReadonlyMap<string, ForeignMember>> {
     const members = new Map<string, ForeignMember>();
-    const note = (member: ForeignMember | undefined): void => {
+    const mergeMember = (member: ForeignMember | undefined): void => {
       if (member !== undefined) members.set(member.id, { ...members.get(member.id), ...member });
     };
-    for (const member of await this.#membersInSnapshot()) note(member);
-    const entry = ({ foreign }: { readonly foreign?: ForeignPart }) => note(foreign?.payload.member);
+    for (const member of await this.#readSnapshotMembers()) mergeMember(member);
+    const entry = ({ foreign }: { readonly foreign?: ForeignPart }) => mergeMember(foreign?.payload.member);
     await new ForeignScan(this.#location, { entry, problem: () => {} }).readAll(this.#location);
     return members;
   }
 
-  async #membersInSnapshot(): Promise<readonly ForeignMember[]> {
+  async #readSnapshotMembers(): Promise<readonly ForeignMember[]> {
     const { names } = this.#format;
     if (names === undefined) return [];
     const directory = join(dirname(this.#location.segments[0].path), names.snapshots);

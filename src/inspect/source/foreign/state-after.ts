@@ -6,33 +6,33 @@ import type { ForeignEffect, SavedReplay } from '../../systems/foreign-replay.ts
 import type { ForeignFormat, ForeignReader } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
 import { ForeignRecorder } from './key-history.ts';
-import type { LastEntry } from './log-times.ts';
-import { readForeignPieces } from './read.ts';
-import { readTimes } from './read-times.ts';
-import { serverFiles } from './server-files.ts';
+import type { LastEntryEstimate } from './log-times.ts';
+import { readForeignBatches } from './read.ts';
+import { readLogTimes } from './read-times.ts';
+import { createServerFiles } from './server-files.ts';
 
 /**
- * Starts a replay of the log of another system for the goal `state`, from the newest saved state that is not after the
- * requested entry. Its batches fail with `unsupported` if the log begins later and there is no such state.
+ * Starts a replay of a foreign log for the goal `state`, from the newest saved state at or before the requested
+ * entry. The batches throw `unsupported` if the log's start was compacted and there is no such state.
  */
 export async function openStateReplay(
   location: LogLocation,
   format: ForeignFormat,
   { at: until, isWanted, progress }: StateRequest,
 ): Promise<LogReplay<ForeignEffect>> {
-  const last = until instanceof Date ? await lastBy(location, until) : undefined;
+  const last = until instanceof Date ? await findLastEntryByTime(location, until) : undefined;
   const at = until instanceof Date ? last?.index : until;
-  const { saved, newer } = await savedBefore(location, at, isWanted);
+  const { saved, newer } = await findSavedState(location, at, isWanted);
   const start = { index: saved?.index ?? 0n, term: saved?.term ?? 0n };
   const replay = saved?.replay ?? format.replay({ isWhole: true, isWanted });
   let hasEarlierState = false;
-  const learn = (reader: ForeignReader) => {
+  const onStartKnown = (reader: ForeignReader) => {
     hasEarlierState = reader.hasEarlierState === true;
   };
   async function* applyEntries(): AsyncGenerator<readonly ReplayedEntry<ForeignEffect>[], void> {
     let { index } = start;
-    for await (const piece of readForeignPieces(location, learn)) {
-      for (const found of piece) {
+    for await (const batch of readForeignBatches(location, onStartKnown)) {
+      for (const found of batch) {
         progress?.(found);
         const { item } = found;
         if (item.type === 'problem' || item.isOverwritten === true || item.frame.index <= index) continue;
@@ -40,8 +40,8 @@ export async function openStateReplay(
         if (index === at) return;
         const isNext = frame.index === index + 1n;
         if (index === start.index && (!isNext || (saved === undefined && hasEarlierState)))
-          throw unknownState(location, newer.filter((each) => each >= frame.index - 1n).at(-1));
-        if (!isNext) throw notWhole(location, index);
+          throw createUnknownStateError(location, newer.filter((each) => each >= frame.index - 1n).at(-1));
+        if (!isNext) throw createLogGapError(location, index);
         index = frame.index;
         yield [{ found, frame, effect: replay.apply(frame) }];
       }
@@ -49,7 +49,7 @@ export async function openStateReplay(
   }
   return {
     start,
-    note: last && noteOn(last),
+    note: last && describeTimeUncertainty(last),
     gaps: { startIndex: start.index, isStartUnknown: false, resumptions: [] },
     batches: applyEntries(),
     listItems: () => replay.items(),
@@ -57,20 +57,23 @@ export async function openStateReplay(
   };
 }
 
-function noteOn({ index, mayBeThrough = index }: LastEntry): string | undefined {
+function describeTimeUncertainty({ index, mayBeThrough = index }: LastEntryEstimate): string | undefined {
   return mayBeThrough <= index
     ? undefined
     : `Entries of this log have no times. Those up to index ${mayBeThrough} may be from before that time, too.`;
 }
 
-/** The state to begin with, if there is one, and what the newer ones have, the newest first. */
-async function savedBefore(
+/**
+ * Finds the newest saved state at or before `at`, if any. `newer` lists the indexes of the saved states that were
+ * skipped, newest first.
+ */
+async function findSavedState(
   { segments: [{ path, format }] }: LogLocation,
   at: bigint | undefined,
   isWanted: StateRequest['isWanted'],
 ): Promise<{ readonly saved?: SavedReplay; readonly newer: readonly bigint[] }> {
   const newer: bigint[] = [];
-  for (const state of (await format?.savedKeys?.(serverFiles(dirname(path)))) ?? []) {
+  for (const state of (await format?.savedKeys?.(createServerFiles(dirname(path)))) ?? []) {
     const isNewer = at !== undefined && state.index !== undefined && state.index > at;
     const saved = isNewer ? undefined : await state.read(isWanted);
     const index = saved?.index ?? state.index;
@@ -80,13 +83,13 @@ async function savedBefore(
   return { newer };
 }
 
-function notWhole(location: LogLocation, index: bigint): RaftError {
+function createLogGapError(location: LogLocation, index: bigint): RaftError {
   return new RaftError('damaged', `${location.path} cannot be replayed beyond index ${index}.`, {
     suggestions: [`raft log verify ${quoteShellArg(location.path)}`],
   });
 }
 
-function unknownState(location: LogLocation, knownFrom: bigint | undefined): RaftError {
+function createUnknownStateError(location: LogLocation, knownFrom: bigint | undefined): RaftError {
   const first = 'The log does not begin with its first entry';
   return knownFrom === undefined
     ? new RaftError('unsupported', `${first}, and there is no whole state beside it.`, {
@@ -97,10 +100,10 @@ function unknownState(location: LogLocation, knownFrom: bigint | undefined): Raf
       });
 }
 
-/** The last entry that was written before a time, as far as the entries tell. */
-async function lastBy(location: LogLocation, time: Date): Promise<LastEntry> {
-  const { times, lastIndex } = await readTimes(location);
-  const last = times.lastBy(time.getTime(), lastIndex);
+/** Finds the last entry written by `time`. Throws `usage` if the log's time hints do not determine it. */
+async function findLastEntryByTime(location: LogLocation, time: Date): Promise<LastEntryEstimate> {
+  const { times, lastIndex } = await readLogTimes(location);
+  const last = times.findLastEntryBy(time.getTime(), lastIndex);
   if (last !== undefined) return last;
   throw new RaftError(
     'usage',

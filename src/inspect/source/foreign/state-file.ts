@@ -1,3 +1,5 @@
+// Recognizes, checks and reads the state files of etcd, Consul, Nomad and Vault: databases, snapshots and backups.
+
 import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
@@ -14,19 +16,22 @@ import type { StateFormat } from '../../systems/log-format.ts';
 import { readBytes } from '../log-file.ts';
 import type { CheckedState } from '../log-source.ts';
 import type { OnProgress } from '../progress.ts';
-import { checkBackup, isGzip, keysInBackup } from './backup-file.ts';
-import { readFile } from './server-files.ts';
+import { checkBackup, isGzip, readBackupKeys } from './backup-file.ts';
+import { runFileReader } from './server-files.ts';
 
-/** The log of hashicorp/raft, which is a bbolt file, too. */
+/** The log of hashicorp/raft. It is a bbolt file like the databases, but is not a state file. */
 const LOG_FILE = 'raft.db';
 const LOG_BUCKET = 'logs';
 
-/** Of files with other names, only backups and databases are expected. A log can be empty, or only have room for entries. */
+/**
+ * The names of log files, which may legitimately be empty or only preallocated. Any other file is expected to be a
+ * backup or a database.
+ */
 const LOG_NAME = /\.(log|wal)$|^raft\.db$/;
 
 /**
- * Checks a file that is the database of another system, or a backup of it; undefined for other files. `quotedPath` is for the
- * advice. Errors: `not-permitted`, `disk-failed`.
+ * Checks a foreign database or backup. Returns undefined for other files. `quotedPath` is used in suggested commands.
+ * Errors: `not-permitted`, `disk-failed`.
  */
 export async function checkStateFile(
   path: string,
@@ -35,24 +40,24 @@ export async function checkStateFile(
 ): Promise<CheckedState | undefined> {
   const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
   if (isGzip(head)) return await checkBackup(path, quotedPath, onProgress);
-  if (!isBoltFile(head)) return (await checkSnapshot(path)) ?? (await checkEmpty(path, head));
-  const names = await bucketsIn(path);
+  if (!isBoltFile(head)) return (await checkSnapshotFile(path)) ?? (await checkEmptyFile(path, head));
+  const names = await readBucketNames(path);
   const format = STATE_FORMATS.find(({ isState }) => isState(names));
   if (format === undefined && !names.includes(LOG_BUCKET) && basename(path) !== LOG_FILE) {
     const problems = ['the list of its buckets is damaged, so it is unknown which program has written it'];
     const advice = ['If it is a backup, use another one.'];
     return { report: { file: path, ok: false, facts: [], problems }, system: 'bbolt', advice };
   }
-  const report = format && (await readFile(path, (fileBytes) => format.check(fileBytes)));
+  const report = format && (await runFileReader(path, (fileBytes) => format.check(fileBytes)));
   if (report === undefined || format === undefined) return undefined;
   const { system } = format;
-  const filesThere = await readdir(dirname(path)).catch(() => []);
-  const advice = report.ok ? format.usage?.(quotedPath, report) : format.advice(quotedPath, filesThere);
+  const siblingFiles = await readdir(dirname(path)).catch(() => []);
+  const advice = report.ok ? format.usage?.(quotedPath, report) : format.advice(quotedPath, siblingFiles);
   return { report: { file: path, ...report }, system, advice: advice ?? [] };
 }
 
-/** A snapshot that a system keeps beside its log: undefined for other files. */
-async function checkSnapshot(path: string): Promise<CheckedState | undefined> {
+/** Checks a snapshot file that a system stores next to its log. Returns undefined for other files. */
+async function checkSnapshotFile(path: string): Promise<CheckedState | undefined> {
   const format = FOREIGN_FORMATS.find(({ names }) => names?.isSnapshot !== undefined);
   const index = format?.names?.snapshotIndex(basename(path));
   if (format === undefined || index === undefined) return undefined;
@@ -62,41 +67,46 @@ async function checkSnapshot(path: string): Promise<CheckedState | undefined> {
   return { report: { file: path, ok, facts, problems }, system: format.system, advice: [] };
 }
 
-async function bucketsIn(path: string): Promise<readonly string[]> {
-  return [...((await readFile(path, () => readBuckets(() => {})))?.buckets.keys() ?? [])];
+async function readBucketNames(path: string): Promise<readonly string[]> {
+  return [...((await runFileReader(path, () => readBuckets(() => {})))?.buckets.keys() ?? [])];
 }
 
-/** How to read a file that is the database of another system, or a backup of it. Undefined for other files. */
-export async function stateFormatOf(path: string): Promise<StateFormat | undefined> {
+/** Detects the format of a foreign database or backup. Returns undefined for other files. */
+export async function detectStateFormat(path: string): Promise<StateFormat | undefined> {
   const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
-  const names = isBoltFile(head) ? await bucketsIn(path) : [];
+  const names = isBoltFile(head) ? await readBucketNames(path) : [];
   return STATE_FORMATS.find(({ isState }) => isState(names));
 }
 
-/** The keys in the database of another system, or in a backup of it. Undefined for other files. Errors: `damaged`. */
-export async function keysInFile(
+/** Reads the keys in a foreign database or backup. Returns undefined for other files. Errors: `damaged`. */
+export async function readStateFileKeys(
   path: string,
   isWanted: (key: string) => boolean,
 ): Promise<KeyState | undefined> {
-  const readKeys = (await stateFormatOf(path))?.readKeys;
+  const readKeys = (await detectStateFormat(path))?.readKeys;
   const head = await readBytes(path, 0, BOLT_HEAD_BYTES).catch(() => new Uint8Array());
   if (readKeys === undefined && !isGzip(head)) return undefined;
   const saved =
     readKeys === undefined
-      ? await keysInBackup(path, isWanted)
-      : await readFile(path, () => readKeys(isWanted));
+      ? await readBackupKeys(path, isWanted)
+      : await runFileReader(path, () => readKeys(isWanted));
   if (saved !== undefined) return { index: saved.index, term: saved.term, items: saved.replay.items() };
   throw new RaftError('damaged', `${path} is damaged, or it changes all the time.`, {
     suggestions: [`raft log verify ${quoteShellArg(path)}`],
   });
 }
 
-/** A backup that was never written, or that a file system has lost: undefined if the file has data. */
-async function checkEmpty(path: string, head: Uint8Array): Promise<CheckedState | undefined> {
+/**
+ * Reports a file that is empty or all zeros, such as a backup that was never written or that the file system lost.
+ * Returns undefined if the file contains data.
+ */
+async function checkEmptyFile(path: string, head: Uint8Array): Promise<CheckedState | undefined> {
   if (LOG_NAME.test(basename(path)) || head.some((byte) => byte !== 0)) return undefined;
   const found = await stat(path).catch(() => undefined);
   if (found?.isFile() !== true) return undefined;
-  const dataEnd = await readFile(path, (bytes) => findDataEnd(new FileWindow(bytes, SCAN_CHUNK_BYTES), 0));
+  const dataEnd = await runFileReader(path, (bytes) =>
+    findDataEnd(new FileWindow(bytes, SCAN_CHUNK_BYTES), 0),
+  );
   if (dataEnd !== 0) return undefined;
   const problems = [found.size === 0 ? 'it is empty' : `it has only zeros, ${pluralize(found.size, 'byte')}`];
   const advice = ['If it is a backup, use another one.'];

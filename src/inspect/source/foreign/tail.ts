@@ -4,55 +4,59 @@ import { LogFile, type LogItem, type SegmentItem } from '../log-file.ts';
 import { ForeignScan } from './scan.ts';
 
 export interface TailItem extends SegmentItem {
-  /** Damage at the end of the log. It is read again the next time, because it can be a write in progress. */
-  readonly isOpen: boolean;
+  /**
+   * Whether the item is damage at the tail of the log. It may be a write in progress, so the next poll reads it
+   * again.
+   */
+  readonly isProvisional: boolean;
 }
 
-/** Reads the log of another system while its program writes, and tells what is new each time. */
+/** Reads a foreign log incrementally while its server writes to it. */
 export class ForeignTail {
   #location: LogLocation;
   readonly #scan: ForeignScan;
-  #found: LogItem[] = [];
+  #pendingItems: LogItem[] = [];
   #current: SegmentFile;
-  /** The length and time of the file that was read last: if they are the same, so is the file. */
+  /** The path, size and modification time of the last file read, to detect whether it has changed. */
   #version = '';
 
   constructor(location: LogLocation) {
     this.#location = location;
     this.#current = location.segments[0];
     this.#scan = new ForeignScan(location, {
-      entry: (frame) => this.#found.push({ type: 'entry', frame }),
-      problem: (problem) => this.#found.push({ type: 'problem', problem }),
+      entry: (frame) => this.#pendingItems.push({ type: 'entry', frame }),
+      problem: (problem) => this.#pendingItems.push({ type: 'problem', problem }),
     });
   }
 
-  /** Yields what is new, in pieces; nothing if the files have not changed. */
-  async *look(): AsyncGenerator<readonly TailItem[], void> {
+  /** Yields the new items in batches, or nothing if the files have not changed. */
+  async *poll(): AsyncGenerator<readonly TailItem[], void> {
     if (this.#location.kind === 'directory') this.#location = await locateAnyLog(this.#location.path);
-    // Its program deletes old files, and raft-wal also the newest one, if a new leader replaces all of it.
+    // The current file may be gone: servers delete old files, and raft-wal also deletes the newest one if a new
+    // leader overwrites all its entries.
     const { segments } = this.#location;
     const from = segments.findIndex(({ name }) => name >= this.#current.name);
     const later = segments.slice(from);
     for (const segment of later) {
       await using file = await LogFile.open(segment.path);
-      const { bytes, modifiedMs } = await file.version();
+      const { bytes, modifiedMs } = await file.readVersion();
       const version = `${segment.path} ${bytes} ${modifiedMs}`;
       if (version === this.#version) continue;
       for await (const _ of this.#scan.read(segment, this.#location)) {
-        yield this.#take(segment, segment === later.at(-1) ? bytes : Number.POSITIVE_INFINITY);
+        yield this.#takeItems(segment, segment === later.at(-1) ? bytes : Number.POSITIVE_INFINITY);
       }
       this.#current = segment;
       this.#version = version;
     }
   }
 
-  #take(segment: SegmentFile, endBytes: number): readonly TailItem[] {
-    const items = this.#found.map((item) => {
+  #takeItems(segment: SegmentFile, endBytes: number): readonly TailItem[] {
+    const items = this.#pendingItems.map((item) => {
       const isAtEnd = item.type === 'problem' && item.problem.offset + item.problem.length >= endBytes;
       const isOpen = isAtEnd && segment.format?.isAppendOnly === true;
-      return { segment, item, isOpen };
+      return { segment, item, isProvisional: isOpen };
     });
-    this.#found = [];
+    this.#pendingItems = [];
     return items;
   }
 }
