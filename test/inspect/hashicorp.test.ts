@@ -9,8 +9,8 @@ import { verifyForeignLog } from '../../src/inspect/source/foreign/verify.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import type { VerifySummary } from '../../src/inspect/source/log-source.ts';
 import { createLogSource } from '../../src/inspect/source/source-of.ts';
-import { replaceLines } from '../../src/inspect/systems/hashicorp/advice.ts';
-import { conclude } from '../../src/inspect/systems/hashicorp/would-start.ts';
+import { suggestServerReplacement } from '../../src/inspect/systems/hashicorp/advice.ts';
+import { diagnoseHashicorpStartup } from '../../src/inspect/systems/hashicorp/would-start.ts';
 import { SegmentWriter, segmentFile } from '../support/raft-wal.ts';
 import { collect, TempDir } from './temp-dir.ts';
 
@@ -274,8 +274,8 @@ describe('whether a server would start', () => {
         { name: 'servers', value: 'v1 at 10.0.0.1:8201' },
       ];
       const log = { ok: true, isWhole: true, facts, committedThrough: 0n, first: position, last: position };
-      const { advice } = await conclude(
-        { ...log, members: async () => new Map() },
+      const { advice } = await diagnoseHashicorpStartup(
+        { ...log, readMembers: async () => new Map() },
         createServerFiles(join(FIXTURES, 'vault/v1/raft')),
         { raftDirectory: '.', onDamage: '', readLast: async () => 1n },
       );
@@ -293,13 +293,13 @@ describe('whether a server would start', () => {
 
   it('does not cost the only server of Vault its data', () => {
     const names = { id: undefined, isAlone: true, dataDirectory: 'DIR', filesThere: ['raft', 'vault.db'] };
-    expect(replaceLines('Vault', { ...names, ownState: 'vault.db' })).toEqual([
+    expect(suggestServerReplacement('Vault', { ...names, ownState: 'vault.db' })).toEqual([
       'It is the only server, so go on with vault.db, which has its data. With Vault stopped:',
       '  mkdir DIR/damaged && mv DIR/raft DIR/damaged/',
       '  # Start Vault.',
       '  vault operator unseal',
     ]);
-    expect(replaceLines('Vault', { ...names, ownState: undefined })[1]).toContain('DIR/vault.db');
+    expect(suggestServerReplacement('Vault', { ...names, ownState: undefined })[1]).toContain('DIR/vault.db');
   });
 
   it('depends on whether its cluster still knows it, if Vault has lost its log', async () => {

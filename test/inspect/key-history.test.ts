@@ -8,7 +8,7 @@ import type { ForeignKeyChange } from '../../src/inspect/source/foreign/key-hist
 import { readStateFileKeys } from '../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import { createLogSource } from '../../src/inspect/source/source-of.ts';
-import { ForeignPart, type KeyChange } from '../../src/inspect/systems/foreign-entry.ts';
+import { ForeignDetails, type KeyChange } from '../../src/inspect/systems/foreign-entry.ts';
 import { KeyReplay } from '../../src/inspect/systems/hashicorp/replay.ts';
 import { decodeUtf8 } from '../../src/lib/bytes.ts';
 import { collect, TempDir } from './temp-dir.ts';
@@ -137,7 +137,7 @@ it('in a compacted log of Consul, a condition on a key that no entry has shown c
   const replay = new KeyReplay({ isWhole: false, isWanted: () => true });
   const apply = (index: bigint, change: KeyChange) => {
     const payload = { kind: 'foreign', shownKind: 'command', words: '', changes: [change] } as const;
-    const foreign = new ForeignPart(() => payload, 0);
+    const foreign = new ForeignDetails(() => payload, 0);
     return replay.apply({ offset: 0, index, term: 1n, command: new Uint8Array(), foreign });
   };
   const swap = { op: 'cas', key: 'k', value: 'x', ifIndex: 50n };

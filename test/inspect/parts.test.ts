@@ -5,7 +5,7 @@ import { SecretMasker } from '../../src/inspect/entry/secrets.ts';
 import { ForeignIndexer } from '../../src/inspect/source/foreign/indexer.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import { RAFT_BOLTDB } from '../../src/inspect/systems/hashicorp/format.ts';
-import { logIn } from '../../src/inspect/systems/hashicorp/log.ts';
+import { decodeBoltEntry } from '../../src/inspect/systems/hashicorp/log.ts';
 import { SegmentWriter, segmentFile } from '../support/raft-wal.ts';
 import { TempDir } from './temp-dir.ts';
 
@@ -55,7 +55,7 @@ it('an entry of raft-boltdb is read together with the earlier parts of its comma
       ...[bytes('Extensions'), bytes(extensions(1, number).toString('latin1'))],
     ]);
   const [one, two] = [record(0, COMMAND.slice(0, 20)), record(1, COMMAND.slice(20))];
-  expect(logIn(two)?.index).toBe(2n);
-  expect(RAFT_BOLTDB.entryAt(two, 0, [one])?.foreign?.payload.words).toBe(COMMAND);
-  expect(RAFT_BOLTDB.entryAt(two, 0)?.foreign?.payload.words).toBe('part 2 of 2 of a command');
+  expect(decodeBoltEntry(two)?.index).toBe(2n);
+  expect(RAFT_BOLTDB.decodeEntry(two, 0, [one])?.foreign?.payload.words).toBe(COMMAND);
+  expect(RAFT_BOLTDB.decodeEntry(two, 0)?.foreign?.payload.words).toBe('part 2 of 2 of a command');
 });

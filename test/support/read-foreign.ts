@@ -6,9 +6,9 @@ import type { Problem } from '../../src/logfmt/damage.ts';
 export function readForeign(format: ForeignFormat, bytes: Uint8Array, name = 'log') {
   const entries: LogEntry[] = [];
   const problems: Problem[] = [];
-  const reader = format.reader({
-    entry: (frame) => entries.push(frame),
-    problem: (problem) => problems.push(problem),
+  const reader = format.createReader({
+    onEntry: (frame) => entries.push(frame),
+    onProblem: (problem) => problems.push(problem),
   });
   const reading = reader.read({ name, fileBytes: bytes.length, isLast: true });
   let bytesRead = 0;

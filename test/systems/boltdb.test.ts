@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { RAFT_BOLTDB } from '../../src/inspect/systems/hashicorp/format.ts';
-import { commandIn } from '../../src/inspect/systems/hashicorp/words.ts';
+import { summarizeCommand } from '../../src/inspect/systems/hashicorp/words.ts';
 import { readForeign } from '../support/read-foreign.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures/raft-boltdb');
@@ -61,7 +61,7 @@ it('shows the paths that Vault writes', () => {
   // The entry of `vault kv put`, with an encrypted value.
   const command =
     'CmkIAhoybG9naWNhbC8zNGIyNWEzNy0zNmUyLWMwZTEtYTM4OS00YzgyYTE5OTBhYWYvYXBwLzIiMQAAAAEC3Sp3HZA0Jx8OHCurqUswoyRdY4Z3i792PPvZG41NPrJG7APooVUeObL9sms=';
-  expect(commandIn(Buffer.from(command, 'base64')).words).toBe(
+  expect(summarizeCommand(Buffer.from(command, 'base64')).words).toBe(
     'put "logical/34b25a37-36e2-c0e1-a389-4c82a1990aaf/app/2" = 49 bytes',
   );
 });

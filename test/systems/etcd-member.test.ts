@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { conclude } from '../../src/inspect/systems/etcd/would-start.ts';
+import { diagnoseEtcdStartup } from '../../src/inspect/systems/etcd/would-start.ts';
 import type { CheckedLog, ServerFiles } from '../../src/inspect/systems/log-format.ts';
 import { createPrng, nextInteger, type Prng } from '../../src/lib/prng.ts';
 import { scaled } from '../support/scale.ts';
@@ -15,7 +15,7 @@ const LOG: CheckedLog = {
   committedThrough: 61n,
   first: { index: 1n, term: 1n },
   last: { index: 61n, term: 3n },
-  members: async () => new Map(),
+  readMembers: async () => new Map(),
 };
 
 it('whatever is damaged in the files of a member, there is a verdict', async () => {
@@ -32,7 +32,7 @@ it('whatever is damaged in the files of a member, there is a verdict', async () 
     const name = names[nextInteger(prng, 0, names.length - 1)] ?? '';
     const files = new Map([...whole, [name, damaged(whole.get(name) ?? new Uint8Array(), prng)]]);
     const budget = { bytesLeft: 20_000_000 };
-    const { states, advice, failure } = await conclude(LOG, inMemory(files, budget));
+    const { states, advice, failure } = await diagnoseEtcdStartup(LOG, inMemory(files, budget));
     expect(budget.bytesLeft, where).toBeGreaterThan(0);
     const isOk = failure === undefined && [...states.values()].every(({ ok }) => ok);
     expect(isOk || advice.length > 0 || failure !== undefined, where).toBe(true);

@@ -42,8 +42,8 @@ function isSame(a: Uint8Array | null, b: Uint8Array | null): boolean {
 
 it.each([5, 40, 200, 412, 700, 1000])('without the entries up to %i, nothing false is said', async (last) => {
   const isWanted = () => true;
-  const whole = EtcdEffects.begin({ isWhole: true, isWanted });
-  const partial = EtcdEffects.begin({ isWhole: false, isWanted });
+  const whole = EtcdEffects.create({ isWhole: true, isWanted });
+  const partial = EtcdEffects.create({ isWhole: false, isWanted });
   const mistakes: string[] = [];
   let sureCount = 0;
   for (const entry of await entriesIn('mixed')) {

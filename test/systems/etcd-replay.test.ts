@@ -4,25 +4,25 @@ import { expect, it } from 'vitest';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import { createLogSource } from '../../src/inspect/source/source-of.ts';
 import { KeyStore } from '../../src/inspect/systems/etcd/replay/key-store.ts';
-import { PartialStore } from '../../src/inspect/systems/etcd/replay/partial-store.ts';
-import { Permissions } from '../../src/inspect/systems/etcd/replay/permissions.ts';
+import { PartialKeyStore } from '../../src/inspect/systems/etcd/replay/partial-store.ts';
+import { AuthStore } from '../../src/inspect/systems/etcd/replay/permissions.ts';
 import { EtcdReplay } from '../../src/inspect/systems/etcd/replay/replay.ts';
 import {
-  binaryKey,
-  decodeRequest,
+  decodeEtcdRequest,
   NO_KEY,
   type Operation,
   type OtherRequest,
+  toBinaryKey,
 } from '../../src/inspect/systems/etcd/request.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures/etcd');
 
 /** Applies a log, and lists what each entry did. */
 async function replayed(name: string) {
-  const replay = new EtcdReplay({ keys: new KeyStore(), permissions: new Permissions() });
+  const replay = new EtcdReplay({ keys: new KeyStore(), permissions: new AuthStore() });
   const effects: string[] = [];
   for await (const { item } of createLogSource(await locateAnyLog(join(FIXTURES, name))).read()) {
-    const request = item.type === 'entry' ? decodeRequest(item.frame.command) : undefined;
+    const request = item.type === 'entry' ? decodeEtcdRequest(item.frame.command) : undefined;
     if (item.type !== 'entry' || request === undefined) continue;
     const { changes, refusal } = replay.apply(request);
     for (const { key, after } of changes)
@@ -54,7 +54,7 @@ it('after requests of every kind, each key is as etcd has it', async () => {
   const expected = JSON.parse(readFileSync(join(FIXTURES, 'mixed/keys.json'), 'utf8'));
 
   const keys = expected.keys.map(([key]: readonly string[]) => {
-    const item = replay.keys.get(binaryKey(Buffer.from(key ?? '', 'base64')));
+    const item = replay.keys.get(toBinaryKey(Buffer.from(key ?? '', 'base64')));
     if (item === undefined) return [key];
     const { value, createRevision, modRevision, version, lease } = item;
     return [
@@ -68,7 +68,7 @@ it('after requests of every kind, each key is as etcd has it', async () => {
   expect(keys).toEqual(expected.keys);
 });
 
-const KEY = binaryKey(Buffer.from('k'));
+const KEY = toBinaryKey(Buffer.from('k'));
 const PUT = {
   type: 'put',
   key: KEY,
@@ -80,9 +80,9 @@ const PUT = {
 } as const;
 
 it('without the first entries, the revision of a change is the one that the next client gives', () => {
-  const store = new PartialStore();
+  const store = new PartialKeyStore();
   const isAsRead = (value: bigint) =>
-    store.holds({ target: 'modRevision', result: '=', value, key: KEY, end: NO_KEY });
+    store.evaluateCondition({ target: 'modRevision', result: '=', value, key: KEY, end: NO_KEY });
   expect(isAsRead(50n)).toBe('assumed');
   expect(store.put(KEY, Buffer.from('x'), 7n)).toMatchObject({ revisionBefore: 50 });
   // Nobody can have read it before it was changed.
@@ -97,32 +97,32 @@ it('permissions change as in etcd, and the last administrator stays', () => {
   const message = (...texts: readonly string[]) =>
     Buffer.concat(texts.flatMap((text, i) => [Buffer.of((i + 1) * 8 + 2, text.length), Buffer.from(text)]));
   const root = { id: 1n, user: 'root', authRevision: 3 };
-  const permissions = new Permissions();
-  permissions.change(1011, message(), root);
-  permissions.change(1100, message('root'), root);
-  permissions.change(1104, message('root', 'root'), root);
-  permissions.change(1000, message(), root);
-  permissions.change(1101, message('root'), root);
+  const permissions = new AuthStore();
+  permissions.applyAuthRequest(1011, message(), root);
+  permissions.applyAuthRequest(1100, message('root'), root);
+  permissions.applyAuthRequest(1104, message('root', 'root'), root);
+  permissions.applyAuthRequest(1000, message(), root);
+  permissions.applyAuthRequest(1101, message('root'), root);
 
-  expect(permissions.refusal(PUT, root, new KeyStore())).toBeUndefined();
-  expect(permissions.refusal(PUT, { ...root, user: 'ann' }, new KeyStore())).toBe('there is no user ann');
+  expect(permissions.findRefusal(PUT, root, new KeyStore())).toBeUndefined();
+  expect(permissions.findRefusal(PUT, { ...root, user: 'ann' }, new KeyStore())).toBe('there is no user ann');
 
   // She may write a, but not k.
   const ann = { ...root, user: 'ann', authRevision: 99 };
   const permission = Buffer.concat([Buffer.of(0x08, 1, 0x12, 1), Buffer.from('a')]);
   const grant = Buffer.concat([message('writer'), Buffer.of(0x12, permission.length), permission]);
-  permissions.change(1100, message('ann'), root);
-  permissions.change(1200, message('writer'), root);
-  permissions.change(1104, message('ann', 'writer'), root);
-  permissions.change(1203, grant, root);
+  permissions.applyAuthRequest(1100, message('ann'), root);
+  permissions.applyAuthRequest(1200, message('writer'), root);
+  permissions.applyAuthRequest(1104, message('ann', 'writer'), root);
+  permissions.applyAuthRequest(1203, grant, root);
   const keys = new KeyStore();
   keys.grantLease(7n);
-  const put = { ...PUT, key: binaryKey(Buffer.from('a')), lease: 7n };
-  expect(permissions.refusal(put, ann, keys)).toBeUndefined();
+  const put = { ...PUT, key: toBinaryKey(Buffer.from('a')), lease: 7n };
+  expect(permissions.findRefusal(put, ann, keys)).toBeUndefined();
   keys.put(KEY, PUT.value, 7n, 2);
-  expect(permissions.refusal(put, ann, keys)).toBe('ann may not write "k"');
-  expect(permissions.refusalToEnd(keys.keysOn(7n), ann)).toBe('ann may not write "k"');
-  expect(permissions.refusalToEnd(keys.keysOn(7n), root)).toBeUndefined();
+  expect(permissions.findRefusal(put, ann, keys)).toBe('ann may not write "k"');
+  expect(permissions.findRevokeRefusal(keys.listLeaseKeys(7n), ann)).toBe('ann may not write "k"');
+  expect(permissions.findRevokeRefusal(keys.listLeaseKeys(7n), root)).toBeUndefined();
 });
 
 const HEADER = { id: 1n, user: '', authRevision: 0 };
@@ -166,7 +166,7 @@ it('a condition with the value of another target compares with 0', () => {
   // The version must be 0, but 5 is given as the revision of the last change.
   const condition = Buffer.of(0x1a, 1, 0x6b, 0x30, 5);
   const transaction = Buffer.concat([Buffer.of(0x0a, condition.length), condition]);
-  const request = decodeRequest(Buffer.concat([Buffer.of(0x32, transaction.length), transaction]));
+  const request = decodeEtcdRequest(Buffer.concat([Buffer.of(0x32, transaction.length), transaction]));
 
   expect(request?.operation).toMatchObject({ compare: [{ target: 'version', result: '=', value: 0n }] });
 });

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import { createLogSource } from '../../src/inspect/source/source-of.ts';
-import { writerOf } from '../../src/inspect/systems/etcd/writer-of.ts';
+import { findKubernetesWriter } from '../../src/inspect/systems/etcd/writer-of.ts';
 import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { field, message } from '../support/etcd-wal.ts';
 
@@ -60,15 +60,17 @@ it('the writer of an object is the program that wrote it last', () => {
       ['kube-controller-manager', 20],
     ],
   });
-  expect(writerOf(pod)).toBe('kubelet');
-  expect(writerOf(object({ kind: 'Pod', namespace: 'default', writes: [] }))).toBeUndefined();
+  expect(findKubernetesWriter(pod)).toBe('kubelet');
+  expect(findKubernetesWriter(object({ kind: 'Pod', namespace: 'default', writes: [] }))).toBeUndefined();
 });
 
 it('each node is the writer of its own Lease, but a program that elects a leader is one client', () => {
   const lease = { kind: 'Lease', holder: 'node-7', writes: [['kubelet', 1]] } as const;
-  expect(writerOf(object({ ...lease, namespace: 'kube-node-lease' }))).toBe('node-7');
-  expect(writerOf(object({ ...lease, namespace: 'kube-system' }))).toBe('kubelet');
-  expect(writerOf(object({ ...lease, kind: 'ConfigMap', namespace: 'kube-node-lease' }))).toBe('kubelet');
+  expect(findKubernetesWriter(object({ ...lease, namespace: 'kube-node-lease' }))).toBe('node-7');
+  expect(findKubernetesWriter(object({ ...lease, namespace: 'kube-system' }))).toBe('kubelet');
+  expect(findKubernetesWriter(object({ ...lease, kind: 'ConfigMap', namespace: 'kube-node-lease' }))).toBe(
+    'kubelet',
+  );
 });
 
 it('custom resources are JSON, and have their programs too', () => {
@@ -84,7 +86,7 @@ it('custom resources are JSON, and have their programs too', () => {
   const managedFields = [write('operator', '2026-12-21T14:05:00Z'), write('kubectl', '2026-12-20T14:05:00Z')];
   const value = { apiVersion: 'v1', kind: 'Widget', metadata: { managedFields }, spec: { manager: 'ann' } };
   const bytes = encodeUtf8(JSON.stringify(value));
-  expect(writerOf(bytes)).toBe('operator');
-  expect(writerOf(encodeUtf8('{"manager":"ann"}'))).toBeUndefined();
-  expect(writerOf(encodeUtf8('text'))).toBeUndefined();
+  expect(findKubernetesWriter(bytes)).toBe('operator');
+  expect(findKubernetesWriter(encodeUtf8('{"manager":"ann"}'))).toBeUndefined();
+  expect(findKubernetesWriter(encodeUtf8('text'))).toBeUndefined();
 });

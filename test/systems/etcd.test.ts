@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ETCD } from '../../src/inspect/systems/etcd/format.ts';
-import { recordHeadAt } from '../../src/inspect/systems/etcd/record.ts';
+import { decodeRecordHead } from '../../src/inspect/systems/etcd/record.ts';
 import type { LogEntry } from '../../src/inspect/systems/foreign-entry.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { createPrng, nextInteger } from '../../src/lib/prng.ts';
@@ -80,9 +80,9 @@ interface RecordPlace {
 function recordsIn(bytes: Uint8Array): readonly RecordPlace[] {
   const records: RecordPlace[] = [];
   for (let offset = 0; ; ) {
-    const head = recordHeadAt(bytes, offset);
+    const head = decodeRecordHead(bytes, offset);
     if (head === undefined) return records;
-    records.push({ offset, dataEnd: offset + head.dataAt + head.dataBytes, end: offset + head.bytes });
+    records.push({ offset, dataEnd: offset + head.dataOffset + head.dataBytes, end: offset + head.bytes });
     offset += head.bytes;
   }
 }

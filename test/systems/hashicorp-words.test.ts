@@ -1,13 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { Parts } from '../../src/inspect/systems/hashicorp/parts.ts';
-import { goTimeMs, type RaftLog } from '../../src/inspect/systems/hashicorp/raft-log.ts';
-import { commandIn } from '../../src/inspect/systems/hashicorp/words.ts';
+import { ChunkAssembler } from '../../src/inspect/systems/hashicorp/parts.ts';
+import { decodeGoTimeMs, type RaftLog } from '../../src/inspect/systems/hashicorp/raft-log.ts';
+import { summarizeCommand } from '../../src/inspect/systems/hashicorp/words.ts';
 import { EMPTY_BYTES } from '../../src/lib/bytes.ts';
 
 /** A map of MessagePack with one field, whose value is nil. */
 const fields = (name: string) =>
   Buffer.concat([Buffer.of(0x81, 0xa0 + name.length), Buffer.from(name), Buffer.of(0xc0)]);
-const message = (type: number, name: string) => commandIn(Buffer.concat([Buffer.of(type), fields(name)]));
+const message = (type: number, name: string) =>
+  summarizeCommand(Buffer.concat([Buffer.of(type), fields(name)]));
 
 describe('the time of an entry of Consul, as Go writes it', () => {
   it.each([
@@ -15,11 +16,11 @@ describe('the time of an entry of Consul, as Go writes it', () => {
     ['in another time zone', 'AQAAAA7g6SylKHcxIAA8'],
     ['in a time zone with seconds', 'AgAAAA7g6SylKHcxIAATIA=='],
   ])('%s', (_, base64) => {
-    expect(goTimeMs(Buffer.from(base64, 'base64'))).toBe(Date.parse('2026-01-02T03:04:05.678Z'));
+    expect(decodeGoTimeMs(Buffer.from(base64, 'base64'))).toBe(Date.parse('2026-01-02T03:04:05.678Z'));
   });
 
   it('is not known if it is the zero value', () => {
-    expect(goTimeMs(Buffer.from('AQAAAAAAAAAAAAAAAP//', 'base64'))).toBeUndefined();
+    expect(decodeGoTimeMs(Buffer.from('AQAAAAAAAAAAAAAAAP//', 'base64'))).toBeUndefined();
   });
 });
 
@@ -33,11 +34,11 @@ it('names the newest messages of Consul and Nomad, and those of Consul without a
 });
 
 it('knows the commands of Vault that change no key', () => {
-  expect(commandIn(Buffer.from('0a020804', 'hex'))).toMatchObject({
+  expect(summarizeCommand(Buffer.from('0a020804', 'hex'))).toMatchObject({
     words: 'a snapshot was restored',
     changes: [],
   });
-  expect(commandIn(Buffer.of(16)).program).toBe('Vault');
+  expect(summarizeCommand(Buffer.of(16)).program).toBe('Vault');
 });
 
 describe('a command in several entries', () => {
@@ -53,8 +54,8 @@ describe('a command in several entries', () => {
   });
   const place = { offset: 0, recordBytes: 1 };
   const payloadsOf = (logs: readonly RaftLog[]) => {
-    const parts = new Parts();
-    return logs.map((log) => parts.entry(log, place).foreign?.payload);
+    const parts = new ChunkAssembler();
+    return logs.map((log) => parts.toEntry(log, place).foreign?.payload);
   };
 
   it('is described by the last of them', () => {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import {
-  differenceWords,
-  kubernetesObject,
-  kubernetesText,
-  kubernetesWords,
+  decodeKubernetesObject,
+  describeObjectDiff,
+  formatKubernetesValue,
+  summarizeKubernetesValue,
 } from '../../src/inspect/systems/etcd/kubernetes/kubernetes.ts';
 import { concatBytes, encodeUtf8, toBytes } from '../../src/lib/bytes.ts';
 
@@ -72,9 +72,9 @@ const META: Fields = [
 ];
 
 function changeOf(before: Uint8Array, after: Uint8Array): string {
-  const [old, now] = [kubernetesObject(before), kubernetesObject(after)];
+  const [old, now] = [decodeKubernetesObject(before), decodeKubernetesObject(after)];
   if (old === undefined || now === undefined) throw new Error('no objects');
-  return differenceWords(old, now);
+  return describeObjectDiff(old, now);
 }
 
 describe('an object of Kubernetes', () => {
@@ -135,7 +135,7 @@ describe('an object of Kubernetes', () => {
         ],
       ],
     ]);
-    expect(kubernetesText(pod)?.split('\n')).toEqual([
+    expect(formatKubernetesValue(pod)?.split('\n')).toEqual([
       'kind: Pod',
       'metadata.name: web',
       'metadata.namespace: default',
@@ -157,7 +157,7 @@ describe('an object of Kubernetes', () => {
       'status.containerStatuses.main.ready: false',
       'status.containerStatuses.main.restartCount: 3',
     ]);
-    expect(kubernetesWords(pod)).toBe('Pod, nginx:1.25 envoy, node-1, Running');
+    expect(summarizeKubernetesValue(pod)).toBe('Pod, nginx:1.25 envoy, node-1, Running');
   });
 
   it('of another kind is shown by the numbers of its fields', () => {
@@ -182,7 +182,7 @@ describe('an object of Kubernetes', () => {
       [6, 0],
       [9, Uint8Array.of(0xff, 0xfe, 0)],
     ]);
-    expect(kubernetesText(object)?.split('\n')).toEqual([
+    expect(formatKubernetesValue(object)?.split('\n')).toEqual([
       'kind: StorageClass',
       'metadata.name: fast',
       '2: example.com/disk',
@@ -242,7 +242,7 @@ describe('an object of Kubernetes', () => {
         ],
       ],
     ]);
-    expect(kubernetesText(map)?.split('\n')).toEqual([
+    expect(formatKubernetesValue(map)?.split('\n')).toEqual([
       'kind: ConfigMap',
       'data.app.conf:',
       '  a = 1',
@@ -252,7 +252,7 @@ describe('an object of Kubernetes', () => {
 
   it('that is encrypted is said to be', () => {
     const value = concatBytes([encodeUtf8('k8s:enc:aescbc:v1:key1:'), Uint8Array.of(1, 200, 3)]);
-    expect(kubernetesWords(value)).toBe('encrypted by Kubernetes, aescbc:v1:key1');
+    expect(summarizeKubernetesValue(value)).toBe('encrypted by Kubernetes, aescbc:v1:key1');
   });
 
   it('that is nested without end does not break anything', () => {
@@ -265,6 +265,6 @@ describe('an object of Kubernetes', () => {
         [2, bytes],
       ]),
     ]);
-    expect(kubernetesText(object)).toMatch(/bytes$/);
+    expect(formatKubernetesValue(object)).toMatch(/bytes$/);
   });
 });

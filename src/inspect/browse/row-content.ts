@@ -126,7 +126,7 @@ export interface RowEntry extends Pick<LogEntry, 'command' | 'foreign'> {
 export function decodeRowEntry({ row, bytes, earlier }: RowBytes<IndexedEntry>): RowEntry | undefined {
   const { format } = row.segment;
   if (format !== undefined) {
-    const entry = format.entryAt(bytes, row.offset, earlier);
+    const entry = format.decodeEntry(bytes, row.offset, earlier);
     if (entry?.index !== row.index || entry.term !== row.term) return undefined;
     const { command, foreign } = entry;
     return {
@@ -163,7 +163,7 @@ function getExcerptLength(segment: SegmentFile, bytes: Uint8Array): number {
 
 /** Returns the length on disk of the entry at the start of `bytes`. */
 function getRecordLength({ format }: SegmentFile, bytes: Uint8Array): number {
-  if (format !== undefined) return format.recordBytes(bytes);
+  if (format !== undefined) return format.measureRecord(bytes);
   return FRAME_HEADER_BYTES + Math.min(decodeFrameHeader(bytes)?.size ?? 0, FRAME_COMMAND_BYTES_MAX);
 }
 

@@ -1,7 +1,7 @@
 import { toBytes } from '../../lib/bytes.ts';
 import type { KeyStateItem } from '../replay/key-state.ts';
 import type { SegmentFile } from '../source/locate.ts';
-import { type EntryContent, MASK } from '../systems/foreign-entry.ts';
+import { type EntryContent, SECRET_MASK } from '../systems/foreign-entry.ts';
 
 /**
  * Masks the secrets in entries if `areMasked` is set, and otherwise records whether any were shown. Only foreign log
@@ -18,7 +18,7 @@ export class SecretMasker {
 
   /** Whether an entry contains secrets. If it does and masking is off, this also sets `hasShown`. */
   isSecret(entry: EntryContent, { format }: Pick<SegmentFile, 'format'>): boolean {
-    const isSecret = format !== undefined && format.withoutSecrets(entry) !== entry;
+    const isSecret = format !== undefined && format.maskSecrets(entry) !== entry;
     this.hasShown ||= isSecret && !this.areMasked;
     return isSecret;
   }
@@ -26,13 +26,13 @@ export class SecretMasker {
   /** Returns the value to output: a mask if the value is secret and masking is on. */
   maskValue({ value, isSecret = false }: Pick<KeyStateItem, 'value' | 'isSecret'>): Uint8Array {
     this.hasShown ||= isSecret && !this.areMasked;
-    return isSecret && this.areMasked ? MASK : toBytes(value);
+    return isSecret && this.areMasked ? SECRET_MASK : toBytes(value);
   }
 
   /** Returns the entry to output: without its secrets if masking is on. */
   maskEntry<Entry extends EntryContent>(entry: Entry, { format }: Pick<SegmentFile, 'format'>): Entry {
     if (format === undefined || (this.hasShown && !this.areMasked)) return entry;
-    const masked = format.withoutSecrets(entry);
+    const masked = format.maskSecrets(entry);
     if (this.areMasked) return masked;
     this.hasShown = masked !== entry;
     return entry;

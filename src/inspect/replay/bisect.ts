@@ -3,8 +3,8 @@ import { EntryValues } from '../entry/expression/entry-values.ts';
 import { Expression, type ExpressionSubject } from '../entry/expression/expression.ts';
 import { applySecretMasking, type InspectRow, toInspectRow } from '../entry/rows.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
-import { MASK } from '../systems/foreign-entry.ts';
-import { assumptionWords } from '../systems/foreign-replay.ts';
+import { SECRET_MASK } from '../systems/foreign-entry.ts';
+import { formatAssumption } from '../systems/foreign-replay.ts';
 import { toText } from './key-state.ts';
 import type { ReplayedEntry, ReplayGaps, ReplayReadOptions, ReplaySource } from './log-replay.ts';
 import type { ReplayedChange } from './replay.ts';
@@ -133,11 +133,11 @@ function describeChanges(
     const isMasked = hasSecret && secrets?.areMasked === true;
     if (secrets !== undefined) secrets.hasShown ||= hasSecret && !isMasked;
     const formatValue = (value: Uint8Array | string | null) =>
-      value === null ? null : toText(isMasked ? MASK : value);
+      value === null ? null : toText(isMasked ? SECRET_MASK : value);
     const values = { key: change.key, before: formatValue(change.before), after: formatValue(change.after) };
     if (change.describe === undefined) return values;
     const { words, more } = change.describe();
-    const parts = [isMasked ? decodeUtf8(MASK) : words, more, assumptionWords(change)];
+    const parts = [isMasked ? decodeUtf8(SECRET_MASK) : words, more, formatAssumption(change)];
     return { ...values, words: parts.filter(Boolean).join(', ') };
   });
 }

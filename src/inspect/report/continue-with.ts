@@ -12,8 +12,8 @@ import type { NamedLog } from '../source/log-cursor.ts';
 import type { VerifySummary } from '../source/log-source.ts';
 import type { OnProgress } from '../source/progress.ts';
 import { createLogSource } from '../source/source-of.ts';
-import { WITHOUT_LOG } from '../systems/formats.ts';
-import type { Continuation, RestorableState } from '../systems/log-format.ts';
+import { MISSING_LOG_CASES } from '../systems/formats.ts';
+import type { QuorumLossRecovery, RestorableState } from '../systems/log-format.ts';
 import type { DiffSummary } from './diff.ts';
 import { isNewerPosition } from './diff-verdict.ts';
 
@@ -52,7 +52,7 @@ export async function chooseRecoverySource(
   directoriesWithoutLog: readonly string[] = [],
 ): Promise<RecoveryChoice> {
   const format = logs[0]?.location.segments[0].format;
-  const recovery = format?.continuation ?? createNativeRecovery(logs);
+  const recovery = format?.quorumLossRecovery ?? createNativeRecovery(logs);
   if (recovery === undefined || summary.newest.length === 0) return { best: undefined, unfit: [] };
   const unfit: string[] = [...directoriesWithoutLog];
   let state: NamedState | undefined;
@@ -69,7 +69,7 @@ export async function chooseRecoverySource(
   }
   if (state !== undefined && state.through > (best?.committed ?? 0n))
     return { best: { log: state.log, command: state.commands.join('\n'), isRestore: true }, unfit };
-  const command = best && recovery.command(best.log.location.segments[0].path);
+  const command = best && recovery.suggestCommand(best.log.location.segments[0].path);
   return { best: best && command ? { log: best.log.name, command } : undefined, unfit };
 }
 
@@ -86,8 +86,8 @@ function pickNewerState(
 }
 
 async function findStateWithoutLog(path: string): Promise<RestorableState | undefined> {
-  const server = WITHOUT_LOG.find(({ file }) => existsSync(join(path, file)));
-  return await server?.restorable?.(createServerFiles(join(path, dirname(server.file))));
+  const server = MISSING_LOG_CASES.find(({ file }) => existsSync(join(path, file)));
+  return await server?.findRestorable?.(createServerFiles(join(path, dirname(server.file))));
 }
 
 /** Returns undefined if the log is damaged or has no entries. */
@@ -110,14 +110,14 @@ export async function verifyNamedLog(
   }
 }
 
-function isBetter(one: Candidate, other: Candidate, { discardsUncommitted }: Continuation): boolean {
+function isBetter(one: Candidate, other: Candidate, { discardsUncommitted }: QuorumLossRecovery): boolean {
   if (discardsUncommitted && one.committed !== other.committed) return one.committed > other.committed;
   return one.isNewest === other.isNewest ? isNewerPosition(one.last, other.last) : one.isNewest;
 }
 
 /** Defers to `raft recover plan` for native logs, because it also compares the nodes' votes and snapshots. */
-function createNativeRecovery(logs: readonly NamedLog[]): Continuation | undefined {
+function createNativeRecovery(logs: readonly NamedLog[]): QuorumLossRecovery | undefined {
   if (logs.some(({ location }) => getDataDirectory(location) === undefined)) return undefined;
   const names = logs.map(({ name }) => quoteShellArg(name)).join(' ');
-  return { discardsUncommitted: false, command: () => `raft recover plan ${names}` };
+  return { discardsUncommitted: false, suggestCommand: () => `raft recover plan ${names}` };
 }

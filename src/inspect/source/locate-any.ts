@@ -5,8 +5,8 @@ import { maxBigInt } from '../../lib/bigint.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { isNotFoundError } from '../../lib/fs-errors.ts';
 import { BOLT_HEAD_BYTES } from '../../logfmt/containers/bbolt-pages.ts';
-import { FOREIGN_FORMATS, WITHOUT_LOG } from '../systems/formats.ts';
-import type { FileNames, ForeignFormat } from '../systems/log-format.ts';
+import { FOREIGN_FORMATS, MISSING_LOG_CASES } from '../systems/formats.ts';
+import type { ForeignFormat, LogFileLayout } from '../systems/log-format.ts';
 import { createServerFiles } from './foreign/server-files.ts';
 import { type LogLocation, locateLog, type SegmentFile } from './locate.ts';
 import { readBytes } from './log-file.ts';
@@ -17,9 +17,9 @@ import { createUnreadableLogError } from './unreadable.ts';
 export async function locateAnyLog(path: string): Promise<LogLocation> {
   for (const format of FOREIGN_FORMATS) {
     const found =
-      format.names === undefined
+      format.layout === undefined
         ? await locateSingleFileLog(path, format)
-        : await locateSegmentedLog(path, format, format.names);
+        : await locateSegmentedLog(path, format, format.layout);
     if (found !== undefined) return found;
   }
   if (FOREIGN_FORMATS.some(({ file }) => file === basename(path)) && (await readFileSize(path)) === 0)
@@ -32,23 +32,23 @@ export async function locateAnyLog(path: string): Promise<LogLocation> {
 
 /** Throws if `path` is the data directory of a foreign server that has no log. */
 async function throwIfServerLacksLog(path: string): Promise<void> {
-  const server = WITHOUT_LOG.find(({ file }) => existsSync(join(path, file)));
+  const server = MISSING_LOG_CASES.find(({ file }) => existsSync(join(path, file)));
   if (server === undefined) return;
-  const { file, isHarmless, advice } = server;
-  const [code, message] = isHarmless
+  const { file, isSafeToStart, suggestRecovery } = server;
+  const [code, message] = isSafeToStart
     ? (['no-such-file', `The server in ${path} has no log.`] as const)
     : (['damaged', `${path} has ${file}, but no log.`] as const);
-  const suggestions = await advice(createServerFiles(join(path, dirname(file))));
+  const suggestions = await suggestRecovery(createServerFiles(join(path, dirname(file))));
   throw new RaftError(code, message, { suggestions });
 }
 
 /** Locates a log of a format that uses a single file. */
 async function locateSingleFileLog(path: string, format: ForeignFormat): Promise<LogLocation | undefined> {
-  for (const relativePath of format.places) {
+  for (const relativePath of format.logDirectories) {
     const file = join(path, relativePath);
     const head = await readFileHead(file);
     const isDamaged = head.length > 0 && basename(file) === format.file;
-    if (!format.isStart(head) && !isDamaged) continue;
+    if (!format.isLogStart(head) && !isDamaged) continue;
     const segment = { path: file, name: basename(file), firstIndex: undefined, format };
     return { kind: 'file', path, segments: [segment], end: 'last' };
   }
@@ -59,26 +59,26 @@ async function locateSingleFileLog(path: string, format: ForeignFormat): Promise
 async function locateSegmentedLog(
   path: string,
   format: ForeignFormat,
-  names: FileNames,
+  names: LogFileLayout,
 ): Promise<LogLocation | undefined> {
   const toSegment = (file: string): SegmentFile => {
     const name = basename(file);
-    return { path: file, name, firstIndex: names.firstIndex(name), format };
+    return { path: file, name, firstIndex: names.parseFirstIndex(name), format };
   };
   const listSegmentFiles = async (directory: string) =>
     (await listDirectory(directory))
-      .filter((name) => names.firstIndex(name) !== undefined)
+      .filter((name) => names.parseFirstIndex(name) !== undefined)
       .sort()
       .map((name) => toSegment(join(directory, name)));
-  for (const relativePath of format.places) {
+  for (const relativePath of format.logDirectories) {
     const [first, ...rest] = await listSegmentFiles(join(path, relativePath));
     if (first === undefined) continue;
     const snapshots = await listDirectory(join(path, relativePath, names.snapshots)).catch(() => []);
-    const snapshotIndex = snapshots.map((name) => names.snapshotIndex(name) ?? 0n).reduce(maxBigInt, 0n);
+    const snapshotIndex = snapshots.map((name) => names.parseSnapshotIndex(name) ?? 0n).reduce(maxBigInt, 0n);
     return { kind: 'directory', path, segments: [first, ...rest], end: 'last', snapshotIndex };
   }
   const file = toSegment(path);
-  if (file.firstIndex === undefined && !format.isStart(await readFileHead(path))) return undefined;
+  if (file.firstIndex === undefined && !format.isLogStart(await readFileHead(path))) return undefined;
   const siblings = file.firstIndex === undefined ? [] : await listSegmentFiles(dirname(resolve(path)));
   const isEarlier = siblings.some(({ name }) => name > file.name);
   return { kind: 'file', path, segments: [file], end: isEarlier ? 'earlier' : 'last' };

@@ -1,6 +1,6 @@
 import type { Indexer, IndexOptions } from '../browse/log-indexer.ts';
 import type { ReplaySource } from '../replay/log-replay.ts';
-import type { WritesOf } from '../systems/entry-writes.ts';
+import type { WritesExtractor } from '../systems/entry-writes.ts';
 import type { RestorableState, StateReport, StateSpace } from '../systems/log-format.ts';
 import type { LogTimes } from './foreign/log-times.ts';
 import type { SegmentItem } from './log-file.ts';
@@ -65,7 +65,7 @@ export interface LogSource extends ReplaySource {
   /** Yields the entries and the damage in log order, in bounded memory. */
   read(options?: ReadOptions): AsyncGenerator<SegmentItem, void>;
   /** Returns a function that lists the keys that an entry writes and the client that sent it. */
-  createWriteDecoder(): Promise<WritesOf>;
+  createWriteDecoder(): Promise<WritesExtractor>;
   /** Measures the disk usage of the database and the log. Returns undefined if there is no database next to the log. */
   measureSpace(onProgress?: OnProgress): Promise<SpaceReport | undefined>;
   /** Yields a report for each file, then returns the overall result. */

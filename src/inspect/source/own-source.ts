@@ -2,7 +2,7 @@ import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { type IndexOptions, LogIndexer } from '../browse/log-indexer.ts';
 import type { LogReplay, ReplayRequest } from '../replay/log-replay.ts';
 import { openNativeReplay } from '../replay/own-replay.ts';
-import type { WritesOf } from '../systems/entry-writes.ts';
+import type { WritesExtractor } from '../systems/entry-writes.ts';
 import { readCommitHint } from './commit-hint.ts';
 import { readLogIdentity } from './identity-of.ts';
 import { getDataDirectory, type LogLocation } from './locate.ts';
@@ -31,7 +31,7 @@ export class NativeSource implements LogSource {
     return readLog(this.#location, options);
   }
 
-  async createWriteDecoder(): Promise<WritesOf> {
+  async createWriteDecoder(): Promise<WritesExtractor> {
     return decodeNativeWrites;
   }
 

@@ -1,24 +1,27 @@
 import type { PayloadKind } from '../../raft/model/entry.ts';
 import type { LogEntry } from './foreign-entry.ts';
 
-/** A key that an entry names, as far as statistics need it. */
+/** One key access in an entry, reduced to what write statistics need. */
 export interface KeyWrite {
   readonly op: string;
   readonly key: string;
-  /** See `KeyChange`. */
+  /** The group that the key belongs to. See `KeyChange.group`. */
   readonly group?: string | undefined;
-  /** Undefined if the entry writes no value, or does not show its length. */
+  /** The length of the value; undefined if the entry writes none or does not reveal its length. */
   readonly valueBytes?: number | undefined;
   readonly isRead?: boolean;
 }
 
-/** What an entry does, and for whom. */
+/** The keys that an entry writes, and the client that sent it. */
 export interface EntryWrites {
   readonly kind: PayloadKind;
-  /** Undefined if the entry does not show it. */
+  /** The client's name; undefined if the entry does not identify it. */
   readonly client: string | undefined;
   readonly changes: readonly KeyWrite[];
 }
 
-/** Call it for each entry, in the order of the log: earlier ones have the names for later ones. */
-export type WritesOf = (entry: LogEntry) => EntryWrites;
+/**
+ * Extracts the writes of an entry. Call it for every entry in log order, because earlier entries define names that
+ * later ones refer to.
+ */
+export type WritesExtractor = (entry: LogEntry) => EntryWrites;

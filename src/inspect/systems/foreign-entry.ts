@@ -1,72 +1,86 @@
+// The common model of entries in foreign logs, which are the Raft logs of etcd, Consul, Nomad and Vault.
+
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import type { RawFrame } from '../../logfmt/frame.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';
 
-/** A change of a key by an entry. */
+/** A change that an entry requests for one key or a range of keys. */
 export interface KeyChange {
   readonly op: string;
   readonly key: string;
-  /** Only if many keys are deleted at once: whether this is one of them. `key` is then the first. */
+  /**
+   * Set only for a delete of many keys: tests whether a key is among them. The `key` property is then the start of
+   * the range.
+   */
   readonly covers?: (key: string) => boolean;
-  /** Empty for a delete. */
+  /** The value as text; empty for a delete. */
   readonly value: string;
-  /** The value, if it is no text. */
+  /** The raw value, if it is not text. */
   readonly bytes?: Uint8Array;
-  /** It only reads the key, in a transaction. */
+  /** Set if this is only a read inside a transaction. */
   readonly isRead?: true;
-  /** The value line by line as its operators would read it, if it is no text. */
+  /** A readable multi-line rendering of a binary value. */
   readonly text?: string | undefined;
-  /** What its operators call such keys together, if that is not their first part: `/registry/pods/`. */
+  /**
+   * The prefix under which operators group this key, such as `/registry/pods/`, if that is not its first path
+   * segment.
+   */
   readonly group?: string;
-  /** It takes place only if this entry was the last that changed the key; 0n if the key must not exist. */
+  /**
+   * The check-and-set index: the change applies only if the key was last modified at this index. 0n means that the
+   * key must not exist.
+   */
   readonly ifIndex?: bigint;
 }
 
-/** A member of a cluster of another system. Each entry has a part of this. */
+/** A member of an etcd, Consul, Nomad or Vault cluster. A single entry may provide only some of the fields. */
 export interface ForeignMember {
-  /** As the programs of that system print it. */
+  /** The member ID, formatted as that system's own tools print it. */
   readonly id: string;
   readonly name?: string;
-  /** Where the other members reach it. */
+  /** The URLs at which the other members reach this one. */
   readonly peerUrls?: readonly string[];
-  /** It has left the cluster, for good. */
+  /** Set if the member has been permanently removed from the cluster. */
   readonly isRemoved?: true;
 }
 
-/** What an entry of another system means, in the words of this one. */
+/** The decoded meaning of a foreign entry, in a form common to all systems. */
 export interface ForeignPayload {
   readonly kind: 'foreign';
-  /** The kind that lists and `--kind` use. */
+  /** The kind that listings show and `--kind` filters by. */
   readonly shownKind: PayloadKind;
-  /** The entry on one line. */
+  /** A one-line description of the entry. */
   readonly words: string;
-  /** The keys that it writes or deletes, in order. A condition selects an entry if it holds for one of them. */
+  /** The keys that the entry writes or deletes, in order. A filter matches the entry if it matches any of them. */
   readonly changes: readonly KeyChange[];
-  /** For whom it was written, if it shows that: a node of Consul, or a mount of Vault. */
+  /** On whose behalf the entry was written, if known: a Consul node or a Vault mount. */
   readonly client?: string;
-  /** What it says about a member, if it does. */
+  /** The member that the entry adds, removes or describes, if any. */
   readonly member?: ForeignMember;
-  /** Wall clock of the leader, if the entry has it. */
+  /** The leader's wall-clock time, if the entry records it. */
   readonly timeMs?: number;
-  /** Only of a command in several entries: all of it in the last one, null in those before. */
+  /**
+   * Set only for a command split across several entries: the complete command in the last entry, and null in the
+   * earlier ones.
+   */
   readonly whole?: Uint8Array | null;
 }
 
-/** An entry of any log. */
+/** An entry of a native or foreign log. */
 export interface LogEntry extends RawFrame {
-  /** Only if another system has written it. `command` is then its data, which can be empty. */
-  readonly foreign?: ForeignPart;
+  /** Set only in a foreign log. `command` is then the entry's raw data, which may be empty. */
+  readonly foreign?: ForeignDetails;
 }
 
-/** What belongs to an entry only in the log of another system. */
-export class ForeignPart {
-  /** The length of the record in the file, with its header. */
+/** The record metadata and the decoded payload that only foreign entries have. */
+export class ForeignDetails {
+  /** The length of the record in the file, including its header. */
   readonly recordBytes: number;
-  /** Undefined if the format has none. */
+  /** The record's checksum; undefined if the format has none. */
   readonly crc: number | undefined;
-  /** The length of the data in the file, if `command` is a copy without secrets. */
+  /** The original length of the data, set if `command` is a copy with its secrets masked. */
   readonly dataBytes: number | undefined;
-  /** The number of the command, if it is in several entries. */
+  /** The ID of the command that this entry is a part of, if the command is split across several entries. */
   readonly partOf: bigint | undefined;
   readonly #decode: () => ForeignPayload;
   #payload: ForeignPayload | undefined;
@@ -74,7 +88,7 @@ export class ForeignPart {
   constructor(
     decode: () => ForeignPayload,
     recordBytes: number,
-    { crc, dataBytes, partOf }: Partial<Pick<ForeignPart, 'crc' | 'dataBytes' | 'partOf'>> = {},
+    { crc, dataBytes, partOf }: Partial<Pick<ForeignDetails, 'crc' | 'dataBytes' | 'partOf'>> = {},
   ) {
     this.#decode = decode;
     this.recordBytes = recordBytes;
@@ -83,20 +97,20 @@ export class ForeignPart {
     this.partOf = partOf;
   }
 
-  /** Decoded when it is needed. */
+  /** The payload, decoded on first access. */
   get payload(): ForeignPayload {
     this.#payload ??= this.#decode();
     return this.#payload;
   }
 }
 
-/** Stands for a secret, whatever its length. */
-export const MASK = encodeUtf8('(masked)');
+/** The replacement for any secret. It also hides the secret's length. */
+export const SECRET_MASK = encodeUtf8('(masked)');
 
 export type EntryContent = Pick<LogEntry, 'command' | 'foreign'>;
 
-/** An entry with a copy of its data in which secrets are masked; the entry itself if the data are the same. */
-export function maskedEntry<Entry extends EntryContent>(
+/** Returns a copy of `entry` with the masked `data` as its command, or `entry` itself if nothing was masked. */
+export function createMaskedEntry<Entry extends EntryContent>(
   entry: Entry,
   data: Uint8Array,
   decode: () => ForeignPayload,
@@ -107,6 +121,6 @@ export function maskedEntry<Entry extends EntryContent>(
   return {
     ...entry,
     command: data,
-    foreign: new ForeignPart(decode, recordBytes, { crc, dataBytes: command.length }),
+    foreign: new ForeignDetails(decode, recordBytes, { crc, dataBytes: command.length }),
   };
 }

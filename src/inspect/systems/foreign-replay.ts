@@ -1,88 +1,97 @@
+// The interfaces for replaying a foreign log (etcd, Consul, Nomad or Vault) to reconstruct its keys and their
+// history. The start of the log may be missing, so some changes are only assumed or unknown.
+
 import type { LogEntry } from './foreign-entry.ts';
 
-/** What an entry did to one key. */
+/** The effect of an entry on one key. */
 export interface ForeignChange {
   readonly key: string;
-  /** Null if the key did not exist, or if the entry that wrote it is gone. */
+  /** The previous value; null if the key did not exist or the entry that wrote it is missing. */
   readonly before: Uint8Array | null;
   readonly after: Uint8Array | null;
-  /** Only if keys that no entry has shown are deleted together: whether this is one of them. `key` is then their prefix. */
+  /**
+   * Set only for a bulk delete of keys that the log has never shown: tests whether a key is among them. The `key`
+   * property is then their prefix.
+   */
   readonly covers?: (key: string) => boolean;
-  /** The number of the state that last changed the key before; undefined if it is not known. */
+  /** The revision of the key's previous change; undefined if unknown. */
   readonly revisionBefore?: number | undefined;
-  /** One of the values is a secret. */
+  /** Whether the old or the new value is a secret. */
   readonly isSecret?: boolean;
-  /** Whether the key still exists is not known. */
+  /** Set if it is unknown whether the key still exists. */
   readonly isUnsure?: boolean;
-  /** What the change depends on and no entry shows, as a clause. A later change of the key can confirm it. */
+  /**
+   * An assumption that the change depends on and the log cannot confirm, as a clause. A later change of the key can
+   * confirm it.
+   */
   readonly assumes?: string | undefined;
-  describe(): ChangeWords;
+  describe(): ChangeDescription;
 }
 
-/** A change as its operators would describe it. */
-export interface ChangeWords {
-  /** Such as `phase: Pending -> Running`. */
+/** A description of a change, in the terms that the system's operators use. */
+export interface ChangeDescription {
+  /** The main text, such as `phase: Pending -> Running`. */
   readonly words: string;
-  /** What follows them and has no values, such as `because session 8f21c0de ended`. */
+  /** A suffix that contains no stored values, such as `because session 8f21c0de ended`. */
   readonly more?: string | undefined;
-  /** The program that made it, if the value names one. */
+  /** The program that made the change, if the value names one. */
   readonly program?: string | undefined;
 }
 
-/** What a change depends on, in words. */
-export function assumptionWords({ assumes }: Pick<ForeignChange, 'assumes'>): string {
+/** Formats a change's assumption as an `if …` clause, or returns an empty string if it has none. */
+export function formatAssumption({ assumes }: Pick<ForeignChange, 'assumes'>): string {
   return assumes === undefined ? '' : `if ${assumes}`;
 }
 
-/** Whether a change took place cannot be told. */
+/** The text shown if the log cannot tell whether a change took place. */
 export const UNKNOWN_CHANGE = 'unknown, because its condition is about entries that are missing';
 
-/** What an entry did, when, and who asked for it, as far as it says. */
+/** The effect of an entry, with its time and sender if the entry reveals them. */
 export interface ForeignEffect {
-  /** In order, of the keys that are wanted. */
+  /** The changes to the keys selected by `isWanted`, in order. */
   readonly changes: readonly ForeignChange[];
-  /** That system's number of this state; undefined if it has none, or if nothing changed. */
+  /** The system's revision after this entry; undefined if the system has no revisions or nothing changed. */
   readonly revision?: number | undefined;
-  /** Why it did not do what it says, as a clause. */
+  /** Why the request did not have its intended effect, as a clause. */
   readonly refusal?: string | undefined;
-  /** The name that the client logged in with. */
+  /** The name of the authenticated user. */
   readonly user?: string | undefined;
-  /** The name of the member that took the request from the client, else its id. */
+  /** The name, or else the ID, of the member that received the request from the client. */
   readonly member?: string | undefined;
   readonly time?: TimeHint | undefined;
 }
 
 /**
- * What an entry says about its time. `exact`: when its leader got it. `about`: when its client sent it. `after`: it is later,
- * by an unknown time.
+ * An estimate of when an entry was written. `exact`: when the leader received it. `about`: when the client sent it.
+ * `after`: a lower bound.
  */
 export interface TimeHint {
   readonly timeMs: number;
   readonly is: 'exact' | 'about' | 'after';
 }
 
-/** Tells what entries say about their times. They must come in order. */
+/** Derives time hints from entries, which must be passed in log order. */
 export interface ForeignClock {
-  see(entry: LogEntry): TimeHint | undefined;
+  observe(entry: LogEntry): TimeHint | undefined;
 }
 
-/** A key and its value in the state of another system. */
+/** A key and its value in the replayed state. */
 export interface ForeignItem {
   readonly key: string;
   readonly value: Uint8Array;
-  /** The number of the state that last changed it, or the index of the entry; undefined if it is not known. */
+  /** The revision or log index of the key's last change; undefined if unknown. */
   readonly revision: number | undefined;
-  /** The value as its operators would describe it, if it is no text. */
+  /** A one-line description of a binary value. */
   readonly words?: string | undefined;
   readonly isSecret?: boolean;
-  /** What else its operators see of it, by the names that they know. */
+  /** Additional attributes of the key, under the names that the system uses. */
   readonly properties?: Readonly<Record<string, string>>;
 }
 
-export interface ReplayStart {
-  /** The log begins with its first entry, and there was no state before. */
+export interface ForeignReplayOptions {
+  /** Whether the log starts at its first entry, with no earlier state. */
   readonly isWhole: boolean;
-  /** Which keys will be asked for. */
+  /** Selects the keys that the caller will ask about. */
   readonly isWanted: (key: string) => boolean;
 }
 
@@ -90,21 +99,21 @@ export interface ReplayStart {
 export interface ForeignReplay {
   /** Applies the next entry. */
   apply(entry: LogEntry): ForeignEffect;
-  /** Sorted by key. */
-  items(): Iterable<ForeignItem>;
+  /** Lists the current keys and their values, sorted by key. */
+  listItems(): Iterable<ForeignItem>;
 }
 
-/** A state that was saved, and the last entry whose changes it has. */
+/** A replay initialized from a saved state, with the index and term of the last entry applied to that state. */
 export interface SavedReplay {
   readonly replay: ForeignReplay;
   readonly index: bigint;
   readonly term: bigint;
 }
 
-/** A state that lies beside a log. */
-export interface SavedKeys {
-  /** The last entry whose changes it has, if that is known before it is read. */
+/** A snapshot or database next to a log, from which a replay can start. */
+export interface SavedStateSource {
+  /** The index of the last entry applied to the state, if known without reading it. */
   readonly index?: bigint;
-  /** Undefined if it is missing or damaged, or if its program does not stop writing. */
+  /** Loads the state. Returns undefined if it is missing or damaged, or if the server keeps writing to it. */
   read(isWanted: (key: string) => boolean): Promise<SavedReplay | undefined>;
 }

@@ -1,6 +1,6 @@
-/** The first of `name`, `name2`, `name3` … that is not taken. */
-export function freeName(name: string, taken: readonly string[]): string {
-  let free = name;
-  for (let number = 2; taken.includes(free); number++) free = `${name}${number}`;
-  return free;
+/** Returns the first of `name`, `name2`, `name3` … that is not in `taken`. */
+export function findUnusedName(name: string, taken: readonly string[]): string {
+  let candidate = name;
+  for (let suffix = 2; taken.includes(candidate); suffix++) candidate = `${name}${suffix}`;
+  return candidate;
 }

@@ -1,14 +1,17 @@
 import { crc32 } from '../../logfmt/crc.ts';
 
-/** Longer values of keys that nobody asks for are not kept. */
-const SHORT_VALUE_BYTES = 64;
+/** How many leading bytes of a value are retained if the caller does not want its key. */
+const RETAINED_PREFIX_BYTES = 64;
 
-/** A copy of a value, because the bytes of a log are views of large pieces. If it is not wanted, enough to compare it with others. */
-export function keptValue(value: Uint8Array, isWanted: boolean): Uint8Array {
-  if (value.length <= SHORT_VALUE_BYTES || isWanted) return value.slice();
-  const digest = Buffer.allocUnsafe(SHORT_VALUE_BYTES + 8);
-  digest.set(value.subarray(0, SHORT_VALUE_BYTES));
-  digest.writeUInt32BE(value.length, SHORT_VALUE_BYTES);
-  digest.writeUInt32BE(crc32(value), SHORT_VALUE_BYTES + 4);
-  return digest;
+/**
+ * Returns a copy of a value, because log bytes are views of large buffers. A long value that is not wanted shrinks to
+ * a fingerprint (prefix, length and CRC), which is enough for comparisons.
+ */
+export function copyOrFingerprint(value: Uint8Array, isWanted: boolean): Uint8Array {
+  if (value.length <= RETAINED_PREFIX_BYTES || isWanted) return value.slice();
+  const fingerprint = Buffer.allocUnsafe(RETAINED_PREFIX_BYTES + 8);
+  fingerprint.set(value.subarray(0, RETAINED_PREFIX_BYTES));
+  fingerprint.writeUInt32BE(value.length, RETAINED_PREFIX_BYTES);
+  fingerprint.writeUInt32BE(crc32(value), RETAINED_PREFIX_BYTES + 4);
+  return fingerprint;
 }

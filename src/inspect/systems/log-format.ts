@@ -1,213 +1,240 @@
+// The interfaces through which the inspector reads and diagnoses foreign logs, which are the Raft logs of etcd,
+// Consul, Nomad and Vault. A "state" is a database or backup that holds the result of applying a log.
+
 import type { Problem } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { Reading } from '../../logfmt/window.ts';
-import type { WritesOf } from './entry-writes.ts';
+import type { WritesExtractor } from './entry-writes.ts';
 import type { EntryContent, ForeignMember, LogEntry } from './foreign-entry.ts';
-import type { ForeignClock, ForeignReplay, ReplayStart, SavedKeys, SavedReplay } from './foreign-replay.ts';
+import type {
+  ForeignClock,
+  ForeignReplay,
+  ForeignReplayOptions,
+  SavedReplay,
+  SavedStateSource,
+} from './foreign-replay.ts';
 
 export interface ForeignVisitor {
-  /** Called for each valid entry, in the order of the file. */
-  readonly entry: (frame: LogEntry) => void;
-  readonly problem: (problem: Problem) => void;
+  /** Called for each valid entry, in file order. */
+  readonly onEntry: (frame: LogEntry) => void;
+  readonly onProblem: (problem: Problem) => void;
 }
 
 export interface ForeignFile {
   readonly name: string;
   readonly fileBytes: number;
-  /** The log ends in this file. */
+  /** Whether this is the last file of the log. */
   readonly isLast: boolean;
 }
 
-/** Facts about a log that are not in its entries. */
+/** A named piece of metadata about a log or a database, such as the term or the member ID. */
 export interface ForeignFact {
   readonly name: string;
   readonly value: string;
 }
 
-export function factIn(facts: readonly ForeignFact[], name: string): string | undefined {
+export function findFact(facts: readonly ForeignFact[], name: string): string | undefined {
   return facts.find((fact) => fact.name === name)?.value;
 }
 
 /**
- * Reads the files of one log in order, and remembers what later ones must continue. If it reads the last file again, it
- * continues after the last valid record, so that a log can be followed.
+ * Reads the files of one log in order, carrying state from each file to the next. Reading the last file again resumes
+ * after its last valid record, so that a growing log can be followed.
  */
 export interface ForeignReader {
   read(file: ForeignFile): Reading<void>;
-  /** A file beside those of the log that says which of them count. It is read before each of them, if it is there. */
+  /** A metadata file that lists which files belong to the log. If it exists, it is read before each log file. */
   readonly catalog?: { readonly name: string; readonly read: () => Reading<void> };
-  /** The index up to which entries are known to be committed; 0 if the log does not say. */
+  /** The index up to which entries are known to be committed; 0 if the log does not record it. */
   readonly committedThrough: bigint;
   readonly facts: readonly ForeignFact[];
-  /** Whether there was a state before the first entry, as far as the log says. */
+  /** Whether the log shows that a state existed before its first entry, as after a restore. */
   readonly hasEarlierState?: boolean;
-  /** Whether the entries that were read are enough to tell that. */
+  /** Whether enough entries have been read to determine `hasEarlierState`. */
   readonly isStartKnown?: boolean;
 }
 
-/** The files of a log that has several. */
-export interface FileNames {
-  /** The index of the first entry that a file was created for, by its name; undefined if it is not one of the log. */
-  firstIndex(name: string): bigint | undefined;
-  /** Where the snapshots are, from the directory of the log. */
+/** How a log that consists of several files names them and stores its snapshots. */
+export interface LogFileLayout {
+  /**
+   * Returns the index of the first entry that a file was created for, or undefined if the name is not that of a log
+   * file.
+   */
+  parseFirstIndex(name: string): bigint | undefined;
+  /** The snapshot directory, relative to the log directory. */
   readonly snapshots: string;
-  /** The index of the last entry in a snapshot, by its name; undefined for other files. */
-  snapshotIndex(name: string): bigint | undefined;
-  /** The members that a snapshot names. */
-  membersIn(snapshot: Uint8Array): readonly ForeignMember[];
-  /** Whether the server accepts a snapshot. Undefined if that is a directory. */
+  /** Returns the index of the last entry in a snapshot, or undefined if the name is not that of a snapshot. */
+  parseSnapshotIndex(name: string): bigint | undefined;
+  /** Returns the members listed in a snapshot. */
+  decodeMembers(snapshot: Uint8Array): readonly ForeignMember[];
+  /** Whether the server would accept this snapshot file. Not defined for formats whose snapshots are directories. */
   isSnapshot?(bytes: Uint8Array): boolean;
 }
 
-/** The files around a log. Paths are relative to its directory. */
+/** Read access to a server's files. Paths are relative to the log directory. */
 export interface ServerFiles {
-  /** As the user named it. */
+  /** The log directory as the user typed it. */
   readonly directory: string;
   readonly absoluteDirectory: string;
-  /** The names in a directory; none if there is no such directory. */
+  /** Lists the names in a directory. Returns an empty list if it does not exist. */
   list(path: string): Promise<readonly string[]>;
-  /** Runs a computation over a file. Undefined if there is no such file. */
+  /** Runs a `Reading` over a file. Returns undefined if the file does not exist. */
   read<T>(path: string, reading: (fileBytes: number) => Reading<T>): Promise<T | undefined>;
 }
 
-/** What is known about a log after all of it was read. */
+/** The result of reading a log to its end. */
 export interface CheckedLog {
-  /** The log has no damage on which its server would fail. */
+  /** Whether the log is free of damage that would make its server fail. */
   readonly ok: boolean;
-  /** All files of the log were read, and not only one of several. */
+  /** Whether all files of the log were read, as opposed to one of several. */
   readonly isWhole: boolean;
   readonly facts: readonly ForeignFact[];
   readonly committedThrough: bigint;
   readonly first: Position | undefined;
   readonly last: Position | undefined;
-  /** By their ids, as the log and its newest snapshot describe them. Reads both again. */
-  members(): Promise<ReadonlyMap<string, ForeignMember>>;
+  /** Reads the log and its newest snapshot again, and returns the members that they describe, by ID. */
+  readMembers(): Promise<ReadonlyMap<string, ForeignMember>>;
 }
 
-/** A database beside a log, or a backup of one. */
+/** The result of checking a server's database or a backup of it. */
 export interface StateReport {
-  /** Nothing that can be checked is wrong. */
+  /** Whether all checks passed. */
   readonly ok: boolean;
-  /** What it says about itself, such as its revision and the number of keys. */
+  /** Metadata of the database, such as its revision and its number of keys. */
   readonly facts: readonly ForeignFact[];
-  /** Each a sentence without its full stop. */
+  /** The problems found, each a sentence without the final period. */
   readonly problems: readonly string[];
 }
 
-/** A whole state beside a log. A new cluster can begin with it, whatever is wrong with the log. */
+/** An intact database from which a new cluster can be bootstrapped, whatever is wrong with the log. */
 export interface RestorableState {
-  /** The last entry whose changes it has. */
+  /** The index of the last entry applied to the database. */
   readonly through: bigint;
-  /** Commands and comments, line by line. */
+  /** The shell commands and comments that restore it, one per line. */
   readonly commands: readonly string[];
 }
 
-/** Whether a server would start on its files, and what its operator does if not. */
-export interface Conclusion {
-  /** The databases beside the log that were checked, by their paths. */
+/** Whether a server would start on its files, and what its operator should do if not. */
+export interface StartupDiagnosis {
+  /** The reports of the databases that were checked, by path. */
   readonly states: ReadonlyMap<string, StateReport>;
-  /** Why the server would not start or would lose data, as a sentence; undefined if nothing shows that. */
+  /** Why the server would not start or would lose data, as a sentence; undefined if no reason was found. */
   readonly failure?: string | undefined;
-  /** Lines: commands of that system, and what to do by hand. */
+  /** Lines of advice: the system's own commands, and manual steps. */
   readonly advice: readonly string[];
-  /** Only of a server that is not whole. */
+  /** A database that can still be restored. Set only if the server's files have a problem. */
   readonly restorable?: RestorableState | undefined;
 }
 
-/** What takes the space in a database. */
+/** A breakdown of the space used by a database. */
 export interface StateSpace {
-  /** False if its program was writing to it: the bytes are then about right. */
+  /** False if the server was writing to the database, in which case the sizes are approximate. */
   readonly isExact: boolean;
-  /** Together, they are the whole file. */
+  /** The parts, which add up to the size of the file. */
   readonly parts: readonly SpacePart[];
 }
 
 export interface SpacePart {
   readonly name: string;
   readonly bytes: number;
-  /** The command that frees it. */
+  /** The command that frees this space. */
   readonly freedBy?: string;
 }
 
-/** A database that a system keeps beside its log, or a backup of it: a bbolt file. */
+/** The format of a system's bbolt database and of its backups. */
 export interface StateFormat {
   readonly system: string;
-  /** Whether a file with these buckets is one. */
+  /** Whether a bbolt file with these buckets has this format. */
   isState(buckets: readonly string[]): boolean;
-  /** Checks all of a file that no program writes. */
+  /** Checks an entire file that no process is writing. */
   check(fileBytes: number): Reading<StateReport>;
-  /** Undefined if the file is damaged. */
-  space(fileBytes: number): Reading<StateSpace | undefined>;
-  /** The state in it, from which the log continues. Undefined if it is damaged, or if its program does not stop writing. */
+  /** Breaks down the space used by a file. Returns undefined if the file is damaged. */
+  readSpace(fileBytes: number): Reading<StateSpace | undefined>;
+  /**
+   * Loads the keys, as the starting point for replaying the log. Returns undefined if the file is damaged or the
+   * server keeps writing to it.
+   */
   readKeys?(isWanted: (key: string) => boolean): Reading<SavedReplay | undefined>;
-  /** What to do with a damaged file, line by line. `path` is quoted for a shell. `filesThere` are the names in its directory. */
-  advice(path: string, filesThere: readonly string[]): readonly string[];
-  /** How to use a whole file, if that needs to be said. */
-  usage?(path: string, report: StateReport): readonly string[];
-  readonly withoutLog: WithoutLog;
+  /**
+   * Returns lines of advice for a damaged file. `path` is quoted for a shell. `siblingNames` lists the names in the
+   * file's directory.
+   */
+  suggestRepair(path: string, siblingNames: readonly string[]): readonly string[];
+  /** Returns instructions for using an intact file, if it needs any. */
+  suggestUsage?(path: string, report: StateReport): readonly string[];
+  readonly withoutLog: MissingLogCase;
 }
 
-/** A server whose log is gone. */
-export interface WithoutLog {
-  /** A file in its data directory that shows what it is. */
+/** How to recognize and recover a server whose log is missing. */
+export interface MissingLogCase {
+  /** The path of a file in the data directory that identifies the system. */
   readonly file: string;
-  /** The server starts all the same, and nothing is lost if others run. */
-  readonly isHarmless?: true;
-  /** `files` are those around that file. */
-  advice(files: ServerFiles): readonly string[] | Promise<readonly string[]>;
-  restorable?(files: ServerFiles): Promise<RestorableState | undefined>;
+  /** Set if the server starts anyway and loses nothing as long as the other servers are running. */
+  readonly isSafeToStart?: true;
+  /** Returns lines of advice. Paths in `files` are relative to the directory of `file`. */
+  suggestRecovery(files: ServerFiles): readonly string[] | Promise<readonly string[]>;
+  findRestorable?(files: ServerFiles): Promise<RestorableState | undefined>;
 }
 
-/** How to go on with the data of one server if most of the others are lost. */
-export interface Continuation {
-  /** Entries are discarded unless this server knows them to be committed. Otherwise all of them count as committed. */
+/** How to restart a cluster from one server's data after a majority is lost. */
+export interface QuorumLossRecovery {
+  /**
+   * Whether the recovery discards entries that this server does not know to be committed. If false, all entries count
+   * as committed.
+   */
   readonly discardsUncommitted: boolean;
-  /** The command of that system. `file` is the first one of the log. */
-  command(file: string): string;
+  /** Returns the system's recovery command. `file` is the path of the first log file. */
+  suggestCommand(file: string): string;
 }
 
-/** The log of another system. Each format is a folder with an implementation of this. */
+/** A foreign log format. Each format implements this interface in its own folder. */
 export interface ForeignFormat {
   readonly system: 'etcd' | 'raft-boltdb' | 'raft-wal';
   readonly library: 'etcd' | 'hashicorp/raft';
-  /** Several programs use this library. The entries show which one has written them. */
-  readonly hasPrograms: boolean;
-  /** Where the log is, from the data directory or one inside it. */
-  readonly places: readonly string[];
-  /** Whether a file of the log can begin with these bytes. */
-  isStart(bytes: Uint8Array): boolean;
-  /** The name that a log in a single file has in a data directory. There, it is a log even if it cannot be recognized. */
-  readonly file?: string;
-  /** Undefined if the log is a single file. */
-  readonly names?: FileNames;
-  /** Its files only grow: entries that later ones replace stay in them. */
-  readonly isAppendOnly: boolean;
-  /** Undefined if its entries have times of their own. */
-  clock?(): ForeignClock;
-  /** The log names its cluster and what is committed. Its last file has both. */
-  readonly namesCluster: boolean;
-  /** Each server writes entry 1, the first configuration, itself. So it differs in healthy logs. */
-  readonly hasOwnFirstConfiguration: boolean;
-  reader(visitor: ForeignVisitor): ForeignReader;
-  /** The length of the record at the start of some bytes, as far as they show. */
-  recordBytes(bytes: Uint8Array): number;
+  /** Whether several programs write this format. The entries then show which program wrote them. */
+  readonly isSharedByPrograms: boolean;
+  /** The directories in which to look for the log, relative to the data directory or one of its subdirectories. */
+  readonly logDirectories: readonly string[];
+  /** Whether a log file of this format can start with these bytes. */
+  isLogStart(bytes: Uint8Array): boolean;
   /**
-   * The entry whose record is at the start of some bytes; undefined if there is none, or not all of it. `earlier` has the
-   * records of the earlier parts, if it is the last one of a command.
+   * The file name of a single-file log. In a data directory, a file with this name counts as a log even if its
+   * content is unrecognizable.
    */
-  entryAt(bytes: Uint8Array, offset: number, earlier?: readonly Uint8Array[]): LogEntry | undefined;
-  /** The entry with its secrets masked, so that people may see it; the entry itself if it has none. */
-  withoutSecrets<Entry extends EntryContent>(entry: Entry): Entry;
-  /** What the entries write, and for whom. `members` are those that the newest snapshot names. */
-  writes(members: readonly ForeignMember[]): WritesOf;
-  replay(start: ReplayStart): ForeignReplay;
-  /** The state that lies beside the log: the path from the directory of the log. */
+  readonly file?: string;
+  /** The layout of a log with several files; undefined if the log is a single file. */
+  readonly layout?: LogFileLayout;
+  /** Whether the files only grow, so that overwritten entries remain in them. */
+  readonly isAppendOnly: boolean;
+  /** Creates a clock that estimates the times of entries. Not defined if entries have their own timestamps. */
+  createClock?(): ForeignClock;
+  /** Whether the log records its cluster ID and commit index. If so, its last file contains both. */
+  readonly recordsClusterId: boolean;
+  /**
+   * Whether each server writes its own entry 1, the initial configuration. If so, that entry differs even between
+   * healthy logs.
+   */
+  readonly hasOwnFirstConfiguration: boolean;
+  createReader(visitor: ForeignVisitor): ForeignReader;
+  /** Returns the length of the record at the start of `bytes`, as far as it can be determined from them. */
+  measureRecord(bytes: Uint8Array): number;
+  /**
+   * Decodes the entry whose record starts `bytes`, or returns undefined if there is none or it is incomplete. For the
+   * last part of a split command, `earlier` holds the records of the earlier parts.
+   */
+  decodeEntry(bytes: Uint8Array, offset: number, earlier?: readonly Uint8Array[]): LogEntry | undefined;
+  /** Returns the entry with its secrets masked for display, or the entry itself if it has none. */
+  maskSecrets<Entry extends EntryContent>(entry: Entry): Entry;
+  /** Creates a function that extracts each entry's writes and client. `members` comes from the newest snapshot. */
+  createWritesExtractor(members: readonly ForeignMember[]): WritesExtractor;
+  createReplay(start: ForeignReplayOptions): ForeignReplay;
+  /** The database that accompanies the log. `path` is relative to the log directory. */
   readonly state?: { readonly path: string; readonly format: StateFormat };
-  /** The states beside the log whose keys can be read, the newest first. */
-  savedKeys?(files: ServerFiles): readonly SavedKeys[] | Promise<readonly SavedKeys[]>;
-  /** A value line by line as its operators would read it; undefined if it is a text or means nothing. */
-  readonly valueText?: (value: Uint8Array) => string | undefined;
-  readonly continuation: Continuation;
-  /** Compares the log with what lies beside it. */
-  conclude(log: CheckedLog, files: ServerFiles): Promise<Conclusion>;
+  /** Lists the saved states from which a replay can start, newest first. */
+  listSavedStates?(files: ServerFiles): readonly SavedStateSource[] | Promise<readonly SavedStateSource[]>;
+  /** Formats a binary value as readable lines. Returns undefined if the value is text or is not recognized. */
+  readonly formatValue?: (value: Uint8Array) => string | undefined;
+  readonly quorumLossRecovery: QuorumLossRecovery;
+  /** Checks the log against the server's other files, and predicts whether the server would start. */
+  diagnoseStartup(log: CheckedLog, files: ServerFiles): Promise<StartupDiagnosis>;
 }

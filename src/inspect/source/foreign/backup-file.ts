@@ -2,10 +2,10 @@ import { createReadStream } from 'node:fs';
 import { createGunzip } from 'node:zlib';
 import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import type { SavedReplay } from '../../systems/foreign-replay.ts';
-import { restoreFileLines } from '../../systems/hashicorp/advice.ts';
-import { BackupCheck } from '../../systems/hashicorp/backup.ts';
-import { SavedRows } from '../../systems/hashicorp/saved-rows.ts';
-import { factIn } from '../../systems/log-format.ts';
+import { suggestBackupRestore } from '../../systems/hashicorp/advice.ts';
+import { BackupChecker } from '../../systems/hashicorp/backup.ts';
+import { SnapshotLoader } from '../../systems/hashicorp/saved-rows.ts';
+import { findFact } from '../../systems/log-format.ts';
 import type { CheckedState } from '../log-source.ts';
 import { type OnProgress, readFileSize } from '../progress.ts';
 import { createUnreadableLogError } from '../unreadable.ts';
@@ -22,12 +22,12 @@ export async function checkBackup(
   quotedPath: string,
   onProgress?: OnProgress,
 ): Promise<CheckedState | undefined> {
-  const check = new BackupCheck();
+  const check = new BackupChecker();
   const totalBytes = await readFileSize(path);
   const readingProblem = await readCompressed(path, check, (bytes) => onProgress?.(bytes, totalBytes));
   if (!check.isBackup) return undefined;
   const report = check.report(readingProblem);
-  const advice = report.ok ? restoreFileLines(check.program, quotedPath) : ['Use another backup.'];
+  const advice = report.ok ? suggestBackupRestore(check.program, quotedPath) : ['Use another backup.'];
   return { report: { file: path, ...report }, system: check.program ?? 'hashicorp/raft', advice };
 }
 
@@ -39,12 +39,12 @@ export async function readBackupKeys(
   path: string,
   isWanted: (key: string) => boolean,
 ): Promise<SavedReplay | undefined> {
-  const rows = new SavedRows(isWanted);
-  const check = new BackupCheck((bytes) => rows.add(bytes));
+  const rows = new SnapshotLoader(isWanted);
+  const check = new BackupChecker((bytes) => rows.feed(bytes));
   const { ok, facts } = check.report(await readCompressed(path, check, () => {}));
   const { replay } = rows;
   if (!check.isBackup || !ok || replay === undefined) return undefined;
-  const [index, term] = ['index', 'term'].map((name) => BigInt(factIn(facts, name) ?? 0));
+  const [index, term] = ['index', 'term'].map((name) => BigInt(findFact(facts, name) ?? 0));
   return { replay, index: index ?? 0n, term: term ?? 0n };
 }
 
@@ -54,7 +54,7 @@ export async function readBackupKeys(
  */
 async function readCompressed(
   path: string,
-  check: BackupCheck,
+  check: BackupChecker,
   onBytes: (bytes: number) => void,
 ): Promise<string | undefined> {
   const file = createReadStream(path);
@@ -63,7 +63,7 @@ async function readCompressed(
   file.once('error', (error) => contents.destroy(createUnreadableLogError(path, error)));
   try {
     for await (const chunk of file.pipe(contents)) {
-      check.add(chunk);
+      check.feed(chunk);
       onBytes(file.bytesRead);
       if (!check.isBackup) return undefined;
     }

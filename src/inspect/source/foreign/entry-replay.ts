@@ -42,7 +42,7 @@ export class ForeignChangeReplay implements LogReplay<ForeignEffect> {
     const format = this.#format;
     const [{ path }] = location.segments;
     const isWanted = (name: string) => key === undefined || name === key;
-    const states = (await format.savedKeys?.(createServerFiles(dirname(path), stateBytesMax))) ?? [];
+    const states = (await format.listSavedStates?.(createServerFiles(dirname(path), stateBytesMax))) ?? [];
     const slice = new TimeSlice();
     const readSavedState = async (index: bigint) =>
       await states.find((state) => state.index === index)?.read(isWanted);
@@ -70,11 +70,11 @@ export class ForeignChangeReplay implements LogReplay<ForeignEffect> {
           if (isFirst) this.gaps.startIndex = index - 1n;
           else this.gaps.resumptions.push(index);
           isWhole = index === 1n && !hasEarlierState;
-          replay = format.replay({ isWhole, isWanted });
+          replay = format.createReplay({ isWhole, isWanted });
         }
         const state: SavedReplay | undefined = isWhole ? undefined : await readSavedState(index - 1n);
         if (state !== undefined) [replay, isWhole] = [state.replay, true];
-        const restored = needsRestored && state !== undefined ? [...state.replay.items()] : undefined;
+        const restored = needsRestored && state !== undefined ? [...state.replay.listItems()] : undefined;
         if (isFirst) this.gaps.isStartUnknown = !isWhole;
         nextIndex = index + 1n;
         entries.push({ found, frame, restored, effect: replay.apply(frame) });

@@ -7,12 +7,12 @@ import type {
   RecorderOptions,
   ReplayedEntry,
 } from '../../replay/log-replay.ts';
-import { type LogEntry, MASK } from '../../systems/foreign-entry.ts';
+import { type LogEntry, SECRET_MASK } from '../../systems/foreign-entry.ts';
 import {
-  assumptionWords,
-  type ChangeWords,
+  type ChangeDescription,
   type ForeignChange,
   type ForeignEffect,
+  formatAssumption,
   type TimeHint,
 } from '../../systems/foreign-replay.ts';
 import type { ForeignFormat } from '../../systems/log-format.ts';
@@ -87,7 +87,7 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
       time: this.#times.estimateTime(attempt.index),
       areMasked: secrets?.areMasked === true && this.#secretKeys.has(key),
       decodeValue: (value) =>
-        (decodesValues ? this.#format.valueText?.(value) : undefined) ?? decodeUtf8(value),
+        (decodesValues ? this.#format.formatValue?.(value) : undefined) ?? decodeUtf8(value),
     });
   }
 }
@@ -138,13 +138,13 @@ function toForeignKeyChange(
   { time, areMasked, decodeValue }: DisplayOptions,
 ): ForeignKeyChange {
   const { user = null, member = null, refusal = null } = effect;
-  let description: ChangeWords | undefined;
+  let description: ChangeDescription | undefined;
   const getDescription = () => {
     description ??= change?.describe();
     return description;
   };
   const formatValue = (value: Uint8Array | null | undefined) =>
-    value == null ? null : decodeValue(areMasked && value.length > 0 ? MASK : value);
+    value == null ? null : decodeValue(areMasked && value.length > 0 ? SECRET_MASK : value);
   return {
     index: String(index),
     term: String(term),
@@ -163,7 +163,7 @@ function toForeignKeyChange(
       const summary =
         areMasked && found.words !== '' ? describeMaskedChange(found.words, change?.after) : found.words;
       // A known revision, which the key's next change can supply, proves that this change was applied.
-      const caveat = change === undefined || revision !== undefined ? '' : assumptionWords(change);
+      const caveat = change === undefined || revision !== undefined ? '' : formatAssumption(change);
       return [summary, found.more, caveat].filter(Boolean).join(', ');
     },
     refusal: change === undefined ? refusal : null,

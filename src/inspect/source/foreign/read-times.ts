@@ -11,16 +11,16 @@ export async function readLogTimes(
   location: LogLocation,
   progress?: LogProgress,
 ): Promise<{ readonly times: LogTimes; readonly lastIndex: bigint }> {
-  const clock = location.segments[0].format?.clock?.();
+  const clock = location.segments[0].format?.createClock?.();
   const times = new LogTimes();
   let last: LogEntry | undefined;
   const scan = new ForeignScan(location, {
-    entry: (frame) => {
+    onEntry: (frame) => {
       last = frame;
-      const hint = clock === undefined ? getExactTime(frame) : clock.see(frame);
+      const hint = clock === undefined ? getExactTime(frame) : clock.observe(frame);
       if (hint !== undefined) times.addHint(frame.index, hint);
     },
-    problem: () => {},
+    onProblem: () => {},
   });
   for (const segment of location.segments) {
     for await (const _ of scan.read(segment, location))

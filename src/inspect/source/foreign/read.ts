@@ -33,7 +33,7 @@ export async function* readForeignBatches(
 ): AsyncGenerator<readonly SegmentItem[], void> {
   const [{ format }] = location.segments;
   const marks = marksOverwritten && format?.isAppendOnly === true;
-  if (marks && format.namesCluster) yield* readInOnePass(location, onLearned, signal);
+  if (marks && format.recordsClusterId) yield* readInOnePass(location, onLearned, signal);
   else yield* readWithPrescan(location, { marks, onStartKnown: onLearned, signal });
 }
 
@@ -45,8 +45,8 @@ async function* readInOnePass(
   const buffer = new UncommittedBuffer();
   let [segment] = location.segments;
   const scan = new ForeignScan(location, {
-    entry: (frame) => buffer.add({ segment, item: { type: 'entry', frame } }),
-    problem: (problem) => buffer.add({ segment, item: { type: 'problem', problem } }),
+    onEntry: (frame) => buffer.add({ segment, item: { type: 'entry', frame } }),
+    onProblem: (problem) => buffer.add({ segment, item: { type: 'problem', problem } }),
   });
   let hasNotified = false;
   for (segment of location.segments) {
@@ -77,18 +77,18 @@ async function* readWithPrescan(
   if (marks) {
     let seen = 0;
     const entry = ({ index }: LogEntry) => overwrites.observe(seen++, index);
-    const prescan = new ForeignScan(location, { entry, problem: () => {} });
+    const prescan = new ForeignScan(location, { onEntry: entry, onProblem: () => {} });
     await prescan.readAll(location, signal);
     onStartKnown(prescan.reader);
   }
   let items: LogItem[] = [];
   let position = 0;
   const scan = new ForeignScan(location, {
-    entry: (frame) => {
+    onEntry: (frame) => {
       const isOverwritten = overwrites.isOverwritten(position++, frame.index);
       items.push(isOverwritten ? { type: 'entry', frame, isOverwritten } : { type: 'entry', frame });
     },
-    problem: (problem) => items.push({ type: 'problem', problem }),
+    onProblem: (problem) => items.push({ type: 'problem', problem }),
   });
   for (const segment of location.segments) {
     for await (const _ of scan.read(segment, location)) {

@@ -25,7 +25,7 @@ export class ForeignScan {
     if (first.format === undefined) throw new Error(`${first.path} has no format`);
     this.#isAppendOnly = first.format.isAppendOnly;
     const problem = (found: Problem) => this.#handleProblem(found);
-    this.reader = first.format.reader({ ...visitor, problem });
+    this.reader = first.format.createReader({ ...visitor, onProblem: problem });
   }
 
   /** Reads one file. Yields after each chunk, so that the caller can process what the visitor received. */
@@ -43,7 +43,7 @@ export class ForeignScan {
       const found = this.#takeTailProblem();
       if (found?.fatal === true && !isUnchanged && rereads < REREADS_MAX) continue;
       if (found === undefined) return;
-      this.#visitor.problem(found);
+      this.#visitor.onProblem(found);
       yield;
       return;
     }
@@ -74,7 +74,7 @@ export class ForeignScan {
 
   #handleProblem(problem: Problem): void {
     const isAtEnd = problem.offset + problem.length >= this.#fileBytes;
-    if (!this.#isAppendOnly || !isAtEnd) this.#visitor.problem(problem);
+    if (!this.#isAppendOnly || !isAtEnd) this.#visitor.onProblem(problem);
     else this.#tailProblem = problem;
   }
 }

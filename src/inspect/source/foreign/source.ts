@@ -3,9 +3,9 @@ import { dirname, join } from 'node:path';
 import { ETCD_SNAPSHOT_BYTES_MAX } from '../../../lib/limits.ts';
 import type { IndexOptions } from '../../browse/log-indexer.ts';
 import type { LogReplay, ReplayRequest } from '../../replay/log-replay.ts';
-import type { WritesOf } from '../../systems/entry-writes.ts';
-import type { ForeignMember, ForeignPart } from '../../systems/foreign-entry.ts';
-import { type ForeignFormat, type ForeignReader, factIn } from '../../systems/log-format.ts';
+import type { WritesExtractor } from '../../systems/entry-writes.ts';
+import type { ForeignDetails, ForeignMember } from '../../systems/foreign-entry.ts';
+import { type ForeignFormat, type ForeignReader, findFact } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';
 import { readBytes, type SegmentItem } from '../log-file.ts';
 import type { LogSource, LogWriter, SpaceReport, VerifySummary } from '../log-source.ts';
@@ -39,16 +39,16 @@ export class ForeignSource implements LogSource {
   }
 
   async identifyWriter(): Promise<LogWriter> {
-    const { library, hasPrograms } = this.#format;
-    return { library, program: hasPrograms ? await this.#detectProgram() : undefined };
+    const { library, isSharedByPrograms } = this.#format;
+    return { library, program: isSharedByPrograms ? await this.#detectProgram() : undefined };
   }
 
   read(options?: ReadOptions): AsyncGenerator<SegmentItem, void> {
     return readForeignLog(this.#location, undefined, options);
   }
 
-  async createWriteDecoder(): Promise<WritesOf> {
-    return this.#format.writes(await this.#readSnapshotMembers());
+  async createWriteDecoder(): Promise<WritesExtractor> {
+    return this.#format.createWritesExtractor(await this.#readSnapshotMembers());
   }
 
   measureSpace(onProgress?: OnProgress): Promise<SpaceReport | undefined> {
@@ -59,10 +59,10 @@ export class ForeignSource implements LogSource {
     const reports = verifyForeignLog(this.#location, options);
     let step = await reports.next();
     for (; step.done !== true; step = await reports.next()) yield step.value;
-    const isWhole = this.#format.names === undefined || this.#location.kind === 'directory';
-    const log = { ...step.value, isWhole, members: () => this.#readMembers() };
+    const isWhole = this.#format.layout === undefined || this.#location.kind === 'directory';
+    const log = { ...step.value, isWhole, readMembers: () => this.#readMembers() };
     const directory = dirname(this.#location.segments[0].path);
-    const { states, failure, advice, restorable } = await this.#format.conclude(
+    const { states, failure, advice, restorable } = await this.#format.diagnoseStartup(
       log,
       createServerFiles(directory),
     );
@@ -92,7 +92,7 @@ export class ForeignSource implements LogSource {
   }
 
   async estimateTimes(progress?: LogProgress): Promise<LogTimes | undefined> {
-    return this.#format.clock === undefined
+    return this.#format.createClock === undefined
       ? undefined
       : (await readLogTimes(this.#location, progress)).times;
   }
@@ -102,19 +102,19 @@ export class ForeignSource implements LogSource {
   }
 
   async readClusterId(): Promise<string | undefined> {
-    return factIn((await this.#scanLastSegment())?.facts ?? [], 'cluster');
+    return findFact((await this.#scanLastSegment())?.facts ?? [], 'cluster');
   }
 
   /** Scans the log until an entry reveals which program wrote it. */
   async #detectProgram(): Promise<string | undefined> {
-    const scan = new ForeignScan(this.#location, { entry: () => {}, problem: () => {} });
+    const scan = new ForeignScan(this.#location, { onEntry: () => {}, onProblem: () => {} });
     for (const segment of this.#location.segments) {
       for await (const _ of scan.read(segment, this.#location)) {
-        const program = factIn(scan.reader.facts, 'program');
+        const program = findFact(scan.reader.facts, 'program');
         if (program !== undefined) return program;
       }
     }
-    return factIn(scan.reader.facts, 'program');
+    return findFact(scan.reader.facts, 'program');
   }
 
   /**
@@ -122,8 +122,8 @@ export class ForeignSource implements LogSource {
    */
   async #scanLastSegment(): Promise<ForeignReader | undefined> {
     const last = this.#location.segments.at(-1);
-    if (!this.#format.namesCluster || last === undefined) return undefined;
-    const scan = new ForeignScan(this.#location, { entry: () => {}, problem: () => {} });
+    if (!this.#format.recordsClusterId || last === undefined) return undefined;
+    const scan = new ForeignScan(this.#location, { onEntry: () => {}, onProblem: () => {} });
     for await (const _ of scan.read(last, this.#location));
     return scan.reader;
   }
@@ -135,21 +135,22 @@ export class ForeignSource implements LogSource {
       if (member !== undefined) members.set(member.id, { ...members.get(member.id), ...member });
     };
     for (const member of await this.#readSnapshotMembers()) mergeMember(member);
-    const entry = ({ foreign }: { readonly foreign?: ForeignPart }) => mergeMember(foreign?.payload.member);
-    await new ForeignScan(this.#location, { entry, problem: () => {} }).readAll(this.#location);
+    const entry = ({ foreign }: { readonly foreign?: ForeignDetails }) =>
+      mergeMember(foreign?.payload.member);
+    await new ForeignScan(this.#location, { onEntry: entry, onProblem: () => {} }).readAll(this.#location);
     return members;
   }
 
   async #readSnapshotMembers(): Promise<readonly ForeignMember[]> {
-    const { names } = this.#format;
-    if (names === undefined) return [];
-    const directory = join(dirname(this.#location.segments[0].path), names.snapshots);
+    const { layout } = this.#format;
+    if (layout === undefined) return [];
+    const directory = join(dirname(this.#location.segments[0].path), layout.snapshots);
     const files = await readdir(directory).catch(() => []);
     const newest = files
-      .filter((name) => names.snapshotIndex(name) !== undefined)
+      .filter((name) => layout.parseSnapshotIndex(name) !== undefined)
       .sort()
       .at(-1);
     if (newest === undefined) return [];
-    return names.membersIn(await readBytes(join(directory, newest), 0, ETCD_SNAPSHOT_BYTES_MAX));
+    return layout.decodeMembers(await readBytes(join(directory, newest), 0, ETCD_SNAPSHOT_BYTES_MAX));
   }
 }

@@ -44,7 +44,9 @@ async function measureFile(
   format: StateFormat,
   onProgress: OnProgress = () => {},
 ): Promise<SpaceReport | undefined> {
-  const space = await runFileReader(file, (bytes) => withProgress(format.space(bytes), bytes, onProgress));
+  const space = await runFileReader(file, (bytes) =>
+    withProgress(format.readSpace(bytes), bytes, onProgress),
+  );
   return space && { file, ...space };
 }
 

@@ -24,7 +24,7 @@ export async function openStateReplay(
   const at = until instanceof Date ? last?.index : until;
   const { saved, newer } = await findSavedState(location, at, isWanted);
   const start = { index: saved?.index ?? 0n, term: saved?.term ?? 0n };
-  const replay = saved?.replay ?? format.replay({ isWhole: true, isWanted });
+  const replay = saved?.replay ?? format.createReplay({ isWhole: true, isWanted });
   let hasEarlierState = false;
   const onStartKnown = (reader: ForeignReader) => {
     hasEarlierState = reader.hasEarlierState === true;
@@ -52,7 +52,7 @@ export async function openStateReplay(
     note: last && describeTimeUncertainty(last),
     gaps: { startIndex: start.index, isStartUnknown: false, resumptions: [] },
     batches: applyEntries(),
-    listItems: () => replay.items(),
+    listItems: () => replay.listItems(),
     createRecorder: (options) => new ForeignRecorder(format, options),
   };
 }
@@ -73,7 +73,7 @@ async function findSavedState(
   isWanted: StateRequest['isWanted'],
 ): Promise<{ readonly saved?: SavedReplay; readonly newer: readonly bigint[] }> {
   const newer: bigint[] = [];
-  for (const state of (await format?.savedKeys?.(createServerFiles(dirname(path)))) ?? []) {
+  for (const state of (await format?.listSavedStates?.(createServerFiles(dirname(path)))) ?? []) {
     const isNewer = at !== undefined && state.index !== undefined && state.index > at;
     const saved = isNewer ? undefined : await state.read(isWanted);
     const index = saved?.index ?? state.index;

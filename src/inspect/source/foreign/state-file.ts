@@ -52,16 +52,18 @@ export async function checkStateFile(
   if (report === undefined || format === undefined) return undefined;
   const { system } = format;
   const siblingFiles = await readdir(dirname(path)).catch(() => []);
-  const advice = report.ok ? format.usage?.(quotedPath, report) : format.advice(quotedPath, siblingFiles);
+  const advice = report.ok
+    ? format.suggestUsage?.(quotedPath, report)
+    : format.suggestRepair(quotedPath, siblingFiles);
   return { report: { file: path, ...report }, system, advice: advice ?? [] };
 }
 
 /** Checks a snapshot file that a system stores next to its log. Returns undefined for other files. */
 async function checkSnapshotFile(path: string): Promise<CheckedState | undefined> {
-  const format = FOREIGN_FORMATS.find(({ names }) => names?.isSnapshot !== undefined);
-  const index = format?.names?.snapshotIndex(basename(path));
+  const format = FOREIGN_FORMATS.find(({ layout }) => layout?.isSnapshot !== undefined);
+  const index = format?.layout?.parseSnapshotIndex(basename(path));
   if (format === undefined || index === undefined) return undefined;
-  const ok = format.names?.isSnapshot?.(await readBytes(path, 0, ETCD_SNAPSHOT_BYTES_MAX)) === true;
+  const ok = format.layout?.isSnapshot?.(await readBytes(path, 0, ETCD_SNAPSHOT_BYTES_MAX)) === true;
   const facts = [{ name: 'index', value: String(index) }];
   const problems = ok ? [] : [`${format.system} does not accept it, and uses an older one`];
   return { report: { file: path, ok, facts, problems }, system: format.system, advice: [] };
@@ -90,7 +92,7 @@ export async function readStateFileKeys(
     readKeys === undefined
       ? await readBackupKeys(path, isWanted)
       : await runFileReader(path, () => readKeys(isWanted));
-  if (saved !== undefined) return { index: saved.index, term: saved.term, items: saved.replay.items() };
+  if (saved !== undefined) return { index: saved.index, term: saved.term, items: saved.replay.listItems() };
   throw new RaftError('damaged', `${path} is damaged, or it changes all the time.`, {
     suggestions: [`raft log verify ${quoteShellArg(path)}`],
   });

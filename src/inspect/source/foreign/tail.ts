@@ -24,8 +24,8 @@ export class ForeignTail {
     this.#location = location;
     this.#current = location.segments[0];
     this.#scan = new ForeignScan(location, {
-      entry: (frame) => this.#pendingItems.push({ type: 'entry', frame }),
-      problem: (problem) => this.#pendingItems.push({ type: 'problem', problem }),
+      onEntry: (frame) => this.#pendingItems.push({ type: 'entry', frame }),
+      onProblem: (problem) => this.#pendingItems.push({ type: 'problem', problem }),
     });
   }
 

@@ -16,12 +16,12 @@ import { ForeignScan } from './scan.ts';
 export async function* verifyForeignLog(
   location: LogLocation,
   { onProgress }: VerifyOptions = {},
-): AsyncGenerator<VerifyReport, Omit<CheckedLog, 'members' | 'isWhole'>> {
+): AsyncGenerator<VerifyReport, Omit<CheckedLog, 'readMembers' | 'isWhole'>> {
   const totalBytes = await readLogSize(location);
   let tally = new SegmentTally();
   const scan = new ForeignScan(location, {
-    entry: (frame) => tally.addEntry(frame),
-    problem: (problem) => tally.addProblem(toProblemJson(problem)),
+    onEntry: (frame) => tally.addEntry(frame),
+    onProblem: (problem) => tally.addProblem(toProblemJson(problem)),
   });
   let bytesBefore = 0;
   let ok = true;

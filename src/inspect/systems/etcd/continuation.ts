@@ -1,13 +1,13 @@
 import { quoteShellArg } from '../../../lib/text/shell-word.ts';
-import type { Continuation } from '../log-format.ts';
+import type { QuorumLossRecovery } from '../log-format.ts';
 
-/** Where the log is in a data directory. */
-const IN_DATA_DIRECTORY = /(?:^|\/)member\/wal\/[^/]+$/;
+/** Matches the path of a WAL file inside a data directory. The part before the match is the data directory. */
+const WAL_PATH_PATTERN = /(?:^|\/)member\/wal\/[^/]+$/;
 
-export const continuation: Continuation = {
+export const FORCE_NEW_CLUSTER: QuorumLossRecovery = {
   discardsUncommitted: true,
-  command: (file) => {
-    const directory = IN_DATA_DIRECTORY.test(file) ? file.replace(IN_DATA_DIRECTORY, '') || '.' : 'DIRECTORY';
+  suggestCommand: (file) => {
+    const directory = WAL_PATH_PATTERN.test(file) ? file.replace(WAL_PATH_PATTERN, '') || '.' : 'DIRECTORY';
     return `etcd --data-dir ${quoteShellArg(directory)} --force-new-cluster   # only once, with its other options`;
   },
 };

@@ -1,12 +1,12 @@
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 import type { LogEntry } from '../foreign-entry.ts';
-import { ForeignPart } from '../foreign-entry.ts';
+import { ForeignDetails } from '../foreign-entry.ts';
 import type { RecordHead } from './record.ts';
-import { ENTRY_CONF_CHANGE, payloadOf } from './words.ts';
+import { decodeEtcdPayload, ENTRY_CONF_CHANGE } from './words.ts';
 
-/** Decodes the data of a record of type `entry` (raftpb.Entry); undefined if they are invalid. */
-export function decodeEntry(
+/** Decodes the data of a WAL record of type `entry` (raftpb.Entry). Returns undefined if the data is invalid. */
+export function decodeWalEntry(
   data: Uint8Array,
   offset: number,
   { bytes, crc }: Pick<RecordHead, 'bytes' | 'crc'>,
@@ -26,6 +26,6 @@ export function decodeEntry(
   const isEmpty = command.length === 0;
   if (!reader.isValid || index === 0n || term === 0n || type > 2 || (isEmpty && type === ENTRY_CONF_CHANGE))
     return undefined;
-  const foreign = new ForeignPart(() => payloadOf(type, command), bytes, { crc });
+  const foreign = new ForeignDetails(() => decodeEtcdPayload(type, command), bytes, { crc });
   return { offset, index, term, command, foreign };
 }

@@ -1,46 +1,56 @@
 import type { CheckedLog } from '../log-format.ts';
 import type { MemberFiles } from './member-files.ts';
 
-/** Why a member would not start, or would lose data. */
-export interface Failure {
+/** The reason why an etcd member would not start or would lose data. */
+export interface StartupFailure {
   readonly text: string;
-  /** What else decides, each a line. */
+  /** Additional lines with caveats that affect what to do. */
   readonly notes?: readonly string[];
-  /** Default: `replace`. */
+  /** Which repair steps to suggest. Defaults to `replace`. */
   readonly remedy?: 'replace' | 'add again' | 'none';
 }
 
-/** The checks have the order in which etcd would find out. Undefined if it starts and has all data. */
-export function failureOf(found: MemberFiles, log: CheckedLog): Failure | undefined {
-  const { state, stop, gap, snapshotIndex, lastIndex, commit, removedAt } = found;
+/**
+ * Predicts why etcd would fail on a member's files. The checks run in the order in which etcd would hit them. Returns
+ * undefined if etcd would start with all its data.
+ */
+export function findStartupFailure(memberFiles: MemberFiles, log: CheckedLog): StartupFailure | undefined {
+  const { state, stop, gap, snapshotIndex, lastIndex, commit, removedAt } = memberFiles;
   const stateIndex = state?.consistentIndex ?? 0;
   if (state?.isReadable === false) return { text: 'Do not start etcd: its state is damaged.' };
   if (gap !== undefined)
-    return refused(`log files between ${gap.join(' and ')} are missing`, stop?.error ?? 'file not found');
-  if (stop?.error !== undefined) return refused('its log is damaged', stop.error);
-  if (lastIndex === undefined)
-    return refused(
-      `its log lacks entries after ${snapshotIndex}`,
-      found.hasStart ? 'wal: slice bounds out of range' : 'wal: file not found',
+    return createRefusal(
+      `log files between ${gap.join(' and ')} are missing`,
+      stop?.error ?? 'file not found',
     );
-  if (!found.hasMetadata) return refused('its log has no valid beginning', 'cannot use none as id');
-  if (snapshotIndex > stateIndex && !found.hasSentState) {
+  if (stop?.error !== undefined) return createRefusal('its log is damaged', stop.error);
+  if (lastIndex === undefined)
+    return createRefusal(
+      `its log lacks entries after ${snapshotIndex}`,
+      memberFiles.hasStartFile ? 'wal: slice bounds out of range' : 'wal: file not found',
+    );
+  if (!memberFiles.hasMetadata)
+    return createRefusal('its log has no valid beginning', 'cannot use none as id');
+  if (snapshotIndex > stateIndex && !memberFiles.hasLeaderSnapshot) {
     const error = 'failed to recover v3 backend from snapshot';
     if (state === undefined)
       return {
-        ...refused('member/snap/db is missing or empty', error),
+        ...createRefusal('member/snap/db is missing or empty', error),
         notes: ['If this is only a copy of the log, copy that file too.'],
       };
-    return refused(`its state ends with entry ${stateIndex}, before the snapshot ${snapshotIndex}`, error);
+    return createRefusal(
+      `its state ends with entry ${stateIndex}, before the snapshot ${snapshotIndex}`,
+      error,
+    );
   }
   if (commit > lastIndex)
-    return refused(
+    return createRefusal(
       `its log ends with entry ${lastIndex}, but entries up to ${commit} are committed`,
       `state.commit ${commit} is out of range`,
     );
   if (removedAt > 0)
     return {
-      ...refused(
+      ...createRefusal(
         `entry ${removedAt} removes it from its cluster`,
         'the member has been permanently removed from the cluster',
       ),
@@ -59,27 +69,33 @@ export function failureOf(found: MemberFiles, log: CheckedLog): Failure | undefi
         `Alone, it would start, but lose the next ${stateIndex - lastIndex} writes.`,
       ],
     };
-  return deletion(found, lastIndex, log) ?? unnoticed(found, log);
+  return findSilentTruncation(memberFiles, lastIndex, log) ?? findUnnoticedDamage(memberFiles, log);
 }
 
-function refused(why: string, error: string): Failure {
+function createRefusal(why: string, error: string): StartupFailure {
   return { text: `etcd would not start, because ${why}: "${error}"` };
 }
 
-/** etcd takes damage for the end of its log if a sector is zero, or if a record seems to go beyond the file. */
-function deletion(
+/**
+ * Detects damage that etcd would mistake for a torn tail and truncate: a zeroed sector, or a record that seems to
+ * extend past the end of the file.
+ */
+function findSilentTruncation(
   { stop, state }: MemberFiles,
   lastIndex: number,
   { ok, last, committedThrough }: CheckedLog,
-): Failure | undefined {
+): StartupFailure | undefined {
   if (ok || stop?.hasMore !== true) return undefined;
-  // A member alone commits what is on its disk. One of several can learn of both in the same write.
+  // A sole member commits only what is already on its disk. In a larger cluster, one write can carry both an entry
+  // and its commit index.
   const wasOnDisk = state?.members.length === 1 && committedThrough > lastIndex;
-  const readable = Number(last?.index ?? 0n);
+  const lastReadableIndex = Number(last?.index ?? 0n);
   const entries =
-    readable > lastIndex + 1 ? `entries ${lastIndex + 1} to ${readable}` : `entry ${lastIndex + 1}`;
+    lastReadableIndex > lastIndex + 1
+      ? `entries ${lastIndex + 1} to ${lastReadableIndex}`
+      : `entry ${lastIndex + 1}`;
   return {
-    text: `When etcd starts, it deletes ${entries} from its log${readable > lastIndex ? '' : ', and all after it'}.`,
+    text: `When etcd starts, it deletes ${entries} from its log${lastReadableIndex > lastIndex ? '' : ', and all after it'}.`,
     notes: wasOnDisk
       ? ['They were committed, so its disk has lost data: do not start it.']
       : [
@@ -89,8 +105,8 @@ function deletion(
   };
 }
 
-/** Damage that etcd does not notice. */
-function unnoticed({ state }: MemberFiles, { ok }: CheckedLog): Failure | undefined {
+/** Detects damage that etcd would not notice at startup. */
+function findUnnoticedDamage({ state }: MemberFiles, { ok }: CheckedLog): StartupFailure | undefined {
   if (state?.ok === false)
     return { text: 'etcd would start, but the end of its state is missing, and maybe values with it.' };
   if (ok) return undefined;

@@ -1,72 +1,80 @@
+// Describes etcd's write-ahead log and database to the log inspector.
+
 import type { ForeignFormat, StateFormat } from '../log-format.ts';
-import { restoreAnother, restoreWithoutHash } from './advice.ts';
+import { suggestOtherBackup, suggestRestoreWithoutHash } from './advice.ts';
 import { EtcdClock } from './clock.ts';
-import { continuation } from './continuation.ts';
-import { decodeEntry } from './entry.ts';
-import { kubernetesText } from './kubernetes/kubernetes.ts';
+import { FORCE_NEW_CLUSTER } from './continuation.ts';
+import { decodeWalEntry } from './entry.ts';
+import { formatKubernetesValue } from './kubernetes/kubernetes.ts';
 import { WalReader } from './log.ts';
-import { isWal, recordHeadAt } from './record.ts';
+import { decodeRecordHead, isWalFile } from './record.ts';
 import { EtcdEffects } from './replay/effects.ts';
-import { readKeys } from './replay/saved-keys.ts';
-import { readState } from './replay/state.ts';
-import { etcdWrites } from './replay/writes.ts';
-import { withoutSecrets } from './secrets.ts';
-import { membersInSnapshot, snapshotIn } from './snap.ts';
-import { readSpace } from './space.ts';
-import { adviseWithoutLog, conclude, restorableWithoutLog } from './would-start.ts';
+import { readSavedKeys } from './replay/saved-keys.ts';
+import { checkEtcdDatabase } from './replay/state.ts';
+import { createEtcdWritesExtractor } from './replay/writes.ts';
+import { maskEtcdSecrets } from './secrets.ts';
+import { decodeSnapshotMembers, decodeSnapshotPosition } from './snap.ts';
+import { readEtcdSpace } from './space.ts';
+import { diagnoseEtcdStartup, findRestorableWithoutWal, suggestRecoveryWithoutWal } from './would-start.ts';
 
-/** SEQ-INDEX.wal, both hexadecimal. INDEX is that of the first entry that the file was created for. */
-const WAL_NAME = /^[0-9a-f]{16}-([0-9a-f]{16})\.wal$/;
+/** Matches `SEQ-INDEX.wal`, both in hex. INDEX is the first entry that the file was created for. */
+const WAL_NAME_PATTERN = /^[0-9a-f]{16}-([0-9a-f]{16})\.wal$/;
 
-/** TERM-INDEX.snap: the state after the entry at INDEX. */
-const SNAP_NAME = /^[0-9a-f]{16}-([0-9a-f]{16})\.snap$/;
+/** Matches `TERM-INDEX.snap`, a snapshot of the state after the entry at INDEX. */
+const SNAP_NAME_PATTERN = /^[0-9a-f]{16}-([0-9a-f]{16})\.snap$/;
 
 export const ETCD_STATE: StateFormat = {
   system: 'etcd',
   isState: (buckets) => buckets.includes('key') && buckets.includes('meta'),
-  check: readState,
-  space: readSpace,
-  readKeys,
-  advice: restoreAnother,
-  usage: restoreWithoutHash,
-  withoutLog: { file: 'member/snap/db', advice: adviseWithoutLog, restorable: restorableWithoutLog },
+  check: checkEtcdDatabase,
+  readSpace: readEtcdSpace,
+  readKeys: readSavedKeys,
+  suggestRepair: suggestOtherBackup,
+  suggestUsage: suggestRestoreWithoutHash,
+  withoutLog: {
+    file: 'member/snap/db',
+    suggestRecovery: suggestRecoveryWithoutWal,
+    findRestorable: findRestorableWithoutWal,
+  },
 };
 
 export const ETCD: ForeignFormat = {
   system: 'etcd',
   library: 'etcd',
-  hasPrograms: false,
-  places: ['.', 'member/wal', 'wal'],
-  isStart: isWal,
-  names: {
-    firstIndex: (name) => indexIn(name, WAL_NAME),
+  isSharedByPrograms: false,
+  logDirectories: ['.', 'member/wal', 'wal'],
+  isLogStart: isWalFile,
+  layout: {
+    parseFirstIndex: (name) => parseIndexFromName(name, WAL_NAME_PATTERN),
     snapshots: '../snap',
-    snapshotIndex: (name) => indexIn(name, SNAP_NAME),
-    membersIn: membersInSnapshot,
-    isSnapshot: (bytes) => snapshotIn(bytes) !== undefined,
+    parseSnapshotIndex: (name) => parseIndexFromName(name, SNAP_NAME_PATTERN),
+    decodeMembers: decodeSnapshotMembers,
+    isSnapshot: (bytes) => decodeSnapshotPosition(bytes) !== undefined,
   },
   isAppendOnly: true,
-  clock: () => new EtcdClock(),
-  namesCluster: true,
+  createClock: () => new EtcdClock(),
+  recordsClusterId: true,
   hasOwnFirstConfiguration: false,
-  reader: (visitor) => new WalReader(visitor),
-  recordBytes: (bytes) => recordHeadAt(bytes, 0)?.bytes ?? 0,
-  entryAt: (bytes, offset) => {
-    const head = recordHeadAt(bytes, 0);
+  createReader: (visitor) => new WalReader(visitor),
+  measureRecord: (bytes) => decodeRecordHead(bytes, 0)?.bytes ?? 0,
+  decodeEntry: (bytes, offset) => {
+    const head = decodeRecordHead(bytes, 0);
     if (head?.type !== 'entry') return undefined;
-    return decodeEntry(bytes.subarray(head.dataAt, head.dataAt + head.dataBytes), offset, head);
+    return decodeWalEntry(bytes.subarray(head.dataOffset, head.dataOffset + head.dataBytes), offset, head);
   },
-  withoutSecrets,
-  writes: etcdWrites,
-  replay: EtcdEffects.begin,
+  maskSecrets: maskEtcdSecrets,
+  createWritesExtractor: createEtcdWritesExtractor,
+  createReplay: EtcdEffects.create,
   state: { path: '../snap/db', format: ETCD_STATE },
-  savedKeys: (files) => [{ read: (isWanted) => files.read('../snap/db', () => readKeys(isWanted)) }],
-  valueText: kubernetesText,
-  continuation,
-  conclude,
+  listSavedStates: (files) => [
+    { read: (isWanted) => files.read('../snap/db', () => readSavedKeys(isWanted)) },
+  ],
+  formatValue: formatKubernetesValue,
+  quorumLossRecovery: FORCE_NEW_CLUSTER,
+  diagnoseStartup: diagnoseEtcdStartup,
 };
 
-function indexIn(name: string, pattern: RegExp): bigint | undefined {
+function parseIndexFromName(name: string, pattern: RegExp): bigint | undefined {
   const digits = pattern.exec(name)?.[1];
   return digits === undefined ? undefined : BigInt(`0x${digits}`);
 }

@@ -6,52 +6,54 @@ import type { Position } from '../../../logfmt/frame.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
 import { FileWindow, type Reading } from '../../../logfmt/window.ts';
 import type { ForeignFact, ForeignFile, ForeignReader, ForeignVisitor } from '../log-format.ts';
-import { decodeEntry } from './entry.ts';
+import { decodeWalEntry } from './entry.ts';
 import {
-  type FoundRecord,
   findNextRecord,
-  heldRecord,
-  looksUnfinished,
-  recordAt,
-  type Search,
+  getBufferedRecord,
+  isTornRecord,
+  type RecordSearch,
+  readWalRecord,
+  type WalRecord,
 } from './find-record.ts';
 import { RECORD_HEAD_BYTES, type RecordType } from './record.ts';
-import { decodeRequest } from './request.ts';
-import { memberId } from './words.ts';
+import { decodeEtcdRequest } from './request.ts';
+import { formatEtcdId } from './words.ts';
 
-/** What a reader knows after a valid record. */
-interface Progress {
-  /** The checksum that the next record continues; undefined if damage hides it. */
+/** The state of the reader after a valid record. */
+interface ReadProgress {
+  /** The checksum that the next record's CRC continues from; undefined if damage has made it unknown. */
   readonly crc: number | undefined;
   readonly last: Position | undefined;
-  /** The index of the last snapshot: entries may continue after it. */
+  /** The index of the last snapshot. Entries may resume right after it. */
   readonly snapshotIndex: bigint;
-  /** Entries may be missing before the next one, because their records are damaged. */
+  /** Whether a gap before the next entry is acceptable, as it is at the start and after damaged records. */
   readonly mayLackEntries: boolean;
   /** The type of the last record; undefined at the start and after damage. */
-  readonly before: RecordType | undefined;
+  readonly previousType: RecordType | undefined;
 }
 
-const START: Progress = {
+const INITIAL_PROGRESS: ReadProgress = {
   crc: undefined,
   last: undefined,
   snapshotIndex: 0n,
   mayLackEntries: true,
-  before: undefined,
+  previousType: undefined,
 };
 
-/** SEQ-INDEX.wal */
-const FIRST_FILE = /^0{16}-/;
+/** Matches the name of the first WAL file: `SEQ-INDEX.wal` with a SEQ of 0. */
+const FIRST_FILE_PATTERN = /^0{16}-/;
 
-/** Reads the write-ahead log of etcd: files named `SEQ-INDEX.wal`, which continue each other. */
+/** Reads etcd's write-ahead log, a sequence of files named `SEQ-INDEX.wal`. Reports damage and continues after it. */
 export class WalReader implements ForeignReader {
   readonly #visitor: ForeignVisitor;
-  #progress = START;
-  /** Where a file continues if it is read again. */
-  #resumeAt = { name: '', offset: 0, progress: START };
-  #state = { term: 0n, vote: 0n, commit: 0n };
+  #progress = INITIAL_PROGRESS;
+  /** Where to resume if the same file is read again. */
+  #resumeAt = { name: '', offset: 0, progress: INITIAL_PROGRESS };
+  #hardState = { term: 0n, vote: 0n, commit: 0n };
   #hasRequests = false;
-  /** The log of a restored member begins with its members and a snapshot, and not with the first request. */
+  /**
+   * Whether the member was restored from a backup. Its log then has the membership and a snapshot before any request.
+   */
   hasEarlierState = false;
   #member: { readonly id: bigint; readonly cluster: bigint } | undefined;
 
@@ -64,25 +66,29 @@ export class WalReader implements ForeignReader {
   }
 
   get committedThrough(): bigint {
-    return this.#state.commit;
+    return this.#hardState.commit;
   }
 
   get facts(): readonly ForeignFact[] {
-    const { term, vote, commit } = this.#state;
-    const fact = (name: string, value: bigint | string) => ({ name, value: String(value) });
+    const { term, vote, commit } = this.#hardState;
+    const createFact = (name: string, value: bigint | string) => ({ name, value: String(value) });
     return [
       ...(this.#member === undefined
         ? []
-        : [fact('member', memberId(this.#member.id)), fact('cluster', memberId(this.#member.cluster))]),
-      fact('term', term),
-      ...(vote === 0n ? [] : [fact('votedFor', memberId(vote))]),
-      fact('committedThrough', commit),
+        : [
+            createFact('member', formatEtcdId(this.#member.id)),
+            createFact('cluster', formatEtcdId(this.#member.cluster)),
+          ]),
+      createFact('term', term),
+      ...(vote === 0n ? [] : [createFact('votedFor', formatEtcdId(vote))]),
+      createFact('committedThrough', commit),
     ];
   }
 
   *read(file: ForeignFile): Reading<void> {
-    // The checksums of a log begin with 0.
-    if (this.#progress === START && FIRST_FILE.test(file.name)) this.#progress = { ...START, crc: 0 };
+    // The checksum chain of a log starts at 0.
+    if (this.#progress === INITIAL_PROGRESS && FIRST_FILE_PATTERN.test(file.name))
+      this.#progress = { ...INITIAL_PROGRESS, crc: 0 };
     if (this.#resumeAt.name === file.name) this.#progress = this.#resumeAt.progress;
     else this.#resumeAt = { name: file.name, offset: 0, progress: this.#progress };
     yield* this.#readRecords(file, this.#resumeAt.offset);
@@ -95,13 +101,13 @@ export class WalReader implements ForeignReader {
 
   *#readRecords(file: ForeignFile, startOffset: number): Reading<void> {
     let window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
-    // Limits the work for files that were made to look like many long records.
+    // Limit the work on files crafted to look like many long records.
     const budget = { bytesLeft: 16 * file.fileBytes + 64 * SCAN_CHUNK_BYTES };
     let dataEnd = 0;
     let offset = startOffset;
     while (offset < window.fileBytes) {
-      const record = heldRecord(window, offset) ?? (yield* recordAt(window, offset));
-      if (record !== undefined && this.#isNext(record) && this.#take(record)) {
+      const record = getBufferedRecord(window, offset) ?? (yield* readWalRecord(window, offset));
+      if (record !== undefined && this.#hasValidCrc(record) && this.#acceptRecord(record)) {
         offset += record.head.bytes;
         this.#resumeAt = { name: file.name, offset, progress: this.#progress };
         continue;
@@ -112,56 +118,66 @@ export class WalReader implements ForeignReader {
         this.#report({ kind: 'zero-tail', offset, end: window.fileBytes, detail, fatal: false });
         return;
       }
-      const next = yield* findNextRecord(window, this.#afterDamage(record, { offset, dataEnd }), budget);
-      // etcd may have been writing this record when it was read. If others follow it, it is complete by now.
-      const now = yield* recordAt(new FileWindow(file.fileBytes, RECORD_HEAD_BYTES), offset);
-      const wasWrong = record === undefined || !this.#isNext(record);
-      if (wasWrong && now !== undefined && this.#isNext(now)) {
+      const next = yield* findNextRecord(
+        window,
+        this.#buildRecordSearch(record, { offset, dataEnd }),
+        budget,
+      );
+      // etcd may have been writing this record during the first read, so read it again. If other records follow, it
+      // is complete by now.
+      const reread = yield* readWalRecord(new FileWindow(file.fileBytes, RECORD_HEAD_BYTES), offset);
+      const wasInvalid = record === undefined || !this.#hasValidCrc(record);
+      if (wasInvalid && reread !== undefined && this.#hasValidCrc(reread)) {
         window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
         continue;
       }
-      const isUnfinished = file.isLast && (yield* looksUnfinished(window, offset));
+      const isUnfinished = file.isLast && (yield* isTornRecord(window, offset));
       this.#reportDamage(record, {
         offset,
         end: next?.offset ?? window.fileBytes,
-        isUnfinished,
+        isTorn: isUnfinished,
         isTail: next === undefined,
       });
-      this.#progress = { ...this.#progress, crc: next?.before, mayLackEntries: true, before: undefined };
+      this.#progress = {
+        ...this.#progress,
+        crc: next?.before,
+        mayLackEntries: true,
+        previousType: undefined,
+      };
       if (next === undefined) return;
       offset = next.offset;
     }
   }
 
-  /** etcd refuses to start if entries are missing that it knows to be committed. */
+  /** Reports committed entries that are missing at the end of the log. etcd refuses to start without them. */
   #checkCommitted(offset: number): void {
     const { last, snapshotIndex, mayLackEntries } = this.#progress;
     const lastIndex = last === undefined || last.index < snapshotIndex ? snapshotIndex : last.index;
-    const { commit } = this.#state;
+    const { commit } = this.#hardState;
     if (mayLackEntries || commit <= lastIndex) return;
     const detail = `the log ends with entry ${lastIndex}, but entries up to ${commit} are committed`;
     this.#report({ kind: 'index-gap', offset, end: offset, detail, fatal: true });
   }
 
-  /** Whether the checksum continues that of the records before. */
-  #isNext({ head: { type, crc }, data }: FoundRecord): boolean {
+  /** Whether the record's CRC continues the checksum chain of the previous records. */
+  #hasValidCrc({ head: { type, crc }, data }: WalRecord): boolean {
     const before = this.#progress.crc;
     return before === undefined || (type === 'crc' ? before : crc32c(data, before)) === crc;
   }
 
-  /** False if the content does not match the type, which no checksum covers. */
-  #take(record: FoundRecord): boolean {
+  /** Processes a record. Returns false if its content does not match its type field, which no checksum covers. */
+  #acceptRecord(record: WalRecord): boolean {
     const { head, data } = record;
     const { type, crc } = head;
-    const { before } = this.#progress;
-    // Each file begins with a checksum and the metadata.
-    if (before !== undefined && (before === 'crc') !== (type === 'metadata')) return false;
-    if (type === 'entry') return this.#takeEntry(record);
-    const numbers = numbersIn(type, data);
+    const { previousType } = this.#progress;
+    // Each file starts with a `crc` record, and the `metadata` record always follows it directly.
+    if (previousType !== undefined && (previousType === 'crc') !== (type === 'metadata')) return false;
+    if (type === 'entry') return this.#acceptEntry(record);
+    const numbers = decodeIntegerFields(type, data);
     const [first = 0n, second = 0n, third = 0n] = numbers;
     if (type === 'state') {
       if (numbers.length !== 3 || first === 0n) return false;
-      this.#state = { term: first, vote: second, commit: third };
+      this.#hardState = { term: first, vote: second, commit: third };
     }
     if (type === 'metadata') {
       if (numbers.length !== 2) return false;
@@ -170,69 +186,70 @@ export class WalReader implements ForeignReader {
     if (type === 'snapshot' && numbers.length !== 2) return false;
     if (type === 'snapshot' && first > 0n && !this.#hasRequests) this.hasEarlierState = true;
     const snapshotIndex = type === 'snapshot' ? first : this.#progress.snapshotIndex;
-    this.#progress = { ...this.#progress, crc, snapshotIndex, before: type };
+    this.#progress = { ...this.#progress, crc, snapshotIndex, previousType: type };
     return true;
   }
 
-  #takeEntry(record: FoundRecord): boolean {
-    const entry = decodeEntry(record.data, record.offset, record.head);
+  #acceptEntry(record: WalRecord): boolean {
+    const entry = decodeWalEntry(record.data, record.offset, record.head);
     const { last, snapshotIndex, mayLackEntries } = this.#progress;
-    // With a wrong type, the vote of a state would be the term of an entry.
+    // A `state` record with a damaged type decodes as an entry whose term is the vote, so reject huge terms.
     if (entry === undefined || entry.term > (last?.term ?? 0n) + BigInt(TERM_JUMP_MAX)) return false;
     const lastIndex = last === undefined || last.index < snapshotIndex ? snapshotIndex : last.index;
     if (!mayLackEntries && entry.index > lastIndex + 1n) {
       const detail = `index ${entry.index} follows ${lastIndex}`;
-      const place = { offset: record.offset, length: 0, index: lastIndex + 1n };
-      this.#visitor.problem({ kind: 'index-gap', ...place, detail, fatal: true });
+      const location = { offset: record.offset, length: 0, index: lastIndex + 1n };
+      this.#visitor.onProblem({ kind: 'index-gap', ...location, detail, fatal: true });
     }
     this.#progress = {
       crc: record.head.crc,
       last: entry,
       snapshotIndex,
       mayLackEntries: false,
-      before: 'entry',
+      previousType: 'entry',
     };
-    this.#hasRequests ||= decodeRequest(entry.command) !== undefined;
-    this.#visitor.entry(entry);
+    this.#hasRequests ||= decodeEtcdRequest(entry.command) !== undefined;
+    this.#visitor.onEntry(entry);
     return true;
   }
 
-  /** Where to search for the next record. */
-  #afterDamage(
-    record: FoundRecord | undefined,
+  /** Builds the parameters of the search for the next record after damage. */
+  #buildRecordSearch(
+    record: WalRecord | undefined,
     { offset, dataEnd }: { readonly offset: number; readonly dataEnd: number },
-  ): Search {
+  ): RecordSearch {
     const { crc } = this.#progress;
-    // The damage is in the checksum or in the data. One of them still says where the checksums continue.
+    // Either the stored checksum or the data is damaged. The intact one still gives the checksum that the next record
+    // continues from.
     const continuations =
       record === undefined ? [] : [record.head.crc, ...(crc === undefined ? [] : [crc32c(record.data, crc)])];
-    return { from: offset + 8, dataEnd, continuations };
+    return { from: offset + 8, dataEnd, previousCrcs: continuations };
   }
 
-  /** Names a damaged record for people. */
-  #nameOf(record: FoundRecord | undefined): string {
+  /** Identifies a damaged record in a message, by the entry that it holds or follows. */
+  #describeRecord(record: WalRecord | undefined): string {
     const last = this.#progress.last?.index;
     if (last === undefined) return 'a record before the first entry';
     const isEntry = record?.head.type === 'entry';
-    const entry = isEntry ? decodeEntry(record.data, record.offset, record.head) : undefined;
+    const entry = isEntry ? decodeWalEntry(record.data, record.offset, record.head) : undefined;
     return entry?.index === last + 1n
       ? `the record of entry ${entry.index}`
       : `the record after entry ${last}`;
   }
 
   /**
-   * etcd takes a damaged record for the end of the log if it looks like a write that did not finish, wherever it is: then
-   * it deletes everything from there on.
+   * Reports a damaged record. etcd treats any record that looks like a torn write as the end of the log, even if
+   * valid records follow, and deletes everything from there on.
    */
-  #reportDamage(record: FoundRecord | undefined, { offset, end, isUnfinished, isTail }: Damage): void {
-    const name = this.#nameOf(record);
-    if (isTail && isUnfinished) {
+  #reportDamage(record: WalRecord | undefined, { offset, end, isTorn, isTail }: DamagedRegion): void {
+    const name = this.#describeRecord(record);
+    if (isTail && isTorn) {
       const detail = `${name} was not written to its end. etcd removes it when it starts`;
       this.#report({ kind: 'torn-tail', offset, end, detail, fatal: false });
       return;
     }
     const after = isTail ? ', and no valid record follows' : '';
-    const warning = isUnfinished ? '. When etcd starts, it deletes this record and all after it' : '';
+    const warning = isTorn ? '. When etcd starts, it deletes this record and all after it' : '';
     const detail = `${name} is damaged${after}${warning}`;
     this.#report({ kind: 'checksum-mismatch', offset, end, detail, fatal: true });
   }
@@ -240,21 +257,24 @@ export class WalReader implements ForeignReader {
   #report({ offset, end, ...rest }: Omit<Problem, 'length' | 'index'> & { readonly end: number }): void {
     const last = this.#progress.last?.index;
     const index = last === undefined ? {} : { index: last + 1n };
-    this.#visitor.problem({ ...rest, ...index, offset, length: end - offset });
+    this.#visitor.onProblem({ ...rest, ...index, offset, length: end - offset });
   }
 }
 
-interface Damage {
+interface DamagedRegion {
   readonly offset: number;
   readonly end: number;
-  /** See `looksUnfinished`. */
-  readonly isUnfinished: boolean;
-  /** No valid record follows. */
+  /** Whether etcd would treat the record as a torn write. See `isTornRecord`. */
+  readonly isTorn: boolean;
+  /** Whether no valid record follows. */
   readonly isTail: boolean;
 }
 
-/** The fields of a message of numbers. Empty if it has others, except after the numbers of a snapshot. */
-function numbersIn(type: RecordType, data: Uint8Array): readonly bigint[] {
+/**
+ * Decodes a message whose fields are all integers. Returns an empty list if it has other fields, except in a snapshot
+ * record, where they are skipped.
+ */
+function decodeIntegerFields(type: RecordType, data: Uint8Array): readonly bigint[] {
   const values: bigint[] = [];
   const reader = new FieldReader(data);
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {

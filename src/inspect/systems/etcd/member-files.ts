@@ -1,115 +1,128 @@
+// Reads the WAL, the snapshots and the database of an etcd member as etcd does at startup.
+
 import type { Reading } from '../../../logfmt/window.ts';
 import type { ServerFiles } from '../log-format.ts';
-import { type EtcdState, readState } from './replay/state.ts';
-import { snapshotIn } from './snap.ts';
-import { lastEntry, StartReader, type Stop } from './start.ts';
+import { checkEtcdDatabase, type EtcdState } from './replay/state.ts';
+import { decodeSnapshotPosition } from './snap.ts';
+import { findLastEntryIndex, StartupWalReader, type StopPoint } from './start.ts';
 
-const SNAPSHOTS = '../snap';
+const SNAP_DIRECTORY = '../snap';
 
-export const STATE_FILE = `${SNAPSHOTS}/db`;
+export const STATE_FILE = `${SNAP_DIRECTORY}/db`;
 
-/** SEQ-INDEX.wal */
-const WAL_NAME = /^([0-9a-f]{16})-([0-9a-f]{16})\.wal$/;
+/** Matches `SEQ-INDEX.wal`, both in hex. */
+const WAL_NAME_PATTERN = /^([0-9a-f]{16})-([0-9a-f]{16})\.wal$/;
 
-/** A log is read again at most this often because etcd writes to it. */
-const RACES_MAX = 5;
+/** How often at most the WAL is read again because etcd is writing to it. */
+const REREADS_MAX = 5;
 
-/** What etcd finds in the files of a member when it starts. */
+/** What etcd would find in a member's files at startup. */
 export interface MemberFiles {
-  /** See `readStateFile`. */
+  /** The database `member/snap/db`; undefined if it is missing or empty. */
   readonly state: EtcdState | undefined;
-  /** Where it stops to read the log. */
-  readonly stop: Stop | undefined;
-  /** The files beside a gap in their numbers. */
+  /** Where etcd would stop reading the WAL. */
+  readonly stop: StopPoint | undefined;
+  /** The two WAL files on either side of a gap in the sequence numbers. */
   readonly gap: readonly [string, string] | undefined;
-  /** The entry whose state the newest usable snapshot has; 0 without one. */
+  /** The index of the newest usable snapshot; 0 if there is none. */
   readonly snapshotIndex: number;
-  /** A state that a leader has sent replaces that of the member. */
-  readonly hasSentState: boolean;
-  /** The log says whose it is. */
+  /**
+   * Whether a database sent by the leader (`INDEX.snap.db`) exists for that snapshot. It replaces the member's own
+   * database.
+   */
+  readonly hasLeaderSnapshot: boolean;
+  /** Whether the WAL has a metadata record, which identifies the member. */
   readonly hasMetadata: boolean;
-  /** By its name, a file of the log has the first entry after the snapshot. */
-  readonly hasStart: boolean;
-  /** Undefined if entries are missing after the snapshot. */
+  /** Whether a WAL file exists that, judging by its name, contains the first entry after the snapshot. */
+  readonly hasStartFile: boolean;
+  /** The index of the last entry; undefined if entries are missing after the snapshot. */
   readonly lastIndex: number | undefined;
   readonly commit: number;
-  /** The entry that removes this member; 0 if there is none. */
+  /** The index of the entry that removes this member; 0 if there is none. */
   readonly removedAt: number;
 }
 
 export async function readMemberFiles(files: ServerFiles): Promise<MemberFiles> {
-  const names = await files.list(SNAPSHOTS);
-  // Before the log: etcd writes an entry there first.
+  const snapshotNames = await files.list(SNAP_DIRECTORY);
+  // Read the database before the WAL. etcd writes each entry to the WAL first, so the database cannot appear to be
+  // ahead.
   const state = await readStateFile(files);
-  const logNames = (await files.list('.')).filter((name) => WAL_NAME.test(name)).sort();
-  const log = await readLog(files, logNames);
-  const snapshotIndex = await newestSnapshot(files, names, log);
-  const from = logNames.findLast((name) => indexIn(name) <= snapshotIndex);
+  const logNames = (await files.list('.')).filter((name) => WAL_NAME_PATTERN.test(name)).sort();
+  const log = await readWalUntilStable(files, logNames);
+  const snapshotIndex = await findNewestSnapshotIndex(files, snapshotNames, log);
+  const startFile = logNames.findLast((name) => parseFirstIndex(name) <= snapshotIndex);
   return {
     state,
     stop: log.stop,
-    gap: gapIn(logNames),
+    gap: findSequenceGap(logNames),
     snapshotIndex,
-    hasSentState: names.includes(`${snapshotIndex.toString(16).padStart(16, '0')}.snap.db`),
+    hasLeaderSnapshot: snapshotNames.includes(`${snapshotIndex.toString(16).padStart(16, '0')}.snap.db`),
     hasMetadata: log.hasMetadata,
-    hasStart: from !== undefined,
-    lastIndex: from === undefined ? undefined : lastEntry(log.runs, snapshotIndex, from),
+    hasStartFile: startFile !== undefined,
+    lastIndex: startFile === undefined ? undefined : findLastEntryIndex(log.runs, snapshotIndex, startFile),
     commit: log.commit,
     removedAt: log.removedAt,
   };
 }
 
-/** Undefined if there is none, or if it is empty: then etcd begins a new one. */
+/** Reads the member's database. Returns undefined if it is missing or empty, in which case etcd creates a new one. */
 export async function readStateFile(files: ServerFiles): Promise<EtcdState | undefined> {
   return await files.read(STATE_FILE, function* (fileBytes) {
-    return fileBytes === 0 ? undefined : yield* readState(fileBytes);
+    return fileBytes === 0 ? undefined : yield* checkEtcdDatabase(fileBytes);
   });
 }
 
-/** If the log ends at another place the next time, etcd is writing to it. */
-async function readLog(files: ServerFiles, names: readonly string[]): Promise<StartReader> {
-  let before: StartReader | undefined;
-  for (let races = 0; ; races++) {
-    const log = new StartReader();
+/**
+ * Reads the WAL until there is no error or the error stays at the same offset. An error that moves means that etcd is
+ * writing.
+ */
+async function readWalUntilStable(files: ServerFiles, names: readonly string[]): Promise<StartupWalReader> {
+  let previous: StartupWalReader | undefined;
+  for (let rereads = 0; ; rereads++) {
+    const log = new StartupWalReader();
     for (const name of names) {
       const isLast = name === names.at(-1);
       await files.read(name, (fileBytes): Reading<void> => log.read({ name, fileBytes, isLast }));
     }
-    const isSettled = log.stop?.error === undefined || log.stop.offset === before?.stop?.offset;
-    if (isSettled || races === RACES_MAX) return log;
-    before = log;
+    const isStable = log.stop?.error === undefined || log.stop.offset === previous?.stop?.offset;
+    if (isStable || rereads === REREADS_MAX) return log;
+    previous = log;
   }
 }
 
-/** As etcd chooses it: the newest that is whole and that the log mentions. */
-async function newestSnapshot(
+/**
+ * Returns the index of the snapshot that etcd would choose: the newest intact one that the WAL refers to, or 0 if
+ * there is none.
+ */
+async function findNewestSnapshotIndex(
   files: ServerFiles,
   names: readonly string[],
-  { snapshots, commit }: StartReader,
+  { snapshots, commit }: StartupWalReader,
 ): Promise<number> {
-  const known = snapshots.filter(({ index }) => index <= commit);
+  const committed = snapshots.filter(({ index }) => index <= commit);
   for (const name of names
     .filter((name) => name.endsWith('.snap'))
     .toSorted()
     .reverse()) {
-    const found = await files.read(`${SNAPSHOTS}/${name}`, function* (length) {
-      return snapshotIn(yield { position: 0, length });
+    const found = await files.read(`${SNAP_DIRECTORY}/${name}`, function* (length) {
+      return decodeSnapshotPosition(yield { position: 0, length });
     });
-    if (known.some(({ index, term }) => index === found?.index && term === found.term))
+    if (committed.some(({ index, term }) => index === found?.index && term === found.term))
       return found?.index ?? 0;
   }
   return 0;
 }
 
-function indexIn(name: string): number {
-  return Number(`0x${WAL_NAME.exec(name)?.[2]}`);
+function parseFirstIndex(name: string): number {
+  return Number(`0x${WAL_NAME_PATTERN.exec(name)?.[2]}`);
 }
 
-function gapIn(names: readonly string[]): readonly [string, string] | undefined {
-  const sequence = (name: string) => Number(`0x${WAL_NAME.exec(name)?.[1]}`);
+function findSequenceGap(names: readonly string[]): readonly [string, string] | undefined {
+  const parseSequence = (name: string) => Number(`0x${WAL_NAME_PATTERN.exec(name)?.[1]}`);
   for (const [i, name] of names.entries()) {
-    const before = names[i - 1];
-    if (before !== undefined && sequence(name) !== sequence(before) + 1) return [before, name];
+    const previous = names[i - 1];
+    if (previous !== undefined && parseSequence(name) !== parseSequence(previous) + 1)
+      return [previous, name];
   }
   return undefined;
 }

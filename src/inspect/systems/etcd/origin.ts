@@ -1,20 +1,20 @@
 import type { ForeignMember } from '../foreign-entry.ts';
 import type { RequestHeader } from './request.ts';
-import { memberId } from './words.ts';
+import { formatEtcdId } from './words.ts';
 
-/** The ID of a request begins with the lower 16 bits of the ID of the member that took it (pkg/idutil). */
-const MEMBER_BITS = 16;
+/** How many low bits of the receiving member's ID form the start of a request ID (pkg/idutil). */
+const MEMBER_ID_BITS = 16;
 
-/** Who took the requests of a log. */
-export class Origins {
+/** Maps a request ID to the name of the member that received the request. */
+export class RequestOrigins {
   readonly #names = new Map<bigint, string>();
 
-  note({ id, name }: ForeignMember): void {
-    if (name !== undefined) this.#names.set(BigInt.asUintN(MEMBER_BITS, BigInt(`0x${id}`)), name);
+  addMember({ id, name }: ForeignMember): void {
+    if (name !== undefined) this.#names.set(BigInt.asUintN(MEMBER_ID_BITS, BigInt(`0x${id}`)), name);
   }
 
-  member({ id }: Pick<RequestHeader, 'id'>): string | undefined {
-    const part = id >> 48n;
-    return id === 0n ? undefined : (this.#names.get(part) ?? `…${memberId(part)}`);
+  findMemberName({ id }: Pick<RequestHeader, 'id'>): string | undefined {
+    const idSuffix = id >> 48n;
+    return id === 0n ? undefined : (this.#names.get(idSuffix) ?? `…${formatEtcdId(idSuffix)}`);
   }
 }

@@ -2,47 +2,54 @@ import { getUint32 } from '../../../lib/bytes.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 
 /**
- * A record of etcd's write-ahead log, little-endian and aligned to 8 bytes (wal/encoder.go):
+ * The size of a record header in etcd's write-ahead log. Records are little-endian and aligned to 8 bytes
+ * (wal/encoder.go):
  *
- * | bytes | field   |                                                                                   |
- * |-------|---------|-----------------------------------------------------------------------------------|
- * | 0..7  | LENGTH  | of RECORD                                                                         |
- * | 7     | PADDING | 0x80 + the number of zeros after RECORD, or 0 if there are none                   |
- * | 8..   | RECORD  | Protocol Buffers: type = 1, crc = 2, data = 3. Records of type `crc` have no data |
+ * | bytes | field   |                                                                           |
+ * |-------|---------|---------------------------------------------------------------------------|
+ * | 0..7  | LENGTH  | length of RECORD                                                          |
+ * | 7     | PADDING | 0x80 + the number of zeros after RECORD, or 0 if there are none           |
+ * | 8..   | RECORD  | protobuf: type = 1, crc = 2, data = 3. Records of type `crc` have no data |
  *
- * `crc` is the CRC-32C of the data of all records so far, so it can only be checked in order.
+ * `crc` is the CRC-32C of the data of all records so far, so records can only be verified in order.
  */
 const HEADER_BYTES = 8;
 
-/** Enough for the header and for RECORD up to its data. */
+/** The number of bytes needed to decode the header and the fields of RECORD that precede its data. */
 export const RECORD_HEAD_BYTES = 24;
 
-/** Members do not send each other longer messages. Up to there, etcd since 3.5.5 reads all that its file can have. */
+/**
+ * The size limit of a record's data: members do not send each other longer messages. Below this limit, etcd 3.5.5 and
+ * later reads any record that fits in its file.
+ */
 const DATA_BYTES_MAX = 512 * 1024 * 1024;
 
-const TYPES = ['metadata', 'entry', 'state', 'crc', 'snapshot'] as const;
-export type RecordType = (typeof TYPES)[number];
+const RECORD_TYPES = ['metadata', 'entry', 'state', 'crc', 'snapshot'] as const;
+export type RecordType = (typeof RECORD_TYPES)[number];
 
-/** What the first bytes of a record say. */
+/** The decoded start of a WAL record: everything except its data. */
 export interface RecordHead {
   readonly type: RecordType;
   readonly crc: number;
-  /** From the start of the record. */
-  readonly dataAt: number;
+  /** The offset of the data from the start of the record. */
+  readonly dataOffset: number;
   readonly dataBytes: number;
-  /** The length of the record, with its header and its padding. */
+  /** The length of the record, including its header and padding. */
   readonly bytes: number;
-  /** LENGTH and PADDING agree with RECORD. */
-  readonly isSound: boolean;
+  /** Whether LENGTH and PADDING match the actual size of RECORD. */
+  readonly hasValidLength: boolean;
 }
 
-/** Undefined if RECORD is invalid. Neither its checksum nor its data are checked. */
-export function recordHeadAt(bytes: Uint8Array, at: number): RecordHead | undefined {
-  // Nearly every offset without a record ends here.
+/**
+ * Decodes the start of the record at `at`, or returns undefined if RECORD is invalid. Verifies neither the checksum
+ * nor the data.
+ */
+export function decodeRecordHead(bytes: Uint8Array, at: number): RecordHead | undefined {
+  // Check the tags of `type` and `crc` first, which rejects nearly every offset without a record.
   if (bytes[at + HEADER_BYTES] !== 0x08 || bytes[at + HEADER_BYTES + 2] !== 0x10) return undefined;
   const reader = new FieldReader(bytes, at + HEADER_BYTES, Math.min(bytes.length, at + RECORD_HEAD_BYTES));
   reader.readTag();
-  const type = TYPES[reader.readNumber() - 1];
+  const type = RECORD_TYPES[reader.readNumber() - 1];
   reader.readTag();
   const crc = reader.readNumber();
   const hasData = type !== 'crc';
@@ -56,11 +63,18 @@ export function recordHeadAt(bytes: Uint8Array, at: number): RecordHead | undefi
   const isSound =
     getUint32(bytes, at) === length &&
     getUint32(bytes, at + 4) === (padding === 0 ? 0 : (0x80 + padding) * 2 ** 24);
-  return { type, crc, dataAt, dataBytes, bytes: HEADER_BYTES + length + padding, isSound };
+  return {
+    type,
+    crc,
+    dataOffset: dataAt,
+    dataBytes,
+    bytes: HEADER_BYTES + length + padding,
+    hasValidLength: isSound,
+  };
 }
 
-/** Whether some bytes are the start of a log of etcd: each file begins with a checksum. */
-export function isWal(bytes: Uint8Array): boolean {
-  const head = recordHeadAt(bytes, 0);
-  return head?.type === 'crc' && head.isSound;
+/** Whether `bytes` are the start of an etcd WAL file, which always starts with a `crc` record. */
+export function isWalFile(bytes: Uint8Array): boolean {
+  const head = decodeRecordHead(bytes, 0);
+  return head?.type === 'crc' && head.hasValidLength;
 }

@@ -1,10 +1,15 @@
+// Decodes the v3 requests in etcd log entries (etcdserverpb.InternalRaftRequest) into typed operations.
+
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 
-/** A key as a string with a character for each byte, so that its order is that of the bytes. */
+/** A key as a Latin-1 string, one character per byte, so that string order equals byte order. */
 export type BinaryKey = string & { readonly _binaryKey: never };
 
-/** A key, or a range: from `key` to before `end`. An empty `end` is that of a single key, and a zero byte has no end. */
+/**
+ * The keys from `key` to `end` (exclusive). An empty `end` selects only `key`, and an `end` of one zero byte means no
+ * upper bound.
+ */
 export interface KeyRange {
   readonly key: BinaryKey;
   readonly end: BinaryKey;
@@ -14,7 +19,7 @@ export interface Put {
   readonly type: 'put';
   readonly key: BinaryKey;
   readonly value: Uint8Array;
-  /** 0n for none. */
+  /** The ID of the lease to attach; 0n for none. */
   readonly lease: bigint;
   readonly readsPrevious: boolean;
   readonly keepsValue: boolean;
@@ -28,12 +33,12 @@ export interface DeleteRange extends KeyRange {
 
 export interface Range extends KeyRange {
   readonly type: 'range';
-  /** 0n for the newest. */
+  /** The revision to read at; 0n for the latest. */
   readonly revision: bigint;
 }
 
 /** A condition of a transaction. */
-export type Compare = KeyRange & { readonly result: (typeof RESULTS)[number] } & (
+export type Compare = KeyRange & { readonly result: (typeof COMPARE_RESULTS)[number] } & (
     | { readonly target: 'version' | 'createRevision' | 'modRevision' | 'lease'; readonly value: bigint }
     | { readonly target: 'value'; readonly value: Uint8Array }
   );
@@ -47,24 +52,24 @@ export interface Transaction {
 
 export type Operation = Put | DeleteRange | Range | Transaction;
 
-/** Any other request: `field` is its number in etcdserverpb.InternalRaftRequest. */
+/** A request that is not a key operation. `field` is its field number in etcdserverpb.InternalRaftRequest. */
 export interface OtherRequest {
   readonly type: 'other';
   readonly field: number;
   readonly data: Uint8Array;
 }
 
-/** Who sent a request, as the member knew that took it (etcdserverpb.RequestHeader). */
+/** The ID and the sender of a request, as recorded by the member that received it (etcdserverpb.RequestHeader). */
 export interface RequestHeader {
   readonly id: bigint;
-  /** Empty if the client did not log in. */
+  /** The user name; empty if the client did not authenticate. */
   readonly user: string;
-  /** The revision of users and roles that the client was checked with; 0 if it did not log in. */
+  /** The auth revision at which the client was authenticated; 0 if it did not authenticate. */
   readonly authRevision: number;
 }
 
 /** A command in the log (etcdserverpb.InternalRaftRequest). */
-export interface RaftRequest {
+export interface EtcdRequest {
   readonly header: RequestHeader;
   readonly operation: Operation | OtherRequest;
 }
@@ -72,44 +77,47 @@ export interface RaftRequest {
 const NO_HEADER: RequestHeader = { id: 0n, user: '', authRevision: 0 };
 const HEADER_FIELD = 100;
 
-/** Undefined if the bytes are no such request. */
-export function decodeRequest(bytes: Uint8Array): RaftRequest | undefined {
+/** Decodes an InternalRaftRequest, or returns undefined if the bytes are not one. */
+export function decodeEtcdRequest(bytes: Uint8Array): EtcdRequest | undefined {
   const reader = new FieldReader(bytes);
   let header = NO_HEADER;
-  let operation: RaftRequest['operation'] | undefined;
+  let operation: EtcdRequest['operation'] | undefined;
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
-    if (field === HEADER_FIELD) header = headerIn(reader.readBytes());
-    // A change of members has other fields (raftpb.ConfChange).
+    if (field === HEADER_FIELD) header = decodeHeader(reader.readBytes());
+    // An integer in any other field means that this is a membership change (raftpb.ConfChange).
     else if (reader.isNumber && field !== 1) return undefined;
-    // The ID in old releases, and a request of version 2 of the API.
+    // Skip field 1 (the ID in old releases) and field 2 (a v2 API request).
     else if (field <= 2) reader.skip();
-    else operation = operationIn(field, reader.readBytes());
+    else operation = decodeOperation(field, reader.readBytes());
   }
   return reader.isValid && operation !== undefined ? { header, operation } : undefined;
 }
 
-/** The ID in a change of members, or in a request of version 2 of the API: with that, a member tells its name when it starts. */
-export function otherId(bytes: Uint8Array): bigint {
+/**
+ * Returns the request ID of a membership change or a v2 API request, or 0n if there is none. A member publishes its
+ * name with a v2 request when it starts.
+ */
+export function decodeLegacyRequestId(bytes: Uint8Array): bigint {
   const reader = new FieldReader(bytes);
   return reader.readTag() === 1 && reader.isNumber ? reader.readUint64() : 0n;
 }
 
-function operationIn(field: number, data: Uint8Array): Operation | OtherRequest | undefined {
+function decodeOperation(field: number, data: Uint8Array): Operation | OtherRequest | undefined {
   switch (field) {
     case 3:
-      return rangeIn(data);
+      return decodeRange(data);
     case 4:
-      return putIn(data);
+      return decodePut(data);
     case 5:
-      return deleteIn(data);
+      return decodeDeleteRange(data);
     case 6:
-      return transactionIn(data);
+      return decodeTransaction(data);
     default:
       return { type: 'other', field, data };
   }
 }
 
-function headerIn(bytes: Uint8Array): RequestHeader {
+function decodeHeader(bytes: Uint8Array): RequestHeader {
   const reader = new FieldReader(bytes);
   let [id, user, authRevision] = [0n, '', 0];
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
@@ -121,12 +129,12 @@ function headerIn(bytes: Uint8Array): RequestHeader {
   return { id, user, authRevision };
 }
 
-function putIn(bytes: Uint8Array): Put {
+function decodePut(bytes: Uint8Array): Put {
   const reader = new FieldReader(bytes);
   let [key, value, lease] = [NO_KEY, EMPTY_BYTES, 0n];
   let [readsPrevious, keepsValue, keepsLease] = [false, false, false];
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
-    if (field === 1) key = binaryKey(reader.readBytes());
+    if (field === 1) key = toBinaryKey(reader.readBytes());
     else if (field === 2) value = reader.readBytes();
     else if (field === 3) lease = reader.readUint64();
     else if (field === 4) readsPrevious = reader.readNumber() !== 0;
@@ -137,64 +145,64 @@ function putIn(bytes: Uint8Array): Put {
   return { type: 'put', key, value, lease, readsPrevious, keepsValue, keepsLease };
 }
 
-function deleteIn(bytes: Uint8Array): DeleteRange {
+function decodeDeleteRange(bytes: Uint8Array): DeleteRange {
   const reader = new FieldReader(bytes);
   let [key, end, readsPrevious] = [NO_KEY, NO_KEY, false];
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
-    if (field === 1) key = binaryKey(reader.readBytes());
-    else if (field === 2) end = binaryKey(reader.readBytes());
+    if (field === 1) key = toBinaryKey(reader.readBytes());
+    else if (field === 2) end = toBinaryKey(reader.readBytes());
     else if (field === 3) readsPrevious = reader.readNumber() !== 0;
     else reader.skip();
   }
   return { type: 'delete', key, end, readsPrevious };
 }
 
-function rangeIn(bytes: Uint8Array): Range {
+function decodeRange(bytes: Uint8Array): Range {
   const reader = new FieldReader(bytes);
   let [key, end, revision] = [NO_KEY, NO_KEY, 0n];
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
-    if (field === 1) key = binaryKey(reader.readBytes());
-    else if (field === 2) end = binaryKey(reader.readBytes());
+    if (field === 1) key = toBinaryKey(reader.readBytes());
+    else if (field === 2) end = toBinaryKey(reader.readBytes());
     else if (field === 4) revision = BigInt.asIntN(64, reader.readUint64());
     else reader.skip();
   }
   return { type: 'range', key, end, revision };
 }
 
-function transactionIn(bytes: Uint8Array): Transaction {
+function decodeTransaction(bytes: Uint8Array): Transaction {
   const reader = new FieldReader(bytes);
   const compare: Compare[] = [];
   const success: Operation[] = [];
   const failure: Operation[] = [];
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
-    if (field === 1) compare.push(compareIn(reader.readBytes()));
-    else if (field === 2) success.push(...stepIn(reader.readBytes()));
-    else if (field === 3) failure.push(...stepIn(reader.readBytes()));
+    if (field === 1) compare.push(decodeCompare(reader.readBytes()));
+    else if (field === 2) success.push(...decodeRequestOp(reader.readBytes()));
+    else if (field === 3) failure.push(...decodeRequestOp(reader.readBytes()));
     else reader.skip();
   }
   return { type: 'transaction', compare, success, failure };
 }
 
-/** etcdserverpb.RequestOp; empty for a step of an unknown kind. */
-function stepIn(bytes: Uint8Array): readonly Operation[] {
+/** Decodes an etcdserverpb.RequestOp. Returns an empty list for an unknown kind of operation. */
+function decodeRequestOp(bytes: Uint8Array): readonly Operation[] {
   const reader = new FieldReader(bytes);
   const step = reader.readTag();
-  if (step === 1) return [rangeIn(reader.readBytes())];
-  if (step === 2) return [putIn(reader.readBytes())];
-  if (step === 3) return [deleteIn(reader.readBytes())];
-  return step === 4 ? [transactionIn(reader.readBytes())] : [];
+  if (step === 1) return [decodeRange(reader.readBytes())];
+  if (step === 2) return [decodePut(reader.readBytes())];
+  if (step === 3) return [decodeDeleteRange(reader.readBytes())];
+  return step === 4 ? [decodeTransaction(reader.readBytes())] : [];
 }
 
-const RESULTS = ['=', '>', '<', '!='] as const;
-const TARGETS = ['version', 'createRevision', 'modRevision', 'value', 'lease'] as const;
+const COMPARE_RESULTS = ['=', '>', '<', '!='] as const;
+const COMPARE_TARGETS = ['version', 'createRevision', 'modRevision', 'value', 'lease'] as const;
 
-/** The fields of the values that they compare with. */
-const VALUE_FIELDS = [4, 5, 6, 7, 8] as const;
+/** The field number of the operand for each of `COMPARE_TARGETS`. */
+const COMPARE_VALUE_FIELDS = [4, 5, 6, 7, 8] as const;
 
-/** etcdserverpb.Compare. A value in the field of another target counts as 0 or empty. */
-function compareIn(bytes: Uint8Array): Compare {
+/** Decodes an etcdserverpb.Compare. An operand in the field of a different target counts as 0 or empty. */
+function decodeCompare(bytes: Uint8Array): Compare {
   const reader = new FieldReader(bytes);
-  // One by one: this runs for nearly every entry, and destructuring takes longer.
+  // Avoid array destructuring: it is slower, and this runs for nearly every entry.
   let result = 0;
   let target = 0;
   let key = NO_KEY;
@@ -205,40 +213,40 @@ function compareIn(bytes: Uint8Array): Compare {
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
     if (field === 1) result = reader.readNumber();
     else if (field === 2) target = reader.readNumber();
-    else if (field === 3) key = binaryKey(reader.readBytes());
-    else if (field === 64) end = binaryKey(reader.readBytes());
+    else if (field === 3) key = toBinaryKey(reader.readBytes());
+    else if (field === 64) end = toBinaryKey(reader.readBytes());
     else {
       valueField = field;
       if (reader.isNumber) number = BigInt.asIntN(64, reader.readUint64());
       else value = reader.readBytes();
     }
   }
-  if (valueField !== VALUE_FIELDS[target]) {
+  if (valueField !== COMPARE_VALUE_FIELDS[target]) {
     number = 0n;
     value = EMPTY_BYTES;
   }
-  const how = RESULTS[result] ?? '=';
-  const compared = TARGETS[target] ?? 'version';
-  return compared === 'value'
-    ? { key, end, result: how, target: compared, value }
-    : { key, end, result: how, target: compared, value: number };
+  const operator = COMPARE_RESULTS[result] ?? '=';
+  const targetName = COMPARE_TARGETS[target] ?? 'version';
+  return targetName === 'value'
+    ? { key, end, result: operator, target: targetName, value }
+    : { key, end, result: operator, target: targetName, value: number };
 }
 
-/** The end of a single key. */
+/** The empty key. As the `end` of a range, it selects a single key. */
 export const NO_KEY = '' as BinaryKey;
 
-/** The end of a range that has none. */
+/** The `end` of a range without an upper bound. */
 export const OPEN_END = '\0' as BinaryKey;
 
-export function isIn(key: BinaryKey, { key: first, end }: KeyRange): boolean {
+export function isKeyInRange(key: BinaryKey, { key: first, end }: KeyRange): boolean {
   if (end === NO_KEY) return key === first;
   return key >= first && (end === OPEN_END || key < end);
 }
 
-export function binaryKey(bytes: Uint8Array): BinaryKey {
+export function toBinaryKey(bytes: Uint8Array): BinaryKey {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1') as BinaryKey;
 }
 
-export function keyBytes(key: BinaryKey): Uint8Array {
+export function toKeyBytes(key: BinaryKey): Uint8Array {
   return Buffer.from(key, 'latin1');
 }

@@ -1,18 +1,18 @@
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import { replaceProtoFields } from '../../../logfmt/replace-fields.ts';
-import { type EntryContent, MASK, maskedEntry } from '../foreign-entry.ts';
-import { kindOf } from './kubernetes/kubernetes.ts';
-import { ENTRY_NORMAL, payloadOf } from './words.ts';
+import { createMaskedEntry, type EntryContent, SECRET_MASK } from '../foreign-entry.ts';
+import { findKubernetesKind } from './kubernetes/kubernetes.ts';
+import { decodeEtcdPayload, ENTRY_NORMAL } from './words.ts';
 
-/** An entry whose secrets are masked: the values of Kubernetes Secrets, passwords and tokens. */
-export function withoutSecrets<Entry extends EntryContent>(entry: Entry): Entry {
-  // Only requests have secrets.
+/** Returns the entry with its secrets masked: the values of Kubernetes Secrets, passwords and tokens. */
+export function maskEtcdSecrets<Entry extends EntryContent>(entry: Entry): Entry {
+  // Only client requests can contain secrets.
   if (entry.foreign?.payload.shownKind !== 'command') return entry;
   const data = replaceProtoFields(entry.command, maskRequest);
-  return maskedEntry(entry, data, () => payloadOf(ENTRY_NORMAL, data));
+  return createMaskedEntry(entry, data, () => decodeEtcdPayload(ENTRY_NORMAL, data));
 }
 
-/** etcdserverpb.InternalRaftRequest: the fields that can have secrets. */
+/** Masks one field of an etcdserverpb.InternalRaftRequest. Field 4 is a put, and field 6 a transaction. */
 function maskRequest(field: number, request: Uint8Array): Uint8Array {
   switch (field) {
     case 4:
@@ -21,18 +21,20 @@ function maskRequest(field: number, request: Uint8Array): Uint8Array {
       return replaceProtoFields(request, maskTransaction);
     // A login: name = 1, password = 2, token = 3.
     case 1012:
-    // A changed password: name = 1, password = 2, its hash = 3.
+    // A password change: name = 1, password = 2, password hash = 3.
     case 1103:
-      return replaceProtoFields(request, (part, value) => (part === 1 ? value : MASK));
-    // A new user: name = 1, password = 2, options = 3, the hash of the password = 4.
+      return replaceProtoFields(request, (innerField, value) => (innerField === 1 ? value : SECRET_MASK));
+    // A new user: name = 1, password = 2, options = 3, password hash = 4.
     case 1100:
-      return replaceProtoFields(request, (part, value) => (part === 2 || part === 4 ? MASK : value));
+      return replaceProtoFields(request, (innerField, value) =>
+        innerField === 2 || innerField === 4 ? SECRET_MASK : value,
+      );
     default:
       return request;
   }
 }
 
-/** etcdserverpb.TxnRequest: compare = 1, success = 2, failure = 3. */
+/** Masks one field of an etcdserverpb.TxnRequest: compare = 1, success = 2, failure = 3. */
 function maskTransaction(field: number, step: Uint8Array): Uint8Array {
   if (field === 1) return maskValue(step, { key: 3, value: 7 });
   // etcdserverpb.RequestOp: put = 2, transaction = 4.
@@ -48,13 +50,13 @@ function maskValue(
 ): Uint8Array {
   const key = ProtoMessage.decode(request)?.getString(fields.key) ?? '';
   return replaceProtoFields(request, (field, value) =>
-    field === fields.value && isSecret(key, value) ? MASK : value,
+    field === fields.value && isKubernetesSecret(key, value) ? SECRET_MASK : value,
   );
 }
 
-/** The prefix of the keys can be configured, so the kind of the object counts too. */
-export function isSecret(key: string, value: Uint8Array): boolean {
+/** Whether a value is a Kubernetes Secret. The key prefix is configurable, so the object's kind is checked too. */
+export function isKubernetesSecret(key: string, value: Uint8Array): boolean {
   if (value.length === 0) return false;
   if (key.startsWith('/registry/secrets/')) return true;
-  return kindOf(value) === 'Secret';
+  return findKubernetesKind(value) === 'Secret';
 }

@@ -3,14 +3,14 @@ import { readPageUsage } from '../../../logfmt/containers/bbolt-usage.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import type { StateSpace } from '../log-format.ts';
-import { isTombstone, uint64Of } from './replay/revisions.ts';
-import { type BinaryKey, binaryKey } from './request.ts';
+import { decodeUint64BE, isTombstone } from './replay/revisions.ts';
+import { type BinaryKey, toBinaryKey } from './request.ts';
 
-/** What takes the space in the database of a member, or in a backup. */
-export function* readSpace(fileBytes: number): Reading<StateSpace | undefined> {
-  const records = new Records();
+/** Breaks down the space used by a member's database or a backup. Returns undefined if both meta pages are damaged. */
+export function* readEtcdSpace(fileBytes: number): Reading<StateSpace | undefined> {
+  const records = new KeySpaceCounter();
   const usage = yield* readPageUsage(fileBytes, (bucket, items) => {
-    if (bucket === 'key') for (const item of items) records.take(item);
+    if (bucket === 'key') for (const item of items) records.addRecord(item);
   });
   if (usage === undefined) return undefined;
   const { currentBytes, oldBytes, revision } = records;
@@ -26,29 +26,31 @@ export function* readSpace(fileBytes: number): Reading<StateSpace | undefined> {
   };
 }
 
-/** Goes through the bucket `key`, which has a record for each change, in their order. */
-class Records {
+/**
+ * Sums the sizes of current and old records in the `key` bucket, which has one record per change, in revision order.
+ */
+class KeySpaceCounter {
   currentBytes = 0;
-  /** Of deletes, and of records that later ones replace. */
+  /** The size of tombstones and superseded records. */
   oldBytes = 0;
   revision = 0;
-  readonly #current = new Map<BinaryKey, number>();
+  readonly #currentBytesByKey = new Map<BinaryKey, number>();
 
-  take({ key: revision, value }: BoltItem): void {
+  addRecord({ key: revision, value }: BoltItem): void {
     const record = new FieldReader(value);
     if (record.readTag() !== 1) return;
-    const key = binaryKey(record.readBytes());
+    const key = toBinaryKey(record.readBytes());
     const bytes = revision.length + value.length;
-    this.revision = uint64Of(revision);
-    const before = this.#current.get(key) ?? 0;
-    this.currentBytes -= before;
-    this.oldBytes += before;
+    this.revision = decodeUint64BE(revision);
+    const previousBytes = this.#currentBytesByKey.get(key) ?? 0;
+    this.currentBytes -= previousBytes;
+    this.oldBytes += previousBytes;
     if (isTombstone(revision)) {
       this.oldBytes += bytes;
-      this.#current.delete(key);
+      this.#currentBytesByKey.delete(key);
     } else {
       this.currentBytes += bytes;
-      this.#current.set(key, bytes);
+      this.#currentBytesByKey.set(key, bytes);
     }
   }
 }

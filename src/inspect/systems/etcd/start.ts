@@ -5,53 +5,53 @@ import { FieldReader, ProtoMessage } from '../../../logfmt/containers/protobuf.t
 import { findDataEnd } from '../../../logfmt/resync.ts';
 import { FileWindow, type Reading } from '../../../logfmt/window.ts';
 import type { ForeignFile } from '../log-format.ts';
-import { looksUnfinished } from './find-record.ts';
+import { isTornRecord } from './find-record.ts';
 import { ENTRY_CONF_CHANGE, REMOVE_MEMBER } from './words.ts';
 
-/** LENGTH and PADDING of a record. */
+/** The size of a record header: the LENGTH and PADDING fields. */
 const LENGTH_BYTES = 8;
 
-/** Types of records. */
-const METADATA = 1;
-const ENTRY = 2;
-const STATE = 3;
-const CRC = 4;
-const SNAPSHOT = 5;
+/** The types of WAL records. */
+const METADATA_RECORD = 1;
+const ENTRY_RECORD = 2;
+const STATE_RECORD = 3;
+const CRC_RECORD = 4;
+const SNAPSHOT_RECORD = 5;
 
-interface StartRecord {
+interface DecodedRecord {
   readonly type: number;
   readonly crc: number;
   readonly data: Uint8Array;
   readonly end: number;
 }
 
-/** Entries that follow each other. Later ones replace those with the same index. */
-interface Run {
+/** A range of consecutive entries in one file. A later run overwrites entries with the same index. */
+interface EntryRun {
   readonly file: string;
   readonly first: number;
   last: number;
 }
 
-/** The place where etcd reads no further. */
-export interface Stop {
+/** The point at which etcd stops reading the WAL. */
+export interface StopPoint {
   readonly file: string;
   readonly offset: number;
-  /** With this, etcd ends. Without, it removes all from here on and starts. */
+  /** The error with which etcd exits. If undefined, etcd truncates the WAL here and starts. */
   readonly error?: string;
-  /** There is something to remove. */
+  /** Whether nonzero data follows, which etcd would truncate. */
   readonly hasMore?: boolean;
 }
 
 /**
- * Reads a log as etcd does when it starts (wal/decoder.go and wal.go of version 3.5): up to the first record that it does
- * not accept. The reader in `log.ts` goes on after damage instead.
+ * Reads a WAL as etcd does at startup (wal/decoder.go and wal.go of version 3.5): it stops at the first record that
+ * etcd rejects. In contrast, `WalReader` continues after damage.
  */
-export class StartReader {
-  readonly runs: Run[] = [];
+export class StartupWalReader {
+  readonly runs: EntryRun[] = [];
   readonly snapshots: { readonly index: number; readonly term: number }[] = [];
   commit = 0;
-  stop: Stop | undefined;
-  /** The entry that removes this member from its cluster; 0 if there is none. */
+  stop: StopPoint | undefined;
+  /** The index of the entry that removes this member from its cluster; 0 if there is none. */
   removedAt = 0;
   #metadata = EMPTY_BYTES;
   #crc = 0;
@@ -60,14 +60,14 @@ export class StartReader {
     return this.#metadata.length > 0;
   }
 
-  /** The files must come in order. */
+  /** Reads one WAL file. Call it for each file in order. */
   *read({ name, fileBytes, isLast }: ForeignFile): Reading<void> {
     const window = new FileWindow(fileBytes, SCAN_CHUNK_BYTES);
     let offset = 0;
     while (this.stop === undefined) {
       const record = yield* this.#decode(window, offset, isLast);
       if (record === 'end' && !isLast) return;
-      const error = typeof record === 'string' ? record : this.#take(record, name);
+      const error = typeof record === 'string' ? record : this.#acceptRecord(record, name);
       if (typeof record !== 'string' && error === undefined) offset = record.end;
       else if (isLast && (error === 'end' || error === 'unexpected EOF'))
         this.stop = { file: name, offset, hasMore: (yield* findDataEnd(window, offset)) > offset };
@@ -75,8 +75,11 @@ export class StartReader {
     }
   }
 
-  /** The next record, `end`, or the error of etcd's decoder. After `unexpected EOF` in the last file, etcd repairs it. */
-  *#decode(window: FileWindow, offset: number, isLast: boolean): Reading<StartRecord | string> {
+  /**
+   * Returns the next record, `end`, or the error of etcd's decoder. etcd repairs an `unexpected EOF` in the last
+   * file.
+   */
+  *#decode(window: FileWindow, offset: number, isLast: boolean): Reading<DecodedRecord | string> {
     if (offset === window.fileBytes) return 'end';
     if (!(yield* window.load(offset, LENGTH_BYTES))) return 'unexpected EOF';
     const low = getUint32(window.bytes, offset - window.base);
@@ -97,31 +100,31 @@ export class StartReader {
       else if (field === 3) data = reader.readBytes();
       else reader.skip();
     }
-    const isGood = reader.isValid && (type === CRC || crc32c(data, this.#crc) === crc);
-    if (isGood) return { type, crc, data, end };
-    if (reader.isTruncated || (isLast && (yield* looksUnfinished(window, offset)))) return 'unexpected EOF';
+    const isValid = reader.isValid && (type === CRC_RECORD || crc32c(data, this.#crc) === crc);
+    if (isValid) return { type, crc, data, end };
+    if (reader.isTruncated || (isLast && (yield* isTornRecord(window, offset)))) return 'unexpected EOF';
     return reader.isValid ? 'walpb: crc mismatch' : 'proto: cannot parse';
   }
 
-  /** The error with which etcd refuses a record whose checksum is right. */
-  #take({ type, crc, data }: StartRecord, file: string): string | undefined {
-    if (type === CRC && this.#crc !== 0 && crc !== this.#crc) return 'wal: crc mismatch';
+  /** Processes a decoded record. Returns etcd's error message if etcd would reject it, otherwise undefined. */
+  #acceptRecord({ type, crc, data }: DecodedRecord, file: string): string | undefined {
+    if (type === CRC_RECORD && this.#crc !== 0 && crc !== this.#crc) return 'wal: crc mismatch';
     this.#crc = crc;
-    if (type === CRC) return undefined;
-    if (type === ENTRY) return this.#takeEntry(data, file);
+    if (type === CRC_RECORD) return undefined;
+    if (type === ENTRY_RECORD) return this.#acceptEntry(data, file);
     const message = ProtoMessage.decode(data);
     if (message === undefined) return 'proto: cannot parse';
-    if (type === STATE) this.commit = Number(message.getUint64(3));
-    else if (type === SNAPSHOT)
+    if (type === STATE_RECORD) this.commit = Number(message.getUint64(3));
+    else if (type === SNAPSHOT_RECORD)
       this.snapshots.push({ index: Number(message.getUint64(1)), term: Number(message.getUint64(2)) });
-    else if (type !== METADATA) return `unexpected block type ${type}`;
+    else if (type !== METADATA_RECORD) return `unexpected block type ${type}`;
     else if (this.#metadata.length > 0 && !areBytesEqual(this.#metadata, data))
       return 'wal: conflicting metadata found';
     else this.#metadata = data.slice();
     return undefined;
   }
 
-  #takeEntry(data: Uint8Array, file: string): string | undefined {
+  #acceptEntry(data: Uint8Array, file: string): string | undefined {
     const reader = new FieldReader(data);
     let type = 0;
     let index = 0;
@@ -137,11 +140,11 @@ export class StartReader {
     if (run?.file === file && run.last + 1 === index) run.last = index;
     else this.runs.push({ file, first: index, last: index });
     if (index <= this.removedAt) this.removedAt = 0;
-    if (type === ENTRY_CONF_CHANGE && this.#removesThis(content)) this.removedAt = index;
+    if (type === ENTRY_CONF_CHANGE && this.#isSelfRemoval(content)) this.removedAt = index;
     return undefined;
   }
 
-  #removesThis(content: Uint8Array): boolean {
+  #isSelfRemoval(content: Uint8Array): boolean {
     const change = ProtoMessage.decode(content);
     const member = ProtoMessage.decode(this.#metadata)?.getUint64(1);
     return change?.getUint64(2) === REMOVE_MEMBER && change.getUint64(3) === member;
@@ -149,14 +152,18 @@ export class StartReader {
 }
 
 /**
- * The last entry that etcd has if it begins with the state after a snapshot, which is in the file `from` or a later one.
- * Undefined if entries are missing between.
+ * Returns the last index that etcd would have after loading the snapshot and reading the WAL from `startFile` on.
+ * Returns undefined if there is a gap after the snapshot.
  */
-export function lastEntry(runs: readonly Run[], snapshotIndex: number, from: string): number | undefined {
+export function findLastEntryIndex(
+  runs: readonly EntryRun[],
+  snapshotIndex: number,
+  startFile: string,
+): number | undefined {
   let last = snapshotIndex;
   for (const run of runs) {
     const first = Math.max(run.first, snapshotIndex + 1);
-    if (run.file < from || run.last < first) continue;
+    if (run.file < startFile || run.last < first) continue;
     if (first > last + 1) return undefined;
     last = run.last;
   }

@@ -1,49 +1,52 @@
+// Describes etcd log entries on one line and lists the keys that they change. Numbers passed to `getMessage`,
+// `getString` and the like are protobuf field numbers.
+
 import { areBytesEqual, compareBytes, decodeUtf8, encodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { pluralize } from '../../../lib/text/counted.ts';
 import { quoteValue } from '../../../lib/text/quoted-value.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ForeignMember, ForeignPayload, KeyChange } from '../foreign-entry.ts';
-import { kubernetesText, kubernetesWords } from './kubernetes/kubernetes.ts';
+import { formatKubernetesValue, summarizeKubernetesValue } from './kubernetes/kubernetes.ts';
 
 /** The types of entries (raftpb.EntryType). */
 export const ENTRY_NORMAL = 0;
 export const ENTRY_CONF_CHANGE = 1;
 const ENTRY_CONF_CHANGE_V2 = 2;
 
-/** The type of a change of members (raftpb.ConfChangeType). */
+/** The raftpb.ConfChangeType that removes a member. */
 export const REMOVE_MEMBER = 1n;
 
-/** A request in words, and the keys that it changes. */
-interface Operation {
-  /** Values are long, and most readers only want the keys. */
-  readonly words: () => string;
+/** The description of a request, and the keys or the member that it changes. */
+interface RequestSummary {
+  /** Builds the description on demand, because values are long and most callers need only the keys. */
+  readonly describe: () => string;
   readonly changes?: readonly KeyChange[];
   readonly member?: ForeignMember;
 }
 
-/** Interprets the data of an entry. Never fails: what is not understood has the kind `unknown`. */
-export function payloadOf(type: number, data: Uint8Array): ForeignPayload {
-  if (type === ENTRY_NORMAL && data.length === 0) return payload('noop', { words: () => '' });
+/** Decodes the data of an etcd entry. Never throws: unrecognized data gets the kind `unknown`. */
+export function decodeEtcdPayload(type: number, data: Uint8Array): ForeignPayload {
+  if (type === ENTRY_NORMAL && data.length === 0) return createPayload('noop', { describe: () => '' });
   const message = ProtoMessage.decode(data);
   if (message !== undefined && type === ENTRY_CONF_CHANGE)
-    return payload('configuration', memberChange(message));
+    return createPayload('configuration', summarizeConfChange(message));
   if (message !== undefined && type === ENTRY_CONF_CHANGE_V2) {
     const changes = message
       .getMessages(2)
-      .map((change) => changeWords(change.getUint64(1), change.getUint64(2)));
-    return payload('configuration', {
-      words: () => (changes.length === 0 ? 'leave the joint configuration' : changes.join(', ')),
+      .map((change) => describeMemberChange(change.getUint64(1), change.getUint64(2)));
+    return createPayload('configuration', {
+      describe: () => (changes.length === 0 ? 'leave the joint configuration' : changes.join(', ')),
     });
   }
-  const operation = message === undefined || type !== ENTRY_NORMAL ? undefined : requestIn(message);
+  const operation = message === undefined || type !== ENTRY_NORMAL ? undefined : summarizeRequest(message);
   return operation === undefined
-    ? payload('unknown', { words: () => pluralize(data.length, 'byte') })
-    : payload('command', operation);
+    ? createPayload('unknown', { describe: () => pluralize(data.length, 'byte') })
+    : createPayload('command', operation);
 }
 
-function payload(
+function createPayload(
   shownKind: ForeignPayload['shownKind'],
-  { words, changes = [], member }: Operation,
+  { describe, changes = [], member }: RequestSummary,
 ): ForeignPayload {
   return {
     kind: 'foreign',
@@ -51,34 +54,37 @@ function payload(
     changes,
     ...(member === undefined ? {} : { member }),
     get words() {
-      return words();
+      return describe();
     },
   };
 }
 
-/** The number of a member, as etcd's own programs print it. */
-export function memberId(id: bigint): string {
+/** Formats a member, cluster or lease ID in hex, as etcd's own tools do. */
+export function formatEtcdId(id: bigint): string {
   return id.toString(16);
 }
 
-/** raftpb.ConfChange. Its context describes the member in JSON. */
-function memberChange(change: ProtoMessage): Operation {
-  const id = memberId(change.getUint64(3));
+/** Summarizes a raftpb.ConfChange. Its context field describes the member in JSON. */
+function summarizeConfChange(change: ProtoMessage): RequestSummary {
+  const id = formatEtcdId(change.getUint64(3));
   const removed = change.getUint64(2) === REMOVE_MEMBER ? { isRemoved: true as const } : {};
-  const member: ForeignMember = { id, ...memberIn(change.getString(4)), ...removed };
+  const member: ForeignMember = { id, ...parseMemberAttributes(change.getString(4)), ...removed };
   const name = member.name === undefined ? '' : ` (${member.name})`;
-  const place = member.peerUrls === undefined ? '' : ` at ${member.peerUrls.join(', ')}`;
-  return { words: () => `${changeWords(change.getUint64(2), change.getUint64(3))}${name}${place}`, member };
+  const address = member.peerUrls === undefined ? '' : ` at ${member.peerUrls.join(', ')}`;
+  return {
+    describe: () => `${describeMemberChange(change.getUint64(2), change.getUint64(3))}${name}${address}`,
+    member,
+  };
 }
 
-function changeWords(type: bigint, id: bigint): string {
+function describeMemberChange(type: bigint, id: bigint): string {
   const verb =
     ['add member', 'remove member', 'update member', 'add learner'][Number(type)] ?? 'change member';
-  return `${verb} ${memberId(id)}`;
+  return `${verb} ${formatEtcdId(id)}`;
 }
 
-/** The name and the URLs in a description of a member, as far as it has them. */
-export function memberIn(json: string): Omit<ForeignMember, 'id'> {
+/** Parses a member's name and peer URLs from JSON. Omits whatever is missing. */
+export function parseMemberAttributes(json: string): Omit<ForeignMember, 'id'> {
   try {
     const { name, peerURLs }: { name?: unknown; peerURLs?: unknown } = JSON.parse(json);
     return {
@@ -86,141 +92,151 @@ export function memberIn(json: string): Omit<ForeignMember, 'id'> {
       ...(Array.isArray(peerURLs) ? { peerUrls: peerURLs.map(String) } : {}),
     };
   } catch {
-    // A removed member has no description.
+    // The removal of a member carries no JSON.
     return {};
   }
 }
 
-/** `/0/members/ID/attributes` and `/0/members/ID/raftAttributes`. */
-const MEMBER_PATH = /^\/0\/members\/([0-9a-f]+)\/(?:raftA|a)ttributes$/;
+/** Matches `/0/members/ID/attributes` and `/0/members/ID/raftAttributes`. */
+const MEMBER_PATH_PATTERN = /^\/0\/members\/([0-9a-f]+)\/(?:raftA|a)ttributes$/;
 
 /**
- * A request of version 2 of the API (etcdserverpb.Request), which etcd 3.4 still uses for its own records: method = 2,
- * path = 3, value = 4.
+ * Summarizes a v2 API request (etcdserverpb.Request: method = 2, path = 3, value = 4). etcd 3.4 still uses these for
+ * its own records.
  */
-function oldRequest(request: ProtoMessage): Operation {
+function summarizeV2Request(request: ProtoMessage): RequestSummary {
   const path = request.getString(3);
   const value = request.getString(4);
-  const id = MEMBER_PATH.exec(path)?.[1];
+  const id = MEMBER_PATH_PATTERN.exec(path)?.[1];
   if (id !== undefined && value !== '')
-    return { words: () => `describe member ${id}: ${value}`, member: { id, ...memberIn(value) } };
-  return { words: () => `${request.getString(2)} ${path}${value === '' ? '' : ` = ${value}`}` };
+    return {
+      describe: () => `describe member ${id}: ${value}`,
+      member: { id, ...parseMemberAttributes(value) },
+    };
+  return { describe: () => `${request.getString(2)} ${path}${value === '' ? '' : ` = ${value}`}` };
 }
 
-/** The requests that change no key (etcdserverpb.InternalRaftRequest), by their field. */
-const OTHERS: Readonly<Record<number, (request: ProtoMessage) => string>> = {
-  3: (range) => readWords(range),
+/**
+ * Describes the requests other than puts, deletes and transactions, by field number in
+ * etcdserverpb.InternalRaftRequest.
+ */
+const DESCRIBERS_BY_FIELD: Readonly<Record<number, (request: ProtoMessage) => string>> = {
+  3: (range) => describeRead(range),
   7: (compaction) => `compact through revision ${compaction.getUint64(1)}`,
-  8: (lease) => `grant lease ${memberId(lease.getUint64(2))} for ${lease.getUint64(1)} s`,
-  9: (lease) => `revoke lease ${memberId(lease.getUint64(1))}`,
-  10: alarmWords,
+  8: (lease) => `grant lease ${formatEtcdId(lease.getUint64(2))} for ${lease.getUint64(1)} s`,
+  9: (lease) => `revoke lease ${formatEtcdId(lease.getUint64(1))}`,
+  10: describeAlarm,
   11: (request) => `renew ${pluralize(request.getMessages(1).length, 'lease')}`,
   1000: () => 'enable authentication',
   1011: () => 'disable authentication',
-  1012: (login) => `log in user ${quoted(login.getString(1))}`,
+  1012: (login) => `log in user ${quote(login.getString(1))}`,
   1013: () => 'show the status of authentication',
-  // Never their passwords.
-  1100: (user) => `add user ${quoted(user.getString(1))}`,
-  1101: (user) => `delete user ${quoted(user.getString(1))}`,
-  1102: (user) => `show user ${quoted(user.getString(1))}`,
-  1103: (user) => `change the password of user ${quoted(user.getString(1))}`,
-  1104: (grant) => `grant role ${quoted(grant.getString(2))} to user ${quoted(grant.getString(1))}`,
-  1105: (revoke) => `revoke role ${quoted(revoke.getString(2))} from user ${quoted(revoke.getString(1))}`,
+  // Never show the passwords in user requests.
+  1100: (user) => `add user ${quote(user.getString(1))}`,
+  1101: (user) => `delete user ${quote(user.getString(1))}`,
+  1102: (user) => `show user ${quote(user.getString(1))}`,
+  1103: (user) => `change the password of user ${quote(user.getString(1))}`,
+  1104: (grant) => `grant role ${quote(grant.getString(2))} to user ${quote(grant.getString(1))}`,
+  1105: (revoke) => `revoke role ${quote(revoke.getString(2))} from user ${quote(revoke.getString(1))}`,
   1106: () => 'list users',
   1107: () => 'list roles',
-  1200: (role) => `add role ${quoted(role.getString(1))}`,
-  1201: (role) => `delete role ${quoted(role.getString(1))}`,
-  1202: (role) => `show role ${quoted(role.getString(1))}`,
+  1200: (role) => `add role ${quote(role.getString(1))}`,
+  1201: (role) => `delete role ${quote(role.getString(1))}`,
+  1202: (role) => `show role ${quote(role.getString(1))}`,
   1203: (grant) =>
-    `grant a permission on ${quoted(grant.getMessage(2)?.getString(2) ?? '')} to role ${quoted(grant.getString(1))}`,
+    `grant a permission on ${quote(grant.getMessage(2)?.getString(2) ?? '')} to role ${quote(grant.getString(1))}`,
   1204: (revoke) =>
-    `revoke a permission on ${quoted(revoke.getString(2))} from role ${quoted(revoke.getString(1))}`,
+    `revoke a permission on ${quote(revoke.getString(2))} from role ${quote(revoke.getString(1))}`,
   1300: (version) => `set the version of the cluster to ${version.getString(1)}`,
   1301: (member) =>
-    `set the attributes of member ${memberId(member.getUint64(1))}: ${quoted(member.getMessage(2)?.getString(1) ?? '')}`,
+    `set the attributes of member ${formatEtcdId(member.getUint64(1))}: ${quote(member.getMessage(2)?.getString(1) ?? '')}`,
   1302: (downgrade) =>
     downgrade.getUint64(1) === 1n ? `begin the downgrade to ${downgrade.getString(2)}` : 'end the downgrade',
 };
 
-function requestIn(message: ProtoMessage): Operation | undefined {
+function summarizeRequest(message: ProtoMessage): RequestSummary | undefined {
   if (/^[A-Z]+$/.test(message.getString(2)) && message.getString(3).startsWith('/'))
-    return oldRequest(message);
+    return summarizeV2Request(message);
   const put = message.getMessage(4);
-  if (put !== undefined) return putIn(put);
-  const remove = message.getMessage(5);
-  if (remove !== undefined) return deleteIn(remove);
+  if (put !== undefined) return summarizePut(put);
+  const deleteRange = message.getMessage(5);
+  if (deleteRange !== undefined) return summarizeDelete(deleteRange);
   const txn = message.getMessage(6);
-  if (txn !== undefined) return transactionIn(txn);
+  if (txn !== undefined) return summarizeTransaction(txn);
   for (const field of message.fieldNumbers) {
-    const words = OTHERS[field];
+    const describeRequest = DESCRIBERS_BY_FIELD[field];
     const request = message.getMessage(field);
-    if (words !== undefined && request !== undefined) return { words: () => words(request) };
+    if (describeRequest !== undefined && request !== undefined)
+      return { describe: () => describeRequest(request) };
   }
   return undefined;
 }
 
-function putIn(put: ProtoMessage): Operation {
+function summarizePut(put: ProtoMessage): RequestSummary {
   const key = put.getString(1);
   const value = put.getBytes(2);
-  const lease = put.getUint64(3) === 0n ? '' : ` with lease ${memberId(put.getUint64(3))}`;
+  const lease = put.getUint64(3) === 0n ? '' : ` with lease ${formatEtcdId(put.getUint64(3))}`;
   return {
-    words: () => `put ${quoted(key)} = ${valueWords(value)}${lease}`,
+    describe: () => `put ${quote(key)} = ${formatValue(value)}${lease}`,
     changes: [
       {
         op: 'put',
         key,
-        ...groupPart(key),
+        ...buildGroupField(key),
         get value() {
           return decodeUtf8(value);
         },
         get text() {
-          return kubernetesText(value);
+          return formatKubernetesValue(value);
         },
       },
     ],
   };
 }
 
-/** Kubernetes has a part for each kind of resource. Those that users define are below their API group. */
-const RESOURCE = /^\/registry\/(?:[^/]*\.[^/]*\/)?[^/]+\//;
+/**
+ * Matches the key prefix of a Kubernetes resource type, such as `/registry/pods/`. Custom resources are nested under
+ * their API group.
+ */
+const RESOURCE_PREFIX_PATTERN = /^\/registry\/(?:[^/]*\.[^/]*\/)?[^/]+\//;
 
-export function groupIn(key: string): string | undefined {
-  return RESOURCE.exec(key)?.[0];
+export function findResourcePrefix(key: string): string | undefined {
+  return RESOURCE_PREFIX_PATTERN.exec(key)?.[0];
 }
 
-function groupPart(key: string): Pick<KeyChange, 'group'> {
-  const group = groupIn(key);
+function buildGroupField(key: string): Pick<KeyChange, 'group'> {
+  const group = findResourcePrefix(key);
   return group === undefined ? {} : { group };
 }
 
-function deleteIn(remove: ProtoMessage): Operation {
-  const key = remove.getString(1);
-  const end = remove.getBytes(2);
+function summarizeDelete(deleteRange: ProtoMessage): RequestSummary {
+  const key = deleteRange.getString(1);
+  const end = deleteRange.getBytes(2);
   const isRange = end.length > 0;
   const isOpen = end.length === 1 && end[0] === 0;
   const covers = (other: string) => {
     const bytes = encodeUtf8(other);
-    return compareBytes(bytes, remove.getBytes(1)) >= 0 && (isOpen || compareBytes(bytes, end) < 0);
+    return compareBytes(bytes, deleteRange.getBytes(1)) >= 0 && (isOpen || compareBytes(bytes, end) < 0);
   };
   return {
-    words: () => `delete ${keysWords(remove)}`,
+    describe: () => `delete ${describeKeyRange(deleteRange)}`,
     changes: [
       isRange
         ? { op: 'delete-range', key, value: '', covers }
-        : { op: 'delete', key, value: '', ...groupPart(key) },
+        : { op: 'delete', key, value: '', ...buildGroupField(key) },
     ],
   };
 }
 
-function readWords(range: ProtoMessage): string {
-  return `get ${keysWords(range)}`;
+function describeRead(range: ProtoMessage): string {
+  return `get ${describeKeyRange(range)}`;
 }
 
-/** A single key, or a range: from the key to before the end. */
-function keysWords(range: ProtoMessage): string {
+/** Describes a single key, a prefix, or a range with an exclusive end. */
+function describeKeyRange(range: ProtoMessage): string {
   const key = range.getBytes(1);
   const end = range.getBytes(2);
-  const first = quoted(decodeUtf8(key));
+  const first = quote(decodeUtf8(key));
   if (end.length === 0) return first;
   if (end.length === 1 && end[0] === 0) return `all keys from ${first} on`;
   const isPrefix =
@@ -229,72 +245,78 @@ function keysWords(range: ProtoMessage): string {
     areBytesEqual(end.subarray(0, -1), key.subarray(0, -1));
   return isPrefix
     ? `all keys that begin with ${first}`
-    : `all keys from ${first} to before ${quoted(decodeUtf8(end))}`;
+    : `all keys from ${first} to before ${quote(decodeUtf8(end))}`;
 }
 
-/** etcdserverpb.TxnRequest: compare = 1, success = 2, failure = 3. What it does comes first, then the conditions. */
-function transactionIn(txn: ProtoMessage): Operation {
-  const success = txn.getMessages(2).map(stepIn);
-  const failure = txn.getMessages(3).map(stepIn);
-  const words = () => {
+/**
+ * Summarizes an etcdserverpb.TxnRequest (compare = 1, success = 2, failure = 3): first its operations, then its
+ * conditions.
+ */
+function summarizeTransaction(txn: ProtoMessage): RequestSummary {
+  const success = txn.getMessages(2).map(summarizeRequestOp);
+  const failure = txn.getMessages(3).map(summarizeRequestOp);
+  const describe = () => {
     const [only, ...others] = success.flatMap(({ changes = [] }) => changes);
     const conditions = txn
       .getMessages(1)
-      .map((compare) => conditionWords(compare, others.length === 0 ? only?.key : undefined));
+      .map((compare) => describeCondition(compare, others.length === 0 ? only?.key : undefined));
     const when = conditions.length === 0 ? '' : `, if ${conditions.join(' and ')}`;
-    // Most clients only read the key again.
+    // Show the failure branch only if it writes. Most clients just read the key again there.
     const otherwise = failure.some(({ changes = [] }) => changes.length > 0)
-      ? `, else ${stepWords(failure)}`
+      ? `, else ${describeSteps(failure)}`
       : '';
-    return `${stepWords(success)}${when}${otherwise}`;
+    return `${describeSteps(success)}${when}${otherwise}`;
   };
-  return { words, changes: [...success, ...failure].flatMap(({ changes = [] }) => changes) };
+  return { describe, changes: [...success, ...failure].flatMap(({ changes = [] }) => changes) };
 }
 
-function stepWords(steps: readonly Operation[]): string {
-  return steps.length === 0 ? 'nothing' : steps.map(({ words }) => words()).join('; ');
+function describeSteps(steps: readonly RequestSummary[]): string {
+  return steps.length === 0 ? 'nothing' : steps.map(({ describe }) => describe()).join('; ');
 }
 
-/** etcdserverpb.RequestOp. */
-function stepIn(step: ProtoMessage): Operation {
+/** Summarizes one operation of a transaction (etcdserverpb.RequestOp). */
+function summarizeRequestOp(step: ProtoMessage): RequestSummary {
   const range = step.getMessage(1);
   const put = step.getMessage(2);
-  const remove = step.getMessage(3);
+  const deleteRange = step.getMessage(3);
   const txn = step.getMessage(4);
-  if (range !== undefined) return { words: () => readWords(range) };
-  if (put !== undefined) return putIn(put);
-  if (remove !== undefined) return deleteIn(remove);
-  return txn === undefined ? { words: () => 'nothing' } : transactionIn(txn);
+  if (range !== undefined) return { describe: () => describeRead(range) };
+  if (put !== undefined) return summarizePut(put);
+  if (deleteRange !== undefined) return summarizeDelete(deleteRange);
+  return txn === undefined ? { describe: () => 'nothing' } : summarizeTransaction(txn);
 }
 
-/** etcdserverpb.Compare: result = 1, target = 2, key = 3, then a value for each target. `only` is the only key that changes. */
-function conditionWords(compare: ProtoMessage, only: string | undefined): string {
+/**
+ * Describes an etcdserverpb.Compare (result = 1, target = 2, key = 3, then one operand field per target).
+ * `onlyChangedKey` is set if the transaction changes a single key, which is then called "it".
+ */
+function describeCondition(compare: ProtoMessage, onlyChangedKey: string | undefined): string {
   const result = ['=', '>', '<', '!='][Number(compare.getUint64(1))] ?? '?';
   const target = Number(compare.getUint64(2));
   const key = compare.getString(3);
-  const what = ['version', 'create revision', 'revision', 'value', 'lease'][target] ?? 'something';
+  const targetName = ['version', 'create revision', 'revision', 'value', 'lease'][target] ?? 'something';
   const value =
-    target === 3 ? valueWords(compare.getBytes(7)) : String(compare.getUint64([4, 5, 6, 7, 8][target] ?? 0));
-  const whose = key === only ? 'its' : 'the';
-  // A key that does not exist has the revision 0.
+    target === 3 ? formatValue(compare.getBytes(7)) : String(compare.getUint64([4, 5, 6, 7, 8][target] ?? 0));
+  const determiner = key === onlyChangedKey ? 'its' : 'the';
+  // A key that does not exist has revision and version 0.
   if (result === '=' && value === '0' && target <= 2)
-    return `${key === only ? 'it' : quoted(key)} does not exist`;
-  return `${whose} ${what}${key === only ? '' : ` of ${quoted(key)}`} ${result} ${value}`;
+    return `${key === onlyChangedKey ? 'it' : quote(key)} does not exist`;
+  return `${determiner} ${targetName}${key === onlyChangedKey ? '' : ` of ${quote(key)}`} ${result} ${value}`;
 }
 
-function alarmWords(alarm: ProtoMessage): string {
+function describeAlarm(alarm: ProtoMessage): string {
   const action = ['show', 'raise', 'clear'][Number(alarm.getUint64(1))] ?? 'change';
-  const what = ['every', 'the NOSPACE', 'the CORRUPT'][Number(alarm.getUint64(3))] ?? 'an';
-  return `${action} ${what} alarm of member ${memberId(alarm.getUint64(2))}`;
+  const alarmName = ['every', 'the NOSPACE', 'the CORRUPT'][Number(alarm.getUint64(3))] ?? 'an';
+  return `${action} ${alarmName} alarm of member ${formatEtcdId(alarm.getUint64(2))}`;
 }
 
-function quoted(text: string): string {
+function quote(text: string): string {
   return JSON.stringify(text);
 }
 
-/** Kubernetes stores objects that are not text. */
-function valueWords(value: Uint8Array): string {
+/** Formats text in quotes, a binary Kubernetes object as its summary, and any other value as its length. */
+function formatValue(value: Uint8Array): string {
   const text = tryDecodeUtf8(value);
   if (text !== undefined) return quoteValue(text);
-  return kubernetesWords(value) ?? pluralize(value.length, 'byte');
+  return summarizeKubernetesValue(value) ?? pluralize(value.length, 'byte');
 }

@@ -1,35 +1,42 @@
 import { areBytesEqual, decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 
-/** Before an object in Protocol Buffers (runtime.Unknown: the type = 1, the object = 2). */
-const MAGIC = encodeUtf8('k8s\0');
-const CURLY = 0x7b;
+/** The prefix of a protobuf-encoded Kubernetes object. A runtime.Unknown envelope follows (type = 1, object = 2). */
+const PROTOBUF_PREFIX = encodeUtf8('k8s\0');
+const OPEN_BRACE = 0x7b;
 
-/** Each node has a Lease in this namespace, and renews it every 10 s. */
-const NODE_LEASES = encodeUtf8('kube-node-lease');
-const LEASE = encodeUtf8('Lease');
+/** The namespace in which each Kubernetes node has a Lease that it renews every 10 s. */
+const NODE_LEASE_NAMESPACE = encodeUtf8('kube-node-lease');
+const LEASE_KIND = encodeUtf8('Lease');
 
 /**
- * Who wrote an object of Kubernetes last: a program such as `kubelet`, or the node that holds a Lease. Undefined if the value
- * is no object, or does not say. It decodes as little as possible, because it is called for each entry of a log.
+ * Returns the last writer of a Kubernetes object: a program such as `kubelet`, or the node that holds a Lease.
+ * Returns undefined if the value is not an object or names no writer. Decodes as little as possible, because it runs
+ * for every log entry.
  */
-export function writerOf(value: Uint8Array): string | undefined {
-  if (!startsWith(value, MAGIC)) return value[0] === CURLY ? writerInJson(value) : undefined;
-  const unknown = new FieldReader(value, MAGIC.length);
-  if (unknown.readTag() !== 1) return undefined;
-  const type = unknown.readMessage();
-  return unknown.readTag() === 2 ? writerIn(unknown.readMessage(), type) : undefined;
+export function findKubernetesWriter(value: Uint8Array): string | undefined {
+  if (!startsWith(value, PROTOBUF_PREFIX)) return value[0] === OPEN_BRACE ? findJsonWriter(value) : undefined;
+  const envelope = new FieldReader(value, PROTOBUF_PREFIX.length);
+  if (envelope.readTag() !== 1) return undefined;
+  const type = envelope.readMessage();
+  return envelope.readTag() === 2 ? findProtobufWriter(envelope.readMessage(), type) : undefined;
 }
 
-/** In the text of an object: other fields with a name and a time can be between these two. */
-const JSON_WRITE = /"manager":"([^"]+)","operation":"[^"]*"(?:,"[^"]*":"[^"]*")*?,"time":"([^"]*)"/g;
+/**
+ * Matches the manager and the time of a `managedFields` entry in JSON. Other string fields may come between the two.
+ */
+const MANAGED_FIELDS_PATTERN =
+  /"manager":"([^"]+)","operation":"[^"]*"(?:,"[^"]*":"[^"]*")*?,"time":"([^"]*)"/g;
 
-/** Custom resources are JSON. To parse them takes several times as long. */
-function writerInJson(value: Uint8Array): string | undefined {
+/**
+ * Returns the latest manager of a custom resource. Uses a regular expression, because parsing the JSON takes several
+ * times as long.
+ */
+function findJsonWriter(value: Uint8Array): string | undefined {
   const text = Buffer.from(value.buffer, value.byteOffset, value.length).toString('latin1');
   let manager: string | undefined;
   let lastTime = '';
-  for (const [, name, time = ''] of text.matchAll(JSON_WRITE)) {
+  for (const [, name, time = ''] of text.matchAll(MANAGED_FIELDS_PATTERN)) {
     if (time < lastTime) continue;
     lastTime = time;
     manager = name;
@@ -37,8 +44,11 @@ function writerInJson(value: Uint8Array): string | undefined {
   return manager;
 }
 
-/** The metadata = 1 come first. In a Lease, the specification = 2 follows, which begins with the holder = 1. */
-function writerIn(object: FieldReader, type: FieldReader): string | undefined {
+/**
+ * Returns the latest manager in an object's metadata (field 1) or, for a node's Lease, the holder (field 1 of the
+ * spec, which is field 2).
+ */
+function findProtobufWriter(object: FieldReader, type: FieldReader): string | undefined {
   if (object.readTag() !== 1) return undefined;
   const metadata = object.readMessage();
   let manager: Uint8Array | undefined;
@@ -46,39 +56,43 @@ function writerIn(object: FieldReader, type: FieldReader): string | undefined {
   // meta/v1.ObjectMeta: namespace = 3, managedFields = 17.
   for (let field = metadata.readTag(); field !== 0; field = metadata.readTag()) {
     if (field === 3) {
-      if (areBytesEqual(metadata.readBytes(), NODE_LEASES) && isLease(type)) return holderIn(object);
+      if (areBytesEqual(metadata.readBytes(), NODE_LEASE_NAMESPACE) && isLease(type))
+        return readLeaseHolder(object);
     } else if (field === 17) {
-      const write = writeIn(metadata.readMessage());
+      const write = readManagedFieldsEntry(metadata.readMessage());
       if (write.time < lastTime) continue;
       lastTime = write.time;
       manager = write.manager;
     } else metadata.skip();
   }
-  return manager && shortText(manager);
+  return manager && toNonEmptyText(manager);
 }
 
-/** runtime.TypeMeta: apiVersion = 1, kind = 2. */
+/** Whether a runtime.TypeMeta (apiVersion = 1, kind = 2) has the kind `Lease`. */
 function isLease(type: FieldReader): boolean {
   for (let field = type.readTag(); field !== 0; field = type.readTag()) {
-    if (field === 2) return areBytesEqual(type.readBytes(), LEASE);
+    if (field === 2) return areBytesEqual(type.readBytes(), LEASE_KIND);
     type.skip();
   }
   return false;
 }
 
-function holderIn(lease: FieldReader): string | undefined {
+function readLeaseHolder(lease: FieldReader): string | undefined {
   if (lease.readTag() !== 2) return undefined;
-  const specification = lease.readMessage();
-  return specification.readTag() === 1 ? shortText(specification.readBytes()) : undefined;
+  const spec = lease.readMessage();
+  return spec.readTag() === 1 ? toNonEmptyText(spec.readBytes()) : undefined;
 }
 
-/** Undefined if it is empty. */
-function shortText(bytes: Uint8Array): string | undefined {
+/** Decodes UTF-8 text, or returns undefined if it is empty. */
+function toNonEmptyText(bytes: Uint8Array): string | undefined {
   return (tryDecodeUtf8(bytes) ?? decodeUtf8(bytes)) || undefined;
 }
 
-/** meta/v1.ManagedFieldsEntry: manager = 1, time = 4 in seconds = 1. */
-function writeIn(entry: FieldReader): { readonly manager: Uint8Array | undefined; readonly time: number } {
+/** Reads a meta/v1.ManagedFieldsEntry: manager = 1, time = 4 (with seconds = 1). */
+function readManagedFieldsEntry(entry: FieldReader): {
+  readonly manager: Uint8Array | undefined;
+  readonly time: number;
+} {
   let manager: Uint8Array | undefined;
   let time = 0;
   for (let field = entry.readTag(); field !== 0; field = entry.readTag()) {

@@ -1,119 +1,137 @@
+// Builds the recovery instructions for a damaged Consul, Nomad or Vault server, using each program's own commands.
+
 import { quoteShellArg } from '../../../lib/text/shell-word.ts';
-import { freeName } from '../free-name.ts';
-import { CONSUL } from './consul/operator-commands.ts';
-import { NOMAD } from './nomad/operator-commands.ts';
-import type { Commands } from './operator-commands.ts';
+import { findUnusedName } from '../free-name.ts';
+import { CONSUL_COMMANDS } from './consul/operator-commands.ts';
+import { NOMAD_COMMANDS } from './nomad/operator-commands.ts';
+import type { OperatorCommands } from './operator-commands.ts';
 import type { Program } from './value-words.ts';
-import { VAULT } from './vault/operator-commands.ts';
+import { VAULT_COMMANDS } from './vault/operator-commands.ts';
 
-const COMMANDS: Readonly<Record<Program, Commands>> = { Consul: CONSUL, Nomad: NOMAD, Vault: VAULT };
+const COMMANDS_BY_PROGRAM: Readonly<Record<Program, OperatorCommands>> = {
+  Consul: CONSUL_COMMANDS,
+  Nomad: NOMAD_COMMANDS,
+  Vault: VAULT_COMMANDS,
+};
 
-/** A server, as far as its files show it. */
-export interface ServerNames {
+/** What a server's files show about it. */
+export interface ServerDetails {
   readonly id: string | undefined;
-  /** It is certain that its cluster has no other. */
+  /** Whether it is certainly the only server of its cluster. */
   readonly isAlone: boolean;
-  /** Quoted for a shell; undefined for a copy of a log. */
+  /** The data directory, quoted for a shell; undefined for a copied log. */
   readonly dataDirectory: string | undefined;
-  /** What is in the data directory. */
+  /** The names in the data directory. */
   readonly filesThere: readonly string[];
-  /** The state beside its log, if that is whole: `vault.db` or the newest snapshot, from the data directory. */
+  /**
+   * The path of the server's intact state (`vault.db` or the newest snapshot), relative to the data directory;
+   * undefined if it has none.
+   */
   readonly ownState: string | undefined;
 }
 
-/** How a server begins anew: with the data of the others, with its own state, or with a backup. */
-export function replaceLines(program: Program, names: ServerNames): readonly string[] {
-  const { state, idIs, removePeer, afterStart, restore, port } = COMMANDS[program];
-  const { id, isAlone, dataDirectory: directory = 'DATA-DIRECTORY', ownState } = names;
-  const away = [...awayLines(state, names).lines, `# Start ${program}.`];
-  const own = ownState === undefined ? undefined : ownStateLines(program, { ...names, ownState });
-  const how = own === undefined ? 'restore the last backup' : ownStateWords(program);
+/** Returns instructions for rebuilding a server: from the other servers, from its own state, or from a backup. */
+export function suggestServerReplacement(program: Program, server: ServerDetails): readonly string[] {
+  const { statePaths, idLocationHint, removePeer, joinSteps, restoreNewCluster, port } =
+    COMMANDS_BY_PROGRAM[program];
+  const { id, isAlone, dataDirectory: directory = 'DATA-DIRECTORY', ownState } = server;
+  const resetLines = [...suggestMoveAside(statePaths, server).lines, `# Start ${program}.`];
+  const ownStateSteps =
+    ownState === undefined ? undefined : suggestOwnStateRecovery(program, { ...server, ownState });
+  const how = ownStateSteps === undefined ? 'restore the last backup' : describeOwnStateRecovery(program);
   if (isAlone)
     return [
       `It is the only server, so ${how}. With ${program} stopped:`,
-      ...indented(own ?? [...away, ...restore('BACKUP')]),
+      ...indent(ownStateSteps ?? [...resetLines, ...restoreNewCluster('BACKUP')]),
     ];
   return [
     'If most of the other servers run, they have all data. Replace this one. On one of them:',
-    `  ${removePeer(id === undefined ? 'ID' : quoteShellArg(id))}${id === undefined ? `   # ${idIs}` : ''}`,
+    `  ${removePeer(id === undefined ? 'ID' : quoteShellArg(id))}${id === undefined ? `   # ${idLocationHint}` : ''}`,
     `Then here, with ${program} stopped:`,
-    ...indented([...away, ...afterStart]),
+    ...indent([...resetLines, ...joinSteps]),
     `If most of them are lost, but one is whole, let that one go on alone. On it, with ${program} stopped:`,
-    `  ${peersLine(directory, port)}`,
+    `  ${suggestPeersFile(directory, port)}`,
     `  # Start ${program}. Then replace the others as above.`,
-    ...(own === undefined
+    ...(ownStateSteps === undefined
       ? ['If none is whole, begin a new cluster with the last backup:']
       : [
           `If none is whole, or this is the only one, ${how}. With ${program} stopped:`,
-          ...indented(own),
+          ...indent(ownStateSteps),
           'If only a backup is left, begin a new cluster with that:',
         ]),
-    ...indented(restore('BACKUP')),
+    ...indent(restoreNewCluster('BACKUP')),
   ];
 }
 
-/** What `ownStateLines` do. Entries after a snapshot are only in the log. */
-export function ownStateWords(program: Program): string {
+/**
+ * Summarizes the steps of `suggestOwnStateRecovery` as a clause. A backup may be newer than a snapshot, because later
+ * entries are only in the log.
+ */
+export function describeOwnStateRecovery(program: Program): string {
   return program === 'Vault'
     ? 'go on with vault.db, which has its data'
     : 'begin anew with its last snapshot, or with a backup if that is newer';
 }
 
-/** How a server goes on alone with the state beside its log. */
-export function ownStateLines(
+/** Returns the steps that restart a server on its own, from the state next to its log. */
+export function suggestOwnStateRecovery(
   program: Program,
-  names: ServerNames & { readonly ownState: string },
+  server: ServerDetails & { readonly ownState: string },
 ): readonly string[] {
-  const { state, fromState, restore, port } = COMMANDS[program];
-  const { isAlone, dataDirectory: directory = 'DATA-DIRECTORY' } = names;
-  if (fromState !== undefined) {
+  const { statePaths, startFromStateSteps, restoreNewCluster, port } = COMMANDS_BY_PROGRAM[program];
+  const { isAlone, dataDirectory: directory = 'DATA-DIRECTORY' } = server;
+  if (startFromStateSteps !== undefined) {
     const raft = `${directory}/raft`;
     const peers = [
       `mkdir ${raft} && chown --reference=${directory} ${raft}`,
-      // The others are in the state, too, and it would wait for them.
-      peersLine(directory, port),
+      // The state lists the other servers too, and this server would wait for them.
+      suggestPeersFile(directory, port),
     ];
-    return [...awayLines(['raft'], names).lines, ...(isAlone ? [] : peers), ...fromState];
+    return [...suggestMoveAside(['raft'], server).lines, ...(isAlone ? [] : peers), ...startFromStateSteps];
   }
-  const { place, lines } = awayLines(state, names);
-  const snapshot = `${place}/${names.ownState}`;
+  const { place, lines } = suggestMoveAside(statePaths, server);
+  const snapshot = `${place}/${server.ownState}`;
   const files = 'meta.json state.bin';
   return [
     ...lines,
-    // Without -b1, tar adds zeros after the end, which the programs refuse.
+    // Without -b1, tar pads the archive with zeros, which the programs reject.
     `(cd ${snapshot} && sha256sum ${files} > SHA256SUMS && tar -b1 -cf - ${files} SHA256SUMS | gzip > state.snap)`,
     `# Start ${program}, and wait until it is leader.`,
-    ...restore(`${snapshot}/state.snap`),
+    ...restoreNewCluster(`${snapshot}/state.snap`),
   ];
 }
 
-/** Tells a server that it is the only one. */
-function peersLine(directory: string, port: number): string {
+/** Returns the command that writes a `peers.json` with this server as the only member. */
+function suggestPeersFile(directory: string, port: number): string {
   return `echo '[{"id":"ITS-ID","address":"ITS-ADDRESS:${port}"}]' > ${directory}/raft/peers.json`;
 }
 
-/** Moves files of the data directory to a new place in it. */
-function awayLines(
+/**
+ * Returns the commands that move the state files into a new subdirectory of the data directory, and that subdirectory
+ * as `place`.
+ */
+function suggestMoveAside(
   state: readonly string[],
-  { dataDirectory: directory = 'DATA-DIRECTORY', filesThere }: ServerNames,
+  { dataDirectory: directory = 'DATA-DIRECTORY', filesThere }: ServerDetails,
 ): { readonly place: string; readonly lines: readonly string[] } {
-  const isThere = (name: string) => filesThere.includes(name);
-  const files = (state.some(isThere) ? state.filter(isThere) : state)
+  const isPresent = (name: string) => filesThere.includes(name);
+  const files = (state.some(isPresent) ? state.filter(isPresent) : state)
     .map((name) => `${directory}/${name}`)
     .join(' ');
-  const place = `${directory}/${freeName('damaged', filesThere)}`;
+  const place = `${directory}/${findUnusedName('damaged', filesThere)}`;
   return { place, lines: [`mkdir ${place} && mv ${files} ${place}/`] };
 }
 
-function indented(lines: readonly string[]): readonly string[] {
+function indent(lines: readonly string[]): readonly string[] {
   return lines.map((line) => `  ${line}`);
 }
 
-/** How a whole backup is used. `path` is quoted for a shell. */
-export function restoreFileLines(program: Program | undefined, path: string): readonly string[] {
-  const programs = program === undefined ? Object.values(COMMANDS) : [COMMANDS[program]];
+/** Returns instructions for restoring an intact backup. `path` is quoted for a shell. */
+export function suggestBackupRestore(program: Program | undefined, path: string): readonly string[] {
+  const programs =
+    program === undefined ? Object.values(COMMANDS_BY_PROGRAM) : [COMMANDS_BY_PROGRAM[program]];
   return [
     'This gives a running cluster its state:',
-    ...programs.map((each) => `  ${each.restoreFile(path)}`),
+    ...programs.map((each) => `  ${each.restoreRunningCluster(path)}`),
   ];
 }

@@ -4,92 +4,98 @@ import { Sha256 } from '../../../logfmt/sha256.ts';
 import type { ForeignFact, StateReport } from '../log-format.ts';
 import type { Program } from './value-words.ts';
 
-/** A backup has the two files of a snapshot, and their sums. */
-const DESCRIPTION = 'meta.json';
-const STATE = 'state.bin';
-const SUMS = 'SHA256SUMS';
+/** A backup contains the two files of a snapshot, and their checksums. */
+const META_FILE = 'meta.json';
+const STATE_FILE = 'state.bin';
+const CHECKSUMS_FILE = 'SHA256SUMS';
 
-/** Only Vault writes this: the sums, encrypted with its key. */
-const SEALED_SUMS = 'SHA256SUMS.sealed';
+/** The checksums encrypted with Vault's key. Only Vault writes this file. */
+const SEALED_CHECKSUMS_FILE = 'SHA256SUMS.sealed';
 
-/** How much is kept of a file. Of the state, the start shows the program; the others are shorter. */
-const KEPT_BYTES_MAX = 64 * 1024;
+/**
+ * How many leading bytes of each file are retained. The start of the state identifies the program, and the other
+ * files are shorter.
+ */
+const RETAINED_PREFIX_BYTES_MAX = 64 * 1024;
 
 /** A tar archive ends with this many blocks of zeros. */
 const END_BLOCKS = 2;
 
-interface Contents {
+interface ArchivedFile {
   readonly sum: Sha256;
   readonly start: Uint8Array;
 }
 
 /**
- * Checks what `consul snapshot save`, `nomad operator snapshot save` or `vault operator raft snapshot save` has written: a
- * tar archive. It comes decompressed and in pieces, because it can be larger than the memory.
+ * Checks the tar archive written by `consul snapshot save`, `nomad operator snapshot save` or `vault operator raft
+ * snapshot save`. It is fed decompressed and in chunks, because it can be larger than memory.
  */
-export class BackupCheck {
+export class BackupChecker {
   readonly #archive = new TarReader();
-  readonly #files = new Map<string, Contents>();
+  readonly #files = new Map<string, ArchivedFile>();
   readonly #onState: (bytes: Uint8Array) => void;
 
-  /** `onState` is called for each piece of the state in it. */
+  /** `onState` is called for each chunk of `state.bin`. */
   constructor(onState: (bytes: Uint8Array) => void = () => {}) {
     this.#onState = onState;
   }
 
-  add(chunk: Uint8Array): void {
+  feed(chunk: Uint8Array): void {
     for (const { name, bytes } of this.#archive.feed(chunk)) {
       const { sum, start } = this.#files.get(name) ?? { sum: new Sha256(), start: EMPTY_BYTES };
       sum.update(bytes);
-      if (name === STATE) this.#onState(bytes);
-      const more = bytes.subarray(0, KEPT_BYTES_MAX - start.length);
+      if (name === STATE_FILE) this.#onState(bytes);
+      const more = bytes.subarray(0, RETAINED_PREFIX_BYTES_MAX - start.length);
       this.#files.set(name, { sum, start: more.length === 0 ? start : concatBytes([start, more]) });
     }
   }
 
-  /** Whether what came so far can be a backup. */
+  /** Whether the bytes fed so far can be a backup. */
   get isBackup(): boolean {
-    return this.#files.size === 0 ? !this.#archive.isDamaged : this.#files.has(DESCRIPTION);
+    return this.#files.size === 0 ? !this.#archive.isDamaged : this.#files.has(META_FILE);
   }
 
-  /** Undefined if the backup does not show it. */
+  /** The program that wrote the backup; undefined if the backup does not show it. */
   get program(): Program | undefined {
-    if (this.#files.has(SEALED_SUMS)) return 'Vault';
-    const state = this.#start(STATE);
-    // Both begin with a map in MessagePack. That of Nomad is empty.
+    if (this.#files.has(SEALED_CHECKSUMS_FILE)) return 'Vault';
+    const state = this.#getFilePrefix(STATE_FILE);
+    // The states of Consul and Nomad both start with a MessagePack map. Nomad's is empty.
     if (decodeUtf8(state.subarray(2, 11)) === 'LastIndex') return 'Consul';
     return state[0] === 0x80 ? 'Nomad' : undefined;
   }
 
-  /** Call it once, at the end. `readingProblem` is why the rest could not be read. */
-  report(readingProblem: string | undefined): StateReport {
+  /**
+   * Returns the result of the check. Call it once, at the end. `readFailure` is the reason why the rest of the file
+   * could not be read, if any.
+   */
+  report(readFailure: string | undefined): StateReport {
     const { program } = this;
     const problems =
-      readingProblem === undefined ? [...this.#problems(), ...this.#padding()] : [readingProblem];
+      readFailure === undefined ? [...this.#checkFiles(), ...this.#checkPadding()] : [readFailure];
     return {
       ok: problems.length === 0,
-      facts: [...(program === undefined ? [] : [{ name: 'program', value: program }]), ...this.#facts()],
+      facts: [...(program === undefined ? [] : [{ name: 'program', value: program }]), ...this.#listFacts()],
       problems,
     };
   }
 
-  #problems(): readonly string[] {
+  #checkFiles(): readonly string[] {
     const sums = new Map(
-      decodeUtf8(this.#start(SUMS))
+      decodeUtf8(this.#getFilePrefix(CHECKSUMS_FILE))
         .split('\n')
         .map((line) => [line.slice(66), line.slice(0, 64)]),
     );
-    return [DESCRIPTION, STATE, SUMS].flatMap((name) => {
+    return [META_FILE, STATE_FILE, CHECKSUMS_FILE].flatMap((name) => {
       const file = this.#files.get(name);
       if (file === undefined) return `it has no ${name}`;
-      return name === SUMS || file.sum.finish() === sums.get(name)
+      return name === CHECKSUMS_FILE || file.sum.finish() === sums.get(name)
         ? []
         : `the checksum of ${name} does not match`;
     });
   }
 
-  /** The programs refuse a backup with "unread uncompressed bytes remain". */
-  #padding(): readonly string[] {
+  /** Reports extra zeros after the archive, which the programs reject with "unread uncompressed bytes remain". */
+  #checkPadding(): readonly string[] {
     return this.#archive.emptyBlocks <= END_BLOCKS
       ? []
       : [
@@ -97,24 +103,24 @@ export class BackupCheck {
         ];
   }
 
-  #facts(): readonly ForeignFact[] {
+  #listFacts(): readonly ForeignFact[] {
     try {
       const {
         Index: index,
         Term: term,
         Size: stateBytes,
-      } = JSON.parse(tryDecodeUtf8(this.#start(DESCRIPTION)) ?? '');
+      } = JSON.parse(tryDecodeUtf8(this.#getFilePrefix(META_FILE)) ?? '');
       return Object.entries({ index, term, stateBytes }).map(([name, value]) => ({
         name,
         value: String(value),
       }));
     } catch {
-      // Damaged, as the sums show.
+      // The file is damaged, which the checksums already report.
       return [];
     }
   }
 
-  #start(name: string): Uint8Array {
+  #getFilePrefix(name: string): Uint8Array {
     return this.#files.get(name)?.start ?? EMPTY_BYTES;
   }
 }

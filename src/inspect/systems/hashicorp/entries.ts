@@ -1,37 +1,39 @@
 import type { LogEntry } from '../foreign-entry.ts';
 import type { ForeignFact } from '../log-format.ts';
-import { Parts, type Place } from './parts.ts';
+import { ChunkAssembler, type RecordLocation } from './parts.ts';
 import type { RaftLog } from './raft-log.ts';
 import type { Program } from './value-words.ts';
-import { CONFIGURATION, commandIn, type Server, serversIn } from './words.ts';
+import { CONFIGURATION_LOG_TYPE, type ConfiguredServer, decodeServers, summarizeCommand } from './words.ts';
 
-/** The program is recognized by one of the first commands, or not at all. */
+/** How many commands are examined to identify the program before giving up. */
 const COMMANDS_TRIED_MAX = 100;
 
-/** Describes the entries of a log in their order, and remembers what they show about their cluster. */
-export class Entries {
-  readonly #parts = new Parts();
+/**
+ * Decodes the entries of a log in order, and collects what they show about the cluster: its program and its servers.
+ */
+export class EntryDecoder {
+  readonly #assembler = new ChunkAssembler();
   #program: Program | undefined;
   #commandsTried = 0;
-  #servers: readonly Server[] = [];
+  #servers: readonly ConfiguredServer[] = [];
 
   get facts(): readonly ForeignFact[] {
     return [
       ...(this.#program === undefined ? [] : [{ name: 'program', value: this.#program }]),
-      ...(this.#servers.length === 0 ? [] : [{ name: 'servers', value: serverList(this.#servers) }]),
+      ...(this.#servers.length === 0 ? [] : [{ name: 'servers', value: formatServerList(this.#servers) }]),
     ];
   }
 
-  take(log: RaftLog, place: Place): LogEntry {
-    if (log.type === CONFIGURATION) this.#servers = serversIn(log.data) ?? this.#servers;
+  decode(log: RaftLog, location: RecordLocation): LogEntry {
+    if (log.type === CONFIGURATION_LOG_TYPE) this.#servers = decodeServers(log.data) ?? this.#servers;
     if (log.type === 0 && this.#program === undefined && this.#commandsTried < COMMANDS_TRIED_MAX) {
       this.#commandsTried++;
-      this.#program = commandIn(log.data).program;
+      this.#program = summarizeCommand(log.data).program;
     }
-    return this.#parts.entry(log, place);
+    return this.#assembler.toEntry(log, location);
   }
 }
 
-export function serverList(servers: readonly Pick<Server, 'id' | 'address'>[]): string {
+export function formatServerList(servers: readonly Pick<ConfiguredServer, 'id' | 'address'>[]): string {
   return servers.map(({ id, address }) => `${id} at ${address}`).join(', ');
 }

@@ -1,49 +1,49 @@
 import { isBoltFile } from '../../../logfmt/containers/bbolt-pages.ts';
 import { measureMsgpack } from '../../../logfmt/containers/msgpack.ts';
 import type { ForeignFormat } from '../log-format.ts';
-import { continuation } from './continuation.ts';
-import { BoltReader, logIn } from './log.ts';
-import { Parts } from './parts.ts';
+import { PEERS_JSON_RECOVERY } from './continuation.ts';
+import { BoltReader, decodeBoltEntry } from './log.ts';
+import { ChunkAssembler } from './parts.ts';
 import { ProgramReplay } from './program-replay.ts';
-import { savedKeys } from './saved-keys.ts';
-import { withoutSecrets } from './secrets.ts';
+import { listSavedStates } from './saved-keys.ts';
+import { maskHashicorpSecrets } from './secrets.ts';
 import { VAULT_STATE } from './vault/state.ts';
-import { conclude } from './would-start.ts';
-import { writesOf } from './writes.ts';
+import { diagnoseHashicorpStartup } from './would-start.ts';
+import { extractHashicorpWrites } from './writes.ts';
 
 /**
- * The log of hashicorp/raft in a file of raft-boltdb, as Consul, Nomad, Vault and others have it. The bucket `logs` has an
- * entry for each index, the bucket `conf` the term and the vote. Entries have no checksums.
+ * The log of hashicorp/raft in a raft-boltdb file, as used by Consul, Nomad, Vault and others. The bucket `logs`
+ * contains one entry per index, and the bucket `conf` the term and the vote. Entries have no checksums.
  */
 export const RAFT_BOLTDB: ForeignFormat = {
   system: 'raft-boltdb',
   library: 'hashicorp/raft',
-  hasPrograms: true,
-  places: ['.', 'raft.db', 'raft/raft.db', 'server/raft/raft.db'],
+  isSharedByPrograms: true,
+  logDirectories: ['.', 'raft.db', 'raft/raft.db', 'server/raft/raft.db'],
   file: 'raft.db',
-  isStart: isBoltFile,
+  isLogStart: isBoltFile,
   isAppendOnly: false,
-  namesCluster: false,
+  recordsClusterId: false,
   hasOwnFirstConfiguration: true,
-  reader: (visitor) => new BoltReader(visitor),
-  recordBytes: measureMsgpack,
-  entryAt: (bytes, offset, earlier = []) => {
-    const parts = new Parts();
-    const read = (record: Uint8Array) => {
+  createReader: (visitor) => new BoltReader(visitor),
+  measureRecord: measureMsgpack,
+  decodeEntry: (bytes, offset, earlier = []) => {
+    const assembler = new ChunkAssembler();
+    const decodeRecord = (record: Uint8Array) => {
       const recordBytes = measureMsgpack(record);
-      const log = logIn(record.subarray(0, recordBytes));
-      return log && parts.entry(log, { offset, recordBytes });
+      const log = decodeBoltEntry(record.subarray(0, recordBytes));
+      return log && assembler.toEntry(log, { offset, recordBytes });
     };
-    return [...earlier, bytes].map(read).at(-1);
+    return [...earlier, bytes].map(decodeRecord).at(-1);
   },
-  withoutSecrets,
-  writes: () => writesOf,
-  replay: (start) => new ProgramReplay(start),
-  savedKeys: async (files) => await savedKeys('.', files),
+  maskSecrets: maskHashicorpSecrets,
+  createWritesExtractor: () => extractHashicorpWrites,
+  createReplay: (start) => new ProgramReplay(start),
+  listSavedStates: async (files) => await listSavedStates('.', files),
   state: { path: '../vault.db', format: VAULT_STATE },
-  continuation,
-  conclude: (log, files) =>
-    conclude(log, files, {
+  quorumLossRecovery: PEERS_JSON_RECOVERY,
+  diagnoseStartup: (log, files) =>
+    diagnoseHashicorpStartup(log, files, {
       raftDirectory: '.',
       onDamage: 'may not start on this log, or fail later when it needs the damaged entries',
     }),

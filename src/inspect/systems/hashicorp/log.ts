@@ -11,41 +11,43 @@ import { decodeMsgpack, isMsgpackMap } from '../../../logfmt/containers/msgpack.
 import type { Position } from '../../../logfmt/frame.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import type { ForeignFact, ForeignFile, ForeignReader, ForeignVisitor } from '../log-format.ts';
-import { Entries } from './entries.ts';
-import { goTimeMs, type RaftLog, timestampMs } from './raft-log.ts';
-import { stableFacts } from './stable.ts';
+import { EntryDecoder } from './entries.ts';
+import { decodeGoTimeMs, decodeMsgpackTimeMs, type RaftLog } from './raft-log.ts';
+import { listStableStoreFacts } from './stable.ts';
 
-/** How often reading begins again because the file has changed, without getting further. */
-const RACES_MAX = 200;
+/** How many times in a row reading may restart without progress because the file changed. */
+const REREADS_MAX = 200;
 
-/** No tree of pages is deeper. */
-const DEPTH_MAX = 32;
+/** The depth beyond which a page tree counts as damaged. */
+const TREE_DEPTH_MAX = 32;
 
-/** What a walk through the pages is for. */
-interface Walk {
+/** The parameters of a walk through a page tree. */
+interface TreeWalk {
   readonly meta: BoltMeta;
-  /** Smaller keys are skipped. */
+  /** The key at which the walk starts. Smaller keys are skipped. */
   readonly from: Uint8Array;
-  /** Handles the items of a leaf. False if they are no longer those of this transaction. */
-  readonly leaf: (items: readonly BoltItem[]) => Reading<boolean> | boolean;
+  /** Handles the items of a leaf. Returns false if they no longer belong to this transaction. */
+  readonly onLeaf: (items: readonly BoltItem[]) => Reading<boolean> | boolean;
 }
 
 /**
- * bbolt writes changed pages to places that no transaction needs any more, so the tree of a transaction is intact only
- * until the one after the next. A log grows at its end, and the other pages stay. So this reads on as long as each entry
- * continues the one before. Whenever that does not prove that a page is still the right one, it looks for a later
- * transaction, and then begins again after the last entry.
+ * Reads the entries of a raft-boltdb file, even while its server writes to it.
+ *
+ * bbolt writes changed pages over pages that no transaction needs anymore, so a transaction's tree is intact only
+ * until the second transaction after it. But a log grows at its end and its other pages stay unchanged, so the reader
+ * continues as long as each entry follows the previous one. Otherwise it checks for a later transaction and, if there
+ * is one, restarts after the last entry read.
  */
 export class BoltReader implements ForeignReader {
   readonly committedThrough = 0n;
   readonly #visitor: ForeignVisitor;
-  readonly #entries = new Entries();
+  readonly #entries = new EntryDecoder();
   #last: Position | undefined;
   #conf: ReadonlyMap<string, Uint8Array> = new Map();
-  /** Entries may be missing before the next one, because their page is damaged. */
+  /** Whether entries may be missing before the next one, because their page is damaged. */
   #mayLackEntries = true;
   #fileBytes = 0;
-  /** A damaged tree could send a walk in circles. */
+  /** The remaining read budget. It ends the walk if a damaged tree has a cycle. */
   #bytesLeft = 0;
   readonly #reportedPages = new Set<number>();
 
@@ -54,23 +56,23 @@ export class BoltReader implements ForeignReader {
   }
 
   get facts(): readonly ForeignFact[] {
-    return [...this.#entries.facts, ...stableFacts(this.#conf, uint64Of)];
+    return [...this.#entries.facts, ...listStableStoreFacts(this.#conf, decodeUint64BE)];
   }
 
   *read({ fileBytes }: ForeignFile): Reading<void> {
     this.#fileBytes = fileBytes;
     let meta: BoltMeta | undefined;
-    for (let races = 0; races < RACES_MAX; races++) {
+    for (let rereads = 0; rereads < REREADS_MAX; rereads++) {
       meta = yield* readBoltMeta();
-      const before = this.#last;
+      const previous = this.#last;
       if (meta !== undefined && (yield* this.#readBuckets(meta))) return yield* this.#checkMeta();
-      if (this.#last !== before) races = 0;
+      if (this.#last !== previous) rereads = 0;
     }
     const detail =
       meta === undefined
         ? 'both copies of its metadata are damaged'
         : 'it changes faster than it can be read';
-    this.#visitor.problem({
+    this.#visitor.onProblem({
       kind: 'not-a-log',
       offset: 0,
       length: fileBytes,
@@ -82,12 +84,12 @@ export class BoltReader implements ForeignReader {
   *#checkMeta(): Reading<void> {
     if ((yield* readBoltMeta())?.areBothCopiesIntact !== false) return;
     const detail = 'one of the two copies of the metadata is damaged, so the last entries may be missing';
-    this.#visitor.problem({ kind: 'damaged-page', offset: 0, length: 0, detail, fatal: false });
+    this.#visitor.onProblem({ kind: 'damaged-page', offset: 0, length: 0, detail, fatal: false });
   }
 
-  /** False if the transaction is over. */
+  /** Reads the buckets `conf` and `logs`. Returns false if a later transaction has superseded this one. */
   *#readBuckets(meta: BoltMeta): Reading<boolean> {
-    // Long pages are read twice: first to learn how long they are.
+    // Pages with overflow are read twice, the first time to learn their length.
     this.#bytesLeft = 2 * this.#fileBytes + meta.pageSize;
     const buckets: BoltItem[] = [];
     const from = new Uint8Array(0);
@@ -95,71 +97,74 @@ export class BoltReader implements ForeignReader {
       into.push(...items);
       return true;
     };
-    if (!(yield* this.#visit(meta.rootPage, { meta, from, leaf: collect(buckets) }))) return false;
+    if (!(yield* this.#walkTree(meta.rootPage, { meta, from, onLeaf: collect(buckets) }))) return false;
     const conf: BoltItem[] = [];
-    const confBucket = rootOf(buckets, 'conf');
-    if (confBucket !== undefined && !(yield* this.#visit(confBucket, { meta, from, leaf: collect(conf) })))
+    const confBucket = findBucketRoot(buckets, 'conf');
+    if (
+      confBucket !== undefined &&
+      !(yield* this.#walkTree(confBucket, { meta, from, onLeaf: collect(conf) }))
+    )
       return false;
-    if (!(yield* isCurrent(meta))) return false;
+    if (!(yield* isLatestTransaction(meta))) return false;
     this.#conf = new Map(conf.map((item) => [decodeUtf8(item.key), item.value]));
-    const logs = rootOf(buckets, 'logs');
+    const logs = findBucketRoot(buckets, 'logs');
     if (logs === undefined) {
       const detail = 'it has no bucket "logs", so it is not from raft-boltdb';
-      this.#visitor.problem({ kind: 'not-a-log', offset: 0, length: this.#fileBytes, detail, fatal: true });
+      this.#visitor.onProblem({ kind: 'not-a-log', offset: 0, length: this.#fileBytes, detail, fatal: true });
       return true;
     }
-    return yield* this.#visit(logs, {
+    return yield* this.#walkTree(logs, {
       meta,
-      from: keyOf(this.#last?.index ?? 0n),
-      leaf: (items) => this.#takeEntries(items, meta),
+      from: encodeIndexKey(this.#last?.index ?? 0n),
+      onLeaf: (items) => this.#acceptEntries(items, meta),
     });
   }
 
-  /** Goes through a tree of pages in the order of keys. */
-  *#visit(root: BucketRoot, walk: Walk, depth = 0): Reading<boolean> {
-    const page = typeof root === 'number' ? yield* this.#page(root, walk.meta, depth) : root;
+  /** Walks a page tree in key order. Returns false if a later transaction has superseded this one. */
+  *#walkTree(root: BucketRoot, walk: TreeWalk, depth = 0): Reading<boolean> {
+    const page = typeof root === 'number' ? yield* this.#readPage(root, walk.meta, depth) : root;
     switch (page.type) {
       case 'leaf': {
-        const taken = walk.leaf(page.items.filter(({ key }) => compareBytes(key, walk.from) >= 0));
-        return typeof taken === 'boolean' ? taken : yield* taken;
+        const result = walk.onLeaf(page.items.filter(({ key }) => compareBytes(key, walk.from) >= 0));
+        return typeof result === 'boolean' ? result : yield* result;
       }
       case 'branch':
         for (const [i, child] of page.children.entries()) {
           const next = page.children[i + 1];
           const isBefore = next !== undefined && compareBytes(next.key, walk.from) <= 0;
-          if (!isBefore && !(yield* this.#visit(child.page, walk, depth + 1))) return false;
+          if (!isBefore && !(yield* this.#walkTree(child.page, walk, depth + 1))) return false;
         }
         return true;
       case 'damaged':
-        if (!(yield* isCurrent(walk.meta))) return false;
-        this.#reportPage(typeof root === 'number' ? root : 0, walk.meta);
+        if (!(yield* isLatestTransaction(walk.meta))) return false;
+        this.#reportDamagedPage(typeof root === 'number' ? root : 0, walk.meta);
         return true;
     }
   }
 
-  *#page(number: number, meta: BoltMeta, depth: number): Reading<BoltPage> {
-    const reading = readBoltPage(number, meta);
+  *#readPage(pageId: number, meta: BoltMeta, depth: number): Reading<BoltPage> {
+    const reading = readBoltPage(pageId, meta);
     let step = reading.next();
     while (step.done !== true) {
       this.#bytesLeft -= step.value.length;
-      if (this.#bytesLeft < 0 || depth > DEPTH_MAX) return { type: 'damaged' };
+      if (this.#bytesLeft < 0 || depth > TREE_DEPTH_MAX) return { type: 'damaged' };
       step = reading.next(yield step.value);
     }
     return step.value;
   }
 
-  *#takeEntries(items: readonly BoltItem[], meta: BoltMeta): Reading<boolean> {
+  *#acceptEntries(items: readonly BoltItem[], meta: BoltMeta): Reading<boolean> {
     for (const { key, value, valueOffset } of items) {
-      const index = uint64Of(key);
-      const entry = logIn(value);
+      const index = decodeUint64BE(key);
+      const entry = decodeBoltEntry(value);
       const { index: lastIndex = 0n, term: lastTerm } = this.#last ?? {};
       if (index === lastIndex && entry?.term === lastTerm) continue;
       const isNext = entry?.index === index && index === lastIndex + 1n;
-      if (!isNext && !(yield* isCurrent(meta))) return false;
-      const place = { offset: valueOffset, length: 0, fatal: false };
+      if (!isNext && !(yield* isLatestTransaction(meta))) return false;
+      const region = { offset: valueOffset, length: 0, fatal: false };
       if (entry === undefined || entry.index !== index) {
         const detail = `entry ${index ?? ''} cannot be decoded`;
-        this.#visitor.problem({
+        this.#visitor.onProblem({
           kind: 'damaged-page',
           offset: valueOffset,
           length: value.length,
@@ -171,45 +176,45 @@ export class BoltReader implements ForeignReader {
       }
       if (index === lastIndex) {
         const detail = `a new leader has replaced entry ${index}, and maybe others before. Open the log again to see them`;
-        this.#visitor.problem({ kind: 'index-repeat', ...place, index, detail });
+        this.#visitor.onProblem({ kind: 'index-repeat', ...region, index, detail });
       } else if (!isNext && !this.#mayLackEntries) {
         const detail = `index ${index} follows ${lastIndex}: a snapshot has the entries between`;
-        this.#visitor.problem({ kind: 'index-gap', ...place, index: lastIndex + 1n, detail });
+        this.#visitor.onProblem({ kind: 'index-gap', ...region, index: lastIndex + 1n, detail });
       }
       this.#last = entry;
       this.#mayLackEntries = false;
-      this.#visitor.entry(this.#entries.take(entry, { offset: valueOffset, recordBytes: value.length }));
+      this.#visitor.onEntry(this.#entries.decode(entry, { offset: valueOffset, recordBytes: value.length }));
     }
     return true;
   }
 
-  #reportPage(page: number, { pageSize }: BoltMeta): void {
+  #reportDamagedPage(page: number, { pageSize }: BoltMeta): void {
     if (this.#reportedPages.has(page)) return;
     this.#reportedPages.add(page);
     const offset = Math.min(page * pageSize, this.#fileBytes);
-    const place = { offset, length: Math.min(pageSize, this.#fileBytes - offset) };
+    const region = { offset, length: Math.min(pageSize, this.#fileBytes - offset) };
     const detail = `page ${page} is damaged, and with it the entries that it has or leads to`;
-    this.#visitor.problem({ kind: 'damaged-page', ...place, detail, fatal: true });
+    this.#visitor.onProblem({ kind: 'damaged-page', ...region, detail, fatal: true });
     this.#mayLackEntries = true;
   }
 }
 
-/** Whether no later transaction has ended. */
-function* isCurrent({ transaction }: BoltMeta): Reading<boolean> {
+/** Whether no later transaction has been committed. */
+function* isLatestTransaction({ transaction }: BoltMeta): Reading<boolean> {
   return (yield* readBoltMeta())?.transaction === transaction;
 }
 
-function rootOf(buckets: readonly BoltItem[], name: string): BucketRoot | undefined {
+function findBucketRoot(buckets: readonly BoltItem[], name: string): BucketRoot | undefined {
   const bucket = buckets.find(({ key, isBucket }) => isBucket && decodeUtf8(key) === name);
   return bucket && decodeBucketRoot(bucket);
 }
 
-/** The entry in a value of the bucket `logs`. */
-export function logIn(bytes: Uint8Array): RaftLog | undefined {
+/** Decodes a value of the bucket `logs`. Returns undefined if it is not an entry. */
+export function decodeBoltEntry(bytes: Uint8Array): RaftLog | undefined {
   const fields = decodeMsgpack(bytes);
   if (!isMsgpackMap(fields)) return undefined;
-  const index = uint64In(fields.get('Index'));
-  const term = uint64In(fields.get('Term'));
+  const index = toUint64(fields.get('Index'));
+  const term = toUint64(fields.get('Term'));
   const type = fields.get('Type');
   const data = fields.get('Data') ?? EMPTY_BYTES;
   if (index === undefined || term === undefined || typeof type !== 'number' || !(data instanceof Uint8Array))
@@ -222,21 +227,21 @@ export function logIn(bytes: Uint8Array): RaftLog | undefined {
     type,
     data,
     extensions: extensions instanceof Uint8Array ? extensions : EMPTY_BYTES,
-    // Consul has them in Go's form.
-    timeMs: time instanceof Uint8Array ? (timestampMs(time) ?? goTimeMs(time)) : undefined,
+    // Consul writes the time in Go's binary form instead of as a MessagePack timestamp.
+    timeMs: time instanceof Uint8Array ? (decodeMsgpackTimeMs(time) ?? decodeGoTimeMs(time)) : undefined,
   };
 }
 
-function uint64In(value: unknown): bigint | undefined {
+function toUint64(value: unknown): bigint | undefined {
   return (typeof value === 'number' && value >= 0) || typeof value === 'bigint' ? BigInt(value) : undefined;
 }
 
-/** A number as bbolt's keys have it, with the highest byte first. */
-function uint64Of(key: Uint8Array | undefined): bigint | undefined {
+/** Decodes a big-endian uint64, as bbolt keys store it. */
+function decodeUint64BE(key: Uint8Array | undefined): bigint | undefined {
   return key?.length === 8 ? new DataView(key.buffer, key.byteOffset, 8).getBigUint64(0) : undefined;
 }
 
-function keyOf(index: bigint): Uint8Array {
+function encodeIndexKey(index: bigint): Uint8Array {
   const key = new Uint8Array(8);
   new DataView(key.buffer).setBigUint64(0, index);
   return key;

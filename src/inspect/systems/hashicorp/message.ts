@@ -5,30 +5,33 @@ import {
   measureMsgpack,
 } from '../../../logfmt/containers/msgpack.ts';
 
-/** A command as Consul and Nomad write it: a byte for its type, then its fields in MessagePack. */
-export interface Message {
+/** A command as Consul and Nomad write it: one byte for the message type, then the fields in MessagePack. */
+export interface MsgpackCommand {
   readonly type: number;
   readonly fields: MsgpackValue;
 }
 
-/** The highest bit of the type allows older versions to ignore the message. */
-const TYPE_BITS = 0x7f;
+/** Clears the highest bit of the type, a flag that lets older versions ignore the message. */
+const TYPE_MASK = 0x7f;
 
-/** Undefined if the command has another form. */
-export function messageIn(data: Uint8Array): Message | undefined {
-  const body = bodyOf(data);
+/** Returns undefined if the command has another form. */
+export function decodeMsgpackCommand(data: Uint8Array): MsgpackCommand | undefined {
+  const body = extractBody(data);
   const fields = decodeMsgpack(body);
   const isMessage = isMsgpackMap(fields) || Array.isArray(fields) || fields === null;
   if (!isMessage || measureMsgpack(body) !== body.length) return undefined;
-  return { type: messageType(data), fields };
+  return { type: getMessageType(data), fields };
 }
 
-export function messageType(data: Uint8Array): number {
-  return (data[0] ?? 0) & TYPE_BITS;
+export function getMessageType(data: Uint8Array): number {
+  return (data[0] ?? 0) & TYPE_MASK;
 }
 
-/** What follows the type. Of Consul's configuration entries, it is in a value of bytes, after their kind. */
-function bodyOf(data: Uint8Array): Uint8Array {
+/**
+ * Returns the encoded fields that follow the type byte. Consul's configuration entries wrap them in a byte string,
+ * after the entry's kind.
+ */
+function extractBody(data: Uint8Array): Uint8Array {
   const body = data.subarray(1);
   const inner = decodeMsgpack(body);
   if (!(inner instanceof Uint8Array) || measureMsgpack(body) !== body.length) return body;

@@ -1,22 +1,31 @@
 import type { Program } from './value-words.ts';
 
-/** What the operators of a program type. */
-export interface Commands {
+/** The shell commands and paths that the operators of one program use for recovery. */
+export interface OperatorCommands {
   readonly program: Program;
-  /** What a server has of the cluster, in its data directory. The rest stays: its id, keys and certificates. */
-  readonly state: readonly string[];
-  /** Where the id of a server is, if not in its data directory. */
-  readonly idIs: string;
-  /** Works also if the server is no member any more, because another one has gone on alone. */
+  /**
+   * The paths in the data directory that hold cluster state. A reset keeps everything else: the server's ID, keys and
+   * certificates.
+   */
+  readonly statePaths: readonly string[];
+  /** A clause that tells the operator where to find a server's ID. */
+  readonly idLocationHint: string;
+  /**
+   * Returns the command that removes a server. It also works if the server is no longer a member because another one
+   * was recovered alone.
+   */
   readonly removePeer: (id: string) => string;
-  /** Where the others reach it, by default. */
+  /** The default port on which the other servers reach this one. */
   readonly port: number;
-  /** Makes an empty server a member. */
-  readonly afterStart: readonly string[];
-  /** How it goes on with the state beside its log, if it only needs to start without a log. Others need a backup. */
-  readonly fromState?: readonly string[];
-  /** Gives a running cluster the state of a backup. */
-  readonly restoreFile: (path: string) => string;
-  /** Gives a new cluster the state of a backup. */
-  readonly restore: (backup: string) => readonly string[];
+  /** The steps that make an empty server a member after it has started. */
+  readonly joinSteps: readonly string[];
+  /**
+   * The steps that start a server from the state next to its log. Undefined if the program must restore that state as
+   * a backup instead.
+   */
+  readonly startFromStateSteps?: readonly string[];
+  /** Returns the command that restores a backup into a running cluster. */
+  readonly restoreRunningCluster: (path: string) => string;
+  /** Returns the commands that restore a backup into a new cluster. */
+  readonly restoreNewCluster: (backup: string) => readonly string[];
 }

@@ -1,81 +1,87 @@
 import { concatBytes } from '../../../lib/bytes.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ForeignPayload, LogEntry } from '../foreign-entry.ts';
-import { ForeignPart } from '../foreign-entry.ts';
+import { ForeignDetails } from '../foreign-entry.ts';
 import type { RaftLog } from './raft-log.ts';
-import { payloadOf } from './words.ts';
+import { decodeHashicorpPayload } from './words.ts';
 
-/** The parts that are kept to complete their commands. Programs refuse much shorter ones. */
-const KEPT_BYTES_MAX = 64 * 1024 * 1024;
+/** The limit on the buffered chunks of incomplete commands. The programs reject commands far below this size. */
+const BUFFERED_BYTES_MAX = 64 * 1024 * 1024;
 
-/** Where an entry is in its file, and what it takes there. */
-export interface Place {
+/** The offset and size of an entry's record in its file. */
+export interface RecordLocation {
   readonly offset: number;
   readonly recordBytes: number;
   readonly crc?: number;
 }
 
-/** Which part of a command an entry has (ChunkInfo of hashicorp/go-raftchunking). */
-interface Part {
-  readonly command: bigint;
-  readonly number: number;
+/** Identifies the chunk of a command that an entry contains (ChunkInfo of hashicorp/go-raftchunking). */
+interface ChunkInfo {
+  readonly commandId: bigint;
+  readonly sequence: number;
   readonly count: number;
 }
 
 /**
- * Puts commands together. Consul and Vault write one of more than 512 KiB in several entries, and carry it out at the last
- * of them. They forget unfinished ones when the term changes.
+ * Reassembles chunked commands. Consul and Vault split a command of more than 512 KiB across several entries and
+ * apply it at the last one. They discard incomplete commands when the term changes.
  */
-export class Parts {
+export class ChunkAssembler {
   readonly #commands = new Map<bigint, Map<number, Uint8Array>>();
   #term = 0n;
-  #keptBytes = 0;
+  #bufferedBytes = 0;
 
-  /** Entries must come in their order. The last part of a command describes all of it. */
-  entry(log: RaftLog, { offset, recordBytes, crc }: Place): LogEntry {
+  /**
+   * Converts a stored entry to a `LogEntry`. Entries must be passed in log order. The payload of a command's last
+   * chunk describes the complete command.
+   */
+  toEntry(log: RaftLog, { offset, recordBytes, crc }: RecordLocation): LogEntry {
     const { index, term, data } = log;
-    const part = partIn(log);
-    const whole = part === undefined ? data : this.#add(part, log);
-    const payload = () => {
-      if (whole === undefined) return partPayload(log, part);
-      return { ...payloadOf({ ...log, data: whole }), ...(part === undefined ? {} : { whole }) };
+    const chunk = decodeChunkInfo(log);
+    const whole = chunk === undefined ? data : this.#addChunk(chunk, log);
+    const decodePayload = () => {
+      if (whole === undefined) return createChunkPayload(log, chunk);
+      return {
+        ...decodeHashicorpPayload({ ...log, data: whole }),
+        ...(chunk === undefined ? {} : { whole }),
+      };
     };
-    const foreign = new ForeignPart(payload, recordBytes, { crc, partOf: part?.command });
+    const foreign = new ForeignDetails(decodePayload, recordBytes, { crc, partOf: chunk?.commandId });
     return { offset, index, term, command: data, foreign };
   }
 
-  /** The whole command, if this is the last part that it lacked. */
-  #add({ command, number, count }: Part, { term, data }: RaftLog): Uint8Array | undefined {
-    if (term !== this.#term || this.#keptBytes > KEPT_BYTES_MAX) {
+  /** Buffers a chunk. Returns the complete command if this was its last missing chunk. */
+  #addChunk({ commandId, sequence, count }: ChunkInfo, { term, data }: RaftLog): Uint8Array | undefined {
+    if (term !== this.#term || this.#bufferedBytes > BUFFERED_BYTES_MAX) {
       this.#commands.clear();
-      this.#keptBytes = 0;
+      this.#bufferedBytes = 0;
     }
     this.#term = term;
-    const parts = this.#commands.get(command) ?? new Map<number, Uint8Array>();
-    this.#commands.set(command, parts.set(number, data));
-    this.#keptBytes += data.length;
-    if (parts.size < count) return undefined;
-    this.#commands.delete(command);
-    const inOrder = [...parts].sort(([a], [b]) => a - b).map(([, bytes]) => bytes);
+    const chunks = this.#commands.get(commandId) ?? new Map<number, Uint8Array>();
+    this.#commands.set(commandId, chunks.set(sequence, data));
+    this.#bufferedBytes += data.length;
+    if (chunks.size < count) return undefined;
+    this.#commands.delete(commandId);
+    const inOrder = [...chunks].sort(([a], [b]) => a - b).map(([, bytes]) => bytes);
     const whole = concatBytes(inOrder);
-    this.#keptBytes -= whole.length;
+    this.#bufferedBytes -= whole.length;
     return whole;
   }
 }
 
-function partIn({ extensions }: RaftLog): Part | undefined {
+function decodeChunkInfo({ extensions }: RaftLog): ChunkInfo | undefined {
   const info = extensions.length === 0 ? undefined : ProtoMessage.decode(extensions);
   if (info === undefined || info.fieldNumbers.some((field) => field > 4)) return undefined;
-  const part = {
-    command: info.getUint64(1),
-    number: Number(info.getUint64(2)),
+  const chunk = {
+    commandId: info.getUint64(1),
+    sequence: Number(info.getUint64(2)),
     count: Number(info.getUint64(3)),
   };
-  return part.number < part.count ? part : undefined;
+  return chunk.sequence < chunk.count ? chunk : undefined;
 }
 
-function partPayload({ timeMs }: RaftLog, part: Part | undefined): ForeignPayload {
-  const words = part === undefined ? '' : `part ${part.number + 1} of ${part.count} of a command`;
+function createChunkPayload({ timeMs }: RaftLog, chunk: ChunkInfo | undefined): ForeignPayload {
+  const words = chunk === undefined ? '' : `part ${chunk.sequence + 1} of ${chunk.count} of a command`;
   return {
     kind: 'foreign',
     shownKind: 'command',

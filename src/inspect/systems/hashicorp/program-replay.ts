@@ -1,39 +1,42 @@
 import type { LogEntry } from '../foreign-entry.ts';
-import type { ForeignEffect, ForeignItem, ForeignReplay, ReplayStart } from '../foreign-replay.ts';
+import type { ForeignEffect, ForeignItem, ForeignReplay, ForeignReplayOptions } from '../foreign-replay.ts';
 import { ConsulReplay } from './consul/replay.ts';
-import { consulRequest } from './consul/words.ts';
+import { decodeConsulRequest } from './consul/words.ts';
 import { KeyReplay } from './replay.ts';
 
-/** What was saved of a program. */
-interface Saved {
+/** The replays that were initialized from a snapshot. */
+interface RestoredReplays {
   readonly consul: ConsulReplay | undefined;
   readonly keys: KeyReplay;
 }
 
-/** Carries out the commands of a program on hashicorp/raft. Its entries show which one it is. */
+/**
+ * Replays the log of any program built on hashicorp/raft. Consul's requests go to `ConsulReplay`, and all other
+ * entries to `KeyReplay`.
+ */
 export class ProgramReplay implements ForeignReplay {
-  readonly #start: ReplayStart;
+  readonly #options: ForeignReplayOptions;
   readonly #keys: KeyReplay;
   #consul: ConsulReplay | undefined;
 
-  constructor(start: ReplayStart, saved?: Saved) {
-    this.#start = start;
-    this.#keys = saved?.keys ?? new KeyReplay(start);
-    this.#consul = saved?.consul;
+  constructor(options: ForeignReplayOptions, restored?: RestoredReplays) {
+    this.#options = options;
+    this.#keys = restored?.keys ?? new KeyReplay(options);
+    this.#consul = restored?.consul;
   }
 
   apply(entry: LogEntry): ForeignEffect {
     const payload = entry.foreign?.payload;
     const data = payload?.whole === undefined ? entry.command : payload.whole;
-    const request = payload?.shownKind === 'command' && data !== null ? consulRequest(data) : undefined;
+    const request = payload?.shownKind === 'command' && data !== null ? decodeConsulRequest(data) : undefined;
     if (request === undefined) return this.#keys.apply(entry);
-    this.#consul ??= new ConsulReplay(this.#start);
+    this.#consul ??= new ConsulReplay(this.#options);
     const effect = this.#consul.apply(request, entry.index);
     const timeMs = payload?.timeMs;
     return timeMs === undefined ? effect : { ...effect, time: { timeMs, is: 'exact' } };
   }
 
-  items(): Iterable<ForeignItem> {
-    return this.#consul?.items() ?? this.#keys.items();
+  listItems(): Iterable<ForeignItem> {
+    return this.#consul?.items() ?? this.#keys.listItems();
   }
 }

@@ -7,74 +7,74 @@ import type {
   ForeignEffect,
   ForeignItem,
   ForeignReplay,
-  ReplayStart,
+  ForeignReplayOptions,
 } from '../foreign-replay.ts';
-import { keptValue } from '../kept-value.ts';
+import { copyOrFingerprint } from '../kept-value.ts';
 
-interface Item {
+interface StoredItem {
   readonly value: Uint8Array;
-  /** The entry that wrote it; 0n if it is not known. */
+  /** The index of the entry that wrote the value; 0 if unknown. */
   readonly index: bigint;
-  /** Written only if the key had this index before, which no entry has shown. */
+  /** Set if the write was conditional and the log cannot confirm it: the index that the key had to have before. */
   readonly assumedFrom?: bigint | undefined;
 }
 
 const CONDITION_HELD = 'its condition held';
 
-/** Applies the changes of keys in the log of Vault, Nomad or another program on hashicorp/raft. */
+/** Replays the key changes in the log of Vault, Nomad or another program built on hashicorp/raft. */
 export class KeyReplay implements ForeignReplay {
-  readonly #items = new Map<string, Item>();
+  readonly #items = new Map<string, StoredItem>();
   readonly #isWanted: (key: string) => boolean;
-  /** Keys whose state is known. Undefined if the log begins with its first entry: then all are. */
-  readonly #seen: Set<string> | undefined;
+  /** The keys whose state is known. Undefined if the log starts at its first entry, because then all keys are known. */
+  readonly #seenKeys: Set<string> | undefined;
 
-  constructor({ isWhole, isWanted }: ReplayStart) {
-    this.#seen = isWhole ? undefined : new Set();
+  constructor({ isWhole, isWanted }: ForeignReplayOptions) {
+    this.#seenKeys = isWhole ? undefined : new Set();
     this.#isWanted = isWanted;
   }
 
   apply({ index, foreign }: LogEntry): ForeignEffect {
     const payload = foreign?.payload;
-    const asked = payload?.changes ?? [];
+    const requested = payload?.changes ?? [];
     const time =
       payload?.timeMs === undefined ? {} : { time: { timeMs: payload.timeMs, is: 'exact' as const } };
-    const conditions = asked.filter(({ ifIndex }) => ifIndex !== undefined);
+    const conditions = requested.filter(({ ifIndex }) => ifIndex !== undefined);
     const isAssumed = conditions.some((condition) => !this.#isKnown(condition));
-    const isFalse = conditions.some(({ key, ifIndex }) => {
+    const hasFailedCondition = conditions.some(({ key, ifIndex }) => {
       const item = this.#items.get(key);
-      // Two writes cannot both replace the same one.
+      // Two conditional writes cannot both replace the same version.
       if (item?.assumedFrom !== undefined && ifIndex !== item.index) return ifIndex === item.assumedFrom;
       return this.#isSeen(key) && ifIndex !== (item?.index ?? 0n);
     });
-    if (isFalse) return { changes: [], refusal: 'its condition was false', ...time };
-    return { changes: asked.flatMap((change) => this.#change(change, index, isAssumed)), ...time };
+    if (hasFailedCondition) return { changes: [], refusal: 'its condition was false', ...time };
+    return { changes: requested.flatMap((change) => this.#applyChange(change, index, isAssumed)), ...time };
   }
 
-  /** Puts a key as it was saved. */
+  /** Sets a key directly, as when loading a saved state. */
   restore(key: string, value: Uint8Array, index: bigint, assumedFrom?: bigint): void {
-    this.#items.set(key, { value: keptValue(value, this.#isWanted(key)), index, assumedFrom });
+    this.#items.set(key, { value: copyOrFingerprint(value, this.#isWanted(key)), index, assumedFrom });
   }
 
-  *items(): Generator<ForeignItem> {
+  *listItems(): Generator<ForeignItem> {
     for (const key of [...this.#items.keys()].sort()) {
       const item = this.#items.get(key);
       if (item === undefined) continue;
-      const words = tryDecodeUtf8(item.value) === undefined ? { words: shown(item.value) } : {};
+      const words = tryDecodeUtf8(item.value) === undefined ? { words: formatStoredValue(item.value) } : {};
       yield { key, value: item.value, revision: Number(item.index) || undefined, ...words };
     }
   }
 
   #isSeen(key: string): boolean {
-    return this.#seen?.has(key) !== false;
+    return this.#seenKeys?.has(key) !== false;
   }
 
-  /** Whether the key is known. If its last change is in doubt, a client that gives the index of that confirms it. */
+  /** Whether a key's state is known. An assumed write counts as confirmed if a client's condition names its index. */
   #isKnown({ key, ifIndex }: KeyChange): boolean {
     const item = this.#items.get(key);
     return this.#isSeen(key) && (item?.assumedFrom === undefined || item.index === ifIndex);
   }
 
-  #change(change: KeyChange, index: bigint, isAssumed: boolean): readonly ForeignChange[] {
+  #applyChange(change: KeyChange, index: bigint, isAssumed: boolean): readonly ForeignChange[] {
     const { op, key, covers, isRead } = change;
     if (isRead === true) return [];
     if (!op.startsWith('delete')) return [this.#put(change, index, isAssumed)];
@@ -83,8 +83,8 @@ export class KeyReplay implements ForeignReplay {
       const isKnown = this.#isKnown({ ...change, key: each });
       const before = this.#items.get(each);
       this.#items.delete(each);
-      if (isAssumed) this.#seen?.delete(each);
-      else this.#seen?.add(each);
+      if (isAssumed) this.#seenKeys?.delete(each);
+      else this.#seenKeys?.add(each);
       if (before === undefined && isKnown) return [];
       return [
         {
@@ -103,17 +103,20 @@ export class KeyReplay implements ForeignReplay {
     const isKnown = this.#isKnown(change);
     const before = (isKnown && this.#items.get(key)?.value) || null;
     const verb = isKnown ? 'created' : 'written';
-    this.#seen?.add(key);
+    this.#seenKeys?.add(key);
     this.restore(key, bytes, index, isAssumed ? ifIndex : undefined);
     const describe = () => ({
-      words: before === null ? `${verb}: ${shown(bytes)}` : `${shown(before)} -> ${shown(bytes)}`,
+      words:
+        before === null
+          ? `${verb}: ${formatStoredValue(bytes)}`
+          : `${formatStoredValue(before)} -> ${formatStoredValue(bytes)}`,
     });
     return { key, before, after: bytes, assumes: isAssumed ? CONDITION_HELD : undefined, describe };
   }
 }
 
-/** A value for people: Vault encrypts them, and so does Nomad. */
-export function shown(value: Uint8Array): string {
+/** Formats a value as quoted text or, if it is binary like the encrypted values of Vault and Nomad, as its size. */
+export function formatStoredValue(value: Uint8Array): string {
   const text = tryDecodeUtf8(value);
   return text === undefined ? pluralize(value.length, 'byte') : quoteValue(text);
 }

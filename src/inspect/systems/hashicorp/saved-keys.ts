@@ -1,21 +1,27 @@
 import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import type { Reading } from '../../../logfmt/window.ts';
-import type { ForeignReplay, SavedKeys } from '../foreign-replay.ts';
+import type { ForeignReplay, SavedStateSource } from '../foreign-replay.ts';
 import type { ServerFiles } from '../log-format.ts';
-import { SavedRows } from './saved-rows.ts';
-import { problemIn, snapshotsIn } from './snapshots.ts';
-import { readVaultKeys, STATE_FILE } from './vault/state.ts';
+import { SnapshotLoader } from './saved-rows.ts';
+import { findSnapshotProblem, listHashicorpSnapshots } from './snapshots.ts';
+import { readVaultKeys, VAULT_DATABASE_FILE } from './vault/state.ts';
 
-/** The snapshots of Consul or Nomad, or the database of Vault. `raftDirectory` is `raft`, from the directory of the log. */
-export async function savedKeys(raftDirectory: string, files: ServerFiles): Promise<readonly SavedKeys[]> {
-  const snapshots = await snapshotsIn(raftDirectory, files);
-  const database = `${raftDirectory}/../${STATE_FILE}`;
+/**
+ * Lists the states from which a replay can start: the snapshots of Consul or Nomad, and Vault's database.
+ * `raftDirectory` is the path of `raft`, relative to the log directory.
+ */
+export async function listSavedStates(
+  raftDirectory: string,
+  files: ServerFiles,
+): Promise<readonly SavedStateSource[]> {
+  const snapshots = await listHashicorpSnapshots(raftDirectory, files);
+  const database = `${raftDirectory}/../${VAULT_DATABASE_FILE}`;
   return [
     ...snapshots.map(({ path, index, term }) => ({
       index,
       read: async (isWanted: (key: string) => boolean) => {
-        if ((await problemIn(path, files)) !== undefined) return undefined;
-        const replay = await files.read(`${path}/state.bin`, () => readRows(isWanted));
+        if ((await findSnapshotProblem(path, files)) !== undefined) return undefined;
+        const replay = await files.read(`${path}/state.bin`, () => readSnapshotRows(isWanted));
         return replay && { replay, index, term };
       },
     })),
@@ -23,12 +29,12 @@ export async function savedKeys(raftDirectory: string, files: ServerFiles): Prom
   ];
 }
 
-function* readRows(isWanted: (key: string) => boolean): Reading<ForeignReplay | undefined> {
-  const rows = new SavedRows(isWanted);
+function* readSnapshotRows(isWanted: (key: string) => boolean): Reading<ForeignReplay | undefined> {
+  const rows = new SnapshotLoader(isWanted);
   for (let position = 0; ; ) {
-    const piece = yield { position, length: SCAN_CHUNK_BYTES };
-    rows.add(piece);
-    position += piece.length;
-    if (piece.length < SCAN_CHUNK_BYTES) return rows.replay;
+    const chunk = yield { position, length: SCAN_CHUNK_BYTES };
+    rows.feed(chunk);
+    position += chunk.length;
+    if (chunk.length < SCAN_CHUNK_BYTES) return rows.replay;
   }
 }

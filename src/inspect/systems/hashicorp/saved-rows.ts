@@ -6,89 +6,91 @@ import {
   measureMsgpack,
 } from '../../../logfmt/containers/msgpack.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
-import type { ForeignReplay, ReplayStart } from '../foreign-replay.ts';
+import type { ForeignReplay, ForeignReplayOptions } from '../foreign-replay.ts';
 import { ConsulReplay } from './consul/replay.ts';
-import { messageType } from './message.ts';
-import { variableIn } from './nomad/words.ts';
+import { getMessageType } from './message.ts';
+import { decodeNomadVariable } from './nomad/words.ts';
 import { ProgramReplay } from './program-replay.ts';
 import { KeyReplay } from './replay.ts';
 
-/** A row at the start of some bytes, or how many bytes are necessary to read it. */
-type Row = { readonly length: number; readonly take: () => void } | number;
+/** A decoded row, whose `take` applies it, or else the number of bytes needed to decode it. */
+type RowResult = { readonly length: number; readonly take: () => void } | number;
 
-/** The first field of a message, if it has a length: the key in a row of Vault. */
-const FIRST_FIELD = 0x0a;
+/** The Protocol Buffers tag of a length-delimited field 1, which is the key in a Vault row. */
+const VAULT_KEY_TAG = 0x0a;
 
 /**
- * Reads the state in a snapshot, which comes in pieces. Consul and Nomad write a header in MessagePack, then rows, each a byte for
- * its type and its fields in MessagePack. Vault writes rows in Protocol Buffers, each behind its length.
+ * Loads the keys of a snapshot that is fed in chunks. Consul and Nomad write a MessagePack header and then rows, each
+ * a type byte followed by MessagePack fields. Vault writes length-prefixed rows in Protocol Buffers.
  */
-export class SavedRows {
-  readonly #start: ReplayStart;
+export class SnapshotLoader {
+  readonly #options: ForeignReplayOptions;
   readonly #keys: KeyReplay;
   #consul: ConsulReplay | undefined;
-  #rest: Uint8Array = EMPTY_BYTES;
-  #needed = 1;
-  #row: ((bytes: Uint8Array) => Row) | undefined;
+  #pending: Uint8Array = EMPTY_BYTES;
+  #neededBytes = 1;
+  #decodeRow: ((bytes: Uint8Array) => RowResult) | undefined;
   #isDamaged = false;
 
   constructor(isWanted: (key: string) => boolean) {
-    this.#start = { isWhole: true, isWanted };
-    this.#keys = new KeyReplay(this.#start);
+    this.#options = { isWhole: true, isWanted };
+    this.#keys = new KeyReplay(this.#options);
   }
 
-  /** The state, from which the log continues; undefined if what came is not all of it. */
+  /** A replay that starts from the loaded state; undefined if the snapshot is incomplete or damaged. */
   get replay(): ForeignReplay | undefined {
-    const isWhole = this.#row !== undefined && !this.#isDamaged && this.#rest.length === 0;
-    return isWhole ? new ProgramReplay(this.#start, { consul: this.#consul, keys: this.#keys }) : undefined;
+    const isComplete = this.#decodeRow !== undefined && !this.#isDamaged && this.#pending.length === 0;
+    return isComplete
+      ? new ProgramReplay(this.#options, { consul: this.#consul, keys: this.#keys })
+      : undefined;
   }
 
-  add(piece: Uint8Array): void {
-    let rest = this.#rest.length === 0 ? piece : concatBytes([this.#rest, piece]);
-    while (rest.length >= this.#needed && !this.#isDamaged) {
-      const row = this.#row?.(rest) ?? this.#begin(rest);
+  feed(chunk: Uint8Array): void {
+    let rest = this.#pending.length === 0 ? chunk : concatBytes([this.#pending, chunk]);
+    while (rest.length >= this.#neededBytes && !this.#isDamaged) {
+      const row = this.#decodeRow?.(rest) ?? this.#detectFormat(rest);
       if (typeof row === 'number') {
-        this.#needed = row;
+        this.#neededBytes = row;
         this.#isDamaged = row <= rest.length;
       } else {
         row.take();
         rest = rest.subarray(row.length);
-        this.#needed = 1;
+        this.#neededBytes = 1;
       }
     }
-    this.#rest = this.#isDamaged ? EMPTY_BYTES : rest;
+    this.#pending = this.#isDamaged ? EMPTY_BYTES : rest;
   }
 
-  #begin(bytes: Uint8Array): Row {
+  #detectFormat(bytes: Uint8Array): RowResult {
     const lengthBytes = bytes.findIndex((byte) => byte < 0x80) + 1;
     if (lengthBytes === 0 || lengthBytes === bytes.length) return bytes.length + 1;
-    if (bytes[lengthBytes] === FIRST_FIELD) {
-      this.#row = (rest) => this.#vaultRow(rest);
-      return this.#row(bytes);
+    if (bytes[lengthBytes] === VAULT_KEY_TAG) {
+      this.#decodeRow = (rest) => this.#decodeVaultRow(rest);
+      return this.#decodeRow(bytes);
     }
     const header = decodeMsgpackPrefix(bytes);
     if (header === undefined) return measureMsgpack(bytes);
-    this.#row = (rest) => this.#typedRow(rest);
-    // That of Nomad is empty.
+    this.#decodeRow = (rest) => this.#decodeMsgpackRow(rest);
+    // Only Consul's header has `LastIndex`. Nomad's is empty.
     if (isMsgpackMap(header.value) && header.value.has('LastIndex'))
-      this.#consul = new ConsulReplay(this.#start);
+      this.#consul = new ConsulReplay(this.#options);
     return { length: header.length, take: () => {} };
   }
 
-  #typedRow(bytes: Uint8Array): Row {
+  #decodeMsgpackRow(bytes: Uint8Array): RowResult {
     const body = bytes.subarray(1);
     const found = decodeMsgpackPrefix(body);
     if (found === undefined) return 1 + measureMsgpack(body);
-    return { length: 1 + found.length, take: () => this.#take(messageType(bytes), found.value) };
+    return { length: 1 + found.length, take: () => this.#restoreRow(getMessageType(bytes), found.value) };
   }
 
-  #take(type: number, fields: MsgpackValue): void {
+  #restoreRow(type: number, fields: MsgpackValue): void {
     if (this.#consul !== undefined) return this.#consul.restore({ type, fields });
-    const variable = variableIn(fields);
+    const variable = decodeNomadVariable(fields);
     if (variable !== undefined) this.#keys.restore(variable.key, variable.bytes, variable.index);
   }
 
-  #vaultRow(bytes: Uint8Array): Row {
+  #decodeVaultRow(bytes: Uint8Array): RowResult {
     const lengthBytes = bytes.findIndex((byte) => byte < 0x80) + 1;
     if (lengthBytes === 0) return bytes.length + 1;
     const rowBytes = bytes.subarray(0, lengthBytes).reduceRight((sum, byte) => sum * 128 + (byte & 127), 0);

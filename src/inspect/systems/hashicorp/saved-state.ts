@@ -1,15 +1,15 @@
 import type { StateReport } from '../log-format.ts';
 
-/** The state that a server loads when it starts, before it carries out the entries that follow. */
+/** The state that a server loads on startup, before it replays the later entries. */
 export interface SavedState {
-  /** What was checked, by the path from the directory of the log. */
+  /** The reports of the states that were checked, by path relative to the log directory. */
   readonly reports: ReadonlyMap<string, StateReport>;
-  /** The whole one, by its path from the data directory; undefined if there is none. */
+  /** The path of the intact state, relative to the data directory; undefined if there is none. */
   readonly path: string | undefined;
-  /** The last entry whose changes it has; undefined if there is no whole state. */
+  /** The index of the last entry applied to the state; undefined if there is no intact state. */
   readonly index: bigint | undefined;
-  /** The server would try to load a state, and end because none can be loaded. */
-  readonly isRefused: boolean;
-  /** `ID at ADDRESS` for each server, separated by commas; undefined if that is not known. */
+  /** Whether the server would try to load a state and exit because none is intact. */
+  readonly preventsStart: boolean;
+  /** `ID at ADDRESS` for each server, separated by commas; undefined if unknown. */
   readonly servers?: string | undefined;
 }

@@ -5,91 +5,102 @@ import {
   type MsgpackValue,
   measureMsgpack,
 } from '../../../logfmt/containers/msgpack.ts';
-import { type EntryContent, MASK, maskedEntry } from '../foreign-entry.ts';
+import { createMaskedEntry, type EntryContent, SECRET_MASK } from '../foreign-entry.ts';
 import { isProtobufCommand } from './consul/words.ts';
 import { isSecretValue } from './secret-values.ts';
-import { payloadOf } from './words.ts';
+import { decodeHashicorpPayload } from './words.ts';
 
-/** hashicorp/raft's LogType of a command. */
-const COMMAND = 0;
+/** The `LogType` of a command in hashicorp/raft. */
+const COMMAND_LOG_TYPE = 0;
 
 /**
- * An entry whose secrets are masked, in the messages of Consul and Nomad. Vault encrypts its values. Of a command in several
- * entries, no bytes are shown, because a secret can be in any part.
+ * Returns the entry with the secrets in Consul's and Nomad's messages masked. Vault's values are already encrypted. A
+ * chunked command shows no bytes at all, because a secret can be in any chunk.
  */
-export function withoutSecrets<Entry extends EntryContent>(entry: Entry): Entry {
+export function maskHashicorpSecrets<Entry extends EntryContent>(entry: Entry): Entry {
   const payload = entry.foreign?.payload;
   if (payload?.shownKind !== 'command') return entry;
   const { whole, timeMs } = payload;
-  if (whole === null) return maskedEntry(entry, MASK, () => payload);
+  if (whole === null) return createMaskedEntry(entry, SECRET_MASK, () => payload);
   const data = whole ?? entry.command;
-  // Those of Consul's peerings have secrets, and the words say only how long they are.
+  // Consul's peering messages contain secrets. Their description is safe, because it gives only their size.
   if (isProtobufCommand(data))
-    return maskedEntry(entry, concatBytes([data.subarray(0, 1), MASK]), () => payload);
+    return createMaskedEntry(entry, concatBytes([data.subarray(0, 1), SECRET_MASK]), () => payload);
   const masked = maskMessage(data);
-  const decode = () => (masked === data ? payload : payloadOf({ type: COMMAND, data: masked, timeMs }));
-  return maskedEntry(entry, whole === undefined ? masked : MASK, decode);
+  const decode = () =>
+    masked === data ? payload : decodeHashicorpPayload({ type: COMMAND_LOG_TYPE, data: masked, timeMs });
+  return createMaskedEntry(entry, whole === undefined ? masked : SECRET_MASK, decode);
 }
 
-/** A byte for the type, then the fields in MessagePack. */
+/** Masks a message that consists of a type byte and MessagePack fields. Returns `data` itself if nothing is masked. */
 function maskMessage(data: Uint8Array): Uint8Array {
   const body = data.subarray(1);
   const fields = decodeMsgpack(body);
   if (fields === undefined || measureMsgpack(body) !== body.length) return data;
-  // Consul's configuration entries are in a value of bytes, after their kind.
+  // Consul's configuration entries wrap their fields in a byte string, after the entry's kind.
   const isInner = fields instanceof Uint8Array;
   const inner = isInner ? fields.subarray(measureMsgpack(fields)) : body;
   const masked = maskFields(inner, isInner ? decodeMsgpack(inner) : fields);
   if (masked === inner) return data;
   const kind = isInner ? fields.subarray(0, measureMsgpack(fields)) : undefined;
-  return concatBytes([data.subarray(0, 1), kind === undefined ? masked : raw(concatBytes([kind, masked]))]);
+  return concatBytes([
+    data.subarray(0, 1),
+    kind === undefined ? masked : encodeMsgpackString(concatBytes([kind, masked])),
+  ]);
 }
 
 function maskFields(bytes: Uint8Array, fields: MsgpackValue | undefined): Uint8Array {
   const pieces: Uint8Array[] = [];
   let copiedTo = 0;
-  for (const secret of fields === undefined ? [] : secretsIn(fields)) {
+  for (const secret of fields === undefined ? [] : findSecrets(fields)) {
     const from = secret.byteOffset - bytes.byteOffset;
-    pieces.push(bytes.subarray(copiedTo, from - headBytes(bytes, from, secret.length)), raw(MASK));
+    pieces.push(
+      bytes.subarray(copiedTo, from - measureStringHeader(bytes, from, secret.length)),
+      encodeMsgpackString(SECRET_MASK),
+    );
     copiedTo = from + secret.length;
   }
   return pieces.length === 0 ? bytes : concatBytes([...pieces, bytes.subarray(copiedTo)]);
 }
 
-/** The secret values in a message, in its order. They are views of it. */
-function secretsIn(value: MsgpackValue, path = '', name = ''): readonly Uint8Array[] {
+/** Finds the secret values in a message, in order. They are views of the message's bytes. */
+function findSecrets(value: MsgpackValue, path = '', name = ''): readonly Uint8Array[] {
   if (value instanceof Uint8Array)
     return isSecretValue(value, path, name) || hasSecretsInside(value, path) ? [value] : [];
   if (isMsgpackMap(value)) {
     const key = value.get('Key');
     return [...value].flatMap(([field, each]) =>
-      // A value of the key-value store is called by its key.
-      secretsIn(
+      // In the key-value store, the key names the value.
+      findSecrets(
         each,
         `${path}.${field}`,
         field === 'Value' && key instanceof Uint8Array ? decodeUtf8(key) : field,
       ),
     );
   }
-  return Array.isArray(value) ? value.flatMap((each) => secretsIn(each, path, name)) : [];
+  return Array.isArray(value) ? value.flatMap((each) => findSecrets(each, path, name)) : [];
 }
 
-/** Some of Consul's configuration entries are fields in MessagePack inside a value. */
+/** Whether a byte string is itself MessagePack with secrets in it, as in some of Consul's configuration entries. */
 function hasSecretsInside(value: Uint8Array, path: string): boolean {
   const fields = decodeMsgpack(value);
-  return isMsgpackMap(fields) && measureMsgpack(value) === value.length && secretsIn(fields, path).length > 0;
+  return (
+    isMsgpackMap(fields) && measureMsgpack(value) === value.length && findSecrets(fields, path).length > 0
+  );
 }
 
-/** The length of the type and the length in front of a text, which has several forms. */
-function headBytes(bytes: Uint8Array, at: number, length: number): number {
+/**
+ * Returns the size of the MessagePack header (type and length) before the string at `at`. The header has several
+ * forms.
+ */
+function measureStringHeader(bytes: Uint8Array, at: number, length: number): number {
   if (length < 32 && bytes[at - 1] === 0xa0 + length) return 1;
-  const isHead = (type: number | undefined, ...types: readonly number[]) => types.includes(type ?? 0);
-  if (length < 2 ** 8 && bytes[at - 1] === length && isHead(bytes[at - 2], 0xc4, 0xd9)) return 2;
-  return isHead(bytes[at - 3], 0xc5, 0xda) ? 3 : 5;
+  const isHeaderType = (type: number | undefined, ...types: readonly number[]) => types.includes(type ?? 0);
+  if (length < 2 ** 8 && bytes[at - 1] === length && isHeaderType(bytes[at - 2], 0xc4, 0xd9)) return 2;
+  return isHeaderType(bytes[at - 3], 0xc5, 0xda) ? 3 : 5;
 }
 
-/** Bytes as a value of MessagePack. */
-function raw(bytes: Uint8Array): Uint8Array {
+function encodeMsgpackString(bytes: Uint8Array): Uint8Array {
   if (bytes.length < 32) return concatBytes([Uint8Array.of(0xa0 + bytes.length), bytes]);
   const head = new Uint8Array(5);
   head[0] = 0xdb;

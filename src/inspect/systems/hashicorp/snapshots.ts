@@ -1,22 +1,28 @@
+// Finds and checks the snapshots that hashicorp/raft keeps in `raft/snapshots`. Each is a directory with a
+// `meta.json` and a `state.bin`.
+
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import { Crc64 } from '../../../logfmt/containers/crc64.ts';
 import type { Position } from '../../../logfmt/frame.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import type { ServerFiles, StateReport } from '../log-format.ts';
-import { serverList } from './entries.ts';
+import { formatServerList } from './entries.ts';
 import type { SavedState } from './saved-state.ts';
 
-/** TERM-INDEX-MILLISECONDS: a directory with the state after the entry at INDEX. Others are not finished. */
-const SNAPSHOT_NAME = /^(\d+)-(\d+)-\d+$/;
+/**
+ * `TERM-INDEX-MILLISECONDS`: a directory with the state after the entry at INDEX. Directories with other names are
+ * unfinished snapshots.
+ */
+const SNAPSHOT_NAME_PATTERN = /^(\d+)-(\d+)-\d+$/;
 
-export function snapshotIndex(name: string): bigint | undefined {
-  const digits = SNAPSHOT_NAME.exec(name)?.[2];
+export function parseSnapshotIndex(name: string): bigint | undefined {
+  const digits = SNAPSHOT_NAME_PATTERN.exec(name)?.[2];
   return digits === undefined ? undefined : BigInt(digits);
 }
 
-/** What `meta.json` says of the state beside it. */
-interface Description {
+/** What `meta.json` records about the `state.bin` next to it. */
+interface SnapshotMeta {
   readonly bytes: number;
   /** CRC-64, in base64. */
   readonly crc: string;
@@ -25,16 +31,19 @@ interface Description {
 
 interface Snapshot extends Position {
   readonly name: string;
-  /** From the directory of the log. */
+  /** The path relative to the log directory. */
   readonly path: string;
 }
 
-/** The newest first. */
-export async function snapshotsIn(raftDirectory: string, files: ServerFiles): Promise<readonly Snapshot[]> {
+/** Lists the snapshots, newest first. */
+export async function listHashicorpSnapshots(
+  raftDirectory: string,
+  files: ServerFiles,
+): Promise<readonly Snapshot[]> {
   const directory = `${raftDirectory}/snapshots`;
   return (await files.list(directory))
     .flatMap((name) => {
-      const [, term, index] = SNAPSHOT_NAME.exec(name) ?? [];
+      const [, term, index] = SNAPSHOT_NAME_PATTERN.exec(name) ?? [];
       if (term === undefined || index === undefined) return [];
       return { name, path: `${directory}/${name}`, term: BigInt(term), index: BigInt(index) };
     })
@@ -42,17 +51,17 @@ export async function snapshotsIn(raftDirectory: string, files: ServerFiles): Pr
 }
 
 /**
- * Checks the snapshots in `raft/snapshots` as a server does when it starts: it takes the newest that is whole. Those without a
- * readable `meta.json` are not there for it.
+ * Checks the snapshots as a starting server does, which loads the newest intact one. The server ignores snapshots
+ * without a readable `meta.json`.
  */
-export async function readSnapshots(raftDirectory: string, files: ServerFiles): Promise<SavedState> {
+export async function checkSnapshots(raftDirectory: string, files: ServerFiles): Promise<SavedState> {
   const directory = `${raftDirectory}/snapshots`;
   const reports = new Map<string, StateReport>();
   let isRefused = false;
-  for (const { name, path, index } of await snapshotsIn(raftDirectory, files)) {
-    const described = await files.read(`${path}/meta.json`, readDescription);
-    const problem = await problemIn(path, files, described);
-    // A running server deletes old ones.
+  for (const { name, path, index } of await listHashicorpSnapshots(raftDirectory, files)) {
+    const meta = await files.read(`${path}/meta.json`, readSnapshotMeta);
+    const problem = await findSnapshotProblem(path, files, meta);
+    // A running server may just have deleted this old snapshot.
     if (problem !== undefined && !(await files.list(directory)).includes(name)) continue;
     const facts = [{ name: 'index', value: String(index) }];
     reports.set(path, { ok: problem === undefined, facts, problems: problem === undefined ? [] : [problem] });
@@ -61,29 +70,29 @@ export async function readSnapshots(raftDirectory: string, files: ServerFiles): 
         reports,
         path: `raft/snapshots/${name}`,
         index,
-        isRefused: false,
-        servers: described?.servers,
+        preventsStart: false,
+        servers: meta?.servers,
       };
-    isRefused ||= described !== undefined;
+    isRefused ||= meta !== undefined;
   }
-  return { reports, path: undefined, index: undefined, isRefused };
+  return { reports, path: undefined, index: undefined, preventsStart: isRefused };
 }
 
-/** Why a server cannot load a snapshot. */
-export async function problemIn(
+/** Returns why a server cannot load a snapshot, or undefined if it can. */
+export async function findSnapshotProblem(
   path: string,
   files: ServerFiles,
-  described?: Description,
+  meta?: SnapshotMeta,
 ): Promise<string | undefined> {
-  const { bytes, crc } = described ?? (await files.read(`${path}/meta.json`, readDescription)) ?? {};
+  const { bytes, crc } = meta ?? (await files.read(`${path}/meta.json`, readSnapshotMeta)) ?? {};
   if (bytes === undefined) return 'its meta.json is missing or damaged';
-  const state = await files.read(`${path}/state.bin`, readSum);
+  const state = await files.read(`${path}/state.bin`, computeStateChecksum);
   if (state === undefined) return 'its state.bin is missing';
   if (state.bytes !== bytes) return `its state.bin has ${state.bytes} bytes instead of ${bytes}`;
   return state.crc === crc ? undefined : 'the checksum of its state.bin does not match';
 }
 
-function* readDescription(fileBytes: number): Reading<Description | undefined> {
+function* readSnapshotMeta(fileBytes: number): Reading<SnapshotMeta | undefined> {
   const text = tryDecodeUtf8(yield { position: 0, length: fileBytes });
   try {
     const {
@@ -97,22 +106,22 @@ function* readDescription(fileBytes: number): Reading<Description | undefined> {
     return {
       bytes,
       crc,
-      servers: serverList(listed.map(({ ID: id, Address: address }) => ({ id, address }))),
+      servers: formatServerList(listed.map(({ ID: id, Address: address }) => ({ id, address }))),
     };
   } catch {
-    // Damaged, as the caller reports.
+    // The caller reports the file as damaged.
     return undefined;
   }
 }
 
-function* readSum(): Reading<Pick<Description, 'bytes' | 'crc'>> {
+function* computeStateChecksum(): Reading<Pick<SnapshotMeta, 'bytes' | 'crc'>> {
   const sum = new Crc64();
   let bytes = 0;
   for (;;) {
-    const piece = yield { position: bytes, length: SCAN_CHUNK_BYTES };
-    sum.update(piece);
-    bytes += piece.length;
-    if (piece.length < SCAN_CHUNK_BYTES) break;
+    const chunk = yield { position: bytes, length: SCAN_CHUNK_BYTES };
+    sum.update(chunk);
+    bytes += chunk.length;
+    if (chunk.length < SCAN_CHUNK_BYTES) break;
   }
   const value = new DataView(new ArrayBuffer(8));
   value.setBigUint64(0, sum.value);

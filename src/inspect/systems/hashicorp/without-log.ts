@@ -1,36 +1,40 @@
-import type { ServerFiles, WithoutLog } from '../log-format.ts';
-import { ownStateLines, ownStateWords, replaceLines } from './advice.ts';
-import { readSnapshots } from './snapshots.ts';
-import { dataDirectoryAround } from './would-start.ts';
+import type { MissingLogCase, ServerFiles } from '../log-format.ts';
+import { describeOwnStateRecovery, suggestOwnStateRecovery, suggestServerReplacement } from './advice.ts';
+import { checkSnapshots } from './snapshots.ts';
+import { findQuotedDataDirectory } from './would-start.ts';
 
-/** Consul has `raft` in its data directory, Nomad in `server`. Both write this file there at their first start. */
-const PLACES = ['raft/peers.info', 'server/raft/peers.info', 'peers.info'] as const;
+/**
+ * Consul and Nomad write `peers.info` into `raft` on their first start. Consul has that directory in its data
+ * directory, Nomad in `server`.
+ */
+const PEERS_INFO_PATHS = ['raft/peers.info', 'server/raft/peers.info', 'peers.info'] as const;
 
-/** Servers of Consul and Nomad without `raft.db`, or with an empty one. */
-export const WITHOUT_RAFT_DB: readonly WithoutLog[] = PLACES.map((file) => ({
+/** How to recognize and recover a Consul or Nomad server whose `raft.db` is missing or empty. */
+export const MISSING_RAFT_DB_CASES: readonly MissingLogCase[] = PEERS_INFO_PATHS.map((file) => ({
   file,
-  isHarmless: true,
-  advice: adviseWithoutLog,
+  isSafeToStart: true,
+  suggestRecovery: suggestRecoveryWithoutLog,
 }));
 
-async function adviseWithoutLog(files: ServerFiles): Promise<readonly string[]> {
-  const { path: ownState, isRefused } = await readSnapshots('.', files);
+async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly string[]> {
+  const { path: ownState, preventsStart } = await checkSnapshots('.', files);
   const program = (await files.list('.')).includes('version') ? 'Nomad' : 'Consul';
-  const dataDirectory = dataDirectoryAround(files);
-  const names = { id: undefined, isAlone: false, dataDirectory, filesThere: await files.list('..') };
-  if (isRefused)
+  const dataDirectory = findQuotedDataDirectory(files);
+  const server = { id: undefined, isAlone: false, dataDirectory, filesThere: await files.list('..') };
+  if (preventsStart)
     return [
       `raft.db is missing or empty, and the snapshots are damaged, so ${program} would not start.`,
-      ...replaceLines(program, { ...names, ownState }),
+      ...suggestServerReplacement(program, { ...server, ownState }),
     ];
-  const others =
+  const restartAdvice =
     'raft.db is missing or empty. If the other servers run, start this one: they send it everything.';
-  if (ownState === undefined) return [others, 'If it is the only one, start it and restore the last backup.'];
-  // With its snapshots in place, it would run, but from term 1 on. It would delete its next ones, because these have a higher
-  // term, and then lack the entries between.
+  if (ownState === undefined)
+    return [restartAdvice, 'If it is the only one, start it and restore the last backup.'];
+  // With its snapshots in place, the server would run but restart from term 1. It would then delete its new
+  // snapshots, because the old ones have a higher term, and so lose the entries in between.
   return [
-    others,
-    `If it is the only one, do not start it yet, but ${ownStateWords(program)}. With ${program} stopped:`,
-    ...ownStateLines(program, { ...names, ownState }).map((line) => `  ${line}`),
+    restartAdvice,
+    `If it is the only one, do not start it yet, but ${describeOwnStateRecovery(program)}. With ${program} stopped:`,
+    ...suggestOwnStateRecovery(program, { ...server, ownState }).map((line) => `  ${line}`),
   ];
 }

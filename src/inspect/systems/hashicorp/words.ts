@@ -1,69 +1,87 @@
+// Describes the entries of a hashicorp/raft log, whichever program wrote them.
+
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { decodeMsgpack, isMsgpackMap, type MsgpackMap } from '../../../logfmt/containers/msgpack.ts';
 import type { ForeignPayload } from '../foreign-entry.ts';
-import { consulCommand } from './consul/words.ts';
-import { nomadCommand } from './nomad/words.ts';
+import { summarizeConsulCommand } from './consul/words.ts';
+import { summarizeNomadCommand } from './nomad/words.ts';
 import type { RaftLog } from './raft-log.ts';
-import { bytesWords, type Command, textWords, wordsOf } from './value-words.ts';
-import { vaultCommand } from './vault/words.ts';
+import { type CommandSummary, formatByteCount, formatMsgpackValue, formatTextOrSize } from './value-words.ts';
+import { summarizeVaultCommand } from './vault/words.ts';
 
-/** The kinds of hashicorp/raft's LogType. Those of 2 and 3 are no longer written. */
-const KINDS = ['command', 'noop', 'configuration', 'configuration', 'noop', 'configuration'] as const;
-const BARRIER = 4;
-export const CONFIGURATION = 5;
+/** The entry kind for each `LogType` of hashicorp/raft. Types 2 and 3 are no longer written. */
+const KINDS_BY_LOG_TYPE = [
+  'command',
+  'noop',
+  'configuration',
+  'configuration',
+  'noop',
+  'configuration',
+] as const;
+const BARRIER_LOG_TYPE = 4;
+export const CONFIGURATION_LOG_TYPE = 5;
 
-/** Interprets the data of an entry. Never fails: what is not understood is described by its length. */
-export function payloadOf({ type, data, timeMs }: Pick<RaftLog, 'type' | 'data' | 'timeMs'>): ForeignPayload {
+/** Decodes the data of an entry. Never fails: unrecognized data is described by its length. */
+export function decodeHashicorpPayload({
+  type,
+  data,
+  timeMs,
+}: Pick<RaftLog, 'type' | 'data' | 'timeMs'>): ForeignPayload {
   const common = {
     kind: 'foreign',
-    shownKind: KINDS[type] ?? 'unknown',
+    shownKind: KINDS_BY_LOG_TYPE[type] ?? 'unknown',
     ...(timeMs === undefined ? {} : { timeMs }),
   } as const;
   if (common.shownKind === 'command') {
-    const { words, changes, client } = commandIn(data);
+    const { words, changes, client } = summarizeCommand(data);
     return { ...common, words, changes, ...(client === undefined ? {} : { client }) };
   }
-  const words = type === CONFIGURATION ? configurationWords(data) : type === BARRIER ? 'barrier' : '';
+  const words =
+    type === CONFIGURATION_LOG_TYPE
+      ? describeConfiguration(data)
+      : type === BARRIER_LOG_TYPE
+        ? 'barrier'
+        : '';
   return { ...common, words, changes: [] };
 }
 
-/** Each program has its own commands. They are recognized by their form. */
-export function commandIn(data: Uint8Array): Command {
+/** Summarizes a command by trying each program's format in turn. */
+export function summarizeCommand(data: Uint8Array): CommandSummary {
   return (
-    nomadCommand(data) ??
-    consulCommand(data) ??
-    vaultCommand(data) ??
-    jsonCommand(data) ?? { words: textWords(data), changes: [] }
+    summarizeNomadCommand(data) ??
+    summarizeConsulCommand(data) ??
+    summarizeVaultCommand(data) ??
+    summarizeJsonCommand(data) ?? { words: formatTextOrSize(data), changes: [] }
   );
 }
 
-export interface Server {
+export interface ConfiguredServer {
   readonly id: string;
   readonly address: string;
   readonly role: string;
 }
 
-function configurationWords(data: Uint8Array): string {
-  const servers = serversIn(data);
+function describeConfiguration(data: Uint8Array): string {
+  const servers = decodeServers(data);
   return (
-    servers?.map(({ id, address, role }) => `${role} ${id} at ${address}`).join(', ') ?? bytesWords(data)
+    servers?.map(({ id, address, role }) => `${role} ${id} at ${address}`).join(', ') ?? formatByteCount(data)
   );
 }
 
-/** The servers in the data of a configuration; undefined if they are in an older form. */
-export function serversIn(data: Uint8Array): readonly Server[] | undefined {
+/** Decodes the servers in a configuration entry. Returns undefined if the entry has an older format. */
+export function decodeServers(data: Uint8Array): readonly ConfiguredServer[] | undefined {
   const configuration = decodeMsgpack(data);
   const servers = isMsgpackMap(configuration) ? configuration.get('Servers') : undefined;
   if (!Array.isArray(servers)) return undefined;
   return servers.filter(isMsgpackMap).map((server: MsgpackMap) => ({
-    id: wordsOf(server.get('ID')),
-    address: wordsOf(server.get('Address')),
+    id: formatMsgpackValue(server.get('ID')),
+    address: formatMsgpackValue(server.get('Address')),
     role: ['voter', 'learner', 'staging'][Number(server.get('Suffrage') ?? 0)] ?? 'server',
   }));
 }
 
-/** Many small stores: JSON with an operation, a key and a value. */
-function jsonCommand(data: Uint8Array): Command | undefined {
+/** Summarizes a JSON command with an operation, a key and a value, as many small stores write. */
+function summarizeJsonCommand(data: Uint8Array): CommandSummary | undefined {
   const text = tryDecodeUtf8(data);
   if (text === undefined || !text.startsWith('{')) return undefined;
   try {
@@ -76,7 +94,7 @@ function jsonCommand(data: Uint8Array): Command | undefined {
     };
     return { words: text, changes: [change] };
   } catch {
-    // It is not JSON, which is as good as any other command.
+    // A command does not have to be JSON.
     return undefined;
   }
 }

@@ -1,73 +1,83 @@
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { quoteShellArg } from '../../../lib/text/shell-word.ts';
 import type { Reading } from '../../../logfmt/window.ts';
-import { type CheckedLog, type Conclusion, factIn, type ServerFiles } from '../log-format.ts';
-import { replaceLines, type ServerNames } from './advice.ts';
+import { type CheckedLog, findFact, type ServerFiles, type StartupDiagnosis } from '../log-format.ts';
+import { type ServerDetails, suggestServerReplacement } from './advice.ts';
 import type { SavedState } from './saved-state.ts';
-import { readSnapshots } from './snapshots.ts';
+import { checkSnapshots } from './snapshots.ts';
 import type { Program } from './value-words.ts';
-import { readVaultState, STATE_FILE } from './vault/state.ts';
+import { readVaultState, VAULT_DATABASE_FILE } from './vault/state.ts';
 
-/** What is particular to the kind of log. */
-export interface Store {
-  /** `raft`, from the directory of the log. */
+/** What the diagnosis needs to know about the log store, which is raft-boltdb or raft-wal. */
+export interface LogStoreDetails {
+  /** The path of `raft`, relative to the log directory. */
   readonly raftDirectory: string;
-  /** What happens if a server starts on a damaged log. */
+  /** What happens if a server starts on a damaged log, as a clause. */
   readonly onDamage: string;
-  /** Why the server would not start, from other files of the log. */
+  /** Why the server would not start, according to the store's other files. */
   readonly failure?: string | undefined;
-  /** Reads the index of the last entry again. Only for a log that accepts no entry after a gap. */
+  /** Rereads the index of the last entry. Defined only for a store that rejects an entry after a gap. */
   readonly readLast?: () => Promise<bigint | undefined>;
 }
 
-/** `raft` with the log in it, or `raft/wal`, at the end of a path. */
-const RAFT_DIRECTORY = /(^|\/)raft(\/wal)?\/?$/;
+/** Matches a path that ends in `raft` or `raft/wal`. */
+const RAFT_DIRECTORY_PATTERN = /(^|\/)raft(\/wal)?\/?$/;
 
-/** Whether a server of Consul, Nomad or Vault would start on its files, and what its operators do if not. */
-export async function conclude(log: CheckedLog, files: ServerFiles, store: Store): Promise<Conclusion> {
+/** Predicts whether a Consul, Nomad or Vault server would start on its files, and advises its operator if not. */
+export async function diagnoseHashicorpStartup(
+  log: CheckedLog,
+  files: ServerFiles,
+  store: LogStoreDetails,
+): Promise<StartupDiagnosis> {
   if (!log.isWhole && log.ok) return { states: new Map(), advice: [] };
   const { raftDirectory } = store;
-  const around = await files.list(`${raftDirectory}/..`);
-  const program = programIn(log) ?? programAround(around, await files.list(raftDirectory));
+  const dataDirectoryNames = await files.list(`${raftDirectory}/..`);
+  const program =
+    findRecordedProgram(log) ?? inferProgramFromFiles(dataDirectoryNames, await files.list(raftDirectory));
   const state =
     program === 'Vault'
       ? await readVaultState(`${raftDirectory}/..`, files)
-      : await readSnapshots(raftDirectory, files);
-  const isCopy = !around.includes('serf') && !around.includes('node-id');
-  const onStart = log.isWhole
+      : await checkSnapshots(raftDirectory, files);
+  const isCopy = !dataDirectoryNames.includes('serf') && !dataDirectoryNames.includes('node-id');
+  const startupFailure = log.isWhole
     ? (store.failure ??
-      withoutState(log, files, { state, program }) ??
-      failureOf(log, state, isCopy) ??
-      (await shortLog(log, state, store)))
+      findMissingVaultState(log, files, { state, program }) ??
+      findStateFailure(log, state, isCopy) ??
+      (await findLogBehindState(log, state, store)))
     : undefined;
   const onDamage = log.first === undefined ? 'would not start, because its log is damaged' : store.onDamage;
-  const failure = onStart ?? (log.ok ? undefined : onDamage);
+  const failure = startupFailure ?? (log.ok ? undefined : onDamage);
   if (failure === undefined) {
-    const [whole, damaged] = [true, false].map((ok) =>
+    const [intact, damaged] = [true, false].map((ok) =>
       [...state.reports].filter(([, each]) => each.ok === ok),
     );
-    const instead = state.index === undefined ? 'from its log' : 'with the one before';
+    const fallback = state.index === undefined ? 'from its log' : 'with the one before';
     const notes = (damaged ?? []).map(
       ([path, { problems }]) =>
-        `${path.replace(raftDirectory, 'raft')} is damaged: ${problems.join(', ')}. The server starts ${instead}.`,
+        `${path.replace(raftDirectory, 'raft')} is damaged: ${problems.join(', ')}. The server starts ${fallback}.`,
     );
-    return { states: new Map(whole), advice: [...notes, ...missingPart(log, state, program)] };
+    return { states: new Map(intact), advice: [...notes, ...describeMissingFiles(log, state, program)] };
   }
-  const names = { ...(await namesOf(log, files, { state, store, program })), filesThere: around };
+  const server = {
+    ...(await collectServerDetails(log, files, { state, store, program })),
+    filesThere: dataDirectoryNames,
+  };
   const advice =
     program === undefined
       ? ['Remove it from its cluster, move its raft directory away, and start it again as a new server.']
-      : replaceLines(program, names);
+      : suggestServerReplacement(program, server);
   return { states: state.reports, failure: `${program ?? 'The server'} ${failure}.`, advice };
 }
 
-/** Why the server would not start, although its log is whole. */
-function failureOf(
+/**
+ * Returns why the server would not start despite an intact log: its state is damaged, or ends before the log starts.
+ */
+function findStateFailure(
   { first }: CheckedLog,
-  { reports, index, isRefused }: SavedState,
+  { reports, index, preventsStart }: SavedState,
   isCopy: boolean,
 ): string | undefined {
-  if (isRefused) return 'would not start, because its state is damaged';
+  if (preventsStart) return 'would not start, because its state is damaged';
   if (first === undefined || first.index <= (index ?? 0n) + 1n || (reports.size === 0 && isCopy))
     return undefined;
   const state = index === undefined ? 'it has no snapshot' : `its state ends with entry ${index}`;
@@ -75,38 +85,39 @@ function failureOf(
 }
 
 /**
- * A server continues after its state, unless a leader sends what is missing. `raft.db` may have a gap there, but `raft/wal` refuses the next entry: "non-monotonic log
- * entries".
+ * Reports a log that ends before the state. A server appends after its state, unless a leader sends the missing
+ * entries. `raft.db` allows that gap, but `raft/wal` rejects the next entry with "non-monotonic log entries".
  */
-async function shortLog(
+async function findLogBehindState(
   { last }: CheckedLog,
   { index }: SavedState,
-  { readLast }: Store,
+  { readLast }: LogStoreDetails,
 ): Promise<string | undefined> {
-  const isShort = (end: bigint | undefined) => end !== undefined && index !== undefined && end < index;
-  // A running server may have written to both since the log was read.
-  if (readLast === undefined || !isShort(last?.index)) return undefined;
+  const isBehindState = (end: bigint | undefined) => end !== undefined && index !== undefined && end < index;
+  // Reread the log, because a running server may have written to both the log and the state in the meantime.
+  if (readLast === undefined || !isBehindState(last?.index)) return undefined;
   const end = await readLast();
-  if (!isShort(end)) return undefined;
+  if (!isBehindState(end)) return undefined;
   return `may stay sealed or without a leader: its log ends with entry ${end}, but its state has entry ${index}`;
 }
 
-/** Vault without the state in `vault.db` starts, but as a new server, and makes an empty file. */
-function withoutState(
+/** Reports a missing or empty `vault.db`. Vault then starts as a new server and creates an empty file. */
+function findMissingVaultState(
   { last }: CheckedLog,
   { directory }: ServerFiles,
-  found: { readonly state: SavedState; readonly program: Program | undefined },
+  context: { readonly state: SavedState; readonly program: Program | undefined },
 ): string | undefined {
-  if (found.program !== 'Vault' || last === undefined || !RAFT_DIRECTORY.test(directory)) return undefined;
-  const hasState = [...found.state.reports.values()].some(
-    ({ ok, facts }) => !ok || factIn(facts, 'keys') !== '0',
+  if (context.program !== 'Vault' || last === undefined || !RAFT_DIRECTORY_PATTERN.test(directory))
+    return undefined;
+  const hasState = [...context.state.reports.values()].some(
+    ({ ok, facts }) => !ok || findFact(facts, 'keys') !== '0',
   );
   if (hasState) return undefined;
-  return `also needs ${STATE_FILE}, which is missing or empty here. If this is only a copy of the log, copy that file too. Without it, Vault would run, but stay sealed and uninitialized`;
+  return `also needs ${VAULT_DATABASE_FILE}, which is missing or empty here. If this is only a copy of the log, copy that file too. Without it, Vault would run, but stay sealed and uninitialized`;
 }
 
-/** What has to be there too, if only a part of the files was copied. */
-function missingPart(
+/** Describes the files that the server also needs, in case only some of its files were copied. */
+function describeMissingFiles(
   { first }: CheckedLog,
   { reports }: SavedState,
   program: Program | undefined,
@@ -114,7 +125,7 @@ function missingPart(
   if (reports.size > 0) return [];
   if (program === 'Vault')
     return [
-      `Vault also needs ${STATE_FILE}, which is not beside this log. Without it, it would not start as a member.`,
+      `Vault also needs ${VAULT_DATABASE_FILE}, which is not beside this log. Without it, it would not start as a member.`,
     ];
   if (first === undefined || first.index === 1n) return [];
   const name = program ?? 'its server';
@@ -123,41 +134,50 @@ function missingPart(
   ];
 }
 
-function programIn({ facts }: CheckedLog): Program | undefined {
-  const written = factIn(facts, 'program');
+function findRecordedProgram({ facts }: CheckedLog): Program | undefined {
+  const written = findFact(facts, 'program');
   return written === 'Consul' || written === 'Nomad' || written === 'Vault' ? written : undefined;
 }
 
-/** By the names in the data directory and in `raft`, if no entry can be read. */
-function programAround(around: readonly string[], raft: readonly string[]): Program | undefined {
-  if (around.includes(STATE_FILE)) return 'Vault';
-  if (!around.includes('serf')) return undefined;
-  return raft.includes('version') ? 'Nomad' : 'Consul';
+/** Infers the program from the names in the data directory and in `raft`, for a log whose entries do not show it. */
+function inferProgramFromFiles(
+  dataDirectoryNames: readonly string[],
+  raftDirectoryNames: readonly string[],
+): Program | undefined {
+  if (dataDirectoryNames.includes(VAULT_DATABASE_FILE)) return 'Vault';
+  if (!dataDirectoryNames.includes('serf')) return undefined;
+  return raftDirectoryNames.includes('version') ? 'Nomad' : 'Consul';
 }
 
-async function namesOf(
+async function collectServerDetails(
   { ok, facts, last }: CheckedLog,
   files: ServerFiles,
-  found: { readonly state: SavedState; readonly store: Store; readonly program: Program | undefined },
-): Promise<Omit<ServerNames, 'filesThere'>> {
-  const { state, store, program } = found;
+  context: {
+    readonly state: SavedState;
+    readonly store: LogStoreDetails;
+    readonly program: Program | undefined;
+  },
+): Promise<Omit<ServerDetails, 'filesThere'>> {
+  const { state, store, program } = context;
   const id = (await files.read(`${store.raftDirectory}/../node-id`, readText))?.trim();
-  // A log that is damaged or too short may lack others that joined. Vault has them in its state, too.
-  const hasAll = ok && (last?.index ?? 0n) >= (state.index ?? 0n);
-  const inState = hasAll || (program === 'Vault' && state.path !== undefined) ? state.servers : undefined;
-  const servers = ((hasAll ? factIn(facts, 'servers') : undefined) ?? inState)?.split(', ') ?? [];
+  // A damaged or short log may miss servers that joined later. Vault also lists them in its state.
+  const isLogComplete = ok && (last?.index ?? 0n) >= (state.index ?? 0n);
+  const stateServers =
+    isLogComplete || (program === 'Vault' && state.path !== undefined) ? state.servers : undefined;
+  const servers =
+    ((isLogComplete ? findFact(facts, 'servers') : undefined) ?? stateServers)?.split(', ') ?? [];
   return {
     id,
     isAlone: servers.length === 1 && (id === undefined || servers[0]?.startsWith(`${id} at `) === true),
-    dataDirectory: dataDirectoryAround(files),
+    dataDirectory: findQuotedDataDirectory(files),
     ownState: state.path,
   };
 }
 
-/** Quoted for a shell; undefined if the files are not in `raft`. */
-export function dataDirectoryAround({ directory }: ServerFiles): string | undefined {
-  return RAFT_DIRECTORY.test(directory)
-    ? quoteShellArg(directory.replace(RAFT_DIRECTORY, '') || '.')
+/** Returns the data directory, quoted for a shell, or undefined if the log is not inside `raft`. */
+export function findQuotedDataDirectory({ directory }: ServerFiles): string | undefined {
+  return RAFT_DIRECTORY_PATTERN.test(directory)
+    ? quoteShellArg(directory.replace(RAFT_DIRECTORY_PATTERN, '') || '.')
     : undefined;
 }
 

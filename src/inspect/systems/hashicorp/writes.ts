@@ -1,20 +1,20 @@
 import type { EntryWrites } from '../entry-writes.ts';
 import type { KeyChange, LogEntry } from '../foreign-entry.ts';
 
-/** Deletes and locks write no value. */
-const WITH_VALUE: ReadonlySet<string> = new Set(['put', 'set', 'cas', 'lock', 'unlock']);
+/** The operations that write a value. */
+const OPERATIONS_WITH_VALUE: ReadonlySet<string> = new Set(['put', 'set', 'cas', 'lock', 'unlock']);
 
-export function writesOf({ foreign }: LogEntry): EntryWrites {
+export function extractHashicorpWrites({ foreign }: LogEntry): EntryWrites {
   const { shownKind: kind = 'unknown', client, changes = [] } = foreign?.payload ?? {};
-  return { kind, client, changes: changes.map(writeOf) };
+  return { kind, client, changes: changes.map(toWrite) };
 }
 
-function writeOf({ op, key, group, value, bytes, isRead }: KeyChange) {
+function toWrite({ op, key, group, value, bytes, isRead }: KeyChange) {
   return {
     op,
     key,
     group,
     isRead: isRead === true,
-    ...(WITH_VALUE.has(op) ? { valueBytes: bytes?.length ?? Buffer.byteLength(value) } : {}),
+    ...(OPERATIONS_WITH_VALUE.has(op) ? { valueBytes: bytes?.length ?? Buffer.byteLength(value) } : {}),
   };
 }

@@ -1,12 +1,16 @@
+// Flattens a protobuf-encoded Kubernetes object into paths and values, using a small built-in schema of the common
+// types.
+
 import { tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { pluralize } from '../../../../lib/text/counted.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 
 /**
- * The fields of the common types by their numbers in k8s.io/api (generated.proto): `number:name`, and `(Type)` for a message.
- * `*` marks a list, `?` a truth value, and `-` a field that is left out. Other fields are shown by their numbers.
+ * The fields of the common types, numbered as in k8s.io/api (generated.proto). A field is written `number:name`, with
+ * `(Type)` for a message. `*` marks a list, `?` a boolean, and `-` a field to omit. Unlisted fields are shown by
+ * number.
  */
-const TYPES: Readonly<Record<string, string>> = {
+const SCHEMAS: Readonly<Record<string, string>> = {
   Object: '1:metadata(Meta)',
   Meta: `1:name 2:generateName 3:namespace 4:- 5:uid 6:resourceVersion 7:generation 8:created(Time) 9:deletion(Time)
     10:deletionGracePeriodSeconds 11:labels(Map) 12:annotations(Map) 13:owners*(Owner) 14:finalizers* 17:-`,
@@ -94,36 +98,36 @@ const TYPES: Readonly<Record<string, string>> = {
   NamespaceStatus: '1:phase',
 };
 
-/** Deeper messages are shown as bytes: no object of Kubernetes has any. */
+/** The nesting limit. Deeper messages are shown as bytes; no real Kubernetes object has any. */
 const DEPTH_MAX = 40;
 
-interface Field {
+interface FieldSchema {
   readonly name: string;
   readonly type: string | undefined;
   readonly mark: string | undefined;
 }
 
-const parsed = new Map<string, ReadonlyMap<number, Field>>();
+const parsedSchemas = new Map<string, ReadonlyMap<number, FieldSchema>>();
 
-function fieldsOf(type: string): ReadonlyMap<number, Field> {
-  const known = parsed.get(type);
-  if (known !== undefined) return known;
-  const found = (TYPES[type] ?? '').matchAll(/(\d+):([\w-]+)([*?])?(?:\((\w+)\))?/g);
+function getFieldSchemas(type: string): ReadonlyMap<number, FieldSchema> {
+  const cached = parsedSchemas.get(type);
+  if (cached !== undefined) return cached;
+  const found = (SCHEMAS[type] ?? '').matchAll(/(\d+):([\w-]+)([*?])?(?:\((\w+)\))?/g);
   const fields = new Map(
     Array.from(found, ([, number, name = '', mark, inner]) => [Number(number), { name, mark, type: inner }]),
   );
-  parsed.set(type, fields);
+  parsedSchemas.set(type, fields);
   return fields;
 }
 
-/** The values in an object by their paths, such as `spec.containers.web.image`. */
-export function fieldTree(kind: string, object: ProtoMessage): ReadonlyMap<string, string> {
+/** Returns the values of an object by path, such as `spec.containers.web.image`. */
+export function flattenKubernetesObject(kind: string, object: ProtoMessage): ReadonlyMap<string, string> {
   const leaves = new Map<string, string>();
-  addMessage(leaves, object, { type: kind in TYPES ? kind : 'Object', path: '', depth: 0 });
+  addMessage(leaves, object, { type: kind in SCHEMAS ? kind : 'Object', path: '', depth: 0 });
   return leaves;
 }
 
-interface Place {
+interface FieldContext {
   readonly type: string | undefined;
   readonly path: string;
   readonly depth: number;
@@ -132,68 +136,75 @@ interface Place {
 function addMessage(
   leaves: Map<string, string>,
   message: ProtoMessage,
-  { type = '', path, depth }: Place,
+  { type = '', path, depth }: FieldContext,
 ): void {
-  const fields = fieldsOf(type);
+  const fields = getFieldSchemas(type);
   for (const number of message.fieldNumbers) {
     const { name, mark, type: inner } = fields.get(number) ?? { name: String(number) };
     if (name === '-') continue;
     const values = message.getValues(number);
-    const names = mark === '*' || values.length > 1 ? elementNames(values) : undefined;
+    const names = mark === '*' || values.length > 1 ? nameListElements(values) : undefined;
     values.forEach((value, i) => {
-      const place = {
+      const context = {
         type: inner,
         path: `${path}${name}${names === undefined ? '' : `.${names[i]}`}`,
         depth,
       };
-      if (typeof value !== 'bigint') addBytes(leaves, value, place);
-      else if (mark === '?') leaves.set(place.path, String(value !== 0n));
-      // Most numbers that are not known are 0, because they are not set.
-      else if (fields.has(number) || value !== 0n) leaves.set(place.path, String(BigInt.asIntN(64, value)));
+      if (typeof value !== 'bigint') addBytes(leaves, value, context);
+      else if (mark === '?') leaves.set(context.path, String(value !== 0n));
+      // Hide zeros in unlisted fields: most of them are simply unset.
+      else if (fields.has(number) || value !== 0n) leaves.set(context.path, String(BigInt.asIntN(64, value)));
     });
   }
 }
 
-/** Lists are sorted by what their elements are called, so that a new one does not change the paths of others. */
-function elementNames(values: readonly (bigint | Uint8Array)[]): readonly string[] {
+/**
+ * Returns a path segment for each list element: its name if all names are usable and unique, otherwise its position.
+ * With names, inserting an element does not change the paths of the others.
+ */
+function nameListElements(values: readonly (bigint | Uint8Array)[]): readonly string[] {
   const names = values.map((value) =>
     typeof value === 'bigint' ? '' : (ProtoMessage.decode(value)?.getString(1) ?? ''),
   );
-  const areNames = names.every((name) => /^[\w./:-]+$/.test(name)) && new Set(names).size === names.length;
-  return areNames ? names : names.map((_, i) => String(i));
+  const areUsableNames =
+    names.every((name) => /^[\w./:-]+$/.test(name)) && new Set(names).size === names.length;
+  return areUsableNames ? names : names.map((_, i) => String(i));
 }
 
-function addBytes(leaves: Map<string, string>, bytes: Uint8Array, { type, path, depth }: Place): void {
+function addBytes(leaves: Map<string, string>, bytes: Uint8Array, { type, path, depth }: FieldContext): void {
   if (bytes.length === 0) return;
   const message = depth < DEPTH_MAX ? ProtoMessage.decode(bytes) : undefined;
-  const text = printable(bytes);
+  const text = toPrintableText(bytes);
   if (type === 'Time') {
-    const time = timeIn(message);
+    const time = decodeKubernetesTime(message);
     if (time !== undefined) leaves.set(path, new Date(time).toISOString());
   } else if (type === 'Map' || type === 'Quantities') {
     const value = type === 'Map' ? message?.getBytes(2) : message?.getMessage(2)?.getBytes(1);
     leaves.set(
       `${path}.${message?.getString(1) ?? ''}`,
-      printable(value ?? bytes) ?? pluralize(bytes.length, 'byte'),
+      toPrintableText(value ?? bytes) ?? pluralize(bytes.length, 'byte'),
     );
   } else if (message !== undefined && (type !== undefined || text === undefined || text.startsWith('\n')))
-    // A message whose first field is a text can look like one.
+    // A message whose first field is a string starts with the tag 0x0a, a newline, so it can pass for text.
     addMessage(leaves, message, { type, path: `${path}.`, depth: depth + 1 });
   else leaves.set(path, text ?? pluralize(bytes.length, 'byte'));
 }
 
-function printable(bytes: Uint8Array): string | undefined {
+function toPrintableText(bytes: Uint8Array): string | undefined {
   const text = tryDecodeUtf8(bytes);
   return text === undefined || /[^\P{Cc}\n\r\t]/u.test(text) ? undefined : text;
 }
 
-/** meta/v1.Time in milliseconds: seconds = 1, nanoseconds = 2. */
-export function timeIn(time: ProtoMessage | undefined): number | undefined {
+/**
+ * Decodes a meta/v1.Time (seconds = 1, nanoseconds = 2) to epoch milliseconds. Returns undefined if it is unset or
+ * out of range.
+ */
+export function decodeKubernetesTime(time: ProtoMessage | undefined): number | undefined {
   const seconds = Number(time?.getUint64(1) ?? 0n);
-  // Later ones are no times.
+  // A value beyond the year 9999 is not a real timestamp.
   if (time === undefined || seconds === 0 || seconds > SECONDS_MAX) return undefined;
   return seconds * 1000 + Math.floor(Number(time.getUint64(2)) / 1_000_000);
 }
 
-/** The end of the year 9999. */
+/** The end of the year 9999, in epoch seconds. */
 const SECONDS_MAX = 253_402_300_799;

@@ -1,39 +1,48 @@
+// Decodes and summarizes the Kubernetes objects that are stored as etcd values. Numbers passed to `getMessage` and
+// `getString` are protobuf field numbers.
+
 import { decodeUtf8, encodeUtf8, startsWith, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { FieldReader, ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
-import { fieldTree, timeIn } from './kubernetes-tree.ts';
+import { decodeKubernetesTime, flattenKubernetesObject } from './kubernetes-tree.ts';
 
-/** Before an object in Protocol Buffers (runtime.Unknown: the type = 1, the object = 2). Custom resources are JSON. */
-const MAGIC = encodeUtf8('k8s\0');
+/**
+ * The prefix of a protobuf-encoded object. A runtime.Unknown envelope follows (type = 1, object = 2). Custom
+ * resources are JSON instead.
+ */
+const PROTOBUF_PREFIX = encodeUtf8('k8s\0');
 
-/** Before a value that Kubernetes has encrypted: `k8s:enc:PROVIDER:VERSION:KEY:`, then bytes. */
-const ENCRYPTED = encodeUtf8('k8s:enc:');
+/** The prefix of a value that Kubernetes has encrypted: `k8s:enc:PROVIDER:VERSION:KEY:`, then the ciphertext. */
+const ENCRYPTED_PREFIX = encodeUtf8('k8s:enc:');
 
-/** An object that Kubernetes keeps in etcd. */
+/** A Kubernetes object as stored in etcd. */
 export interface KubernetesObject {
   readonly kind: string;
-  /** What people look for first, by name: image, phase, replicas. */
+  /** The summary fields that people look for first, such as image, phase and replicas. */
   readonly fields: ReadonlyMap<string, string>;
-  /** All values by their paths, without the record of who wrote which. */
+  /** All values by path, except `managedFields`. */
   readonly tree: ReadonlyMap<string, string>;
 }
 
-/** Undefined if the value is not an object of Kubernetes. */
-export function kubernetesObject(value: Uint8Array): KubernetesObject | undefined {
-  if (startsWith(value, MAGIC)) return inProtobuf(value.subarray(MAGIC.length));
-  if (startsWith(value, ENCRYPTED)) return encrypted(value);
-  return value[0] === CURLY ? inJson(value) : undefined;
+/** Decodes an etcd value as a Kubernetes object, or returns undefined if it is not one. */
+export function decodeKubernetesObject(value: Uint8Array): KubernetesObject | undefined {
+  if (startsWith(value, PROTOBUF_PREFIX)) return decodeProtobufObject(value.subarray(PROTOBUF_PREFIX.length));
+  if (startsWith(value, ENCRYPTED_PREFIX)) return decodeEncryptedHeader(value);
+  return value[0] === OPEN_BRACE ? decodeCustomResource(value) : undefined;
 }
 
-function encrypted(value: Uint8Array): KubernetesObject {
-  const head = decodeUtf8(value.subarray(ENCRYPTED.length, ENCRYPTED.length + 200));
-  const [how = ''] = /^(?:[\w.-]+:){0,3}/.exec(head) ?? [];
-  const fields = new Map([['key', how.slice(0, -1)]]);
+function decodeEncryptedHeader(value: Uint8Array): KubernetesObject {
+  const head = decodeUtf8(value.subarray(ENCRYPTED_PREFIX.length, ENCRYPTED_PREFIX.length + 200));
+  const [keyDescription = ''] = /^(?:[\w.-]+:){0,3}/.exec(head) ?? [];
+  const fields = new Map([['key', keyDescription.slice(0, -1)]]);
   return { kind: 'encrypted by Kubernetes', fields, tree: fields };
 }
 
-/** An object line by line, with its fields by their paths. Undefined if the value is a text, or no object. */
-export function kubernetesText(value: Uint8Array): string | undefined {
-  const object = value[0] === CURLY ? undefined : kubernetesObject(value);
+/**
+ * Formats a binary Kubernetes object with one `path: value` line per field. Returns undefined for JSON and for values
+ * that are not objects.
+ */
+export function formatKubernetesValue(value: Uint8Array): string | undefined {
+  const object = value[0] === OPEN_BRACE ? undefined : decodeKubernetesObject(value);
   if (object === undefined) return undefined;
   const lines = [...object.tree].map(([path, text]) =>
     text.includes('\n') ? `${path}:\n  ${text.trimEnd().replaceAll('\n', '\n  ')}` : `${path}: ${text}`,
@@ -41,25 +50,27 @@ export function kubernetesText(value: Uint8Array): string | undefined {
   return [`kind: ${object.kind}`, ...lines].join('\n');
 }
 
-/** If nothing else changed, the times say what happened. */
-const TIME = /T\d\d:\d\d:\d\d/;
+/** Matches a timestamp. Changed timestamps are listed only if nothing else changed. */
+const TIMESTAMP_PATTERN = /T\d\d:\d\d:\d\d/;
 
-/** Of the other fields that changed, so many are named. */
-const NAMED_MAX = 4;
+/** The maximum number of changed fields to list if no summary field changed. */
+const LISTED_CHANGES_MAX = 4;
 
-/** What became of an object: `phase: Pending -> Running`. Empty if all its fields are as they were. */
-export function differenceWords(before: KubernetesObject, after: KubernetesObject): string {
-  const first = differences(before.fields, after.fields);
-  if (first.length > 0) return first.join(', ');
-  const all = differences(before.tree, after.tree);
-  const facts = all.filter((words) => !TIME.test(words));
-  const named = (facts.length > 0 ? facts : all).slice(0, NAMED_MAX);
-  const others = Math.max(0, facts.length - NAMED_MAX);
-  const words = named.map((each) => each.replace(/^(?:metadata|spec|status)\./, ''));
-  return [...words, ...(others > 0 ? [`and ${others} more`] : [])].join(', ');
+/**
+ * Describes how an object changed, such as `phase: Pending -> Running`. Returns an empty string if no field changed.
+ */
+export function describeObjectDiff(before: KubernetesObject, after: KubernetesObject): string {
+  const summaryChanges = listDifferences(before.fields, after.fields);
+  if (summaryChanges.length > 0) return summaryChanges.join(', ');
+  const all = listDifferences(before.tree, after.tree);
+  const nonTimeChanges = all.filter((words) => !TIMESTAMP_PATTERN.test(words));
+  const listed = (nonTimeChanges.length > 0 ? nonTimeChanges : all).slice(0, LISTED_CHANGES_MAX);
+  const omittedCount = Math.max(0, nonTimeChanges.length - LISTED_CHANGES_MAX);
+  const descriptions = listed.map((each) => each.replace(/^(?:metadata|spec|status)\./, ''));
+  return [...descriptions, ...(omittedCount > 0 ? [`and ${omittedCount} more`] : [])].join(', ');
 }
 
-function differences(
+function listDifferences(
   before: ReadonlyMap<string, string>,
   after: ReadonlyMap<string, string>,
 ): readonly string[] {
@@ -69,126 +80,141 @@ function differences(
   });
 }
 
-/** An object on one line: `Pod, nginx:1.25, Running`. Undefined if the value is none. */
-export function kubernetesWords(value: Uint8Array): string | undefined {
-  const object = kubernetesObject(value);
-  return object && objectWords(object);
+/**
+ * Summarizes a value on one line, such as `Pod, nginx:1.25, Running`. Returns undefined if it is not a Kubernetes
+ * object.
+ */
+export function summarizeKubernetesValue(value: Uint8Array): string | undefined {
+  const object = decodeKubernetesObject(value);
+  return object && summarizeKubernetesObject(object);
 }
 
-export function objectWords({ kind, fields }: KubernetesObject): string {
+export function summarizeKubernetesObject({ kind, fields }: KubernetesObject): string {
   return [kind, ...fields.values()].join(', ');
 }
 
-/** When an object was written, if its kind exists to say that something is alive or has happened. */
-export function writeTime(value: Uint8Array): number | undefined {
-  if (!startsWith(value, MAGIC)) return undefined;
-  // The type comes first. Most values are of other kinds, so no more of them is decoded.
-  const unknown = new FieldReader(value, MAGIC.length);
-  const type = unknown.readTag() === 1 ? unknown.readMessage() : undefined;
+/**
+ * Returns the time at which a Lease or an Event was written, in epoch milliseconds. Returns undefined for other
+ * values.
+ */
+export function findKubernetesWriteTime(value: Uint8Array): number | undefined {
+  if (!startsWith(value, PROTOBUF_PREFIX)) return undefined;
+  // Decode only the type, which comes first, because most values are of other kinds.
+  const envelope = new FieldReader(value, PROTOBUF_PREFIX.length);
+  const type = envelope.readTag() === 1 ? envelope.readMessage() : undefined;
   while (type !== undefined && type.readTag() === 1) type.skip();
-  const timeOf = OWN_TIMES[type === undefined ? '' : decodeUtf8(type.readBytes())];
-  const object = timeOf && ProtoMessage.decode(value.subarray(MAGIC.length))?.getMessage(2);
-  return object && timeOf(object);
+  const extractTime = TIME_EXTRACTORS[type === undefined ? '' : decodeUtf8(type.readBytes())];
+  const object = extractTime && ProtoMessage.decode(value.subarray(PROTOBUF_PREFIX.length))?.getMessage(2);
+  return object && extractTime(object);
 }
 
-/** The kind of an object; undefined if the value is none. */
-export function kindOf(value: Uint8Array): string | undefined {
-  if (startsWith(value, MAGIC))
-    return ProtoMessage.decode(value.subarray(MAGIC.length))?.getMessage(1)?.getString(2);
-  return value[0] === CURLY ? jsonIn(value)?.kind : undefined;
+/** Returns the kind of a Kubernetes object, or undefined if the value is not one. */
+export function findKubernetesKind(value: Uint8Array): string | undefined {
+  if (startsWith(value, PROTOBUF_PREFIX))
+    return ProtoMessage.decode(value.subarray(PROTOBUF_PREFIX.length))?.getMessage(1)?.getString(2);
+  return value[0] === OPEN_BRACE ? parseJsonResource(value)?.kind : undefined;
 }
 
-const CURLY = 0x7b;
+const OPEN_BRACE = 0x7b;
 
-function inProtobuf(bytes: Uint8Array): KubernetesObject | undefined {
-  const unknown = ProtoMessage.decode(bytes);
-  const kind = unknown?.getMessage(1)?.getString(2);
-  const object = unknown?.getMessage(2);
+function decodeProtobufObject(bytes: Uint8Array): KubernetesObject | undefined {
+  const envelope = ProtoMessage.decode(bytes);
+  const kind = envelope?.getMessage(1)?.getString(2);
+  const object = envelope?.getMessage(2);
   if (kind === undefined || object === undefined) return undefined;
-  return describe(kind, FIELDS[kind]?.(object) ?? {}, () => fieldTree(kind, object));
+  return createObject(kind, SUMMARY_EXTRACTORS[kind]?.(object) ?? {}, () =>
+    flattenKubernetesObject(kind, object),
+  );
 }
 
-interface Json {
+interface JsonResource {
   readonly kind: string;
   readonly metadata?: { readonly managedFields?: unknown };
   readonly [field: string]: unknown;
 }
 
-/** Undefined if the value is not an object with a kind. */
-function jsonIn(value: Uint8Array): Json | undefined {
+/** Parses a JSON value. Returns undefined unless it is an object with a `kind`. */
+function parseJsonResource(value: Uint8Array): JsonResource | undefined {
   const text = tryDecodeUtf8(value);
-  // Most other JSON is found out without reading all of it.
+  // This cheap test rejects most other JSON without parsing it.
   if (text === undefined || !/"kind"\s*:\s*"/.test(text)) return undefined;
   try {
-    const json: Json = JSON.parse(text);
+    const json: JsonResource = JSON.parse(text);
     return typeof json.kind === 'string' ? json : undefined;
   } catch {
     return undefined;
   }
 }
 
-/** A custom resource. Nothing is known about its fields. */
-function inJson(value: Uint8Array): KubernetesObject | undefined {
-  const json = jsonIn(value);
+/** Decodes a custom resource, which is JSON with an unknown schema. */
+function decodeCustomResource(value: Uint8Array): KubernetesObject | undefined {
+  const json = parseJsonResource(value);
   if (json === undefined) return undefined;
   const { kind, apiVersion, metadata, ...rest } = json;
-  const { managedFields: _, ...described } = metadata ?? {};
-  return describe(kind, leavesOf(rest), () => new Map(Object.entries(leavesOf({ metadata: described }))));
+  const { managedFields: _, ...shownMetadata } = metadata ?? {};
+  return createObject(
+    kind,
+    flattenJson(rest),
+    () => new Map(Object.entries(flattenJson({ metadata: shownMetadata }))),
+  );
 }
 
-/** The values in a tree, by their paths. */
-function leavesOf(tree: object, path = ''): Readonly<Record<string, string>> {
+/** Returns the leaf values of nested JSON by dotted path. */
+function flattenJson(tree: object, path = ''): Readonly<Record<string, string>> {
   return Object.fromEntries(
     Object.entries(tree).flatMap(([name, value]: [string, unknown]) =>
       typeof value === 'object' && value !== null
-        ? Object.entries(leavesOf(value, `${path}${name}.`))
+        ? Object.entries(flattenJson(value, `${path}${name}.`))
         : [[`${path}${name}`, String(value)]],
     ),
   );
 }
 
-function describe(
+function createObject(
   kind: string,
   fields: Readonly<Record<string, string | undefined>>,
-  treeOf: () => KubernetesObject['tree'],
+  buildTree: () => KubernetesObject['tree'],
 ): KubernetesObject {
   const shown = Object.entries(fields).flatMap(([name, value]) => (value ? [[name, value] as const] : []));
   return {
     kind,
     fields: new Map(shown),
-    // Most objects are only shown on one line.
+    // Build the tree lazily: most objects are shown only as a one-line summary.
     get tree() {
-      return treeOf();
+      return buildTree();
     },
   };
 }
 
-/** Each node renews its Lease every 10 s. */
-const OWN_TIMES: Readonly<Record<string, (object: ProtoMessage) => number | undefined>> = {
-  Lease: (lease) => timeIn(lease.getMessage(2)?.getMessage(4)),
-  Event: (event) => timeIn(event.getMessage(7)),
+/**
+ * Reads the write time of the kinds that record one: a Lease's `renewTime` and an Event's `lastTimestamp`. Each
+ * Kubernetes node renews its Lease every 10 s.
+ */
+const TIME_EXTRACTORS: Readonly<Record<string, (object: ProtoMessage) => number | undefined>> = {
+  Lease: (lease) => decodeKubernetesTime(lease.getMessage(2)?.getMessage(4)),
+  Event: (event) => decodeKubernetesTime(event.getMessage(7)),
 };
 
-type FieldsOf = (object: ProtoMessage) => Readonly<Record<string, string | undefined>>;
+type SummaryExtractor = (object: ProtoMessage) => Readonly<Record<string, string | undefined>>;
 
-const workload: FieldsOf = (object) => {
+const summarizeWorkload: SummaryExtractor = (object) => {
   const spec = object.getMessage(2);
   return {
-    image: imagesIn(spec?.getMessage(3)?.getMessage(2)),
+    image: formatImages(spec?.getMessage(3)?.getMessage(2)),
     replicas: spec?.has(1) ? String(spec.getUint64(1)) : '',
   };
 };
 
-/** The common kinds, by the numbers of their fields in k8s.io/api (generated.proto). */
-const FIELDS: Readonly<Record<string, FieldsOf>> = {
+/** Extracts the summary fields of the common kinds, by their field numbers in k8s.io/api (generated.proto). */
+const SUMMARY_EXTRACTORS: Readonly<Record<string, SummaryExtractor>> = {
   Pod: (pod) => ({
-    image: imagesIn(pod.getMessage(2)),
+    image: formatImages(pod.getMessage(2)),
     node: pod.getMessage(2)?.getString(10),
     phase: pod.getMessage(3)?.getString(1),
   }),
-  Deployment: workload,
-  ReplicaSet: workload,
-  StatefulSet: workload,
+  Deployment: summarizeWorkload,
+  ReplicaSet: summarizeWorkload,
+  StatefulSet: summarizeWorkload,
   ConfigMap: (map) =>
     Object.fromEntries(map.getMessages(2).map((item) => [item.getString(1), item.getString(2)])),
   Event: (event) => ({
@@ -200,7 +226,7 @@ const FIELDS: Readonly<Record<string, FieldsOf>> = {
   Lease: (lease) => ({ holder: lease.getMessage(2)?.getString(1) }),
 };
 
-/** core/v1.PodSpec: containers = 2, each with its image = 2. */
-function imagesIn(podSpec: ProtoMessage | undefined): string {
+/** Returns the container images of a core/v1.PodSpec (containers = 2, each with image = 2), separated by spaces. */
+function formatImages(podSpec: ProtoMessage | undefined): string {
   return (podSpec?.getMessages(2) ?? []).map((container) => container.getString(2)).join(' ');
 }

@@ -7,36 +7,38 @@ import {
   type ForeignEffect,
   type ForeignItem,
   type ForeignReplay,
-  type ReplayStart,
+  type ForeignReplayOptions,
   UNKNOWN_CHANGE,
 } from '../../foreign-replay.ts';
 import { EtcdClock } from '../clock.ts';
 import {
-  differenceWords,
+  decodeKubernetesObject,
+  describeObjectDiff,
   type KubernetesObject,
-  kubernetesObject,
-  objectWords,
+  summarizeKubernetesObject,
 } from '../kubernetes/kubernetes.ts';
-import { Origins } from '../origin.ts';
-import { type BinaryKey, binaryKey, decodeRequest, keyBytes } from '../request.ts';
-import { isSecret } from '../secrets.ts';
-import { memberId } from '../words.ts';
-import { writerOf } from '../writer-of.ts';
+import { RequestOrigins } from '../origin.ts';
+import { type BinaryKey, decodeEtcdRequest, toBinaryKey, toKeyBytes } from '../request.ts';
+import { isKubernetesSecret } from '../secrets.ts';
+import { formatEtcdId } from '../words.ts';
+import { findKubernetesWriter } from '../writer-of.ts';
 import { KeyStore, type StoreChange, UNKNOWN_VALUE } from './key-store.ts';
-import { PartialStore } from './partial-store.ts';
-import { Permissions } from './permissions.ts';
+import { PartialKeyStore } from './partial-store.ts';
+import { AuthStore } from './permissions.ts';
 import { EtcdReplay } from './replay.ts';
 
-/** Describes what entries did, in the words of those who operate etcd and Kubernetes. */
+/** Replays an etcd log and describes the effect of each entry in the terms that etcd and Kubernetes operators use. */
 export class EtcdEffects implements ForeignReplay {
   readonly #replay: EtcdReplay;
-  readonly #origins = new Origins();
+  readonly #origins = new RequestOrigins();
   readonly #clock = new EtcdClock();
   readonly #isWanted: (key: BinaryKey) => boolean;
 
-  /** Without the first entries, the revision of a change is only known from the next one. */
+  /**
+   * Whether the start of the log is missing. The revision of a change is then known only from the key's next change.
+   */
   get #isPartial(): boolean {
-    return this.#replay.keys instanceof PartialStore;
+    return this.#replay.keys instanceof PartialKeyStore;
   }
 
   constructor(replay: EtcdReplay, isWanted: (key: BinaryKey) => boolean) {
@@ -44,31 +46,32 @@ export class EtcdEffects implements ForeignReplay {
     this.#isWanted = isWanted;
   }
 
-  static begin({ isWhole, isWanted }: ReplayStart): EtcdEffects {
-    const isWantedKey = (key: BinaryKey) => isWanted(keyText(key));
+  static create({ isWhole, isWanted }: ForeignReplayOptions): EtcdEffects {
+    const isWantedKey = (key: BinaryKey) => isWanted(formatKey(key));
     return new EtcdEffects(
       isWhole
-        ? new EtcdReplay({ keys: new KeyStore(isWantedKey), permissions: new Permissions() })
-        : new EtcdReplay({ keys: new PartialStore(isWantedKey) }),
+        ? new EtcdReplay({ keys: new KeyStore(isWantedKey), permissions: new AuthStore() })
+        : new EtcdReplay({ keys: new PartialKeyStore(isWantedKey) }),
       isWantedKey,
     );
   }
 
   apply({ command, foreign }: LogEntry): ForeignEffect {
-    const request = decodeRequest(command);
-    const other =
+    const request = decodeEtcdRequest(command);
+    const changedMember =
       request === undefined || request.operation.type === 'other' ? foreign?.payload.member : undefined;
-    if (other !== undefined) this.#origins.note(other);
-    const time = this.#clock.timeOf(request, command);
+    if (changedMember !== undefined) this.#origins.addMember(changedMember);
+    const time = this.#clock.inferTime(request, command);
     if (request === undefined) return { changes: [], time };
     const { header } = request;
-    const { changes, refusal, endedLease } = this.#replay.apply(request);
-    const why = endedLease === undefined ? '' : `, because the lease ${memberId(endedLease)} ended`;
-    const member = this.#origins.member(header);
+    const { changes, refusal, revokedLease } = this.#replay.apply(request);
+    const reasonSuffix =
+      revokedLease === undefined ? '' : `, because the lease ${formatEtcdId(revokedLease)} ended`;
+    const member = this.#origins.findMemberName(header);
     return {
       changes: changes
         .filter(({ key, covers }) => covers !== undefined || this.#isWanted(key))
-        .map((change) => changeOf(change, why)),
+        .map((change) => toForeignChange(change, reasonSuffix)),
       revision: changes.length === 0 || this.#isPartial ? undefined : this.#replay.keys.revision,
       refusal,
       user: header.user === '' ? undefined : header.user,
@@ -77,54 +80,56 @@ export class EtcdEffects implements ForeignReplay {
     };
   }
 
-  *items(): Generator<ForeignItem> {
-    for (const key of this.#replay.keys.keysIn(ALL)) {
+  *listItems(): Generator<ForeignItem> {
+    for (const key of this.#replay.keys.listKeysInRange(ALL_KEYS)) {
       const item = this.#replay.keys.get(key);
       if (item === undefined) continue;
       const { value, modRevision } = item;
-      const object = kubernetesObject(value);
+      const object = decodeKubernetesObject(value);
       yield {
-        key: keyText(key),
+        key: formatKey(key),
         value,
         revision: modRevision,
-        words: object && objectWords(object),
-        isSecret: isSecret(keyText(key), value),
+        words: object && summarizeKubernetesObject(object),
+        isSecret: isKubernetesSecret(formatKey(key), value),
       };
     }
   }
 }
 
-const ALL = { key: binaryKey(Uint8Array.of(0)), end: binaryKey(Uint8Array.of(0)) };
+const ALL_KEYS = { key: toBinaryKey(Uint8Array.of(0)), end: toBinaryKey(Uint8Array.of(0)) };
 
-function keyText(key: BinaryKey): string {
-  return decodeUtf8(keyBytes(key));
+function formatKey(key: BinaryKey): string {
+  return decodeUtf8(toKeyBytes(key));
 }
 
-function changeOf(change: StoreChange, why: string): ForeignChange {
+function toForeignChange(change: StoreChange, reasonSuffix: string): ForeignChange {
   const { key, before, after, revisionBefore, isUnknown = false, assumes, covers } = change;
-  const [old, now] = [before?.value ?? null, after?.value ?? null];
+  const [oldValue, newValue] = [before?.value ?? null, after?.value ?? null];
   return {
-    key: keyText(key),
-    before: old === UNKNOWN_VALUE ? null : old,
-    after: now === UNKNOWN_VALUE ? null : now,
+    key: formatKey(key),
+    before: oldValue === UNKNOWN_VALUE ? null : oldValue,
+    after: newValue === UNKNOWN_VALUE ? null : newValue,
     revisionBefore,
     assumes,
-    ...(isUnknown || now === UNKNOWN_VALUE ? { isUnsure: true } : {}),
-    ...(covers === undefined ? {} : { covers: (text) => covers(binaryKey(encodeUtf8(text))) }),
+    ...(isUnknown || newValue === UNKNOWN_VALUE ? { isUnsure: true } : {}),
+    ...(covers === undefined ? {} : { covers: (text) => covers(toBinaryKey(encodeUtf8(text))) }),
     get isSecret() {
-      return [old, now].some((value) => value !== null && isSecret(keyText(key), value));
+      return [oldValue, newValue].some(
+        (value) => value !== null && isKubernetesSecret(formatKey(key), value),
+      );
     },
-    // Only a few changes are shown, and to decode an object takes long.
+    // Describe lazily: only a few changes are shown, and decoding an object is slow.
     describe: () => {
       if (isUnknown) return { words: '', more: UNKNOWN_CHANGE };
-      const object = now === null ? undefined : kubernetesObject(now);
-      const program = now === null ? undefined : writerOf(now);
-      return { words: `${changeWords(old, now, object)}${why}`, program };
+      const object = newValue === null ? undefined : decodeKubernetesObject(newValue);
+      const program = newValue === null ? undefined : findKubernetesWriter(newValue);
+      return { words: `${describeChange(oldValue, newValue, object)}${reasonSuffix}`, program };
     },
   };
 }
 
-function changeWords(
+function describeChange(
   before: Uint8Array | null,
   after: Uint8Array | null,
   object: KubernetesObject | undefined,
@@ -132,18 +137,19 @@ function changeWords(
   if (after === null) return 'DELETED';
   if (after === UNKNOWN_VALUE) return 'written again, unchanged';
   if (before === null || before === UNKNOWN_VALUE) {
-    const what = object === undefined ? valueWords(after) : objectWords(object);
-    return `${before === null ? 'created' : 'written'}: ${what}`;
+    const summary = object === undefined ? formatValue(after) : summarizeKubernetesObject(object);
+    return `${before === null ? 'created' : 'written'}: ${summary}`;
   }
-  const former = kubernetesObject(before);
-  if (object === undefined || former === undefined) return `${valueWords(before)} -> ${valueWords(after)}`;
-  const changed = differenceWords(former, object);
+  const oldObject = decodeKubernetesObject(before);
+  if (object === undefined || oldObject === undefined)
+    return `${formatValue(before)} -> ${formatValue(after)}`;
+  const changed = describeObjectDiff(oldObject, object);
   if (changed !== '') return changed;
   return areBytesEqual(before, after) ? 'written again, unchanged' : `${object.kind} changed`;
 }
 
-/** Text as it is, other values by their length. */
-function valueWords(value: Uint8Array): string {
+/** Formats a text value in quotes, and a binary value as its length. */
+function formatValue(value: Uint8Array): string {
   const text = tryDecodeUtf8(value);
   return text === undefined ? pluralize(value.length, 'byte') : quoteValue(text);
 }

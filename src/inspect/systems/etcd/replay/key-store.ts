@@ -1,60 +1,60 @@
 import { compareBigInts } from '../../../../lib/bigint.ts';
 import { compareBytes } from '../../../../lib/bytes.ts';
 import { SortedKeys } from '../../../../lib/sorted-keys.ts';
-import { keptValue } from '../../kept-value.ts';
-import { type BinaryKey, type Compare, isIn, type KeyRange, NO_KEY } from '../request.ts';
+import { copyOrFingerprint } from '../../kept-value.ts';
+import { type BinaryKey, type Compare, isKeyInRange, type KeyRange, NO_KEY } from '../request.ts';
 
 export interface StoredKey {
   readonly value: Uint8Array;
-  /** The revision that created the key, after it last did not exist. */
+  /** The revision at which the key was most recently created. */
   readonly createRevision: number;
-  /** The revision that last changed it. */
+  /** The revision of the key's last change. */
   readonly modRevision: number;
-  /** The number of changes since then. */
+  /** The number of puts since the key was created, including the first. */
   readonly version: number;
-  /** 0n for none. */
+  /** The ID of the attached lease; 0n for none. */
   readonly lease: bigint;
 }
 
 /**
- * Whether something is so in a log whose first entries are gone. `assumed`: the client had seen that it was, and no later entry
- * shows a change.
+ * A boolean that may be uncertain because the start of the log is missing. `assumed` means probably true: the client
+ * had observed it, and no later entry shows a change.
  */
-export type Truth = boolean | 'assumed' | 'unknown';
+export type Certainty = boolean | 'assumed' | 'unknown';
 
 export interface StoreChange {
   readonly key: BinaryKey;
-  /** Undefined if the key did not exist. */
+  /** The key before the change; undefined if it did not exist. */
   readonly before: StoredKey | undefined;
   readonly after: StoredKey | undefined;
-  /** The revision that changed it before; undefined if it is not known. */
+  /** The revision of the key's previous change; undefined if unknown. */
   readonly revisionBefore?: number | undefined;
-  /** What the change depends on and no entry shows, as a clause. */
+  /** An assumption that the change depends on and the log cannot confirm, as a clause such as `it existed`. */
   readonly assumes?: string | undefined;
-  /** Whether it took place is not known. `after` says nothing. */
+  /** Whether it is unknown if the change took place. If so, `after` is meaningless. */
   readonly isUnknown?: boolean;
-  /** Only if keys that no entry has shown are deleted together: whether this is one of them. */
+  /** Set only for a range delete of keys that the log has never shown: tests whether `key` is one of them. */
   readonly covers?: (key: BinaryKey) => boolean;
 }
 
-/** Stands for the value of a key that no entry has shown. */
+/** A sentinel for a value that does not appear in the available entries. Compare it by identity. */
 export const UNKNOWN_VALUE: Uint8Array = new Uint8Array(0);
 
-/** What conditions compare for a key that does not exist. */
-const MISSING = { createRevision: 0, modRevision: 0, version: 0, lease: 0n };
+/** The values that transaction conditions compare against for a key that does not exist. */
+const MISSING_KEY = { createRevision: 0, modRevision: 0, version: 0, lease: 0n };
 
-/** The keys of an etcd server at one revision, with the leases that they hang on. */
+/** An in-memory model of etcd's key space at one revision, with the leases that keys are attached to. */
 export class KeyStore {
   revision = 1;
-  /** Older revisions are gone. */
-  #compacted = -1;
+  /** The revision of the last compaction. Older revisions cannot be read. */
+  #compactedRevision = -1;
   readonly #items = new Map<BinaryKey, StoredKey>();
   readonly #sorted = new SortedKeys();
-  /** Each with its keys. */
+  /** The keys attached to each lease, by lease ID. */
   readonly #leases = new Map<bigint, Set<BinaryKey>>();
   readonly #isWanted: (key: BinaryKey) => boolean;
 
-  /** `isWanted` says whose values are kept whole. */
+  /** `isWanted` selects the keys whose values are stored in full. Other long values are reduced to a fingerprint. */
   constructor(isWanted: (key: BinaryKey) => boolean = () => true) {
     this.#isWanted = isWanted;
   }
@@ -63,10 +63,10 @@ export class KeyStore {
     return this.#items.size;
   }
 
-  /** The conditions and changes of another request follow. */
+  /** Marks the start of a request, so that a subclass can reset its per-request state. */
   beginRequest(): void {}
 
-  has(key: BinaryKey): Truth {
+  has(key: BinaryKey): Certainty {
     return this.#items.has(key);
   }
 
@@ -74,43 +74,49 @@ export class KeyStore {
     return this.#items.get(key);
   }
 
-  /** The keys in a range, in order. */
-  *keysIn(range: KeyRange): Generator<BinaryKey> {
+  /** Yields the keys in a range, in sorted order. */
+  *listKeysInRange(range: KeyRange): Generator<BinaryKey> {
     if (range.end === NO_KEY) {
       if (this.#items.has(range.key)) yield range.key;
       return;
     }
     for (const key of this.#sorted.from(range.key)) {
-      if (!isIn(key as BinaryKey, range)) return;
+      if (!isKeyInRange(key as BinaryKey, range)) return;
       yield key as BinaryKey;
     }
   }
 
-  /** Whether a condition holds for all keys of its range. A key that does not exist has no value. */
-  holds(condition: Compare): Truth {
+  /**
+   * Evaluates whether a transaction condition holds for all keys in its range. A value comparison on a missing key is
+   * false.
+   */
+  evaluateCondition(condition: Compare): Certainty {
     const { target, result, value, key } = condition;
-    const found = this.#itemsIn(condition);
+    const found = this.#listItemsInRange(condition);
     if (target === 'value') {
-      const expected = this.#kept(key, value);
-      return found.length > 0 && found.every((item) => isOrdered(compareBytes(item.value, expected), result));
+      const expected = this.#retainValue(key, value);
+      return (
+        found.length > 0 &&
+        found.every((item) => matchesComparison(compareBytes(item.value, expected), result))
+      );
     }
-    return (found.length === 0 ? [MISSING] : found).every((item) =>
-      isOrdered(compareBigInts(BigInt.asIntN(64, BigInt(item[target])), value), result),
+    return (found.length === 0 ? [MISSING_KEY] : found).every((item) =>
+      matchesComparison(compareBigInts(BigInt.asIntN(64, BigInt(item[target])), value), result),
     );
   }
 
-  #itemsIn(range: KeyRange): readonly StoredKey[] {
-    if (range.end !== NO_KEY) return [...this.keysIn(range)].flatMap((key) => this.#items.get(key) ?? []);
-    // Nearly all conditions are about one key.
+  #listItemsInRange(range: KeyRange): readonly StoredKey[] {
+    if (range.end !== NO_KEY)
+      return [...this.listKeysInRange(range)].flatMap((key) => this.#items.get(key) ?? []);
+    // Fast path: nearly all conditions test a single key.
     const item = this.#items.get(range.key);
     return item === undefined ? [] : [item];
   }
 
-  /** Sets a key at a revision. */
   put(key: BinaryKey, value: Uint8Array, lease: bigint, revision: number): StoreChange {
     const before = this.#items.get(key);
     const after = {
-      value: value === before?.value ? value : this.#kept(key, value),
+      value: value === before?.value ? value : this.#retainValue(key, value),
       createRevision: before?.createRevision ?? revision,
       modRevision: revision,
       version: (before?.version ?? 0) + 1,
@@ -123,7 +129,7 @@ export class KeyStore {
     return { key, before, after };
   }
 
-  /** Puts a key as it was saved. */
+  /** Inserts a key from a saved database, preserving its revisions and version. */
   restore(key: BinaryKey, item: StoredKey): void {
     this.put(key, item.value, item.lease, item.modRevision);
     const { value } = this.#items.get(key) ?? item;
@@ -138,36 +144,35 @@ export class KeyStore {
     return { key, before, after: undefined };
   }
 
-  /** Deletes the keys in a range. */
-  deleteIn(range: KeyRange): readonly StoreChange[] {
-    return [...this.keysIn(range)].map((key) => this.delete(key));
+  deleteRange(range: KeyRange): readonly StoreChange[] {
+    return [...this.listKeysInRange(range)].map((key) => this.delete(key));
   }
 
-  /** Whether a request changed a key is not known, nor is the key from now on. */
-  forget(key: BinaryKey): StoreChange {
+  /** Records that a request may or may not have changed `key`, so that its state is unknown from here on. */
+  markUnknown(key: BinaryKey): StoreChange {
     return { ...this.delete(key), isUnknown: true };
   }
 
-  forgetIn(range: KeyRange, isMeant: (key: BinaryKey) => boolean): readonly StoreChange[] {
-    return [...this.keysIn(range)].filter(isMeant).map((key) => this.forget(key));
+  markRangeUnknown(range: KeyRange, isAffected: (key: BinaryKey) => boolean): readonly StoreChange[] {
+    return [...this.listKeysInRange(range)].filter(isAffected).map((key) => this.markUnknown(key));
   }
 
-  /** A change took place only if something is so that no entry shows. */
-  assume(change: StoreChange, assumes: string): StoreChange {
+  /** Marks a change as depending on an assumption that the log cannot confirm. */
+  markAssumed(change: StoreChange, assumes: string): StoreChange {
     return { ...change, assumes };
   }
 
-  /** Removes the revisions before this one. */
+  /** Makes the revisions before `revision` unreadable. */
   compact(revision: number): void {
-    if (revision <= this.revision) this.#compacted = Math.max(this.#compacted, revision);
+    if (revision <= this.revision) this.#compactedRevision = Math.max(this.#compactedRevision, revision);
   }
 
-  /** Whether a client can read the keys as they were at a revision; 0n is the newest. */
-  canRead(revision: bigint): Truth {
-    return revision === 0n || (revision >= this.#compacted && revision <= this.revision);
+  /** Whether a client can read at `revision`. 0n means the latest revision. */
+  canRead(revision: bigint): Certainty {
+    return revision === 0n || (revision >= this.#compactedRevision && revision <= this.revision);
   }
 
-  hasLease(id: bigint): Truth {
+  hasLease(id: bigint): Certainty {
     return this.#leases.has(id);
   }
 
@@ -175,24 +180,24 @@ export class KeyStore {
     if (!this.#leases.has(id)) this.#leases.set(id, new Set());
   }
 
-  /** The keys that hang on a lease, in order. */
-  keysOn(lease: bigint): readonly BinaryKey[] {
+  /** Returns the keys attached to a lease, sorted. */
+  listLeaseKeys(lease: bigint): readonly BinaryKey[] {
     return [...(this.#leases.get(lease) ?? [])].sort();
   }
 
-  /** Ends a lease, and returns the keys that hang on it. */
+  /** Removes a lease and returns the keys that were attached to it. The caller deletes them. */
   revokeLease(id: bigint): readonly BinaryKey[] {
-    const keys = this.keysOn(id);
+    const keys = this.listLeaseKeys(id);
     this.#leases.delete(id);
     return keys;
   }
 
-  #kept(key: BinaryKey, value: Uint8Array): Uint8Array {
-    return value === UNKNOWN_VALUE ? value : keptValue(value, this.#isWanted(key));
+  #retainValue(key: BinaryKey, value: Uint8Array): Uint8Array {
+    return value === UNKNOWN_VALUE ? value : copyOrFingerprint(value, this.#isWanted(key));
   }
 }
 
-function isOrdered(order: number, expected: Compare['result']): boolean {
+function matchesComparison(order: number, expected: Compare['result']): boolean {
   if (expected === '=') return order === 0;
   if (expected === '!=') return order !== 0;
   return expected === '>' ? order > 0 : order < 0;

@@ -1,138 +1,152 @@
-import { type BinaryKey, type Compare, isIn, type KeyRange, NO_KEY } from '../request.ts';
-import { KeyStore, type StoreChange, type Truth, UNKNOWN_VALUE } from './key-store.ts';
+import { type BinaryKey, type Compare, isKeyInRange, type KeyRange, NO_KEY } from '../request.ts';
+import { type Certainty, KeyStore, type StoreChange, UNKNOWN_VALUE } from './key-store.ts';
 
-const UNKNOWN = { value: UNKNOWN_VALUE, createRevision: 0, modRevision: 0, version: 0, lease: 0n };
+const UNKNOWN_KEY = { value: UNKNOWN_VALUE, createRevision: 0, modRevision: 0, version: 0, lease: 0n };
 
-/** Ranges that are remembered as empty. What was in older ones counts as unknown again. */
-const EMPTIED_MAX = 1_000;
+/** How many deleted ranges are remembered. Keys in older ranges become unknown again. */
+const DELETED_RANGES_MAX = 1_000;
 
 /**
- * The keys of a server whose first entries are gone. What no entry has shown is unknown, with one exception: a client that gives
- * the revision of a key has read it there, so only a later change of that key can have made it wrong. The revisions of the
- * changes are not known. Each key has the revision before its last change, which is lower.
+ * A key store for a log whose first entries are missing. A key that no entry has shown is unknown, with one
+ * exception: a client that compares a key's revision has read that revision, so the condition can fail only through a
+ * later change of the key. The revisions of the changes themselves are unknown. Each key's `modRevision` is therefore
+ * the lower revision from before its last change.
  */
-export class PartialStore extends KeyStore {
-  /** The revisions that the conditions of this request gave. */
-  readonly #given = new Map<BinaryKey, number>();
-  readonly #deleted = new Set<BinaryKey>();
-  /** Not known any more, also in an emptied range. */
-  readonly #forgotten = new Set<BinaryKey>();
-  /** Their last change took place only if something is so that no entry shows. */
-  readonly #assumed = new Set<BinaryKey>();
-  /** Whether leases exist that were granted or ended since. */
+export class PartialKeyStore extends KeyStore {
+  /** The revision that the current request's conditions compare each key with. */
+  readonly #comparedRevisions = new Map<BinaryKey, number>();
+  readonly #deletedKeys = new Set<BinaryKey>();
+  /** Keys whose state has become unknown. This overrides a deleted range. */
+  readonly #unknownKeys = new Set<BinaryKey>();
+  /** Keys whose last change depends on an assumption that the log cannot confirm. */
+  readonly #assumedKeys = new Set<BinaryKey>();
+  /** Whether each lease exists, for the leases granted or revoked in the available entries. */
   readonly #leases = new Map<bigint, boolean>();
-  #emptied: readonly KeyRange[] = [];
+  #deletedRanges: readonly KeyRange[] = [];
 
   override beginRequest(): void {
-    if (this.#given.size > 0) this.#given.clear();
+    if (this.#comparedRevisions.size > 0) this.#comparedRevisions.clear();
   }
 
-  override has(key: BinaryKey): Truth {
-    if (this.get(key) !== undefined) return this.#assumed.has(key) ? 'assumed' : true;
-    return this.#isDeleted(key, this.#emptied) ? false : 'assumed';
+  override has(key: BinaryKey): Certainty {
+    if (this.get(key) !== undefined) return this.#assumedKeys.has(key) ? 'assumed' : true;
+    return this.#isDeleted(key, this.#deletedRanges) ? false : 'assumed';
   }
 
-  #isDeleted(key: BinaryKey, emptied: readonly KeyRange[]): boolean {
-    if (this.#deleted.has(key)) return true;
-    return !this.#forgotten.has(key) && emptied.some((range) => isIn(key, range));
+  #isDeleted(key: BinaryKey, deletedRanges: readonly KeyRange[]): boolean {
+    if (this.#deletedKeys.has(key)) return true;
+    return !this.#unknownKeys.has(key) && deletedRanges.some((range) => isKeyInRange(key, range));
   }
 
-  override *keysIn(range: KeyRange): Generator<BinaryKey> {
+  override *listKeysInRange(range: KeyRange): Generator<BinaryKey> {
     if (range.end === NO_KEY) {
       if (this.has(range.key) !== false) yield range.key;
       return;
     }
-    yield* super.keysIn(range);
-    for (const key of this.#forgotten) if (isIn(key, range)) yield key;
+    yield* super.listKeysInRange(range);
+    for (const key of this.#unknownKeys) if (isKeyInRange(key, range)) yield key;
   }
 
-  override holds(condition: Compare): Truth {
+  override evaluateCondition(condition: Compare): Certainty {
     const { key, end, target, result, value } = condition;
     if (end !== NO_KEY) return 'unknown';
-    const isThere = this.has(key);
-    if (isThere === false) return super.holds(condition);
+    const exists = this.has(key);
+    if (exists === false) return super.evaluateCondition(condition);
     const item = this.get(key);
     if (target === 'value')
-      return isThere === true && item?.value !== UNKNOWN_VALUE ? super.holds(condition) : 'unknown';
+      return exists === true && item?.value !== UNKNOWN_VALUE
+        ? super.evaluateCondition(condition)
+        : 'unknown';
     if (target === 'lease') return 'unknown';
-    // The revisions and the version of a key that exists are at least 1.
-    const least = isThere === true ? 1n : 0n;
-    if (result === '<') return value <= least ? false : 'unknown';
-    if (value < least) return result !== '=';
+    // An existing key has revisions and a version of at least 1.
+    const lowerBound = exists === true ? 1n : 0n;
+    if (result === '<') return value <= lowerBound ? false : 'unknown';
+    if (value < lowerBound) return result !== '=';
     if (target !== 'modRevision' || result !== '=') return 'unknown';
-    const lastGiven = item?.modRevision ?? -1;
-    if (Number(value) <= lastGiven) return false;
-    this.#given.set(key, Number(value));
-    return lastGiven > 0 ? true : 'assumed';
+    const lastComparedRevision = item?.modRevision ?? -1;
+    if (Number(value) <= lastComparedRevision) return false;
+    this.#comparedRevisions.set(key, Number(value));
+    return lastComparedRevision > 0 ? true : 'assumed';
   }
 
   override put(key: BinaryKey, value: Uint8Array, lease: bigint): StoreChange {
-    const { before, given } = this.#take(key);
-    // The entry that granted it may be gone.
+    const { before, revisionBefore } = this.#takePreviousState(key);
+    // The entry that granted the lease may be among the missing ones.
     if (lease !== 0n) super.grantLease(lease);
-    const change = super.put(key, value, lease, given ?? this.get(key)?.modRevision ?? 0);
-    return { ...change, before, revisionBefore: given };
+    const change = super.put(key, value, lease, revisionBefore ?? this.get(key)?.modRevision ?? 0);
+    return { ...change, before, revisionBefore: revisionBefore };
   }
 
   override delete(key: BinaryKey): StoreChange {
-    const { before, given } = this.#take(key);
+    const { before, revisionBefore } = this.#takePreviousState(key);
     super.delete(key);
-    this.#deleted.add(key);
-    const isSure = before !== UNKNOWN || given !== undefined;
-    const assumes = isSure ? undefined : 'it existed';
-    return { key, before, after: undefined, revisionBefore: given, assumes };
+    this.#deletedKeys.add(key);
+    const isCertain = before !== UNKNOWN_KEY || revisionBefore !== undefined;
+    const assumes = isCertain ? undefined : 'it existed';
+    return { key, before, after: undefined, revisionBefore: revisionBefore, assumes };
   }
 
-  override deleteIn(range: KeyRange): readonly StoreChange[] {
-    const changes = super.deleteIn(range);
+  override deleteRange(range: KeyRange): readonly StoreChange[] {
+    const changes = super.deleteRange(range);
     if (range.end === NO_KEY) return changes;
-    const others = this.#unseenIn(range);
-    this.#emptied = [...this.#emptied, range].slice(-EMPTIED_MAX);
+    const others = this.#createUnseenKeysChange(range);
+    this.#deletedRanges = [...this.#deletedRanges, range].slice(-DELETED_RANGES_MAX);
     return [{ ...others, assumes: 'it existed' }, ...changes];
   }
 
-  override forget(key: BinaryKey): StoreChange {
-    const change = { ...super.forget(key), assumes: undefined };
-    this.#deleted.delete(key);
-    this.#forgotten.add(key);
+  override markUnknown(key: BinaryKey): StoreChange {
+    const change = { ...super.markUnknown(key), assumes: undefined };
+    this.#deletedKeys.delete(key);
+    this.#unknownKeys.add(key);
     return change;
   }
 
-  override forgetIn(range: KeyRange, isMeant: (key: BinaryKey) => boolean): readonly StoreChange[] {
-    const changes = super.forgetIn(range, isMeant);
-    return range.end === NO_KEY ? changes : [{ ...this.#unseenIn(range), isUnknown: true }, ...changes];
+  override markRangeUnknown(
+    range: KeyRange,
+    isAffected: (key: BinaryKey) => boolean,
+  ): readonly StoreChange[] {
+    const changes = super.markRangeUnknown(range, isAffected);
+    return range.end === NO_KEY
+      ? changes
+      : [{ ...this.#createUnseenKeysChange(range), isUnknown: true }, ...changes];
   }
 
-  override assume(change: StoreChange, assumes: string): StoreChange {
-    if (change.after !== undefined) this.#assumed.add(change.key);
-    // A key that may still exist is not known.
-    else if (change.covers === undefined) this.forget(change.key);
-    return super.assume(change, assumes);
+  override markAssumed(change: StoreChange, assumes: string): StoreChange {
+    if (change.after !== undefined) this.#assumedKeys.add(change.key);
+    // After an assumed delete, the key may still exist, so its state is unknown.
+    else if (change.covers === undefined) this.markUnknown(change.key);
+    return super.markAssumed(change, assumes);
   }
 
-  /** Stands for the keys in a range that no entry has shown. */
-  #unseenIn(range: KeyRange): StoreChange {
-    const emptied = this.#emptied;
+  /** Creates one change that stands for all keys in `range` that no entry has shown. */
+  #createUnseenKeysChange(range: KeyRange): StoreChange {
+    const deletedRanges = this.#deletedRanges;
     const covers = (key: BinaryKey) =>
-      isIn(key, range) && this.get(key) === undefined && !this.#isDeleted(key, emptied);
-    return { key: range.key, before: UNKNOWN, after: undefined, covers };
+      isKeyInRange(key, range) && this.get(key) === undefined && !this.#isDeleted(key, deletedRanges);
+    return { key: range.key, before: UNKNOWN_KEY, after: undefined, covers };
   }
 
-  /** What a key was, and the revision that the condition of this request gave. */
-  #take(key: BinaryKey): Pick<StoreChange, 'before'> & { readonly given: number | undefined } {
-    const isThere = this.has(key);
+  /**
+   * Returns a key's state before a change, and its revision according to the request's condition. Clears what was
+   * tracked about the key.
+   */
+  #takePreviousState(
+    key: BinaryKey,
+  ): Pick<StoreChange, 'before'> & { readonly revisionBefore: number | undefined } {
+    const exists = this.has(key);
     const item = this.get(key);
-    const asked = this.#given.get(key);
-    // If the last change is in doubt, a client that has read a later revision than the one before it confirms it.
-    const isConfirmed = asked !== undefined && (item?.modRevision ?? 0) > 0;
-    const isKnown = isThere === true || isConfirmed;
-    const given = isKnown || item === undefined ? asked : undefined;
-    for (const keys of [this.#given, this.#deleted, this.#forgotten, this.#assumed]) keys.delete(key);
-    if (isThere === false || asked === 0) return { before: undefined, given };
-    return { before: isKnown ? item : UNKNOWN, given };
+    const comparedRevision = this.#comparedRevisions.get(key);
+    // An uncertain last change is confirmed if the client has read a revision later than the one before that change.
+    const isConfirmed = comparedRevision !== undefined && (item?.modRevision ?? 0) > 0;
+    const isKnown = exists === true || isConfirmed;
+    const given = isKnown || item === undefined ? comparedRevision : undefined;
+    for (const keys of [this.#comparedRevisions, this.#deletedKeys, this.#unknownKeys, this.#assumedKeys])
+      keys.delete(key);
+    if (exists === false || comparedRevision === 0) return { before: undefined, revisionBefore: given };
+    return { before: isKnown ? item : UNKNOWN_KEY, revisionBefore: given };
   }
 
-  override hasLease(id: bigint): Truth {
+  override hasLease(id: bigint): Certainty {
     return this.#leases.get(id) ?? 'assumed';
   }
 
@@ -146,7 +160,7 @@ export class PartialStore extends KeyStore {
     return super.revokeLease(id);
   }
 
-  override canRead(revision: bigint): Truth {
+  override canRead(revision: bigint): Certainty {
     return revision === 0n || 'assumed';
   }
 }

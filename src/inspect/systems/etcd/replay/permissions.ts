@@ -1,18 +1,18 @@
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import {
   type BinaryKey,
-  binaryKey,
-  isIn,
+  isKeyInRange,
   type KeyRange,
   NO_KEY,
   OPEN_END,
   type Operation,
   type RequestHeader,
+  toBinaryKey,
 } from '../request.ts';
 import type { KeyStore } from './key-store.ts';
-import { uint64Of } from './revisions.ts';
+import { decodeUint64BE } from './revisions.ts';
 
-/** The role that may do everything. */
+/** The name of the superuser and of its role, which permits everything. */
 const ROOT = 'root';
 
 type Access = 'read' | 'write';
@@ -21,62 +21,65 @@ interface Permission extends KeyRange {
   readonly access: readonly Access[];
 }
 
-/** What a request needs a permission for. */
-type Need = readonly [Access, KeyRange];
+/** A kind of access that a request needs on a key range. */
+type RequiredAccess = readonly [Access, KeyRange];
 
-type Leases = Pick<KeyStore, 'keysOn'>;
+type Leases = Pick<KeyStore, 'listLeaseKeys'>;
 
-/** authpb.Permission_Type. */
-const ACCESS: readonly (readonly Access[])[] = [['read'], ['write'], ['read', 'write']];
+/** The access that each value of authpb.Permission_Type grants. */
+const ACCESS_BY_PERMISSION_TYPE: readonly (readonly Access[])[] = [['read'], ['write'], ['read', 'write']];
 
 /**
- * The users and roles of etcd (server/auth/store.go), as far as they decide which requests are refused. Each change raises
- * a revision; requests that were checked with an older one are refused.
+ * A model of etcd's users and roles (server/auth/store.go), sufficient to decide which requests are refused. Each
+ * change increments an auth revision, and requests authenticated at an older revision are refused.
  */
-export class Permissions {
+export class AuthStore {
   #isEnabled = false;
   #revision = 1;
   readonly #roles = new Map<string, readonly Permission[]>();
   readonly #users = new Map<string, ReadonlySet<string>>();
 
-  /** Applies a request that changes users or roles (its field in InternalRaftRequest). */
-  change(field: number, data: Uint8Array, header: RequestHeader): void {
+  /**
+   * Applies a request that changes users or roles. `field` is its field number in InternalRaftRequest; 1000 enables
+   * authentication.
+   */
+  applyAuthRequest(field: number, data: Uint8Array, header: RequestHeader): void {
     const request = ProtoMessage.decode(data);
     if (request === undefined || !this.#isAdministrator(header)) return;
     if (field === 1000) this.#isEnabled = this.#users.get(ROOT)?.has(ROOT) === true;
     else if (this.#apply(field, request)) this.#revision++;
   }
 
-  /** Takes a value of the bucket `auth` in etcd's database. */
+  /** Restores a setting from the `auth` bucket of etcd's database. */
   restoreSetting(name: string, value: Uint8Array): void {
     if (name === 'authEnabled') this.#isEnabled = value[0] === 1;
-    if (name === 'authRevision') this.#revision = uint64Of(value);
+    if (name === 'authRevision') this.#revision = decodeUint64BE(value);
   }
 
-  /** Takes an authpb.User. */
+  /** Restores a user from an encoded authpb.User. */
   restoreUser(value: Uint8Array): void {
     const user = ProtoMessage.decode(value);
     if (user !== undefined) this.#users.set(user.getString(1), new Set(user.getStrings(3)));
   }
 
-  /** Takes an authpb.Role. */
+  /** Restores a role from an encoded authpb.Role. */
   restoreRole(value: Uint8Array): void {
     const role = ProtoMessage.decode(value);
-    if (role !== undefined) this.#roles.set(role.getString(1), role.getMessages(2).map(permissionIn));
+    if (role !== undefined) this.#roles.set(role.getString(1), role.getMessages(2).map(decodePermission));
   }
 
-  /** Why an operation is refused, as a clause; undefined if it is permitted. */
-  refusal(operation: Operation, header: RequestHeader, leases: Leases): string | undefined {
-    return this.#refusal(() => accessesOf(operation, leases), header);
+  /** Returns the reason why an operation is refused, as a clause, or undefined if it is permitted. */
+  findRefusal(operation: Operation, header: RequestHeader, leases: Leases): string | undefined {
+    return this.#checkAccess(() => listRequiredAccesses(operation, leases), header);
   }
 
-  /** Why a user may not end the lease of some keys. */
-  refusalToEnd(keys: readonly BinaryKey[], header: RequestHeader): string | undefined {
+  /** Returns the reason why the user may not revoke a lease with these keys, or undefined if that is permitted. */
+  findRevokeRefusal(keys: readonly BinaryKey[], header: RequestHeader): string | undefined {
     if (keys.length === 0 || this.#isAdministrator(header)) return undefined;
-    return this.#refusal(() => keys.map(writing), header);
+    return this.#checkAccess(() => keys.map(toWriteAccess), header);
   }
 
-  #refusal(accesses: () => readonly Need[], header: RequestHeader): string | undefined {
+  #checkAccess(listAccesses: () => readonly RequiredAccess[], header: RequestHeader): string | undefined {
     if (!this.#isEnabled) return undefined;
     if (header.authRevision === 0) return 'the client did not log in';
     if (header.authRevision < this.#revision) return 'users or roles had just changed';
@@ -84,7 +87,7 @@ export class Permissions {
     if (roles === undefined) return `there is no user ${header.user}`;
     if (roles.has(ROOT)) return undefined;
     const permissions = [...roles].flatMap((role) => this.#roles.get(role) ?? []);
-    const forbidden = accesses().find(([access, range]) => !covers(permissions, access, range));
+    const forbidden = listAccesses().find(([access, range]) => !isRangePermitted(permissions, access, range));
     if (forbidden === undefined) return undefined;
     const [access, { key }] = forbidden;
     return `${header.user} may not ${access} ${JSON.stringify(Buffer.from(key, 'latin1').toString())}`;
@@ -94,16 +97,20 @@ export class Permissions {
     return !this.#isEnabled || this.#users.get(user)?.has(ROOT) === true;
   }
 
-  /** Whether it changed something. */
+  /**
+   * Applies an auth request and returns whether it changed anything. `field` is its number in InternalRaftRequest:
+   * 1011 disables authentication; 1100 adds a user, 1101 deletes one, 1103 changes a password, 1104 grants a role,
+   * 1105 revokes one; 1200 adds a role, 1201 deletes one, 1203 grants a permission, 1204 revokes one.
+   */
   #apply(field: number, request: ProtoMessage): boolean {
     const name = request.getString(1);
     const role = request.getString(2);
     const roles = this.#users.get(name);
     const permissions = this.#roles.get(name);
-    // Otherwise, nobody could administer the cluster any more.
-    const isLastWayIn =
+    // etcd refuses to remove root access, because nobody could administer the cluster afterwards.
+    const removesRootAccess =
       name === ROOT && (field === 1101 || field === 1201 || (field === 1105 && role === ROOT));
-    if (this.#isEnabled && isLastWayIn) return false;
+    if (this.#isEnabled && removesRootAccess) return false;
     switch (field) {
       case 1011: {
         const wasEnabled = this.#isEnabled;
@@ -137,12 +144,14 @@ export class Permissions {
       case 1203: {
         const granted = request.getMessage(2);
         if (permissions === undefined || granted === undefined) return false;
-        const permission = permissionIn(granted);
+        const permission = decodePermission(granted);
         const { key, end } = permission;
         if (key === NO_KEY || (end !== NO_KEY && end !== OPEN_END && end <= key)) return false;
-        // etcd compares only the first one with this key, so others can remain beside the new one.
-        const same = permissions.find((each) => each.key >= key);
-        const rest = permissions.filter((each) => each !== same || isOther(permission)(each));
+        // etcd compares only the first permission with this key, so duplicates can remain next to the new one.
+        const firstMatch = permissions.find((each) => each.key >= key);
+        const rest = permissions.filter(
+          (each) => each !== firstMatch || createOtherRangeFilter(permission)(each),
+        );
         this.#roles.set(
           name,
           [...rest, permission].sort((a, b) => (a.key === b.key ? 0 : a.key < b.key ? -1 : 1)),
@@ -150,8 +159,8 @@ export class Permissions {
         return true;
       }
       case 1204: {
-        const revoked = { key: binaryKey(request.getBytes(2)), end: binaryKey(request.getBytes(3)) };
-        const rest = permissions?.filter(isOther(revoked)) ?? [];
+        const revoked = { key: toBinaryKey(request.getBytes(2)), end: toBinaryKey(request.getBytes(3)) };
+        const rest = permissions?.filter(createOtherRangeFilter(revoked)) ?? [];
         if (permissions === undefined || rest.length === permissions.length) return false;
         this.#roles.set(name, rest);
         return true;
@@ -162,27 +171,27 @@ export class Permissions {
   }
 }
 
-/** authpb.Permission. */
-function permissionIn(message: ProtoMessage): Permission {
-  const access = ACCESS[Number(message.getUint64(1))] ?? [];
-  return { key: binaryKey(message.getBytes(2)), end: binaryKey(message.getBytes(3)), access };
+/** Decodes an authpb.Permission. */
+function decodePermission(message: ProtoMessage): Permission {
+  const access = ACCESS_BY_PERMISSION_TYPE[Number(message.getUint64(1))] ?? [];
+  return { key: toBinaryKey(message.getBytes(2)), end: toBinaryKey(message.getBytes(3)), access };
 }
 
-function isOther({ key, end }: KeyRange): (permission: Permission) => boolean {
+function createOtherRangeFilter({ key, end }: KeyRange): (permission: Permission) => boolean {
   return (permission) => permission.key !== key || permission.end !== end;
 }
 
-function writing(key: BinaryKey): Need {
+function toWriteAccess(key: BinaryKey): RequiredAccess {
   return ['write', { key, end: NO_KEY }];
 }
 
-/** What an operation needs, also in the branch of a transaction that is not taken. */
-function accessesOf(operation: Operation, leases: Leases): readonly Need[] {
+/** Lists the accesses that an operation needs. For a transaction, this includes the branch that is not taken. */
+function listRequiredAccesses(operation: Operation, leases: Leases): readonly RequiredAccess[] {
   switch (operation.type) {
     case 'put': {
       const { key, lease, readsPrevious } = operation;
-      // Who may not delete all keys of a lease may not add one.
-      const writes = [key, ...leases.keysOn(lease)].map(writing);
+      // Attaching a key to a lease requires write access to all keys of that lease.
+      const writes = [key, ...leases.listLeaseKeys(lease)].map(toWriteAccess);
       return readsPrevious ? [...writes, ['read', { key, end: NO_KEY }]] : writes;
     }
     case 'delete':
@@ -197,28 +206,35 @@ function accessesOf(operation: Operation, leases: Leases): readonly Need[] {
     case 'transaction':
       return [
         ...operation.compare.map((range) => ['read', range] as const),
-        ...[...operation.success, ...operation.failure].flatMap((each) => accessesOf(each, leases)),
+        ...[...operation.success, ...operation.failure].flatMap((each) => listRequiredAccesses(each, leases)),
       ];
   }
 }
 
-/** Whether the permissions, taken together, include all of a range. */
-function covers(permissions: readonly Permission[], access: Access, { key, end }: KeyRange): boolean {
+/** Whether the permissions together grant `access` to the entire range. */
+function isRangePermitted(
+  permissions: readonly Permission[],
+  access: Access,
+  { key, end }: KeyRange,
+): boolean {
   const last = end === NO_KEY ? (`${key}\0` as BinaryKey) : end;
   let from: BinaryKey = key;
   for (;;) {
     const next = permissions
-      .filter((each) => each.access.includes(access) && isIn(from, each))
+      .filter((each) => each.access.includes(access) && isKeyInRange(from, each))
       .map((each) => (each.end === NO_KEY ? (`${each.key}\0` as BinaryKey) : each.end))
-      .reduce<BinaryKey | undefined>((a, b) => (a === undefined || isBefore(a, b) ? b : a), undefined);
+      .reduce<BinaryKey | undefined>(
+        (a, b) => (a === undefined || isEarlierRangeEnd(a, b) ? b : a),
+        undefined,
+      );
     if (next === undefined) return false;
-    if (!isBefore(next, last)) return true;
+    if (!isEarlierRangeEnd(next, last)) return true;
     from = next;
   }
 }
 
-/** Of two ends of ranges. */
-function isBefore(a: BinaryKey, b: BinaryKey): boolean {
+/** Whether range end `a` comes before range end `b`. `OPEN_END` sorts last. */
+function isEarlierRangeEnd(a: BinaryKey, b: BinaryKey): boolean {
   if (a === OPEN_END) return false;
   return b === OPEN_END || a < b;
 }

@@ -1,159 +1,168 @@
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import type {
   BinaryKey,
+  EtcdRequest,
   Operation,
   OtherRequest,
   Put,
-  RaftRequest,
   RequestHeader,
   Transaction,
 } from '../request.ts';
-import { type KeyStore, type StoreChange, type Truth, UNKNOWN_VALUE } from './key-store.ts';
-import type { Permissions } from './permissions.ts';
+import { type Certainty, type KeyStore, type StoreChange, UNKNOWN_VALUE } from './key-store.ts';
+import type { AuthStore } from './permissions.ts';
 
-/** What an entry did. */
-export interface Applied {
-  /** In order; empty if it changed no key. */
+/** The effect of applying one request. */
+export interface EtcdApplyResult {
+  /** The key changes in order; empty if no key changed. */
   readonly changes: readonly StoreChange[];
-  /** Why it did not change what it was meant to change, as a clause. */
+  /** Why the request did not make its intended change, as a clause. */
   readonly refusal?: string;
-  /** The lease whose end deleted the keys. */
-  readonly endedLease?: bigint;
+  /** The ID of the lease whose revocation or expiry deleted the keys. */
+  readonly revokedLease?: bigint;
 }
 
-interface Chosen {
+/** The operations that a request executes, with nested transactions flattened. */
+interface ChosenBranch {
   readonly taken: readonly Operation[];
-  /** Whether the condition held. */
-  readonly holds: Truth;
-  /** What it has done if an assumption is wrong. */
+  /** Whether the transaction's conditions held. */
+  readonly holds: Certainty;
+  /** The operations that ran instead if an assumed condition was in fact false. */
   readonly otherwise?: readonly Operation[];
 }
 
-interface Need {
-  readonly isThere: Truth;
-  /** Why the request is refused without it. */
+/** Something that must be true for an operation to succeed, such as that its lease exists. */
+interface Precondition {
+  readonly isMet: Certainty;
+  /** Why the request is refused if the precondition is not met. */
   readonly refusal: string;
-  /** Its opposite, if the log does not show which is true. */
+  /** The precondition as a clause, reported as an assumption if the log cannot confirm it. */
   readonly assumption: string;
 }
 
-/** All conditions of a transaction together are as the first of these that one of them is. */
-const LEAST_SURE: readonly Truth[] = [false, 'unknown', 'assumed'];
+/**
+ * How the conditions of a transaction combine: the result is the first of these values that any condition has,
+ * otherwise true.
+ */
+const CONJUNCTION_PRECEDENCE: readonly Certainty[] = [false, 'unknown', 'assumed'];
 
 const CONDITION_HELD = 'its condition held';
 
-const NOTHING: Applied = { changes: [] };
+const NO_CHANGES: EtcdApplyResult = { changes: [] };
 
 /** Applies requests in the order of the log, as an etcd server does (server/etcdserver/apply). */
 export class EtcdReplay {
   readonly keys: KeyStore;
-  /** Undefined if the entries that made them are gone. */
-  readonly #permissions: Permissions | undefined;
-  /** Alarms by their type, each with the members that raised it. */
+  /** The users and roles; undefined if the entries that created them are missing. */
+  readonly #permissions: AuthStore | undefined;
+  /** The IDs of the members that have raised each type of alarm. */
   readonly #alarms = new Map<bigint, Set<bigint>>();
 
-  constructor({ keys, permissions }: { readonly keys: KeyStore; readonly permissions?: Permissions }) {
+  constructor({ keys, permissions }: { readonly keys: KeyStore; readonly permissions?: AuthStore }) {
     this.keys = keys;
     this.#permissions = permissions;
   }
 
-  apply({ header, operation }: RaftRequest): Applied {
-    if (this.#hasAlarm(CORRUPT) && !(operation.type === 'other' && !KEY_FIELDS.has(operation.field)))
-      return refused('a member had raised a CORRUPT alarm');
+  apply({ header, operation }: EtcdRequest): EtcdApplyResult {
+    if (
+      this.#hasAlarm(CORRUPT_ALARM) &&
+      !(operation.type === 'other' && !COMPACTION_AND_LEASE_FIELDS.has(operation.field))
+    )
+      return createRefusedResult('a member had raised a CORRUPT alarm');
     if (operation.type === 'other') return this.#applyOther(operation, header);
-    if (this.#hasAlarm(NO_SPACE) && hasPut(operation)) return refused('no space (NOSPACE alarm)');
-    const forbidden = this.#permissions?.refusal(operation, header, this.keys);
-    return forbidden === undefined ? this.#applyOperation(operation) : refused(forbidden);
+    if (this.#hasAlarm(NO_SPACE_ALARM) && hasPut(operation))
+      return createRefusedResult('no space (NOSPACE alarm)');
+    const refusal = this.#permissions?.findRefusal(operation, header, this.keys);
+    return refusal === undefined ? this.#applyOperation(operation) : createRefusedResult(refusal);
   }
 
-  #applyOperation(operation: Operation): Applied {
+  #applyOperation(operation: Operation): EtcdApplyResult {
     this.keys.beginRequest();
     const {
       taken,
       holds,
       otherwise = [],
-    }: Chosen = operation.type === 'transaction'
-      ? this.#chosen(operation)
+    }: ChosenBranch = operation.type === 'transaction'
+      ? this.#chooseBranch(operation)
       : { taken: [operation], holds: true };
     if (holds === 'unknown')
-      return { changes: [...taken, ...otherwise].flatMap((step) => this.#forget(step)) };
-    const needs = taken.flatMap((step) => this.#needs(step));
-    const missing = needs.find((need) => need.isThere === false);
+      return { changes: [...taken, ...otherwise].flatMap((step) => this.#markUnknown(step)) };
+    const preconditions = taken.flatMap((step) => this.#listPreconditions(step));
+    const missing = preconditions.find((precondition) => precondition.isMet === false);
     if (missing !== undefined) {
-      const others = otherwise.flatMap((step) => this.#forget(step));
-      return others.length === 0 ? refused(missing.refusal) : { changes: others };
+      const others = otherwise.flatMap((step) => this.#markUnknown(step));
+      return others.length === 0 ? createRefusedResult(missing.refusal) : { changes: others };
     }
     const assumes =
-      holds === 'assumed' ? CONDITION_HELD : needs.find(({ isThere }) => isThere !== true)?.assumption;
+      holds === 'assumed' ? CONDITION_HELD : preconditions.find(({ isMet }) => isMet !== true)?.assumption;
     const revision = this.keys.revision + 1;
-    const changes = taken.flatMap((step) => this.#change(step, revision));
+    const changes = taken.flatMap((step) => this.#execute(step, revision));
     if (changes.length > 0) this.keys.revision = revision;
     if (assumes !== undefined) {
-      const others = otherwise.flatMap((step) => this.#forget(step, changes));
-      return { changes: [...others, ...changes.map((change) => this.keys.assume(change, assumes))] };
+      const others = otherwise.flatMap((step) => this.#markUnknown(step, changes));
+      return { changes: [...others, ...changes.map((change) => this.keys.markAssumed(change, assumes))] };
     }
     return holds === false ? { changes, refusal: 'its condition was false' } : { changes };
   }
 
   /**
-   * The operations of a transaction whose conditions hold, with those of transactions in it. If that is unknown, all that it
-   * can have done.
+   * Evaluates a transaction's conditions and selects its branch, including nested transactions. Selects both branches
+   * if the outcome is unknown.
    */
-  #chosen({ compare, success, failure }: Transaction): Chosen {
-    const found = compare.map((condition) => this.keys.holds(condition));
-    const holds = LEAST_SURE.find((truth) => found.includes(truth)) ?? true;
+  #chooseBranch({ compare, success, failure }: Transaction): ChosenBranch {
+    const results = compare.map((condition) => this.keys.evaluateCondition(condition));
+    const holds = CONJUNCTION_PRECEDENCE.find((certainty) => results.includes(certainty)) ?? true;
     const branch = holds === 'unknown' ? [...success, ...failure] : holds === false ? failure : success;
     const parts = branch.map(
-      (step): Chosen => (step.type === 'transaction' ? this.#chosen(step) : { taken: [step], holds: true }),
+      (step): ChosenBranch =>
+        step.type === 'transaction' ? this.#chooseBranch(step) : { taken: [step], holds: true },
     );
-    const doubt = (['unknown', 'assumed'] as const).find(
-      (truth) => holds === truth || parts.some((part) => part.holds === truth),
+    const uncertainty = (['unknown', 'assumed'] as const).find(
+      (certainty) => holds === certainty || parts.some((part) => part.holds === certainty),
     );
     return {
       taken: parts.flatMap(({ taken }) => taken),
-      holds: doubt ?? holds,
+      holds: uncertainty ?? holds,
       otherwise: holds === 'assumed' ? failure : parts.flatMap(({ otherwise = [] }) => otherwise),
     };
   }
 
-  /** What an operation cannot do without. */
-  #needs(operation: Operation): readonly Need[] {
+  #listPreconditions(operation: Operation): readonly Precondition[] {
     if (operation.type === 'range') {
       const refusal = `it reads revision ${operation.revision}, which was compacted or did not exist yet`;
       const isThere = this.keys.canRead(operation.revision);
-      return [{ isThere, refusal, assumption: `revision ${operation.revision} could be read` }];
+      return [{ isMet: isThere, refusal, assumption: `revision ${operation.revision} could be read` }];
     }
     if (operation.type !== 'put') return [];
     const { key, lease, keepsValue, keepsLease } = operation;
-    const needs: Need[] = [];
+    const preconditions: Precondition[] = [];
     if (lease !== 0n)
-      needs.push({
-        isThere: this.keys.hasLease(lease),
+      preconditions.push({
+        isMet: this.keys.hasLease(lease),
         refusal: 'its lease had ended',
         assumption: 'its lease had not ended',
       });
     if (keepsValue || keepsLease)
-      needs.push({
-        isThere: this.keys.has(key),
+      preconditions.push({
+        isMet: this.keys.has(key),
         refusal: 'the key did not exist',
         assumption: 'the key existed',
       });
-    return needs;
+    return preconditions;
   }
 
-  #change(operation: Operation, revision: number): readonly StoreChange[] {
+  #execute(operation: Operation, revision: number): readonly StoreChange[] {
     if (operation.type === 'put') return [this.#put(operation, revision)];
-    return operation.type === 'delete' ? this.keys.deleteIn(operation) : [];
+    return operation.type === 'delete' ? this.keys.deleteRange(operation) : [];
   }
 
-  /** Whether an operation was carried out is not known. Keys that have changed anyway are left out. */
-  #forget(operation: Operation, changed: readonly StoreChange[] = []): readonly StoreChange[] {
+  /** Marks the keys of an operation that may or may not have run as unknown. Skips the keys in `changed`. */
+  #markUnknown(operation: Operation, changed: readonly StoreChange[] = []): readonly StoreChange[] {
     if (operation.type === 'transaction')
-      return [...operation.success, ...operation.failure].flatMap((step) => this.#forget(step, changed));
+      return [...operation.success, ...operation.failure].flatMap((step) => this.#markUnknown(step, changed));
     if (operation.type === 'range') return [];
-    const isOther = (key: BinaryKey) => !changed.some((change) => change.key === key);
-    if (operation.type === 'delete') return this.keys.forgetIn(operation, isOther);
-    return isOther(operation.key) ? [this.keys.forget(operation.key)] : [];
+    const isUnchanged = (key: BinaryKey) => !changed.some((change) => change.key === key);
+    if (operation.type === 'delete') return this.keys.markRangeUnknown(operation, isUnchanged);
+    return isUnchanged(operation.key) ? [this.keys.markUnknown(operation.key)] : [];
   }
 
   #put({ key, value, lease, keepsValue, keepsLease }: Put, revision: number): StoreChange {
@@ -166,34 +175,35 @@ export class EtcdReplay {
     );
   }
 
-  #applyOther({ field, data }: OtherRequest, header: RequestHeader): Applied {
+  /** Applies a compaction (field 7), a lease grant (8), a lease revocation (9), an alarm (10) or an auth request. */
+  #applyOther({ field, data }: OtherRequest, header: RequestHeader): EtcdApplyResult {
     const request = ProtoMessage.decode(data);
-    if (request === undefined) return NOTHING;
+    if (request === undefined) return NO_CHANGES;
     if (field === 7) this.keys.compact(Number(BigInt.asIntN(64, request.getUint64(1))));
     else if (field === 8) {
-      if (this.#hasAlarm(NO_SPACE)) return refused('no space (NOSPACE alarm)');
+      if (this.#hasAlarm(NO_SPACE_ALARM)) return createRefusedResult('no space (NOSPACE alarm)');
       if (BigInt.asIntN(64, request.getUint64(1)) <= LEASE_SECONDS_MAX)
         this.keys.grantLease(request.getUint64(2));
-    } else if (field === 9) return this.#endLease(request.getUint64(1), header);
+    } else if (field === 9) return this.#revokeLease(request.getUint64(1), header);
     else if (field === 10) this.setAlarm(request.getUint64(1), request.getUint64(2), request.getUint64(3));
-    else this.#permissions?.change(field, data, header);
-    return NOTHING;
+    else this.#permissions?.applyAuthRequest(field, data, header);
+    return NO_CHANGES;
   }
 
-  #endLease(id: bigint, header: RequestHeader): Applied {
-    const forbidden = this.#permissions?.refusalToEnd(this.keys.keysOn(id), header);
-    if (forbidden !== undefined) return refused(forbidden);
+  #revokeLease(id: bigint, header: RequestHeader): EtcdApplyResult {
+    const refusal = this.#permissions?.findRevokeRefusal(this.keys.listLeaseKeys(id), header);
+    if (refusal !== undefined) return createRefusedResult(refusal);
     const changes = this.keys.revokeLease(id).map((key) => this.keys.delete(key));
     if (changes.length > 0) this.keys.revision++;
-    return { changes, endedLease: id };
+    return { changes, revokedLease: id };
   }
 
-  /** The fields of etcdserverpb.AlarmRequest. */
+  /** Raises or clears an alarm. The parameters are the fields of etcdserverpb.AlarmRequest. */
   setAlarm(action: bigint, member: bigint, alarm: bigint): void {
     const members = this.#alarms.get(alarm) ?? new Set();
     this.#alarms.set(alarm, members);
-    if (action === RAISE) members.add(member);
-    if (action === CLEAR) members.delete(member);
+    if (action === ALARM_ACTIVATE) members.add(member);
+    if (action === ALARM_DEACTIVATE) members.delete(member);
   }
 
   #hasAlarm(alarm: bigint): boolean {
@@ -201,18 +211,20 @@ export class EtcdReplay {
   }
 }
 
-/** Requests about revisions and leases. */
-const KEY_FIELDS: ReadonlySet<number> = new Set([7, 8, 9]);
+/**
+ * The InternalRaftRequest fields for compaction, lease grant and lease revocation. A CORRUPT alarm blocks these too.
+ */
+const COMPACTION_AND_LEASE_FIELDS: ReadonlySet<number> = new Set([7, 8, 9]);
 
-/** etcd grants no longer leases (lease.MaxLeaseTTL). */
+/** The longest TTL that etcd grants (lease.MaxLeaseTTL). */
 const LEASE_SECONDS_MAX = 9_000_000_000n;
 
-const NO_SPACE = 1n;
-const CORRUPT = 2n;
-export const RAISE = 1n;
-const CLEAR = 2n;
+const NO_SPACE_ALARM = 1n;
+const CORRUPT_ALARM = 2n;
+export const ALARM_ACTIVATE = 1n;
+const ALARM_DEACTIVATE = 2n;
 
-function refused(refusal: string): Applied {
+function createRefusedResult(refusal: string): EtcdApplyResult {
   return { changes: [], refusal };
 }
 

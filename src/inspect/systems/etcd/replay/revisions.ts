@@ -1,19 +1,21 @@
+// Reads the `key` bucket of etcd's database, which has one record per uncompacted change, keyed by revision.
+
 import type { BoltItem } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
 
-/** Two numbers of 8 bytes with an underscore between: the revision, and the place among its changes. */
-const REVISION_BYTES = 17;
+/** The length of a record key: the main revision (8 bytes), an underscore, and the sub-revision (8 bytes). */
+const REVISION_KEY_BYTES = 17;
 
 const UNDERSCORE = 0x5f;
 
-/** After the revision of a delete. */
+/** The byte `t`, which is appended to the record key of a delete. */
 const TOMBSTONE = 0x74;
 
-/** Goes through the bucket `key`: a record for each change that is not compacted away. */
-export class Revisions {
+/** Validates the records of the `key` bucket, and tracks the latest revision and the number of live keys. */
+export class RevisionCounter {
   /** The revision of the last change or compaction. */
   last: number;
-  /** Keys that exist. */
+  /** The number of keys that currently exist. */
   liveKeys = 0;
   readonly #compacted: number;
 
@@ -22,15 +24,16 @@ export class Revisions {
     this.last = Math.max(1, compacted, scheduled);
   }
 
-  /** Undefined if all is well. */
-  take({ key, value, isBucket }: BoltItem): string | undefined {
-    if (isBucket || key.length < REVISION_BYTES || key[8] !== UNDERSCORE)
+  /** Counts a record. Returns a description of the problem if it is invalid, otherwise undefined. */
+  addRecord({ key, value, isBucket }: BoltItem): string | undefined {
+    if (isBucket || key.length < REVISION_KEY_BYTES || key[8] !== UNDERSCORE)
       return 'has a key that is no revision';
-    const revision = uint64Of(key);
+    const revision = decodeUint64BE(key);
     this.last = Math.max(this.last, revision);
-    const version = versionIn(value);
+    const version = decodeVersion(value);
     if (version === undefined) return `revision ${revision} cannot be decoded`;
-    // A compaction leaves one record of each key that then existed. Later, each key begins with version 1.
+    // A compaction leaves one record for each key that existed at that time. After it, each new key starts with
+    // version 1.
     const isDelete = isTombstone(key);
     if (revision <= this.#compacted) this.liveKeys += isDelete || version === 0 ? 0 : 1;
     else if (isDelete) this.liveKeys--;
@@ -39,13 +42,13 @@ export class Revisions {
   }
 }
 
-/** Whether a record says that its key was deleted. */
+/** Whether a record key marks a delete. */
 export function isTombstone(key: Uint8Array): boolean {
-  return key[REVISION_BYTES] === TOMBSTONE;
+  return key[REVISION_KEY_BYTES] === TOMBSTONE;
 }
 
-/** The version in a record (mvccpb.KeyValue); undefined if it cannot be decoded. */
-function versionIn(value: Uint8Array): number | undefined {
+/** Returns the `version` field of an mvccpb.KeyValue, or undefined if the message cannot be decoded. */
+function decodeVersion(value: Uint8Array): number | undefined {
   const reader = new FieldReader(value);
   let version = 0;
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
@@ -57,8 +60,11 @@ function versionIn(value: Uint8Array): number | undefined {
   return reader.isValid ? version : undefined;
 }
 
-/** The number at the start of some bytes, as etcd's database has them: with the highest byte first. 0 if there is none. */
-export function uint64Of(bytes: Uint8Array | undefined): number {
+/**
+ * Decodes the big-endian uint64 at the start of `bytes`, as stored in etcd's database. Returns 0 if `bytes` is
+ * missing or too short.
+ */
+export function decodeUint64BE(bytes: Uint8Array | undefined): number {
   if (bytes === undefined || bytes.length < 8) return 0;
   const view = new DataView(bytes.buffer, bytes.byteOffset, 8);
   return view.getUint32(0) * 2 ** 32 + view.getUint32(4);

@@ -5,64 +5,64 @@ import { FieldReader, ProtoMessage } from '../../../../logfmt/containers/protobu
 import { readAhead } from '../../../../logfmt/read-ahead.ts';
 import type { Reading } from '../../../../logfmt/window.ts';
 import type { SavedReplay } from '../../foreign-replay.ts';
-import { type BinaryKey, binaryKey, NO_KEY } from '../request.ts';
+import { type BinaryKey, NO_KEY, toBinaryKey } from '../request.ts';
 import { EtcdEffects } from './effects.ts';
 import { KeyStore, type StoredKey } from './key-store.ts';
-import { Permissions } from './permissions.ts';
-import { EtcdReplay, RAISE } from './replay.ts';
-import { isTombstone, uint64Of } from './revisions.ts';
+import { AuthStore } from './permissions.ts';
+import { ALARM_ACTIVATE, EtcdReplay } from './replay.ts';
+import { decodeUint64BE, isTombstone } from './revisions.ts';
 
-/** If etcd writes to the file meanwhile, it is read again this often. */
-const RACES_MAX = 5;
+/** How often at most the file is read again because etcd wrote to it during the read. */
+const REREADS_MAX = 5;
 
 /**
- * The keys in etcd's database or in a backup of it, from which its log continues. Undefined if a page is damaged, or if etcd does
- * not stop writing.
+ * Loads the keys from etcd's database or a backup of it, as the starting point for replaying the log. Returns
+ * undefined if a page is damaged or etcd keeps writing to the file.
  */
-export function* readKeys(isWanted: (key: string) => boolean): Reading<SavedReplay | undefined> {
-  for (let races = 0; races <= RACES_MAX; races++) {
+export function* readSavedKeys(isWanted: (key: string) => boolean): Reading<SavedReplay | undefined> {
+  for (let rereads = 0; rereads <= REREADS_MAX; rereads++) {
     const before = yield* readBoltMeta();
-    const saved = yield* readAhead(readOnce((key) => isWanted(decodeUtf8(Buffer.from(key, 'latin1')))));
+    const saved = yield* readAhead(readDatabase((key) => isWanted(decodeUtf8(Buffer.from(key, 'latin1')))));
     const after = yield* readBoltMeta();
     if (before?.transaction === after?.transaction) return saved;
   }
   return undefined;
 }
 
-function* readOnce(isWanted: (key: BinaryKey) => boolean): Reading<SavedReplay | undefined> {
+function* readDatabase(isWanted: (key: BinaryKey) => boolean): Reading<SavedReplay | undefined> {
   let isDamaged = false;
-  const damaged = () => {
+  const onDamage = () => {
     isDamaged = true;
   };
-  const found = yield* readBuckets(damaged);
+  const found = yield* readBuckets(onDamage);
   if (found === undefined) return undefined;
   const keys = new KeyStore(isWanted);
-  const permissions = new Permissions();
+  const permissions = new AuthStore();
   const replay = new EtcdReplay({ keys, permissions });
   const meta = new Map<string, number>();
-  const take: Readonly<Record<string, (item: BoltItem) => void>> = {
-    meta: ({ key, value }) => meta.set(decodeUtf8(key), uint64Of(value)),
+  const handlersByBucket: Readonly<Record<string, (item: BoltItem) => void>> = {
+    meta: ({ key, value }) => meta.set(decodeUtf8(key), decodeUint64BE(value)),
     auth: ({ key, value }) => permissions.restoreSetting(decodeUtf8(key), value),
     authUsers: ({ value }) => permissions.restoreUser(value),
     authRoles: ({ value }) => permissions.restoreRole(value),
-    // Its key is the whole record (etcdserverpb.AlarmMember).
+    // In this bucket, the key holds the entire record (etcdserverpb.AlarmMember).
     alarm: ({ key }) => {
       const alarm = ProtoMessage.decode(key);
-      if (alarm !== undefined) replay.setAlarm(RAISE, alarm.getUint64(1), alarm.getUint64(2));
+      if (alarm !== undefined) replay.setAlarm(ALARM_ACTIVATE, alarm.getUint64(1), alarm.getUint64(2));
     },
-    lease: ({ key }) => keys.grantLease(leaseIn(key)),
+    lease: ({ key }) => keys.grantLease(decodeLeaseId(key)),
     key: ({ key, value }) => {
-      const [name, stored] = recordIn(value);
-      keys.revision = Math.max(keys.revision, uint64Of(key));
+      const [name, stored] = decodeKeyValue(value);
+      keys.revision = Math.max(keys.revision, decodeUint64BE(key));
       if (isTombstone(key)) keys.delete(name);
       else keys.restore(name, stored);
     },
   };
-  // The leases come first, so that each key finds its own.
-  for (const name of Object.keys(take)) {
+  // Order matters: leases are loaded before keys, so that each key can be attached to its lease.
+  for (const name of Object.keys(handlersByBucket)) {
     const root = found.buckets.get(name);
-    const items = (all: readonly BoltItem[]) => {
-      for (const item of all) take[name]?.(item);
+    const onItems = (all: readonly BoltItem[]) => {
+      for (const item of all) handlersByBucket[name]?.(item);
     };
     if (root !== undefined) yield* readBucket(root, found.meta, { onItems, onDamage });
   }
@@ -77,17 +77,17 @@ function* readOnce(isWanted: (key: BinaryKey) => boolean): Reading<SavedReplay |
   };
 }
 
-/** Its ID has up to 63 bits. */
-function leaseIn(key: Uint8Array): bigint {
+/** Decodes a lease ID as a bigint, because it has up to 63 bits. */
+function decodeLeaseId(key: Uint8Array): bigint {
   return key.length < 8 ? 0n : new DataView(key.buffer, key.byteOffset, 8).getBigUint64(0);
 }
 
-/** mvccpb.KeyValue. */
-function recordIn(bytes: Uint8Array): readonly [BinaryKey, StoredKey] {
+/** Decodes an mvccpb.KeyValue. */
+function decodeKeyValue(bytes: Uint8Array): readonly [BinaryKey, StoredKey] {
   const reader = new FieldReader(bytes);
   let [key, createRevision, modRevision, version, value, lease] = [NO_KEY, 0, 0, 0, bytes.subarray(0, 0), 0n];
   for (let field = reader.readTag(); field !== 0; field = reader.readTag()) {
-    if (field === 1) key = binaryKey(reader.readBytes());
+    if (field === 1) key = toBinaryKey(reader.readBytes());
     else if (field === 2) createRevision = reader.readNumber();
     else if (field === 3) modRevision = reader.readNumber();
     else if (field === 4) version = reader.readNumber();

@@ -1,3 +1,5 @@
+// Checks the integrity of etcd's database, `member/snap/db`, or of a backup of it.
+
 import { areBytesEqual, decodeUtf8 } from '../../../../lib/bytes.ts';
 import { type BucketRoot, readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
 import { type BoltItem, type BoltMeta, readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
@@ -7,76 +9,88 @@ import { readSha256 } from '../../../../logfmt/sha256.ts';
 import type { Reading } from '../../../../logfmt/window.ts';
 import type { ForeignMember } from '../../foreign-entry.ts';
 import type { StateReport } from '../../log-format.ts';
-import { memberIn } from '../words.ts';
-import { Revisions, uint64Of } from './revisions.ts';
+import { parseMemberAttributes } from '../words.ts';
+import { decodeUint64BE, RevisionCounter } from './revisions.ts';
 
 const SHA256_BYTES = 32;
 
-/** A file is a backup if its length is a multiple of this and 32 bytes more (etcdutl: hasChecksum). */
+/** A file is a backup if its length is a multiple of this size plus the 32-byte hash (etcdutl: hasChecksum). */
 const SECTOR_BYTES = 512;
 
-/** If etcd writes to the file meanwhile, it is read again this often, unless it is long. */
-const RACES_MAX = 3;
-const READ_AGAIN_BYTES_MAX = 64 * 1024 * 1024;
+/**
+ * How often at most the file is read again because etcd wrote to it. Files above `REREAD_FILE_BYTES_MAX` are read
+ * only once.
+ */
+const REREADS_MAX = 3;
+const REREAD_FILE_BYTES_MAX = 64 * 1024 * 1024;
 
-/** Problems that are named. */
+/** The maximum number of page problems to report. */
 const PROBLEMS_MAX = 5;
 
-/** The buckets whose values are Protocol Buffers, besides `key`. etcd decodes them when it starts. */
-const MESSAGES: ReadonlySet<string> = new Set(['lease', 'authUsers', 'authRoles']);
+/** The buckets other than `key` whose values are protobuf messages. etcd decodes them at startup. */
+const PROTOBUF_BUCKETS: ReadonlySet<string> = new Set(['lease', 'authUsers', 'authRoles']);
 
-/** The database of a member, `member/snap/db`, or a backup: the same with its SHA-256 at the end. */
+/**
+ * The result of checking a member's database, `member/snap/db`, or a backup, which is the database followed by its
+ * SHA-256.
+ */
 export interface EtcdState extends StateReport {
-  /** etcd can open it. */
+  /** Whether etcd can open the database. */
   readonly isReadable: boolean;
-  /** The last entry of the log whose changes it has; 0 if it does not say. */
+  /** The index of the last log entry applied to the database; 0 if it is not recorded. */
   readonly consistentIndex: number;
   readonly members: readonly ForeignMember[];
 }
 
-/** What a walk through all pages finds. */
-interface Contents {
+/** The result of walking all pages of the database. */
+interface DatabaseContents {
   readonly meta: BoltMeta | undefined;
   readonly problems: readonly string[];
-  readonly revisions: Revisions;
+  readonly revisions: RevisionCounter;
   readonly consistentIndex: number;
   readonly members: readonly ForeignMember[];
 }
 
-/** Checks what etcd does when it opens its database, and the hash of a backup. */
-export function* readState(fileBytes: number): Reading<EtcdState> {
+/** Runs the checks that etcd makes when it opens its database, and verifies the hash of a backup. */
+export function* checkEtcdDatabase(fileBytes: number): Reading<EtcdState> {
   const isBackup = fileBytes % SECTOR_BYTES === SHA256_BYTES;
   const databaseBytes = fileBytes - (isBackup ? SHA256_BYTES : 0);
   let contents = yield* readAhead(padLikeMmap(readContents()));
-  let isBusy = yield* isDisturbed(contents);
-  for (let races = 0; isBusy && races < RACES_MAX && fileBytes <= READ_AGAIN_BYTES_MAX; races++) {
+  let isBeingWritten = yield* wasModifiedDuringRead(contents);
+  for (
+    let rereads = 0;
+    isBeingWritten && rereads < REREADS_MAX && fileBytes <= REREAD_FILE_BYTES_MAX;
+    rereads++
+  ) {
     contents = yield* readAhead(padLikeMmap(readContents()));
-    isBusy = yield* isDisturbed(contents);
+    isBeingWritten = yield* wasModifiedDuringRead(contents);
   }
   const { meta, revisions, consistentIndex, members } = contents;
-  const problemsInPages = isBusy ? [] : contents.problems.slice(0, PROBLEMS_MAX);
+  const problemsInPages = isBeingWritten ? [] : contents.problems.slice(0, PROBLEMS_MAX);
   const problems = [...problemsInPages];
-  const wholeBytes = meta === undefined ? 0 : meta.pageCount * meta.pageSize;
-  // It may have grown meanwhile.
-  if (wholeBytes > databaseBytes && (yield { position: wholeBytes - 1, length: 1 }).length === 0)
-    problems.push(`${wholeBytes - databaseBytes} bytes are missing at its end`);
-  const rest = fileBytes % SECTOR_BYTES;
-  if (rest !== 0 && !isBackup)
+  const expectedBytes = meta === undefined ? 0 : meta.pageCount * meta.pageSize;
+  // Probe the last byte, because the file may have grown since its size was taken.
+  if (expectedBytes > databaseBytes && (yield { position: expectedBytes - 1, length: 1 }).length === 0)
+    problems.push(`${expectedBytes - databaseBytes} bytes are missing at its end`);
+  const trailingBytes = fileBytes % SECTOR_BYTES;
+  if (trailingBytes !== 0 && !isBackup)
     problems.push('its last bytes are missing, among them a part of its SHA-256: "snapshot missing hash"');
-  const isRight = isBackup ? yield* isHashRight(databaseBytes) : undefined;
-  if (isRight === false)
+  const hashMatches = isBackup ? yield* hasValidHash(databaseBytes) : undefined;
+  if (hashMatches === false)
     problems.push('its SHA-256 is wrong, so bytes have changed since it was saved: "expected sha256"');
-  const checked = isBusy ? 'little, because etcd is writing to it' : 'structure, not values';
+  const checked = isBeingWritten ? 'little, because etcd is writing to it' : 'structure, not values';
   return {
     ok: problems.length === 0,
     facts: [
-      // Of a file that is damaged or changing, they would be wrong.
-      ...(problemsInPages.length === 0 && !isBusy
-        ? [fact('revision', revisions.last), fact('keys', revisions.liveKeys)]
+      // Omit these numbers for a damaged or changing file, because they would be wrong.
+      ...(problemsInPages.length === 0 && !isBeingWritten
+        ? [createFact('revision', revisions.last), createFact('keys', revisions.liveKeys)]
         : []),
-      ...(consistentIndex === 0 ? [] : [fact('consistentIndex', consistentIndex)]),
-      fact('bytes', fileBytes),
-      isRight === undefined ? fact('checked', checked) : fact('hash', isRight ? 'right' : 'wrong'),
+      ...(consistentIndex === 0 ? [] : [createFact('consistentIndex', consistentIndex)]),
+      createFact('bytes', fileBytes),
+      hashMatches === undefined
+        ? createFact('checked', checked)
+        : createFact('hash', hashMatches ? 'right' : 'wrong'),
     ],
     problems,
     isReadable: problemsInPages.length === 0,
@@ -85,23 +99,23 @@ export function* readState(fileBytes: number): Reading<EtcdState> {
   };
 }
 
-function fact(name: string, value: number | string) {
+function createFact(name: string, value: number | string) {
   return { name, value: String(value) };
 }
 
-function* readContents(): Reading<Contents> {
+function* readContents(): Reading<DatabaseContents> {
   const problems: string[] = [];
-  const damaged = (page: number, why: string) => {
+  const onDamage = (page: number, why: string) => {
     problems.push(`page ${page} is damaged: ${why}`);
   };
-  const found = yield* readBuckets(damaged);
+  const found = yield* readBuckets(onDamage);
   const seen = new Set<number>();
-  function* readAll(name: string, take: (item: BoltItem) => string | undefined): Reading<void> {
+  function* checkBucket(name: string, checkItem: (item: BoltItem) => string | undefined): Reading<void> {
     const root: BucketRoot | undefined = found?.buckets.get(name);
     if (found === undefined || root === undefined) return;
-    const items = (all: readonly BoltItem[]) => {
+    const onItems = (all: readonly BoltItem[]) => {
       for (const item of all) {
-        const problem = take(item);
+        const problem = checkItem(item);
         if (problem !== undefined) problems.push(problem);
       }
     };
@@ -112,28 +126,32 @@ function* readContents(): Reading<Contents> {
   const members: ForeignMember[] = [];
   for (const name of found?.buckets.keys() ?? []) {
     if (name === 'key') continue;
-    yield* readAll(name, ({ key, value }) => {
+    yield* checkBucket(name, ({ key, value }) => {
       if (name === 'meta') values.set(decodeUtf8(key), value);
-      if (name === 'members') members.push({ id: decodeUtf8(key), ...memberIn(decodeUtf8(value)) });
-      const isGood = !MESSAGES.has(name) || ProtoMessage.decode(value) !== undefined;
-      return isGood ? undefined : `a value in the bucket ${name} cannot be decoded`;
+      if (name === 'members')
+        members.push({ id: decodeUtf8(key), ...parseMemberAttributes(decodeUtf8(value)) });
+      const isValid = !PROTOBUF_BUCKETS.has(name) || ProtoMessage.decode(value) !== undefined;
+      return isValid ? undefined : `a value in the bucket ${name} cannot be decoded`;
     });
   }
-  const revisions = new Revisions({
-    compacted: uint64Of(values.get('finishedCompactRev')),
-    scheduled: uint64Of(values.get('scheduledCompactRev')),
+  const revisions = new RevisionCounter({
+    compacted: decodeUint64BE(values.get('finishedCompactRev')),
+    scheduled: decodeUint64BE(values.get('scheduledCompactRev')),
   });
-  yield* readAll('key', (item) => revisions.take(item));
-  const consistentIndex = uint64Of(values.get('consistent_index'));
+  yield* checkBucket('key', (item) => revisions.addRecord(item));
+  const consistentIndex = decodeUint64BE(values.get('consistent_index'));
   return { meta: found?.meta, problems, revisions, consistentIndex, members };
 }
 
-/** etcd writes to pages that it needs no longer, so they can be those of another transaction by now. */
-function* isDisturbed({ meta }: Contents): Reading<boolean> {
+/**
+ * Whether etcd committed a transaction since `meta` was read. etcd reuses freed pages, so the pages read may belong
+ * to different transactions.
+ */
+function* wasModifiedDuringRead({ meta }: DatabaseContents): Reading<boolean> {
   return (yield* readBoltMeta())?.transaction !== meta?.transaction;
 }
 
-function* isHashRight(databaseBytes: number): Reading<boolean> {
+function* hasValidHash(databaseBytes: number): Reading<boolean> {
   const hash = yield* readSha256(databaseBytes);
   return areBytesEqual(hash, yield { position: databaseBytes, length: SHA256_BYTES });
 }

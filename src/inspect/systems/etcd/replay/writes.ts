@@ -1,54 +1,63 @@
 import { decodeUtf8, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
-import type { EntryWrites, KeyWrite, WritesOf } from '../../entry-writes.ts';
+import type { EntryWrites, KeyWrite, WritesExtractor } from '../../entry-writes.ts';
 import type { ForeignMember, LogEntry } from '../../foreign-entry.ts';
-import { Origins } from '../origin.ts';
-import { decodeRequest, otherId } from '../request.ts';
-import { groupIn } from '../words.ts';
-import { writerOf } from '../writer-of.ts';
+import { RequestOrigins } from '../origin.ts';
+import { decodeEtcdRequest, decodeLegacyRequestId } from '../request.ts';
+import { findResourcePrefix } from '../words.ts';
+import { findKubernetesWriter } from '../writer-of.ts';
 
 /**
- * Who sent a request: the user who logged in, else the program or node that Kubernetes names, else the member that took it.
- * Most entries are puts, so as little as possible is decoded of them.
+ * Creates a function that extracts the writes and the client of each etcd entry. The client is the authenticated
+ * user, otherwise the program or node that the Kubernetes object names, otherwise the member that received the
+ * request. Most entries are puts, so these are decoded only as far as needed.
  */
-export function etcdWrites(members: readonly ForeignMember[]): WritesOf {
-  const origins = new Origins();
-  for (const member of members) origins.note(member);
+export function createEtcdWritesExtractor(members: readonly ForeignMember[]): WritesExtractor {
+  const origins = new RequestOrigins();
+  for (const member of members) origins.addMember(member);
   return (entry) => {
     const request = new WriteRequest(entry.command);
-    if (!request.isKnown) return otherWrites(entry, origins);
+    if (!request.isWrite) return extractOtherWrites(entry, origins);
     const { changes, firstValue } = request;
-    const client = request.user || (firstValue && writerOf(firstValue)) || via(origins, request.id);
+    const client =
+      request.user || (firstValue && findKubernetesWriter(firstValue)) || describeOrigin(origins, request.id);
     return { kind: 'command', client, changes };
   };
 }
 
-/** An entry that writes no key. */
-function otherWrites({ command, foreign }: LogEntry, origins: Origins): EntryWrites {
+/** Handles an entry that is not a put, a delete or a transaction. */
+function extractOtherWrites({ command, foreign }: LogEntry, origins: RequestOrigins): EntryWrites {
   const { shownKind: kind = 'unknown', member, changes = [] } = foreign?.payload ?? {};
-  if (member !== undefined) origins.note(member);
-  const header = decodeRequest(command)?.header;
-  return { kind, client: header?.user || via(origins, header?.id ?? otherId(command)), changes };
+  if (member !== undefined) origins.addMember(member);
+  const header = decodeEtcdRequest(command)?.header;
+  return {
+    kind,
+    client: header?.user || describeOrigin(origins, header?.id ?? decodeLegacyRequestId(command)),
+    changes,
+  };
 }
 
-function via(origins: Origins, id: bigint): string | undefined {
-  const member = origins.member({ id });
+function describeOrigin(origins: RequestOrigins, id: bigint): string | undefined {
+  const member = origins.findMemberName({ id });
   return member && `via ${member}`;
 }
 
-/** The kinds of operations (etcdserverpb.RequestOp). In etcdserverpb.InternalRaftRequest, their numbers are higher by 2. */
+/**
+ * The field numbers of the operations in etcdserverpb.RequestOp. In etcdserverpb.InternalRaftRequest, each is higher
+ * by 2.
+ */
 const PUT = 2;
 const DELETE = 3;
 const TRANSACTION = 4;
 const HEADER_FIELD = 100;
 
-/** The changes in a request, and what says who sent it. See `decodeRequest`, which decodes all of it. */
+/** A minimal decoding of a request: only its writes and its sender. `decodeEtcdRequest` is the full decoder. */
 class WriteRequest {
   readonly changes: KeyWrite[] = [];
   firstValue: Uint8Array | undefined;
   user = '';
   id = 0n;
-  readonly isKnown: boolean;
+  readonly isWrite: boolean;
 
   constructor(bytes: Uint8Array) {
     const request = new FieldReader(bytes);
@@ -58,12 +67,12 @@ class WriteRequest {
       if (field === HEADER_FIELD) this.#readHeader(request.readMessage());
       else if (!request.isNumber && kind >= PUT && kind <= TRANSACTION) {
         hasOperation = true;
-        this.#take(kind, request.readMessage());
+        this.#readOperation(kind, request.readMessage());
       } else if (field === 1) request.skip();
-      // Another request, a change of members, or a request of version 2 of the API.
+      // Anything else is a different kind of request, a membership change or a v2 API request.
       else break;
     }
-    this.isKnown = hasOperation && request.isValid && request.isAtEnd;
+    this.isWrite = hasOperation && request.isValid && request.isAtEnd;
   }
 
   #readHeader(header: FieldReader): void {
@@ -74,51 +83,53 @@ class WriteRequest {
     }
   }
 
-  #take(kind: number, operation: FieldReader): void {
-    if (kind === PUT) this.#takePut(operation);
-    if (kind === DELETE) this.#takeDelete(operation);
+  #readOperation(kind: number, operation: FieldReader): void {
+    if (kind === PUT) this.#readPut(operation);
+    if (kind === DELETE) this.#readDelete(operation);
     if (kind !== TRANSACTION) return;
     for (let field = operation.readTag(); field !== 0; field = operation.readTag()) {
-      // compare = 1, success = 2, failure = 3.
+      // etcdserverpb.TxnRequest: compare = 1, success = 2, failure = 3.
       if (field === 1) operation.skip();
       else {
         const step = operation.readMessage();
-        this.#take(step.readTag(), step.readMessage());
+        this.#readOperation(step.readTag(), step.readMessage());
       }
     }
   }
 
-  #takePut(put: FieldReader): void {
+  #readPut(put: FieldReader): void {
     let key = '';
     let value: Uint8Array | undefined;
     let keepsValue = false;
     for (let field = put.readTag(); field !== 0; field = put.readTag()) {
-      if (field === 1) key = keyIn(put);
+      if (field === 1) key = readKey(put);
       else if (field === 2) value = put.readBytes();
-      // The value stays as it was, and only the lease changes.
+      // Field 5 is `ignore_value`: the put keeps the old value and changes only the lease.
       else if (field === 5) keepsValue = put.readNumber() !== 0;
       else put.skip();
     }
     this.firstValue ??= value;
     const valueBytes = keepsValue ? undefined : (value?.length ?? 0);
-    this.changes.push({ op: 'put', key, group: groupIn(key), valueBytes });
+    this.changes.push({ op: 'put', key, group: findResourcePrefix(key), valueBytes });
   }
 
-  #takeDelete(range: FieldReader): void {
+  #readDelete(range: FieldReader): void {
     let key = '';
     let isRange = false;
     for (let field = range.readTag(); field !== 0; field = range.readTag()) {
-      if (field === 1) key = keyIn(range);
+      if (field === 1) key = readKey(range);
       else {
         if (field === 2) isRange = true;
         range.skip();
       }
     }
-    this.changes.push(isRange ? { op: 'delete-range', key } : { op: 'delete', key, group: groupIn(key) });
+    this.changes.push(
+      isRange ? { op: 'delete-range', key } : { op: 'delete', key, group: findResourcePrefix(key) },
+    );
   }
 }
 
-function keyIn(reader: FieldReader): string {
+function readKey(reader: FieldReader): string {
   const bytes = reader.readBytes();
   return tryDecodeUtf8(bytes) ?? decodeUtf8(bytes);
 }

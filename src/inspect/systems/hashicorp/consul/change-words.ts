@@ -1,15 +1,15 @@
-import type { ChangeWords } from '../../foreign-replay.ts';
-import { shown } from '../replay.ts';
-import { quoted } from '../value-words.ts';
-import type { Session } from './catalog.ts';
-import type { Item, KeyEvent } from './key-values.ts';
-import type { Found } from './tables.ts';
+import type { ChangeDescription } from '../../foreign-replay.ts';
+import { formatStoredValue } from '../replay.ts';
+import { quote } from '../value-words.ts';
+import type { ConsulSession } from './catalog.ts';
+import type { ConsulItem, KeyEvent } from './key-values.ts';
+import type { RowLookup } from './tables.ts';
 
-/** What an entry did to a key. `sessionWords` names the session that got its lock. */
-export function changeWords(
+/** Describes what an entry did to a key. `describeHolder` names the session that acquired its lock. */
+export function describeKeyEvent(
   event: KeyEvent,
-  sessionWords: () => string,
-): Pick<ChangeWords, 'words' | 'more'> {
+  describeHolder: () => string,
+): Pick<ChangeDescription, 'words' | 'more'> {
   const { before, after, cause, assumes } = event;
   const because = cause === undefined ? [] : [`because ${cause}`];
   if (after === undefined)
@@ -19,33 +19,37 @@ export function changeWords(
       words: 'DELETED',
       more: before === undefined && assumes === undefined ? 'if it existed' : because.join(),
     };
-  const words = valueWords(before, after);
-  const lock = lockWords(event, after, sessionWords);
+  const words = describeValueChange(before, after);
+  const lock = describeLockChange(event, after, describeHolder);
   return {
     words: words || (lock === '' ? 'written again' : ''),
     more: [lock, ...because].filter(Boolean).join(', '),
   };
 }
 
-/** The start of its id, its name and its node. */
-export function wordsOfSession(id: string, session: Found<Session>): string {
-  const name = session?.name ? ` ${quoted(session.name)}` : '';
+/** Names a session by its ID prefix, its name and its node. */
+export function describeSession(id: string, session: RowLookup<ConsulSession>): string {
+  const name = session?.name ? ` ${quote(session.name)}` : '';
   return `session ${id.slice(0, 8)}${name}${session?.node ? ` of node ${session.node}` : ''}`;
 }
 
-function valueWords(before: Found<Item>, { value, flags }: Item): string {
-  const now = shown(value);
-  if (before === null) return `created: ${now}`;
-  if (before === undefined) return `written: ${now}`;
-  const was = shown(before.value);
-  if (was !== now) return `${was} -> ${now}`;
+function describeValueChange(before: RowLookup<ConsulItem>, { value, flags }: ConsulItem): string {
+  const newValue = formatStoredValue(value);
+  if (before === null) return `created: ${newValue}`;
+  if (before === undefined) return `written: ${newValue}`;
+  const oldValue = formatStoredValue(before.value);
+  if (oldValue !== newValue) return `${oldValue} -> ${newValue}`;
   return before.flags === flags ? '' : `flags ${before.flags} -> ${flags}`;
 }
 
-function lockWords({ before, isUnsure }: KeyEvent, after: Item, sessionWords: () => string): string {
+function describeLockChange(
+  { before, isUnsure }: KeyEvent,
+  after: ConsulItem,
+  describeHolder: () => string,
+): string {
   const holder = before?.session ?? '';
   if (holder === (after.session ?? '') && !isUnsure) return '';
-  const words = after.session ? `locked by ${sessionWords()}` : 'released';
+  const words = after.session ? `locked by ${describeHolder()}` : 'released';
   if (!isUnsure) return words;
   return after.session ? `${words}, if it was free` : `${words}, if its session held the lock`;
 }

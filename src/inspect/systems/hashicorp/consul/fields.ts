@@ -1,23 +1,25 @@
-import { isMsgpackMap, type MsgpackMap, type MsgpackValue } from '../../../../logfmt/containers/msgpack.ts';
-import { wordsOf } from '../value-words.ts';
+// Typed getters for the fields of a Consul message.
 
-/** A text in a message; empty if there is none. */
-export function textIn(fields: MsgpackMap, name: string): string {
-  return wordsOf(fields.get(name));
+import { isMsgpackMap, type MsgpackMap, type MsgpackValue } from '../../../../logfmt/containers/msgpack.ts';
+import { formatMsgpackValue } from '../value-words.ts';
+
+/** Returns a field as text, or an empty string if it is missing. */
+export function getTextField(fields: MsgpackMap, name: string): string {
+  return formatMsgpackValue(fields.get(name));
 }
 
-export function indexIn(fields: MsgpackMap, name: string): bigint {
+export function getUint64Field(fields: MsgpackMap, name: string): bigint {
   const value = fields.get(name);
   return typeof value === 'number' || typeof value === 'bigint' ? BigInt(value) : 0n;
 }
 
-/** The fields in a field; undefined if it is empty. */
-export function partIn(fields: MsgpackMap, name: string): MsgpackMap | undefined {
+/** Returns a nested map, or undefined if the field is missing or is not a map. */
+export function getMapField(fields: MsgpackMap, name: string): MsgpackMap | undefined {
   const part = fields.get(name);
   return isMsgpackMap(part) ? part : undefined;
 }
 
-export function listIn(fields: MsgpackMap, name: string): readonly MsgpackValue[] {
+export function getListField(fields: MsgpackMap, name: string): readonly MsgpackValue[] {
   const list = fields.get(name);
   return Array.isArray(list) ? list : [];
 }

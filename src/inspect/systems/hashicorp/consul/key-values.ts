@@ -1,42 +1,45 @@
 import { areBytesEqual, EMPTY_BYTES } from '../../../../lib/bytes.ts';
 import type { MsgpackMap } from '../../../../logfmt/containers/msgpack.ts';
-import { keptValue } from '../../kept-value.ts';
-import { indexIn, textIn } from './fields.ts';
-import { type Found, type Journal, Table } from './tables.ts';
+import { copyOrFingerprint } from '../../kept-value.ts';
+import { getTextField, getUint64Field } from './fields.ts';
+import { type RowLookup, Table, type UndoJournal } from './tables.ts';
 
-/** A key as Consul stores it. */
-export interface Item {
+/** The value and metadata of a key, as Consul stores them. */
+export interface ConsulItem {
   readonly value: Uint8Array;
   readonly flags: bigint;
-  /** The session that holds its lock; empty if none does, undefined if that is not known. */
+  /** The session that holds the lock; empty if none does, undefined if unknown. */
   readonly session: string | undefined;
-  /** How often it was locked. */
+  /** How many times the lock has been acquired. */
   readonly lockIndex: bigint;
-  /** The entry that changed it last. */
+  /** The index of the entry that last changed the key. */
   readonly modifyIndex: bigint;
-  /** It changed it only if a condition held about what no entry has shown. */
+  /** Set if the last change depended on a condition that the log cannot confirm. */
   readonly isAssumed?: boolean;
 }
 
 /** What an entry did to a key. */
 export interface KeyEvent {
   readonly key: string;
-  /** Undefined if no entry has shown it. */
-  readonly before: Found<Item>;
-  /** Undefined if the session that held it is not known, because that decides. */
-  readonly after: Found<Item>;
-  /** Why another request than one for this key has changed it, as a clause. */
+  /** The previous item; null if the key did not exist, undefined if the log has not shown it. */
+  readonly before: RowLookup<ConsulItem>;
+  /** The new item; null if it was deleted, undefined if the outcome depends on a session that is unknown. */
+  readonly after: RowLookup<ConsulItem>;
+  /** The reason for an indirect change, such as the end of a session, as a clause. */
   readonly cause?: string | undefined;
-  /** It changed only if the lock was free, or held by the session that released it. That is not known. */
+  /**
+   * Set if the change happened only if the lock was free, or was held by the releasing session, and the log does not
+   * show which.
+   */
   readonly isUnsure?: boolean;
-  /** Of keys that no entry has shown and that were deleted together: whether this is one of them. */
+  /** Set only for a bulk delete of keys that the log has never shown: tests whether a key is among them. */
   readonly covers?: (key: string) => boolean;
-  /** What the change depends on and no entry has shown, as a clause. */
+  /** An assumption that the change depends on and the log cannot confirm, as a clause. */
   readonly assumes?: string;
 }
 
 /** Operations that fail if the key is not as expected. */
-const CONDITIONAL: ReadonlySet<string> = new Set([
+const CONDITIONAL_OPERATIONS: ReadonlySet<string> = new Set([
   'cas',
   'delete-cas',
   'get',
@@ -45,35 +48,35 @@ const CONDITIONAL: ReadonlySet<string> = new Set([
   'check-not-exists',
 ]);
 
-const IS_FALSE = 'its condition was false';
-const IS_MISSING = 'the key did not exist';
+const CONDITION_FALSE = 'its condition was false';
+const KEY_MISSING = 'the key did not exist';
 
-/** What sessions do with the keys that they hold when they end. */
-export type Behavior = 'release' | 'delete' | undefined;
+/** What happens to the keys that a session has locked when it is invalidated; undefined if unknown. */
+export type SessionBehavior = 'release' | 'delete' | undefined;
 
-/** Consul's key-value store (agent/consul/state/kvs.go). */
-export class KeyValues {
-  readonly #items: Table<Item>;
-  /** The keys that sessions hold: `SESSION/KEY`. */
-  readonly #held: Table<object>;
-  readonly #isWhole: boolean;
+/** A model of Consul's key-value store (agent/consul/state/kvs.go). */
+export class ConsulKeyStore {
+  readonly #items: Table<ConsulItem>;
+  /** The locks that sessions hold, keyed by `SESSION/KEY`. */
+  readonly #locks: Table<object>;
+  readonly #isComplete: boolean;
   readonly #isWanted: (key: string) => boolean;
   #events = new Map<string, KeyEvent>();
-  /** The current entry has a condition on what no entry has shown. */
+  /** Whether the current entry has a condition on a key that the log has not shown. */
   #isAssumed = false;
 
-  constructor(journal: Journal, isWhole: boolean, isWanted: (key: string) => boolean) {
+  constructor(journal: UndoJournal, isWhole: boolean, isWanted: (key: string) => boolean) {
     this.#items = new Table(journal, isWhole);
-    this.#held = new Table(journal, true);
-    this.#isWhole = isWhole;
+    this.#locks = new Table(journal, true);
+    this.#isComplete = isWhole;
     this.#isWanted = isWanted;
   }
 
-  get items(): readonly (readonly [string, Item])[] {
-    return this.#items.under('');
+  get items(): readonly (readonly [string, ConsulItem])[] {
+    return this.#items.listByPrefix('');
   }
 
-  /** What an entry has done, one event for each key. */
+  /** Returns and clears the events of the current entry, one per key. */
   takeEvents(): readonly KeyEvent[] {
     const events = [...this.#events.values()];
     if (events.length > 0) this.#events = new Map();
@@ -84,49 +87,49 @@ export class KeyValues {
     return events.map((event) => ({ ...event, assumes: 'its condition held' }));
   }
 
-  /** The entry has failed. */
+  /** Discards the events of an entry that failed. */
   dropEvents(): readonly KeyEvent[] {
     this.#events = new Map();
     this.#isAssumed = false;
     return [];
   }
 
-  /** Puts a key as it was saved. */
+  /** Restores a key from a snapshot. */
   restore(entry: MsgpackMap): void {
-    this.#store(textIn(entry, 'Key'), {
-      ...this.#asked(entry),
-      session: textIn(entry, 'Session'),
-      modifyIndex: indexIn(entry, 'ModifyIndex'),
+    this.#store(getTextField(entry, 'Key'), {
+      ...this.#decodeItem(entry),
+      session: getTextField(entry, 'Session'),
+      modifyIndex: getUint64Field(entry, 'ModifyIndex'),
     });
   }
 
   /**
-   * Carries out an operation on a key. `hasSession` is undefined if it is not known whether its session exists. Returns why it
-   * failed.
+   * Applies an operation to a key. Returns the reason if it fails. `hasSession` is undefined if it is unknown whether
+   * the operation's session exists.
    */
-  apply(op: string, entry: MsgpackMap, { index, hasSession, isKnown }: Request): string | undefined {
-    const key = textIn(entry, 'Key');
-    const session = textIn(entry, 'Session');
-    const expected = indexIn(entry, 'ModifyIndex');
-    const before = this.#known(key, expected);
-    // What is not known was as its clients expected it: they had seen it.
-    const isOther = before !== undefined && (before?.modifyIndex ?? 0n) !== expected;
-    this.#isAssumed ||= before === undefined && CONDITIONAL.has(op);
+  apply(op: string, entry: MsgpackMap, { index, hasSession, isKnown }: OperationContext): string | undefined {
+    const key = getTextField(entry, 'Key');
+    const session = getTextField(entry, 'Session');
+    const expected = getUint64Field(entry, 'ModifyIndex');
+    const before = this.#getConfirmed(key, expected);
+    // Assume that an unknown key was as the client expected, because the client had read it.
+    const isIndexMismatch = before !== undefined && (before?.modifyIndex ?? 0n) !== expected;
+    this.#isAssumed ||= before === undefined && CONDITIONAL_OPERATIONS.has(op);
     const holder = before === null ? '' : before?.session;
-    const asked = { ...this.#asked(entry), modifyIndex: index };
+    const requested = { ...this.#decodeItem(entry), modifyIndex: index };
     switch (op) {
       case 'set':
-        this.#put(key, { ...asked, session: holder });
+        this.#put(key, { ...requested, session: holder });
         return undefined;
       case 'cas':
-        if (isOther) return IS_FALSE;
-        this.#put(key, { ...asked, session: holder });
+        if (isIndexMismatch) return CONDITION_FALSE;
+        this.#put(key, { ...requested, session: holder });
         return undefined;
       case 'delete':
         this.#delete(key);
         return undefined;
       case 'delete-cas':
-        if (before !== null && isOther) return IS_FALSE;
+        if (before !== null && isIndexMismatch) return CONDITION_FALSE;
         this.#delete(key);
         return undefined;
       case 'delete-tree':
@@ -134,115 +137,122 @@ export class KeyValues {
         return undefined;
       case 'lock': {
         if (hasSession === false || session === '') return 'its session did not exist';
-        const isOthers = holder !== undefined && holder !== '' && holder !== session;
-        if (isOthers && isKnown(holder)) return 'another session holds the lock';
+        const isHeldByOther = holder !== undefined && holder !== '' && holder !== session;
+        if (isHeldByOther && isKnown(holder)) return 'another session holds the lock';
         const lockIndex = (before?.lockIndex ?? 0n) + (holder === session ? 0n : 1n);
-        this.#put(key, { ...asked, session, lockIndex }, { isUnsure: holder === undefined || isOthers });
+        this.#put(
+          key,
+          { ...requested, session, lockIndex },
+          { isUnsure: holder === undefined || isHeldByOther },
+        );
         return undefined;
       }
       case 'unlock':
-        if (before === null) return IS_MISSING;
+        if (before === null) return KEY_MISSING;
         if (holder !== undefined && holder !== session) return 'its session does not hold the lock';
         this.#put(
           key,
-          { ...asked, session: '', lockIndex: before?.lockIndex ?? 0n },
+          { ...requested, session: '', lockIndex: before?.lockIndex ?? 0n },
           { isUnsure: holder === undefined },
         );
         return undefined;
       case 'get':
-        return before === null ? IS_MISSING : undefined;
+        return before === null ? KEY_MISSING : undefined;
       case 'check-index':
-        return before === null || isOther ? IS_FALSE : undefined;
+        return before === null || isIndexMismatch ? CONDITION_FALSE : undefined;
       case 'check-session':
-        return before === null || (holder !== undefined && holder !== session) ? IS_FALSE : undefined;
+        return before === null || (holder !== undefined && holder !== session) ? CONDITION_FALSE : undefined;
       case 'check-not-exists':
-        return before ? IS_FALSE : undefined;
+        return before ? CONDITION_FALSE : undefined;
       default:
         return undefined;
     }
   }
 
   /** Releases or deletes the keys that a session holds. */
-  endSession(session: string, behavior: Behavior, { index, cause }: Ending): void {
-    for (const [held] of this.#held.under(`${session}/`)) {
-      const key = held.slice(session.length + 1);
+  releaseSessionLocks(session: string, behavior: SessionBehavior, { index, cause }: SessionEnd): void {
+    for (const [lockKey] of this.#locks.listByPrefix(`${session}/`)) {
+      const key = lockKey.slice(session.length + 1);
       const before = this.#items.get(key);
       const holder = before === null ? '' : before?.session;
       if (holder !== undefined && holder !== session) continue;
       if (behavior === 'release' && before)
         this.#put(key, { ...before, session: '', modifyIndex: index }, { cause });
       else if (behavior === 'delete' && before) this.#delete(key, cause);
-      else this.#change({ key, before, after: undefined, cause });
+      else this.#recordChange({ key, before, after: undefined, cause });
     }
   }
 
-  #asked(entry: MsgpackMap) {
+  #decodeItem(entry: MsgpackMap) {
     const value = entry.get('Value');
     return {
-      value: keptValue(
+      value: copyOrFingerprint(
         value instanceof Uint8Array ? value : EMPTY_BYTES,
-        this.#isWanted(textIn(entry, 'Key')),
+        this.#isWanted(getTextField(entry, 'Key')),
       ),
-      flags: indexIn(entry, 'Flags'),
-      lockIndex: indexIn(entry, 'LockIndex'),
+      flags: getUint64Field(entry, 'Flags'),
+      lockIndex: getUint64Field(entry, 'LockIndex'),
     };
   }
 
-  /** A key whose last change is in doubt is not known, unless a client gives the index of that change. */
-  #known(key: string, expected: bigint): Found<Item> {
+  /**
+   * Returns a key's item. If its last change is only assumed, the key becomes unknown unless `expected` is the index
+   * of that change.
+   */
+  #getConfirmed(key: string, expected: bigint): RowLookup<ConsulItem> {
     const item = this.#items.get(key);
     if (item?.isAssumed === true && item.modifyIndex !== expected) this.#store(key, undefined);
     return this.#items.get(key);
   }
 
-  /** Consul does not touch a key that stays the same. */
-  #put(key: string, after: Item, why: Pick<KeyEvent, 'cause' | 'isUnsure'> = {}): void {
+  /** Writes a key unless it would stay the same, in which case Consul does not touch it. */
+  #put(key: string, after: ConsulItem, why: Pick<KeyEvent, 'cause' | 'isUnsure'> = {}): void {
     const before = this.#items.get(key);
-    if (!before || !isSame(before, after)) this.#change({ key, before, after, ...why });
+    if (!before || !isSameItem(before, after)) this.#recordChange({ key, before, after, ...why });
   }
 
   #delete(key: string, cause?: string): void {
     const before = this.#items.get(key);
-    if (before !== null) this.#change({ key, before, after: null, cause });
+    if (before !== null) this.#recordChange({ key, before, after: null, cause });
   }
 
   #deleteTree(prefix: string): void {
-    for (const [key] of this.#items.under(prefix)) this.#delete(key);
-    if (this.#isWhole) return;
-    const covers = this.#items.markEmpty(prefix);
+    for (const [key] of this.#items.listByPrefix(prefix)) this.#delete(key);
+    if (this.#isComplete) return;
+    const covers = this.#items.markPrefixDeleted(prefix);
     this.#events.set(`${prefix}*`, { key: prefix, before: undefined, after: null, covers });
   }
 
-  #change(event: KeyEvent): void {
+  #recordChange(event: KeyEvent): void {
     const { key, after, isUnsure } = event;
     const earlier = this.#events.get(key);
     this.#events.set(key, earlier === undefined ? event : { ...event, before: earlier.before });
     this.#store(key, isUnsure ? undefined : after);
-    // It may hold the key until it ends.
-    if (isUnsure && after?.session) this.#held.set(`${after.session}/${key}`, after);
+    // The session may have acquired the lock, so its invalidation may affect this key.
+    if (isUnsure && after?.session) this.#locks.set(`${after.session}/${key}`, after);
   }
 
-  #store(key: string, item: Found<Item>): void {
+  #store(key: string, item: RowLookup<ConsulItem>): void {
     const holder = this.#items.get(key)?.session;
-    if (holder) this.#held.set(`${holder}/${key}`, null);
-    if (item?.session) this.#held.set(`${item.session}/${key}`, item);
+    if (holder) this.#locks.set(`${holder}/${key}`, null);
+    if (item?.session) this.#locks.set(`${item.session}/${key}`, item);
     this.#items.set(key, item);
   }
 }
 
-interface Request {
+interface OperationContext {
   readonly index: bigint;
   readonly hasSession: boolean | undefined;
-  /** Whether the end of a session would have been seen. */
+  /** Whether the replay tracks a session, and so would have seen it end. */
   readonly isKnown: (session: string) => boolean;
 }
 
-interface Ending {
+interface SessionEnd {
   readonly index: bigint;
   readonly cause: string;
 }
 
-function isSame(a: Item, b: Item): boolean {
+function isSameItem(a: ConsulItem, b: ConsulItem): boolean {
   return (
     a.flags === b.flags &&
     a.session === b.session &&

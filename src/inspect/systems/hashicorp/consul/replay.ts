@@ -1,62 +1,71 @@
 import { isMsgpackMap, type MsgpackMap } from '../../../../logfmt/containers/msgpack.ts';
-import type { ForeignChange, ForeignEffect, ForeignItem, ReplayStart } from '../../foreign-replay.ts';
-import type { Message } from '../message.ts';
+import type {
+  ForeignChange,
+  ForeignEffect,
+  ForeignItem,
+  ForeignReplayOptions,
+} from '../../foreign-replay.ts';
+import type { MsgpackCommand } from '../message.ts';
 import { isSecretValue } from '../secret-values.ts';
-import { quoted } from '../value-words.ts';
-import { Catalog } from './catalog.ts';
-import { changeWords, wordsOfSession } from './change-words.ts';
-import { listIn, partIn, textIn } from './fields.ts';
-import { type KeyEvent, KeyValues } from './key-values.ts';
-import { Journal } from './tables.ts';
+import { quote } from '../value-words.ts';
+import { ConsulCatalog } from './catalog.ts';
+import { describeKeyEvent, describeSession } from './change-words.ts';
+import { getListField, getMapField, getTextField } from './fields.ts';
+import { ConsulKeyStore, type KeyEvent } from './key-values.ts';
+import { UndoJournal } from './tables.ts';
 
-/** The messages that change keys, or what sessions depend on. In a snapshot, they have the rows themselves. */
+/**
+ * The message types that change keys, or the catalog that sessions depend on. A snapshot uses the same types for its
+ * rows.
+ */
 const REGISTER = 0;
 const DEREGISTER = 1;
 const KV = 2;
 const SESSION = 3;
 const TRANSACTION = 8;
 
-/** Why a request for one key did nothing, if it did not fail. */
-const IDLE: Readonly<Record<string, string>> = {
+/** Why a successful single-key request changed nothing, by operation. */
+const NO_EFFECT_REASONS: Readonly<Record<string, string>> = {
   set: 'it was the same before',
   cas: 'it was the same before',
   delete: 'the key did not exist',
   'delete-cas': 'the key did not exist',
 };
 
-/** Carries out the requests in Consul's log, as its servers do (agent/consul/fsm). */
+/** Applies the requests in Consul's log as its servers do (agent/consul/fsm). */
 export class ConsulReplay {
-  readonly #journal = new Journal();
-  readonly #keys: KeyValues;
-  readonly #catalog: Catalog;
+  readonly #journal = new UndoJournal();
+  readonly #keys: ConsulKeyStore;
+  readonly #catalog: ConsulCatalog;
   #index = 0n;
-  /** The current entry has a condition on the catalog. Whether it held is not known here. */
+  /** Whether the current entry has a condition on the catalog, which this replay cannot evaluate. */
   #isConditional = false;
 
-  constructor({ isWhole, isWanted }: ReplayStart) {
-    this.#keys = new KeyValues(this.#journal, isWhole, isWanted);
-    this.#catalog = new Catalog(this.#journal, isWhole, (id, session, why) => {
-      const cause = `${wordsOfSession(id, session)} ended: ${why}`;
-      this.#keys.endSession(id, session?.behavior, { index: this.#index, cause });
+  constructor({ isWhole, isWanted }: ForeignReplayOptions) {
+    this.#keys = new ConsulKeyStore(this.#journal, isWhole, isWanted);
+    this.#catalog = new ConsulCatalog(this.#journal, isWhole, (id, session, why) => {
+      const cause = `${describeSession(id, session)} ended: ${why}`;
+      this.#keys.releaseSessionLocks(id, session?.behavior, { index: this.#index, cause });
     });
   }
 
-  apply({ type, fields }: Message, index: bigint): ForeignEffect {
+  apply({ type, fields }: MsgpackCommand, index: bigint): ForeignEffect {
     this.#index = index;
     this.#isConditional = false;
-    const failure = isMsgpackMap(fields) ? this.#request(type, fields) : undefined;
-    // What failed is undone as a whole.
+    const failure = isMsgpackMap(fields) ? this.#applyRequest(type, fields) : undefined;
+    // A failed request is rolled back completely.
     if (failure !== undefined) this.#journal.rollBack();
     const events = failure === undefined ? this.#keys.takeEvents() : this.#keys.dropEvents();
     this.#journal.commit();
     if (failure !== undefined) return { changes: [], refusal: failure };
-    if (events.length > 0) return { changes: events.map((event) => this.#change(event)) };
-    const refusal = type === KV && isMsgpackMap(fields) ? IDLE[textIn(fields, 'Op')] : undefined;
+    if (events.length > 0) return { changes: events.map((event) => this.#toForeignChange(event)) };
+    const refusal =
+      type === KV && isMsgpackMap(fields) ? NO_EFFECT_REASONS[getTextField(fields, 'Op')] : undefined;
     return { changes: [], ...(refusal === undefined ? {} : { refusal }) };
   }
 
-  /** Takes a row of a snapshot. */
-  restore({ type, fields }: Message): void {
+  /** Restores one row of a snapshot. */
+  restore({ type, fields }: MsgpackCommand): void {
     if (!isMsgpackMap(fields)) return;
     if (type === REGISTER) this.#catalog.register(fields);
     if (type === KV) this.#keys.restore(fields);
@@ -70,7 +79,7 @@ export class ConsulReplay {
         key,
         value,
         revision: Number(modifyIndex),
-        isSecret: isSecret(key, value),
+        isSecret: isSecretKeyValue(key, value),
         properties: {
           ...(flags === 0n ? {} : { flags: String(flags) }),
           ...(lockIndex === 0n ? {} : { lockIndex: String(lockIndex) }),
@@ -79,71 +88,71 @@ export class ConsulReplay {
       };
   }
 
-  #request(type: number, fields: MsgpackMap): string | undefined {
+  #applyRequest(type: number, fields: MsgpackMap): string | undefined {
     if (type === REGISTER) return this.#catalog.register(fields);
     if (type === DEREGISTER) this.#catalog.deregister(fields);
-    if (type === KV) return this.#operate(textIn(fields, 'Op'), fields);
-    if (type === SESSION) return this.#session(fields);
-    return type === TRANSACTION ? this.#transaction(fields) : undefined;
+    if (type === KV) return this.#applyKeyOperation(getTextField(fields, 'Op'), fields);
+    if (type === SESSION) return this.#applySessionRequest(fields);
+    return type === TRANSACTION ? this.#applyTransaction(fields) : undefined;
   }
 
-  #operate(op: string, request: MsgpackMap): string | undefined {
-    const entry = partIn(request, 'DirEnt');
+  #applyKeyOperation(op: string, request: MsgpackMap): string | undefined {
+    const entry = getMapField(request, 'DirEnt');
     if (entry === undefined) return undefined;
-    const session = this.#catalog.session(textIn(entry, 'Session'));
+    const session = this.#catalog.getSession(getTextField(entry, 'Session'));
     const hasSession = session === undefined ? undefined : session !== null;
-    const isKnown = (id: string) => this.#catalog.session(id) !== undefined;
+    const isKnown = (id: string) => this.#catalog.getSession(id) !== undefined;
     return this.#keys.apply(op, entry, { index: this.#index, hasSession, isKnown });
   }
 
-  #session(request: MsgpackMap): string | undefined {
-    const session = partIn(request, 'Session');
+  #applySessionRequest(request: MsgpackMap): string | undefined {
+    const session = getMapField(request, 'Session');
     if (session === undefined) return undefined;
-    if (textIn(request, 'Op') === 'create') return this.#catalog.createSession(session);
-    this.#catalog.endSession(textIn(session, 'ID'), 'it expired or was destroyed');
+    if (getTextField(request, 'Op') === 'create') return this.#catalog.createSession(session);
+    this.#catalog.invalidateSession(getTextField(session, 'ID'), 'it expired or was destroyed');
     return undefined;
   }
 
-  #transaction(request: MsgpackMap): string | undefined {
-    const steps = listIn(request, 'Ops').filter(isMsgpackMap);
+  #applyTransaction(request: MsgpackMap): string | undefined {
+    const steps = getListField(request, 'Ops').filter(isMsgpackMap);
     for (const step of steps) {
-      const kind = [...step.keys()].find((name) => partIn(step, name) !== undefined) ?? '';
-      const part = partIn(step, kind);
-      const failure = part && this.#step(kind, part);
+      const kind = [...step.keys()].find((name) => getMapField(step, name) !== undefined) ?? '';
+      const part = getMapField(step, kind);
+      const failure = part && this.#applyTransactionStep(kind, part);
       if (failure === undefined) continue;
-      const key = partIn(part ?? step, 'DirEnt');
-      const which = key === undefined ? kind : quoted(textIn(key, 'Key'));
-      return steps.length === 1 ? failure : `${failure} (${textIn(part ?? step, 'Verb')} ${which})`;
+      const key = getMapField(part ?? step, 'DirEnt');
+      const target = key === undefined ? kind : quote(getTextField(key, 'Key'));
+      return steps.length === 1 ? failure : `${failure} (${getTextField(part ?? step, 'Verb')} ${target})`;
     }
     return undefined;
   }
 
-  #step(kind: string, part: MsgpackMap): string | undefined {
-    const verb = textIn(part, 'Verb');
-    if (kind === 'KV') return this.#operate(verb, part);
+  #applyTransactionStep(kind: string, part: MsgpackMap): string | undefined {
+    const verb = getTextField(part, 'Verb');
+    if (kind === 'KV') return this.#applyKeyOperation(verb, part);
     this.#isConditional ||= verb.endsWith('cas') || verb === 'get';
     const isDelete = verb.startsWith('delete');
     const isSet = verb === 'set' || verb === 'cas';
-    const object = partIn(part, kind);
+    const object = getMapField(part, kind);
     if (object === undefined) return undefined;
-    const node = textIn(kind === 'Service' ? part : object, 'Node');
-    if (kind === 'Session' && isDelete) this.#catalog.forgetSession(textIn(object, 'ID'));
-    if (kind === 'Node' && isSet) return this.#catalog.setNode(node, textIn(object, 'ID'));
+    const node = getTextField(kind === 'Service' ? part : object, 'Node');
+    if (kind === 'Session' && isDelete) this.#catalog.deleteSession(getTextField(object, 'ID'));
+    if (kind === 'Node' && isSet) return this.#catalog.setNode(node, getTextField(object, 'ID'));
     if (kind === 'Node' && isDelete) this.#catalog.removeNode(node);
-    if (kind === 'Service' && isSet) this.#catalog.setService(node, textIn(object, 'ID'));
-    if (kind === 'Service' && isDelete) this.#catalog.removeService(node, textIn(object, 'ID'));
+    if (kind === 'Service' && isSet) this.#catalog.setService(node, getTextField(object, 'ID'));
+    if (kind === 'Service' && isDelete) this.#catalog.removeService(node, getTextField(object, 'ID'));
     if (kind === 'Check' && isSet) return this.#catalog.setCheck(object);
-    if (kind === 'Check' && isDelete) this.#catalog.removeCheck(node, textIn(object, 'CheckID'));
+    if (kind === 'Check' && isDelete) this.#catalog.removeCheck(node, getTextField(object, 'CheckID'));
     return undefined;
   }
 
-  #change(event: KeyEvent): ForeignChange {
+  #toForeignChange(event: KeyEvent): ForeignChange {
     const { key, before, after, covers, assumes } = event;
     const holder = after?.session ?? '';
-    const session = this.#catalog.session(holder);
+    const session = this.#catalog.getSession(holder);
     const condition = this.#isConditional ? 'if its condition on the catalog held' : '';
     const describe = () => {
-      const { words, more } = changeWords(event, () => wordsOfSession(holder, session));
+      const { words, more } = describeKeyEvent(event, () => describeSession(holder, session));
       return { words, more: [more, condition].filter(Boolean).join(', ') };
     };
     return {
@@ -153,7 +162,7 @@ export class ConsulReplay {
       isUnsure: after === undefined,
       assumes,
       get isSecret() {
-        return [before, after].some((item) => item != null && isSecret(key, item.value));
+        return [before, after].some((item) => item != null && isSecretKeyValue(key, item.value));
       },
       describe,
       ...(covers === undefined ? {} : { covers }),
@@ -161,6 +170,6 @@ export class ConsulReplay {
   }
 }
 
-function isSecret(key: string, value: Uint8Array): boolean {
+function isSecretKeyValue(key: string, value: Uint8Array): boolean {
   return isSecretValue(value, '.DirEnt.Value', key);
 }

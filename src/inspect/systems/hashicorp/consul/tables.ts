@@ -1,10 +1,13 @@
+// In-memory tables for replaying Consul's log. They support rollback, and distinguish absent rows from rows that are
+// unknown because the start of the log is missing.
+
 import { SortedKeys } from '../../../../lib/sorted-keys.ts';
 
-/** Takes back the changes of one entry in all tables, if a part of it fails. */
-export class Journal {
+/** Undoes the changes of one entry in all tables if any part of the entry fails. */
+export class UndoJournal {
   readonly #undo: (() => void)[] = [];
 
-  note(undo: () => void): void {
+  record(undo: () => void): void {
     this.#undo.push(undo);
   }
 
@@ -17,41 +20,41 @@ export class Journal {
   }
 }
 
-/** Null if there is no such row; undefined if that is not known, because the first entries are gone. */
-export type Found<Row> = Row | null | undefined;
+/** A row; null if there is no such row, or undefined if that is unknown because the start of the log is missing. */
+export type RowLookup<Row> = Row | null | undefined;
 
-/** Rows by their keys, as in Consul's memory. */
+/** Rows by key, like a table in Consul's in-memory database. */
 export class Table<Row extends object> {
-  readonly #journal: Journal;
-  readonly #isWhole: boolean;
+  readonly #journal: UndoJournal;
+  readonly #isComplete: boolean;
   readonly #rows = new Map<string, Row | null>();
   readonly #keys = new SortedKeys();
-  readonly #emptied: string[] = [];
-  /** They are not known any more, also under an emptied prefix. */
-  readonly #forgotten = new Set<string>();
+  readonly #deletedPrefixes: string[] = [];
+  /** Keys whose rows have become unknown, even if they are under a deleted prefix. */
+  readonly #unknownKeys = new Set<string>();
 
-  /** `isWhole` if every row is known. */
-  constructor(journal: Journal, isWhole: boolean) {
+  /** `isComplete` means that every row is known, so that a key without a row does not exist. */
+  constructor(journal: UndoJournal, isComplete: boolean) {
     this.#journal = journal;
-    this.#isWhole = isWhole;
+    this.#isComplete = isComplete;
   }
 
-  get(key: string): Found<Row> {
+  get(key: string): RowLookup<Row> {
     const row = this.#rows.get(key);
-    if (row !== undefined || this.#isWhole) return row ?? null;
-    if (this.#forgotten.has(key)) return undefined;
-    return this.#emptied.some((prefix) => key.startsWith(prefix)) ? null : undefined;
+    if (row !== undefined || this.#isComplete) return row ?? null;
+    if (this.#unknownKeys.has(key)) return undefined;
+    return this.#deletedPrefixes.some((prefix) => key.startsWith(prefix)) ? null : undefined;
   }
 
-  /** Null deletes the row. With undefined, it is not known any more. */
-  set(key: string, row: Found<Row>): void {
+  /** Sets a row. Null deletes it, and undefined marks it as unknown. */
+  set(key: string, row: RowLookup<Row>): void {
     const before = this.#rows.get(key);
-    this.#journal.note(() => this.#put(key, before));
-    this.#put(key, this.#isWhole ? (row ?? undefined) : row);
+    this.#journal.record(() => this.#put(key, before));
+    this.#put(key, this.#isComplete ? (row ?? undefined) : row);
   }
 
-  /** The rows whose keys begin with a prefix, in order. */
-  under(prefix: string): readonly (readonly [string, Row])[] {
+  /** Lists the rows whose keys start with a prefix, in key order. */
+  listByPrefix(prefix: string): readonly (readonly [string, Row])[] {
     const found: [string, Row][] = [];
     for (const key of this.#keys.from(prefix)) {
       if (!key.startsWith(prefix)) break;
@@ -62,27 +65,30 @@ export class Table<Row extends object> {
   }
 
   /**
-   * All rows under a prefix were deleted, also those that no entry has shown. Returns whether a row was one of these, until the next
-   * change.
+   * Records that all rows under a prefix were deleted, including rows that the log has never shown. Returns a test
+   * for whether a key is one of those unseen rows, which is valid until the next change.
    */
-  markEmpty(prefix: string): (key: string) => boolean {
-    const earlier = this.#emptied.length;
-    const forgotten = [...this.#forgotten].filter((key) => key.startsWith(prefix));
-    for (const key of forgotten) this.#forgotten.delete(key);
-    this.#emptied.push(prefix);
-    this.#journal.note(() => this.#emptied.pop());
-    const wasEmpty = (key: string) => this.#emptied.slice(0, earlier).some((each) => key.startsWith(each));
+  markPrefixDeleted(prefix: string): (key: string) => boolean {
+    const earlierCount = this.#deletedPrefixes.length;
+    const unknownKeys = [...this.#unknownKeys].filter((key) => key.startsWith(prefix));
+    for (const key of unknownKeys) this.#unknownKeys.delete(key);
+    this.#deletedPrefixes.push(prefix);
+    this.#journal.record(() => this.#deletedPrefixes.pop());
+    const wasDeletedEarlier = (key: string) =>
+      this.#deletedPrefixes.slice(0, earlierCount).some((each) => key.startsWith(each));
     return (key) =>
-      key.startsWith(prefix) && !this.#rows.has(key) && (forgotten.includes(key) || !wasEmpty(key));
+      key.startsWith(prefix) &&
+      !this.#rows.has(key) &&
+      (unknownKeys.includes(key) || !wasDeletedEarlier(key));
   }
 
-  #put(key: string, row: Found<Row>): void {
-    const had = Boolean(this.#rows.get(key));
+  #put(key: string, row: RowLookup<Row>): void {
+    const hadRow = Boolean(this.#rows.get(key));
     if (row === undefined) this.#rows.delete(key);
     else this.#rows.set(key, row);
-    if (row === undefined && !this.#isWhole) this.#forgotten.add(key);
-    else this.#forgotten.delete(key);
-    if (had && !row) this.#keys.remove(key);
-    if (!had && row) this.#keys.add(key);
+    if (row === undefined && !this.#isComplete) this.#unknownKeys.add(key);
+    else this.#unknownKeys.delete(key);
+    if (hadRow && !row) this.#keys.remove(key);
+    if (!hadRow && row) this.#keys.add(key);
   }
 }

@@ -1,11 +1,19 @@
+// Recognizes and describes the commands in Consul's log.
+
 import { isMsgpackMap, type MsgpackMap, type MsgpackValue } from '../../../../logfmt/containers/msgpack.ts';
 import { ProtoMessage as Protobuf } from '../../../../logfmt/containers/protobuf.ts';
 import type { KeyChange } from '../../foreign-entry.ts';
-import { type Message, messageIn, messageType } from '../message.ts';
-import { binaryValue, bytesWords, type Command, messageCommand, wordsOf } from '../value-words.ts';
+import { decodeMsgpackCommand, getMessageType, type MsgpackCommand } from '../message.ts';
+import {
+  buildBytesField,
+  type CommandSummary,
+  formatByteCount,
+  formatMsgpackValue,
+  summarizeMessage,
+} from '../value-words.ts';
 
-/** One of these is in each message. */
-const FIELDS = [
+/** The fields that identify a Consul message. Each message has at least one of them. */
+const IDENTIFYING_FIELDS = [
   'Datacenter',
   'Tokens',
   'TokenIDs',
@@ -21,51 +29,51 @@ const FIELDS = [
   'ManualIPs',
 ] as const;
 
-/** The messages in Protocol Buffers: those of cluster peering, and changes of resources. */
-const PROTOBUF_MESSAGES = [35, 36, 37, 38, 39, 40, 42] as const;
+/** The message types encoded in Protocol Buffers: cluster peering and resource changes. */
+const PROTOBUF_MESSAGE_TYPES = [35, 36, 37, 38, 39, 40, 42] as const;
 
-/** Has no fields. */
-const CHECKPOINT = 41;
+/** The type of the log verification checkpoint, which has no fields. */
+const CHECKPOINT_TYPE = 41;
 
-/** A command of Consul; undefined if it is of another program. */
-export function consulCommand(data: Uint8Array): Command | undefined {
-  const type = messageType(data);
-  const name = MESSAGES[type] ?? `message ${type}`;
-  const message = messageIn(data);
+/** Summarizes a Consul command. Returns undefined if the data does not have the form of one. */
+export function summarizeConsulCommand(data: Uint8Array): CommandSummary | undefined {
+  const type = getMessageType(data);
+  const name = MESSAGE_NAMES[type] ?? `message ${type}`;
+  const message = decodeMsgpackCommand(data);
   if (message === undefined) {
     if (!isProtobufCommand(data)) return undefined;
-    return { program: 'Consul', words: `${name}: ${bytesWords(data.subarray(1))}`, changes: [] };
+    return { program: 'Consul', words: `${name}: ${formatByteCount(data.subarray(1))}`, changes: [] };
   }
   const { fields } = message;
   if (fields === null)
-    return type === CHECKPOINT ? { program: 'Consul', words: name, changes: [] } : undefined;
-  if (isOfConsul(fields)) {
-    const command = messageCommand('Consul', name, { fields, changes: changesIn(fields) });
-    const node = nodeIn(fields);
+    return type === CHECKPOINT_TYPE ? { program: 'Consul', words: name, changes: [] } : undefined;
+  if (isConsulMessage(fields)) {
+    const command = summarizeMessage('Consul', name, { fields, changes: listKeyChanges(fields) });
+    const node = findNodeName(fields);
     return node === undefined ? command : { ...command, client: node };
   }
-  // Other programs on hashicorp/raft have messages of this form, too.
-  return { words: `message ${type}: ${wordsOf(fields)}`, changes: changesIn(fields) };
+  // Other programs built on hashicorp/raft use this message form too.
+  return { words: `message ${type}: ${formatMsgpackValue(fields)}`, changes: listKeyChanges(fields) };
 }
 
-/** A request of Consul; undefined if the command is of another program, or in Protocol Buffers. */
-export function consulRequest(data: Uint8Array): Message | undefined {
-  const message = messageIn(data);
-  if (message === undefined || !isOfConsul(message.fields)) return undefined;
-  // Those of Nomad can have a datacenter, too.
+/** Decodes a Consul request. Returns undefined if the command is from another program or is in Protocol Buffers. */
+export function decodeConsulRequest(data: Uint8Array): MsgpackCommand | undefined {
+  const message = decodeMsgpackCommand(data);
+  if (message === undefined || !isConsulMessage(message.fields)) return undefined;
+  // Nomad's messages can have a `Datacenter` too, but only they have a `Region`.
   return isMsgpackMap(message.fields) && message.fields.has('Region') ? undefined : message;
 }
 
-/** Whether a command of Consul is in Protocol Buffers, whose fields are not decoded here. */
+/** Whether the data is a Consul command in Protocol Buffers. The fields of such commands are not decoded. */
 export function isProtobufCommand(data: Uint8Array): boolean {
-  const type = messageType(data);
-  if (!PROTOBUF_MESSAGES.some((each) => each === type) || data.length === 1) return false;
-  return messageIn(data) === undefined && Protobuf.decode(data.subarray(1)) !== undefined;
+  const type = getMessageType(data);
+  if (!PROTOBUF_MESSAGE_TYPES.some((each) => each === type) || data.length === 1) return false;
+  return decodeMsgpackCommand(data) === undefined && Protobuf.decode(data.subarray(1)) !== undefined;
 }
 
-function isOfConsul(fields: MsgpackValue): boolean {
-  if (isMsgpackMap(fields)) return FIELDS.some((name) => fields.has(name));
-  // A list of coordinates.
+function isConsulMessage(fields: MsgpackValue): boolean {
+  if (isMsgpackMap(fields)) return IDENTIFYING_FIELDS.some((name) => fields.has(name));
+  // A coordinate update is a list instead of a map.
   return (
     Array.isArray(fields) &&
     fields.length > 0 &&
@@ -73,46 +81,46 @@ function isOfConsul(fields: MsgpackValue): boolean {
   );
 }
 
-/** The node that registers something or has a session. Its agent is the client. */
-function nodeIn(fields: MsgpackValue): string | undefined {
+/** Finds the node that registers something or owns a session. That node's agent is the client. */
+function findNodeName(fields: MsgpackValue): string | undefined {
   if (!isMsgpackMap(fields)) return undefined;
   const session = fields.get('Session');
-  return wordsOf((isMsgpackMap(session) ? session : fields).get('Node')) || undefined;
+  return formatMsgpackValue((isMsgpackMap(session) ? session : fields).get('Node')) || undefined;
 }
 
-/** Steps of a transaction that change nothing. */
-const READS = /^(?:get|check)/;
+/** Matches the verbs of transaction steps that change nothing. */
+const READ_VERB_PATTERN = /^(?:get|check)/;
 
-/** Of the key-value store: one change, or those of a transaction. */
-function changesIn(fields: MsgpackValue): readonly KeyChange[] {
+/** Lists the key-value changes in a message: a single one, or those of a transaction. */
+function listKeyChanges(fields: MsgpackValue): readonly KeyChange[] {
   if (!isMsgpackMap(fields)) return [];
   const operations = fields.get('Ops');
   const steps = Array.isArray(operations) ? operations : [fields];
   return steps.filter(isMsgpackMap).flatMap((step: MsgpackMap): readonly KeyChange[] => {
     const inner = step.get('KV');
-    const holder = isMsgpackMap(inner) ? inner : step;
-    const item = holder.get('DirEnt');
+    const operation = isMsgpackMap(inner) ? inner : step;
+    const item = operation.get('DirEnt');
     if (!isMsgpackMap(item)) return [];
-    const op = wordsOf(holder.get('Op') ?? holder.get('Verb') ?? null);
-    const key = wordsOf(item.get('Key'));
+    const op = formatMsgpackValue(operation.get('Op') ?? operation.get('Verb') ?? null);
+    const key = formatMsgpackValue(item.get('Key'));
     const covers = (other: string) => other.startsWith(key);
     const bytes = item.get('Value');
-    const value = wordsOf(bytes);
+    const value = formatMsgpackValue(bytes);
     return [
       {
         op,
         key,
         value,
-        ...binaryValue(bytes),
+        ...buildBytesField(bytes),
         ...(op === 'delete-tree' ? { covers } : {}),
-        ...(READS.test(op) ? { isRead: true } : {}),
+        ...(READ_VERB_PATTERN.test(op) ? { isRead: true } : {}),
       },
     ];
   });
 }
 
-/** By their number (agent/structs of Consul 2.1). */
-const MESSAGES: readonly string[] = [
+/** Message names, indexed by type (agent/structs of Consul 2.1). */
+const MESSAGE_NAMES: readonly string[] = [
   'register',
   'deregister',
   'KV',

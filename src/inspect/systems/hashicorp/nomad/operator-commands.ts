@@ -1,15 +1,15 @@
-import type { Commands } from '../operator-commands.ts';
+import type { OperatorCommands } from '../operator-commands.ts';
 
-export const NOMAD: Commands = {
+export const NOMAD_COMMANDS: OperatorCommands = {
   program: 'Nomad',
-  state: ['raft'],
-  idIs: 'its id is in the file server/node-id in its data directory',
+  statePaths: ['raft'],
+  idLocationHint: 'its id is in the file server/node-id in its data directory',
   port: 4647,
   removePeer: (id) =>
     `nomad operator raft list-peers | grep -q ${id} && nomad operator raft remove-peer -peer-id=${id}`,
-  afterStart: ['# The leader adds it within a minute.'],
-  restoreFile: (path) => `nomad operator snapshot restore ${path}`,
-  restore: (backup) => [
+  joinSteps: ['# The leader adds it within a minute.'],
+  restoreRunningCluster: (path) => `nomad operator snapshot restore ${path}`,
+  restoreNewCluster: (backup) => [
     `nomad operator snapshot restore ${backup}   # with ACLs, it needs a new token: nomad acl bootstrap`,
   ],
 };

@@ -1,45 +1,50 @@
+// Recognizes and describes the commands in Nomad's log. Nomad's variables are treated as its keys.
+
 import { EMPTY_BYTES } from '../../../../lib/bytes.ts';
 import { isMsgpackMap, type MsgpackMap, type MsgpackValue } from '../../../../logfmt/containers/msgpack.ts';
 import type { KeyChange } from '../../foreign-entry.ts';
-import { messageIn } from '../message.ts';
-import { type Command, messageCommand, wordsOf } from '../value-words.ts';
+import { decodeMsgpackCommand } from '../message.ts';
+import { type CommandSummary, formatMsgpackValue, summarizeMessage } from '../value-words.ts';
 
-/** A command of Nomad; undefined if it is of another program. */
-export function nomadCommand(data: Uint8Array): Command | undefined {
-  const message = messageIn(data);
-  // Some messages have a datacenter too, as those of Consul.
+/** Summarizes a Nomad command. Returns undefined if it is from another program. */
+export function summarizeNomadCommand(data: Uint8Array): CommandSummary | undefined {
+  const message = decodeMsgpackCommand(data);
+  // `Region` identifies Nomad. `Datacenter` does not, because Consul's messages have it too.
   if (message === undefined || !isMsgpackMap(message.fields) || !message.fields.has('Region'))
     return undefined;
   const { type, fields } = message;
-  return messageCommand('Nomad', MESSAGES[type] || `message ${type}`, { fields, changes: changesIn(fields) });
+  return summarizeMessage('Nomad', MESSAGE_NAMES[type] || `message ${type}`, {
+    fields,
+    changes: listKeyChanges(fields),
+  });
 }
 
-/** They take place only if nobody has changed the variable since ModifyIndex. */
-const CONDITIONAL: ReadonlySet<string> = new Set(['cas', 'delete-cas']);
+/** The operations that apply only if the variable has not changed since `ModifyIndex`. */
+const CONDITIONAL_OPERATIONS: ReadonlySet<string> = new Set(['cas', 'delete-cas']);
 
-function changesIn(fields: MsgpackMap): readonly KeyChange[] {
-  const variable = variableIn(fields.get('Var'));
+function listKeyChanges(fields: MsgpackMap): readonly KeyChange[] {
+  const variable = decodeNomadVariable(fields.get('Var'));
   if (variable === undefined) return [];
   const { key, bytes, index } = variable;
-  const op = wordsOf(fields.get('Op'));
-  return [{ op, key, value: '', bytes, ...(CONDITIONAL.has(op) ? { ifIndex: index } : {}) }];
+  const op = formatMsgpackValue(fields.get('Op'));
+  return [{ op, key, value: '', bytes, ...(CONDITIONAL_OPERATIONS.has(op) ? { ifIndex: index } : {}) }];
 }
 
-/** A variable in a request or a snapshot. Its value is encrypted. */
-export function variableIn(
+/** Decodes a variable in a request or a snapshot. Its value is encrypted. */
+export function decodeNomadVariable(
   fields: MsgpackValue | undefined,
 ): { readonly key: string; readonly bytes: Uint8Array; readonly index: bigint } | undefined {
   if (!isMsgpackMap(fields) || !fields.has('Path') || !fields.has('KeyID')) return undefined;
   const [data, index] = [fields.get('Data'), fields.get('ModifyIndex')];
   return {
-    key: wordsOf(fields.get('Path')),
+    key: formatMsgpackValue(fields.get('Path')),
     bytes: data instanceof Uint8Array ? data : EMPTY_BYTES,
     index: typeof index === 'number' || typeof index === 'bigint' ? BigInt(index) : 0n,
   };
 }
 
-/** By their number (nomad/structs of Nomad 2.0). Numbers without a name are those of Nomad Enterprise. */
-const MESSAGES: readonly string[] = [
+/** Message names, indexed by type (nomad/structs of Nomad 2.0). The unnamed types belong to Nomad Enterprise. */
+const MESSAGE_NAMES: readonly string[] = [
   'register node',
   'deregister node',
   'node status',

@@ -2,8 +2,11 @@ import { readPageUsage } from '../../../../logfmt/containers/bbolt-usage.ts';
 import type { Reading } from '../../../../logfmt/window.ts';
 import type { StateSpace } from '../../log-format.ts';
 
-/** What takes the space in `vault.db`. It has no old versions of its own: the secrets engines keep them as other keys. */
-export function* readSpace(fileBytes: number): Reading<StateSpace | undefined> {
+/**
+ * Breaks down the space used by `vault.db`. The file has no old versions of keys, because the secrets engines store
+ * those as separate keys.
+ */
+export function* readVaultSpace(fileBytes: number): Reading<StateSpace | undefined> {
   let keyBytes = 0;
   const usage = yield* readPageUsage(fileBytes, (_, items) => {
     for (const { key, value } of items) keyBytes += key.length + value.length;

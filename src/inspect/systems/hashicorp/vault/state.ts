@@ -1,3 +1,5 @@
+// Checks and reads `vault.db`, the bbolt database that holds the state of a Vault server.
+
 import { decodeUtf8, EMPTY_BYTES } from '../../../../lib/bytes.ts';
 import { quoteShellArg } from '../../../../lib/text/shell-word.ts';
 import { readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
@@ -6,41 +8,41 @@ import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { readAhead } from '../../../../logfmt/read-ahead.ts';
 import type { Reading } from '../../../../logfmt/window.ts';
 import type { SavedReplay } from '../../foreign-replay.ts';
-import { factIn, type ServerFiles, type StateFormat, type StateReport } from '../../log-format.ts';
-import { replaceLines } from '../advice.ts';
-import { serverList } from '../entries.ts';
+import { findFact, type ServerFiles, type StateFormat, type StateReport } from '../../log-format.ts';
+import { suggestServerReplacement } from '../advice.ts';
+import { formatServerList } from '../entries.ts';
 import { KeyReplay } from '../replay.ts';
 import type { SavedState } from '../saved-state.ts';
-import { readSpace } from './space.ts';
+import { readVaultSpace } from './space.ts';
 
-export const STATE_FILE = 'vault.db';
+export const VAULT_DATABASE_FILE = 'vault.db';
 
 const BUCKETS = ['config', 'data'] as const;
 
-/** A check begins again at most this often because Vault has written to the file. */
-const RACES_MAX = 5;
+/** How many times reading may restart because Vault wrote to the file. */
+const REREADS_MAX = 5;
 
-/** Problems that are named. */
+/** The maximum number of problems in a report. */
 const PROBLEMS_MAX = 5;
 
 interface VaultState extends StateReport {
-  /** The last entry whose changes it has. */
+  /** The index of the last entry applied to the database. */
   readonly index: bigint;
   readonly term: bigint;
   readonly servers: string;
 }
 
-/** The state of a server of Vault. Values are encrypted, so only the structure can be checked. */
+/** The format of Vault's database. Its values are encrypted, so only its structure can be checked. */
 export const VAULT_STATE: StateFormat = {
   system: 'Vault',
   isState: (buckets) => BUCKETS.every((name) => buckets.includes(name)),
-  check: readState,
-  space: readSpace,
+  check: checkVaultDatabase,
+  readSpace: readVaultSpace,
   readKeys: readVaultKeys,
-  advice: (path, filesThere) => {
-    const [, directory, quote = ''] = /^(.*)\/vault\.db('?)$/.exec(path) ?? [];
-    const dataDirectory = path === STATE_FILE ? '.' : directory && directory + quote;
-    return replaceLines('Vault', {
+  suggestRepair: (path, filesThere) => {
+    const [, directory, closingQuote = ''] = /^(.*)\/vault\.db('?)$/.exec(path) ?? [];
+    const dataDirectory = path === VAULT_DATABASE_FILE ? '.' : directory && directory + closingQuote;
+    return suggestServerReplacement('Vault', {
       id: undefined,
       isAlone: false,
       dataDirectory,
@@ -49,30 +51,33 @@ export const VAULT_STATE: StateFormat = {
     });
   },
   withoutLog: {
-    file: STATE_FILE,
-    advice: async (files) => {
+    file: VAULT_DATABASE_FILE,
+    suggestRecovery: async (files) => {
       const { path: ownState, servers, reports } = await readVaultState('.', files);
       if (ownState !== undefined && servers?.split(', ').length === 1) {
         const filesThere = await files.list('.');
         if (!filesThere.includes('raft'))
           return ['It is the only server, so start it. vault.db has its data.'];
-        const names = {
+        const server = {
           id: undefined,
           isAlone: true,
           dataDirectory: quoteShellArg(files.directory),
           filesThere,
         };
-        return replaceLines('Vault', { ...names, ownState });
+        return suggestServerReplacement('Vault', { ...server, ownState });
       }
       const [report] = reports.values();
-      const isEmpty = report === undefined || (report.ok && factIn(report.facts, 'keys') === '0');
+      const isEmpty = report === undefined || (report.ok && findFact(report.facts, 'keys') === '0');
       if (isEmpty || !report.ok) {
-        const what = isEmpty
+        const problem = isEmpty
           ? 'vault.db is empty, too. Vault would run, but stay sealed and uninitialized.'
           : 'vault.db is damaged, too, so Vault would not start.';
-        const names = { id: undefined, isAlone: false, dataDirectory: quoteShellArg(files.directory) };
+        const server = { id: undefined, isAlone: false, dataDirectory: quoteShellArg(files.directory) };
         const filesThere = await files.list('.');
-        return [what, ...replaceLines('Vault', { ...names, filesThere, ownState: undefined })];
+        return [
+          problem,
+          ...suggestServerReplacement('Vault', { ...server, filesThere, ownState: undefined }),
+        ];
       }
       return [
         'If `vault operator raft list-peers` still has this server, start Vault. The others send it everything.',
@@ -83,66 +88,72 @@ export const VAULT_STATE: StateFormat = {
 };
 
 export async function readVaultState(dataDirectory: string, files: ServerFiles): Promise<SavedState> {
-  const path = `${dataDirectory}/${STATE_FILE}`;
+  const path = `${dataDirectory}/${VAULT_DATABASE_FILE}`;
   const report = await files.read(path, function* (fileBytes) {
-    // To Vault, an empty file is a new one.
-    return fileBytes === 0 ? undefined : yield* readState();
+    // Vault treats an empty file as a new database.
+    return fileBytes === 0 ? undefined : yield* checkVaultDatabase();
   });
   return {
     reports: new Map(report === undefined ? [] : [[path, report]]),
-    path: report?.ok === true ? STATE_FILE : undefined,
+    path: report?.ok === true ? VAULT_DATABASE_FILE : undefined,
     index: report?.ok === true ? report.index : undefined,
-    isRefused: report?.ok === false,
+    preventsStart: report?.ok === false,
     servers: report?.servers || undefined,
   };
 }
 
-/** The keys in `vault.db`, from which the log continues. Undefined if it is damaged, or if Vault does not stop writing. */
+/**
+ * Loads the keys in `vault.db`, as the starting point for a replay. Returns undefined if the file is damaged or Vault
+ * keeps writing to it.
+ */
 export function* readVaultKeys(isWanted: (key: string) => boolean): Reading<SavedReplay | undefined> {
-  for (let races = 0; races <= RACES_MAX; races++) {
+  for (let rereads = 0; rereads <= REREADS_MAX; rereads++) {
     const replay = new KeyReplay({ isWhole: true, isWanted });
-    const state = yield* readAhead(readOnce(({ key, value }) => replay.restore(decodeUtf8(key), value, 0n)));
-    const isBusy = (yield* readBoltMeta())?.transaction !== state.transaction;
-    if (!isBusy) return state.ok ? { replay, index: state.index, term: state.term } : undefined;
+    const state = yield* readAhead(
+      readDatabase(({ key, value }) => replay.restore(decodeUtf8(key), value, 0n)),
+    );
+    const wasModifiedDuringRead = (yield* readBoltMeta())?.transaction !== state.transaction;
+    if (!wasModifiedDuringRead)
+      return state.ok ? { replay, index: state.index, term: state.term } : undefined;
   }
   return undefined;
 }
 
-function* readState(): Reading<VaultState> {
-  for (let races = 0; ; races++) {
-    const state = yield* readOnce();
-    const isBusy = !state.ok && (yield* readBoltMeta())?.transaction !== state.transaction;
-    if (!isBusy) return state;
-    // Vault writes to pages that it needs no longer, so they may look damaged.
-    if (races === RACES_MAX) return { ...state, ok: true, problems: [] };
+function* checkVaultDatabase(): Reading<VaultState> {
+  for (let rereads = 0; ; rereads++) {
+    const state = yield* readDatabase();
+    const wasModifiedDuringRead = !state.ok && (yield* readBoltMeta())?.transaction !== state.transaction;
+    if (!wasModifiedDuringRead) return state;
+    // A running Vault reuses freed pages, which can make them look damaged.
+    if (rereads === REREADS_MAX) return { ...state, ok: true, problems: [] };
   }
 }
 
-function* readOnce(
+function* readDatabase(
   onItem?: (item: BoltItem) => void,
 ): Reading<VaultState & { readonly transaction: number | undefined }> {
   const problems: string[] = [];
-  const damaged = (page: number) => {
+  const onDamage = (page: number) => {
     problems.push(`page ${page} is damaged`);
   };
-  const found = yield* readBuckets(damaged);
+  const found = yield* readBuckets(onDamage);
   if (found === undefined) problems.push('both copies of its metadata are damaged');
   const config = new Map<string, Uint8Array>();
-  let keys = 0;
+  let keyCount = 0;
   for (const name of BUCKETS) {
     const root = found?.buckets.get(name);
-    const items = (all: readonly BoltItem[]) => {
+    const onItems = (all: readonly BoltItem[]) => {
       if (name === 'data') {
-        keys += all.length;
+        keyCount += all.length;
         for (const item of onItem === undefined ? [] : all) onItem?.(item);
       } else for (const { key, value } of all) config.set(decodeUtf8(key), value);
     };
     if (found !== undefined && root !== undefined) yield* readBucket(root, found.meta, { onItems, onDamage });
   }
-  // IndexValue: term = 1, index = 2.
+  // Vault's `IndexValue` message: term = 1, index = 2.
   const latest = ProtoMessage.decode(config.get('latest_indexes') ?? EMPTY_BYTES);
   const [term, index] = [latest?.getUint64(1) ?? 0n, latest?.getUint64(2) ?? 0n];
-  // ConfigurationValue: servers = 2, each with id = 2 and address = 3.
+  // Vault's `ConfigurationValue` message: servers = 2, each with id = 2 and address = 3.
   const servers = (ProtoMessage.decode(config.get('latest_config') ?? EMPTY_BYTES)?.getMessages(2) ?? []).map(
     (server) => ({ id: server.getString(2), address: server.getString(3) }),
   );
@@ -151,12 +162,12 @@ function* readOnce(
     facts: [
       { name: 'index', value: String(index) },
       { name: 'term', value: String(term) },
-      { name: 'keys', value: String(keys) },
+      { name: 'keys', value: String(keyCount) },
     ],
     problems: problems.slice(0, PROBLEMS_MAX),
     index,
     term,
-    servers: serverList(servers),
+    servers: formatServerList(servers),
     transaction: found?.meta.transaction,
   };
 }

@@ -1,22 +1,25 @@
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import type { KeyChange } from '../../foreign-entry.ts';
-import { type Command, quoted, textWords } from '../value-words.ts';
+import { type CommandSummary, formatTextOrSize, quote } from '../value-words.ts';
 
-/** The types of operations that change a key. */
-const CHANGES: Readonly<Record<number, string>> = { 1: 'delete', 2: 'put' };
+/** The names of the operations that change a key, by type. */
+const WRITE_OPERATIONS: Readonly<Record<number, string>> = { 1: 'delete', 2: 'put' };
 
-/** Those that do not. A transaction has its reads in the log, to check them again. */
-const OTHERS: Readonly<Record<number, string>> = { 4: 'a snapshot was restored', 8: 'get' };
+/** The names of the operations that change no key. A transaction logs its reads so that they can be verified again. */
+const OTHER_OPERATIONS: Readonly<Record<number, string>> = { 4: 'a snapshot was restored', 8: 'get' };
 
-/** A message of one byte, which has no operations. */
-const CHECKPOINT = 16;
+/** The log verification checkpoint: a one-byte message without operations. */
+const CHECKPOINT_BYTE = 16;
 
-/** The secrets engines and login methods have a UUID for each mount. */
-const MOUNT = /^(?:logical|auth)\/[^/]+\//;
+/** Matches the key prefix of a mount. Each mount of a secrets engine or auth method has its own UUID. */
+const MOUNT_PREFIX_PATTERN = /^(?:logical|auth)\/[^/]+\//;
 
-/** A command of Vault: Protocol Buffers with a list of operations (LogData), each with op_type = 1, key = 3 and value = 4. */
-export function vaultCommand(data: Uint8Array): Command | undefined {
-  if (data.length === 1 && data[0] === CHECKPOINT)
+/**
+ * Summarizes a Vault command, or returns undefined if the data is not one. The command is a Protocol Buffers list of
+ * operations (`LogData`), each with op_type = 1, key = 3 and value = 4.
+ */
+export function summarizeVaultCommand(data: Uint8Array): CommandSummary | undefined {
+  if (data.length === 1 && data[0] === CHECKPOINT_BYTE)
     return { program: 'Vault', words: 'checkpoint to verify the log', changes: [] };
   const operations = (ProtoMessage.decode(data)?.getMessages(1) ?? []).map((operation) => ({
     type: Number(operation.getUint64(1)),
@@ -24,23 +27,25 @@ export function vaultCommand(data: Uint8Array): Command | undefined {
     value: operation.getBytes(4),
     text: operation.getString(4),
   }));
-  const isOfVault = ({ type, key }: { readonly type: number; readonly key: string }) =>
-    key === '' ? type in OTHERS : (type in CHANGES || type in OTHERS) && /^[\x20-\x7e]+$/.test(key);
-  if (operations.length === 0 || !operations.every(isOfVault)) return undefined;
+  const isVaultOperation = ({ type, key }: { readonly type: number; readonly key: string }) =>
+    key === ''
+      ? type in OTHER_OPERATIONS
+      : (type in WRITE_OPERATIONS || type in OTHER_OPERATIONS) && /^[\x20-\x7e]+$/.test(key);
+  if (operations.length === 0 || !operations.every(isVaultOperation)) return undefined;
   const words = operations.map(({ type, key, value }) =>
     [
-      CHANGES[type] ?? OTHERS[type],
-      key === '' ? '' : quoted(key),
-      value.length === 0 ? '' : `= ${textWords(value)}`,
+      WRITE_OPERATIONS[type] ?? OTHER_OPERATIONS[type],
+      key === '' ? '' : quote(key),
+      value.length === 0 ? '' : `= ${formatTextOrSize(value)}`,
     ]
       .filter((word) => word !== '')
       .join(' '),
   );
   const changes = operations.flatMap(({ type, key, value, text }): readonly KeyChange[] => {
-    const op = CHANGES[type];
+    const op = WRITE_OPERATIONS[type];
     return op === undefined ? [] : [{ op, key, value: text, ...(op === 'put' ? { bytes: value } : {}) }];
   });
-  const mount = MOUNT.exec(changes[0]?.key ?? '')?.[0];
+  const mount = MOUNT_PREFIX_PATTERN.exec(changes[0]?.key ?? '')?.[0];
   const client = mount === undefined ? {} : { client: mount };
   return { program: 'Vault', words: words.join('; '), changes, ...client };
 }

@@ -1,52 +1,57 @@
+// Reads the catalog of raft-wal, `wal-meta.db`, which lists the log's segment files and stores the term and the vote.
+
 import { decodeUtf8, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
 import { type BoltItem, readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import type { Reading } from '../../../../logfmt/window.ts';
 import type { ServerFiles } from '../../log-format.ts';
-import { segmentName } from './names.ts';
+import { formatWalSegmentName } from './names.ts';
 
 export const CATALOG_FILE = 'wal-meta.db';
 
-/** How often reading begins again because the file has changed. */
-const RACES_MAX = 20;
+/** How many times reading may restart because the file changed. */
+const REREADS_MAX = 20;
 
-/** A segment in the catalog. Its program deletes files that are not there. */
+/** A segment listed in the catalog. The server deletes segment files that are not listed. */
 export interface ListedSegment {
   readonly id: number;
   readonly firstIndex: number;
-  /** It is full, or was closed because a new leader replaced its last entries. All but the last are. */
+  /**
+   * Whether the segment is full, or was closed because a new leader replaced its last entries. All but the last
+   * segment are sealed.
+   */
   readonly isSealed: boolean;
 }
 
-export interface Catalog {
-  /** In order; empty before the first start. */
+export interface WalCatalog {
+  /** The segments in order; empty before the first start. */
   readonly segments: readonly ListedSegment[];
-  /** Term and vote, by the names of hashicorp/raft. Numbers are little-endian here. */
+  /** The term and the vote, under hashicorp/raft's key names. Numbers are little-endian here. */
   readonly stable: ReadonlyMap<string, Uint8Array>;
 }
 
 /**
- * Reads `wal-meta.db`, a file of bbolt: the bucket `wal-meta` has the list of the segments in JSON, `stable` has the term and
- * the vote. Undefined if it is damaged.
+ * Reads `wal-meta.db`, a bbolt file. The bucket `wal-meta` contains the segment list as JSON, and `stable` the term
+ * and the vote. Returns undefined if the file is damaged.
  */
-export function* readCatalog(): Reading<Catalog | undefined> {
-  for (let races = 0; races < RACES_MAX; races++) {
+export function* readWalCatalog(): Reading<WalCatalog | undefined> {
+  for (let rereads = 0; rereads < REREADS_MAX; rereads++) {
     let isDamaged = false;
-    const damaged = () => {
+    const onDamage = () => {
       isDamaged = true;
     };
-    const found = yield* readBuckets(damaged);
+    const found = yield* readBuckets(onDamage);
     if (found === undefined) return undefined;
     const { buckets, meta } = found;
     const items: BoltItem[] = [];
-    const visitor = { onItems: (more: readonly BoltItem[]) => items.push(...more), damaged };
+    const visitor = { onItems: (more: readonly BoltItem[]) => items.push(...more), onDamage };
     for (const name of ['stable', 'wal-meta']) {
       const root = buckets.get(name);
       if (root !== undefined) yield* readBucket(root, meta, visitor);
     }
     if ((yield* readBoltMeta())?.transaction !== meta.transaction) continue;
     const values = new Map(items.map(({ key, value }) => [decodeUtf8(key), value]));
-    const segments = segmentsIn(values.get('m'));
+    const segments = parseSegmentList(values.get('m'));
     return isDamaged || !buckets.has('wal-meta') || segments === undefined
       ? undefined
       : { segments, stable: values };
@@ -54,18 +59,18 @@ export function* readCatalog(): Reading<Catalog | undefined> {
   return undefined;
 }
 
-function segmentsIn(json: Uint8Array | undefined): readonly ListedSegment[] | undefined {
+function parseSegmentList(json: Uint8Array | undefined): readonly ListedSegment[] | undefined {
   if (json === undefined) return [];
   try {
     const { Segments: listed }: { Segments?: unknown } = JSON.parse(tryDecodeUtf8(json) ?? '');
-    return Array.isArray(listed) ? listed.map(segmentIn) : undefined;
+    return Array.isArray(listed) ? listed.map(toListedSegment) : undefined;
   } catch {
-    // Damaged, as the caller reports.
+    // The caller reports the file as damaged.
     return undefined;
   }
 }
 
-function segmentIn(segment: { ID?: unknown; BaseIndex?: unknown; SealTime?: unknown }): ListedSegment {
+function toListedSegment(segment: { ID?: unknown; BaseIndex?: unknown; SealTime?: unknown }): ListedSegment {
   return {
     id: Number(segment.ID),
     firstIndex: Number(segment.BaseIndex),
@@ -73,18 +78,18 @@ function segmentIn(segment: { ID?: unknown; BaseIndex?: unknown; SealTime?: unkn
   };
 }
 
-/** Why a server would not open its log, although the segments that are there are whole. */
-export async function whyNotOpened(files: ServerFiles): Promise<string | undefined> {
-  // First, because the program adds a segment to the catalog before it makes the file.
+/** Returns why a server would not open its log even if the existing segments are intact, or undefined if it would. */
+export async function findWalOpenFailure(files: ServerFiles): Promise<string | undefined> {
+  // List the files first, because the server adds a segment to the catalog before it creates the file.
   const names = await files.list('.');
-  const catalog = await files.read(CATALOG_FILE, readCatalog);
+  const catalog = await files.read(CATALOG_FILE, readWalCatalog);
   if (catalog === undefined) {
     const isCopy = !/(^|\/)wal\/?$/.test(files.directory);
     if (!names.includes(CATALOG_FILE))
       return isCopy ? undefined : `would not start, because ${CATALOG_FILE} is missing`;
     return `would not start, because ${CATALOG_FILE} is damaged`;
   }
-  const missing = catalog.segments.filter((segment) => segment.isSealed).map(segmentName);
-  const [first] = missing.filter((name) => !names.includes(name));
-  return first === undefined ? undefined : `would not start, because ${first} is missing`;
+  const sealedNames = catalog.segments.filter((segment) => segment.isSealed).map(formatWalSegmentName);
+  const [firstMissing] = sealedNames.filter((name) => !names.includes(name));
+  return firstMissing === undefined ? undefined : `would not start, because ${firstMissing} is missing`;
 }

@@ -1,30 +1,30 @@
-import { goTimeMs, type RaftLog } from '../raft-log.ts';
+import { decodeGoTimeMs, type RaftLog } from '../raft-log.ts';
 
 /**
- * Decodes an entry of raft-wal: index, term and type as varints, data and extensions with their lengths before them, and a
- * time in Go's binary form. Undefined if the bytes are anything else.
+ * Decodes a raft-wal entry: index, term and type as varints, length-prefixed data and extensions, and a time in Go's
+ * binary form. Returns undefined if the bytes are not an entry.
  */
-export function logIn(bytes: Uint8Array): RaftLog | undefined {
-  let at = 0;
-  let isGood = true;
-  const uint64 = () => {
+export function decodeRaftWalEntry(bytes: Uint8Array): RaftLog | undefined {
+  let offset = 0;
+  let isValid = true;
+  const readVarint = () => {
     let value = 0n;
     for (let shift = 0n; shift < 70n; shift += 7n) {
-      const byte = bytes[at++] ?? 0;
+      const byte = bytes[offset++] ?? 0;
       value |= BigInt(byte & 127) << shift;
       if (byte < 128) return value;
     }
-    isGood = false;
+    isValid = false;
     return value;
   };
-  const part = () => {
-    const length = Number(uint64());
-    const start = at;
-    at += length;
-    return bytes.subarray(start, at);
+  const readBytes = () => {
+    const length = Number(readVarint());
+    const start = offset;
+    offset += length;
+    return bytes.subarray(start, offset);
   };
-  const [index, term, type] = [uint64(), uint64(), Number(uint64())];
-  const [data, extensions] = [part(), part()];
-  if (!isGood || at > bytes.length || index === 0n) return undefined;
-  return { index, term, type, data, extensions, timeMs: goTimeMs(bytes.subarray(at)) };
+  const [index, term, type] = [readVarint(), readVarint(), Number(readVarint())];
+  const [data, extensions] = [readBytes(), readBytes()];
+  if (!isValid || offset > bytes.length || index === 0n) return undefined;
+  return { index, term, type, data, extensions, timeMs: decodeGoTimeMs(bytes.subarray(offset)) };
 }

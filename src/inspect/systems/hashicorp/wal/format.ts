@@ -1,58 +1,60 @@
 import type { ForeignFormat } from '../../log-format.ts';
-import { continuation } from '../continuation.ts';
-import { Parts } from '../parts.ts';
+import { PEERS_JSON_RECOVERY } from '../continuation.ts';
+import { ChunkAssembler } from '../parts.ts';
 import { ProgramReplay } from '../program-replay.ts';
-import { savedKeys } from '../saved-keys.ts';
-import { withoutSecrets } from '../secrets.ts';
-import { snapshotIndex } from '../snapshots.ts';
+import { listSavedStates } from '../saved-keys.ts';
+import { maskHashicorpSecrets } from '../secrets.ts';
+import { parseSnapshotIndex } from '../snapshots.ts';
 import { VAULT_STATE } from '../vault/state.ts';
-import { conclude } from '../would-start.ts';
-import { writesOf } from '../writes.ts';
-import { whyNotOpened } from './catalog.ts';
-import { logIn } from './entry.ts';
-import { frameBytesIn, frameIn, isSegment } from './frames.ts';
-import { lastIndexIn, WalReader } from './log.ts';
-import { segmentNamed } from './names.ts';
+import { diagnoseHashicorpStartup } from '../would-start.ts';
+import { extractHashicorpWrites } from '../writes.ts';
+import { findWalOpenFailure } from './catalog.ts';
+import { decodeRaftWalEntry } from './entry.ts';
+import { decodeWalFrame, isRaftWalSegment, measureWalFrame } from './frames.ts';
+import { RaftWalReader, readLastWalIndex } from './log.ts';
+import { parseWalSegmentName } from './names.ts';
 
-/** The log of hashicorp/raft in the files of raft-wal: the default of new servers of Consul, and an option of Nomad and Vault. */
+/**
+ * The log of hashicorp/raft in raft-wal files: the default for new Consul servers, and an option in Nomad and Vault.
+ */
 export const RAFT_WAL: ForeignFormat = {
   system: 'raft-wal',
   library: 'hashicorp/raft',
-  hasPrograms: true,
-  places: ['.', 'wal', 'raft/wal', 'server/raft/wal'],
-  isStart: isSegment,
-  names: {
-    firstIndex: (name) => segmentNamed(name)?.firstIndex,
+  isSharedByPrograms: true,
+  logDirectories: ['.', 'wal', 'raft/wal', 'server/raft/wal'],
+  isLogStart: isRaftWalSegment,
+  layout: {
+    parseFirstIndex: (name) => parseWalSegmentName(name)?.firstIndex,
     snapshots: '../snapshots',
-    snapshotIndex,
-    membersIn: () => [],
+    parseSnapshotIndex,
+    decodeMembers: () => [],
   },
   isAppendOnly: true,
-  namesCluster: false,
+  recordsClusterId: false,
   hasOwnFirstConfiguration: true,
-  reader: (visitor) => new WalReader(visitor),
-  recordBytes: frameBytesIn,
-  entryAt: (bytes, offset, earlier = []) => {
-    const parts = new Parts();
-    const read = (record: Uint8Array) => {
-      const frame = frameIn(record, offset);
-      const log = frame && logIn(frame.data);
-      return log && parts.entry(log, { offset, recordBytes: frame.frameBytes });
+  createReader: (visitor) => new RaftWalReader(visitor),
+  measureRecord: measureWalFrame,
+  decodeEntry: (bytes, offset, earlier = []) => {
+    const assembler = new ChunkAssembler();
+    const decodeRecord = (record: Uint8Array) => {
+      const frame = decodeWalFrame(record, offset);
+      const log = frame && decodeRaftWalEntry(frame.data);
+      return log && assembler.toEntry(log, { offset, recordBytes: frame.frameBytes });
     };
-    return [...earlier, bytes].map(read).at(-1);
+    return [...earlier, bytes].map(decodeRecord).at(-1);
   },
-  withoutSecrets,
-  writes: () => writesOf,
-  replay: (start) => new ProgramReplay(start),
-  savedKeys: async (files) => await savedKeys('..', files),
+  maskSecrets: maskHashicorpSecrets,
+  createWritesExtractor: () => extractHashicorpWrites,
+  createReplay: (start) => new ProgramReplay(start),
+  listSavedStates: async (files) => await listSavedStates('..', files),
   state: { path: '../../vault.db', format: VAULT_STATE },
-  continuation,
-  conclude: async (log, files) =>
-    await conclude(log, files, {
+  quorumLossRecovery: PEERS_JSON_RECOVERY,
+  diagnoseStartup: async (log, files) =>
+    await diagnoseHashicorpStartup(log, files, {
       raftDirectory: '..',
       onDamage:
         'would start on this log, because it checks only the last write. But it would lack entries or use damaged ones',
-      failure: await whyNotOpened(files),
-      readLast: () => lastIndexIn(files),
+      failure: await findWalOpenFailure(files),
+      readLast: () => readLastWalIndex(files),
     }),
 };

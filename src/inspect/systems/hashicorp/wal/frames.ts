@@ -3,91 +3,97 @@ import { crc32c } from '../../../../logfmt/containers/crc32c.ts';
 import type { FileWindow, Reading } from '../../../../logfmt/window.ts';
 
 /**
- * A segment of raft-wal (https://github.com/hashicorp/raft-wal), little-endian: a header with a magic number (uint64), the
- * index of its first entry, its id and the encoding of its entries (uint64 each), then frames. A frame has its type (a
- * byte), three zeros, its length without this head (uint32), and is filled up to a multiple of 8 bytes. All frames that were
- * written together end with one of type `commit`. It has, instead of a length, the CRC-32C of everything since the commit
- * before, which for the first includes the header.
+ * The layout of a raft-wal segment (https://github.com/hashicorp/raft-wal), which is little-endian.
+ *
+ * The header has four uint64 fields: a magic number, the index of the first entry, the segment ID and the encoding of
+ * the entries. Frames follow. Each has a type (one byte), three zeros, the length of its data (uint32), and the data,
+ * padded to a multiple of 8 bytes.
+ *
+ * A batch of frames that were written together ends with a commit frame. Its length field holds the CRC-32C of
+ * everything since the previous commit frame, which for the first batch includes the header.
  */
-const HEADER_BYTES = 32;
-const FRAME_HEAD_BYTES = 8;
-const ENTRY = 1;
-const INDEX = 2;
-const COMMIT = 3;
+const SEGMENT_HEADER_BYTES = 32;
+const FRAME_HEADER_BYTES = 8;
+const ENTRY_FRAME = 1;
+const INDEX_FRAME = 2;
+const COMMIT_FRAME = 3;
 
 /** 0x58EB6B0D */
 const MAGIC = Uint8Array.of(0x0d, 0x6b, 0xeb, 0x58, 0, 0, 0, 0);
 
-/** raft-wal refuses longer entries. */
+/** raft-wal rejects longer entries. */
 const FRAME_BYTES_MAX = 64 * 1024 * 1024;
 
-export function isSegment(bytes: Uint8Array): boolean {
+export function isRaftWalSegment(bytes: Uint8Array): boolean {
   return startsWith(bytes, MAGIC);
 }
 
-/** An entry as the file has it. */
-export interface Frame {
+/** The frame of one entry. */
+export interface WalFrame {
   readonly offset: number;
   readonly frameBytes: number;
   readonly data: Uint8Array;
 }
 
-/** What was written together. */
-export interface Batch {
-  readonly entries: readonly Frame[];
+/** Frames that were written together, and share one checksum. */
+export interface WalBatch {
+  readonly entries: readonly WalFrame[];
   readonly end: number;
   readonly crc: number;
   readonly isIntact: boolean;
 }
 
-/** The batch at an offset; undefined if its frames do not lead to a commit. Counts what it reads in `budget`. */
-export function* batchAt(
+/**
+ * Reads the batch at an offset, and charges the bytes read to `budget`. Returns undefined if the frames do not end in
+ * a commit frame.
+ */
+export function* readWalBatch(
   window: FileWindow,
   start: number,
   budget: { bytesLeft: number },
-): Reading<Batch | undefined> {
-  const entries: Frame[] = [];
+): Reading<WalBatch | undefined> {
+  const entries: WalFrame[] = [];
   let offset = start;
   let crc = 0;
   if (start === 0) {
-    if (!(yield* window.load(0, HEADER_BYTES))) return undefined;
-    crc = crc32c(window.bytes.subarray(0, HEADER_BYTES));
-    offset = HEADER_BYTES;
+    if (!(yield* window.load(0, SEGMENT_HEADER_BYTES))) return undefined;
+    crc = crc32c(window.bytes.subarray(0, SEGMENT_HEADER_BYTES));
+    offset = SEGMENT_HEADER_BYTES;
   }
-  while (budget.bytesLeft > 0 && (yield* window.load(offset, FRAME_HEAD_BYTES))) {
+  while (budget.bytesLeft > 0 && (yield* window.load(offset, FRAME_HEADER_BYTES))) {
     const at = offset - window.base;
     const type = getUint32(window.bytes, at);
     const value = getUint32(window.bytes, at + 4);
-    if (type === COMMIT)
-      return { entries, end: offset + FRAME_HEAD_BYTES, crc: value, isIntact: value === crc };
-    const bytes = frameBytes(value);
-    const isFrame = (type === ENTRY || type === INDEX) && bytes <= FRAME_BYTES_MAX;
+    if (type === COMMIT_FRAME)
+      return { entries, end: offset + FRAME_HEADER_BYTES, crc: value, isIntact: value === crc };
+    const bytes = computePaddedFrameBytes(value);
+    const isFrame = (type === ENTRY_FRAME || type === INDEX_FRAME) && bytes <= FRAME_BYTES_MAX;
     if (!isFrame || !(yield* window.load(offset, bytes))) return undefined;
     budget.bytesLeft -= bytes;
     const frame = window.bytes.subarray(offset - window.base, offset - window.base + bytes);
     crc = crc32c(frame, crc);
-    if (type === ENTRY) entries.push({ offset, frameBytes: bytes, data: dataIn(frame) });
+    if (type === ENTRY_FRAME) entries.push({ offset, frameBytes: bytes, data: getFrameData(frame) });
     offset += bytes;
   }
   return undefined;
 }
 
-/** The frame of an entry at the start of some bytes. */
-export function frameIn(bytes: Uint8Array, offset: number): Frame | undefined {
-  const length = frameBytesIn(bytes);
-  if (getUint32(bytes, 0) !== ENTRY || length > bytes.length) return undefined;
-  return { offset, frameBytes: length, data: dataIn(bytes) };
+/** Decodes the entry frame at the start of `bytes`. Returns undefined if there is none or it is incomplete. */
+export function decodeWalFrame(bytes: Uint8Array, offset: number): WalFrame | undefined {
+  const length = measureWalFrame(bytes);
+  if (getUint32(bytes, 0) !== ENTRY_FRAME || length > bytes.length) return undefined;
+  return { offset, frameBytes: length, data: getFrameData(bytes) };
 }
 
-/** The length of the frame at the start of some bytes. */
-export function frameBytesIn(bytes: Uint8Array): number {
-  return Math.min(FRAME_BYTES_MAX, frameBytes(getUint32(bytes, 4)));
+/** Returns the length of the frame at the start of `bytes`. */
+export function measureWalFrame(bytes: Uint8Array): number {
+  return Math.min(FRAME_BYTES_MAX, computePaddedFrameBytes(getUint32(bytes, 4)));
 }
 
-function frameBytes(dataBytes: number): number {
-  return FRAME_HEAD_BYTES + Math.ceil(dataBytes / 8) * 8;
+function computePaddedFrameBytes(dataBytes: number): number {
+  return FRAME_HEADER_BYTES + Math.ceil(dataBytes / 8) * 8;
 }
 
-function dataIn(frame: Uint8Array): Uint8Array {
-  return frame.subarray(FRAME_HEAD_BYTES, FRAME_HEAD_BYTES + getUint32(frame, 4));
+function getFrameData(frame: Uint8Array): Uint8Array {
+  return frame.subarray(FRAME_HEADER_BYTES, FRAME_HEADER_BYTES + getUint32(frame, 4));
 }

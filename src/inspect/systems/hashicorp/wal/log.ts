@@ -10,31 +10,31 @@ import type {
   ForeignVisitor,
   ServerFiles,
 } from '../../log-format.ts';
-import { Entries } from '../entries.ts';
-import { stableFacts } from '../stable.ts';
-import { CATALOG_FILE, type Catalog, readCatalog } from './catalog.ts';
-import { logIn } from './entry.ts';
-import { type Batch, batchAt } from './frames.ts';
-import { segmentNamed } from './names.ts';
+import { EntryDecoder } from '../entries.ts';
+import { listStableStoreFacts } from '../stable.ts';
+import { CATALOG_FILE, readWalCatalog, type WalCatalog } from './catalog.ts';
+import { decodeRaftWalEntry } from './entry.ts';
+import { readWalBatch, type WalBatch } from './frames.ts';
+import { parseWalSegmentName } from './names.ts';
 
-/** Frames begin at multiples of this. */
-const ALIGNMENT = 8;
+/** Frames start at multiples of this offset. */
+const FRAME_ALIGNMENT_BYTES = 8;
 
-interface Progress {
+interface ReadProgress {
   readonly last: Position | undefined;
-  /** Entries may be missing before the next one, because they are damaged. */
+  /** Whether entries may be missing before the next one, because they are damaged. */
   readonly mayLackEntries: boolean;
 }
 
 /** Reads the segments of raft-wal. */
-export class WalReader implements ForeignReader {
+export class RaftWalReader implements ForeignReader {
   readonly committedThrough = 0n;
   readonly catalog = { name: CATALOG_FILE, read: () => this.#readCatalog() } as const;
   readonly #visitor: ForeignVisitor;
-  readonly #entries = new Entries();
-  #catalog: Catalog | undefined;
-  #progress: Progress = { last: undefined, mayLackEntries: true };
-  /** Where a file continues if it is read again. */
+  readonly #entries = new EntryDecoder();
+  #catalog: WalCatalog | undefined;
+  #progress: ReadProgress = { last: undefined, mayLackEntries: true };
+  /** Where reading resumes if the same file is read again. */
   #resumeAt = { name: '', offset: 0, progress: this.#progress };
 
   constructor(visitor: ForeignVisitor) {
@@ -42,31 +42,34 @@ export class WalReader implements ForeignReader {
   }
 
   get facts(): readonly ForeignFact[] {
-    const uint64In = (bytes: Uint8Array) =>
+    const decodeUint64LE = (bytes: Uint8Array) =>
       bytes.length === 8 ? new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(0, true) : undefined;
-    return [...this.#entries.facts, ...stableFacts(this.#catalog?.stable ?? new Map(), uint64In)];
+    return [
+      ...this.#entries.facts,
+      ...listStableStoreFacts(this.#catalog?.stable ?? new Map(), decodeUint64LE),
+    ];
   }
 
   *#readCatalog(): Reading<void> {
-    this.#catalog = yield* readCatalog();
+    this.#catalog = yield* readWalCatalog();
   }
 
   *read(file: ForeignFile): Reading<void> {
-    const id = segmentNamed(file.name)?.id;
-    // Left over from a crash: its program deletes it when it starts.
+    const id = parseWalSegmentName(file.name)?.id;
+    // A segment that the catalog does not list is left over from a crash. The server deletes it on startup.
     if (id !== undefined && this.#catalog?.segments.some((segment) => BigInt(segment.id) === id) === false)
       return;
     if (this.#resumeAt.name === file.name) this.#progress = this.#resumeAt.progress;
     else this.#resumeAt = { name: file.name, offset: 0, progress: this.#progress };
     let window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
-    // Limits the work for files that were made to look like many long batches.
+    // Limits the work on files crafted to look like many long batches.
     const budget = { bytesLeft: 16 * file.fileBytes + 64 * SCAN_CHUNK_BYTES };
-    // Searched once: a busy program would always have written more, and the rest of the file is long.
+    // Searched for only once, because a busy server would always have written more, and the rest of the file is long.
     let dataEnd: number | undefined;
     for (let offset = this.#resumeAt.offset; offset < window.fileBytes; ) {
-      const batch = yield* batchAt(window, offset, budget);
+      const batch = yield* readWalBatch(window, offset, budget);
       if (batch?.isIntact === true) {
-        this.#take(batch);
+        this.#acceptBatch(batch);
         offset = batch.end;
         this.#resumeAt = { name: file.name, offset, progress: this.#progress };
         continue;
@@ -77,19 +80,24 @@ export class WalReader implements ForeignReader {
         this.#report({ kind: 'zero-tail', offset, end: window.fileBytes, detail, fatal: false });
         return;
       }
-      const next = yield* findNextBatch(window, { from: batch?.end ?? offset + ALIGNMENT, dataEnd, budget });
-      // Its program may have been writing this batch when it was read. If another follows, it is complete by now.
+      const next = yield* findNextBatch(window, {
+        from: batch?.end ?? offset + FRAME_ALIGNMENT_BYTES,
+        dataEnd,
+        budget,
+      });
+      // The server may have been writing this batch during the read. If another batch follows, this one is complete
+      // by now.
       window = new FileWindow(file.fileBytes, SCAN_CHUNK_BYTES);
-      if (next !== undefined && (yield* batchAt(window, offset, budget))?.isIntact === true) continue;
+      if (next !== undefined && (yield* readWalBatch(window, offset, budget))?.isIntact === true) continue;
       this.#reportDamage(file, { offset, end: next ?? window.fileBytes, isTail: next === undefined });
       if (next === undefined) return;
       offset = next;
     }
   }
 
-  #take({ entries }: Batch): void {
+  #acceptBatch({ entries }: WalBatch): void {
     for (const { offset, frameBytes, data } of entries) {
-      const log = logIn(data);
+      const log = decodeRaftWalEntry(data);
       const { last, mayLackEntries } = this.#progress;
       const isAfterGap = log !== undefined && last !== undefined && log.index > last.index + 1n;
       if (log === undefined) {
@@ -101,59 +109,65 @@ export class WalReader implements ForeignReader {
       }
       this.#progress = { last: log ?? last, mayLackEntries: log === undefined };
       if (log !== undefined)
-        this.#visitor.entry(this.#entries.take(log, { offset, recordBytes: frameBytes }));
+        this.#visitor.onEntry(this.#entries.decode(log, { offset, recordBytes: frameBytes }));
     }
   }
 
-  /** raft-wal drops a last write that is not whole. Damage before is not noticed until the entries are needed. */
+  /**
+   * Reports a damaged batch. raft-wal drops an incomplete last write, and does not notice earlier damage until it
+   * needs the entries.
+   */
   #reportDamage(
     { isLast }: ForeignFile,
-    found: Pick<Found, 'offset' | 'end'> & { readonly isTail: boolean },
+    damage: Pick<ProblemRange, 'offset' | 'end'> & { readonly isTail: boolean },
   ): void {
     const index = (this.#progress.last?.index ?? 0n) + 1n;
-    const { isTail, ...place } = found;
+    const { isTail, ...range } = damage;
     this.#progress = { ...this.#progress, mayLackEntries: true };
     if (isTail && isLast) {
       const detail = `the last write did not finish or is damaged. Its entries, from ${index} on, are dropped at the next start`;
-      this.#report({ kind: 'torn-tail', ...place, detail, fatal: false });
+      this.#report({ kind: 'torn-tail', ...range, detail, fatal: false });
       return;
     }
     const detail = `the checksum of the entries that were written together from ${index} on does not match`;
-    this.#report({ kind: 'checksum-mismatch', ...place, detail, fatal: true });
+    this.#report({ kind: 'checksum-mismatch', ...range, detail, fatal: true });
   }
 
-  #report({ end, ...problem }: Found): void {
-    this.#visitor.problem({ ...problem, length: end - problem.offset });
+  #report({ end, ...problem }: ProblemRange): void {
+    this.#visitor.onProblem({ ...problem, length: end - problem.offset });
   }
 }
 
-type Found = Omit<Problem, 'length'> & { readonly end: number };
+type ProblemRange = Omit<Problem, 'length'> & { readonly end: number };
 
-interface Search {
+interface BatchSearch {
   readonly from: number;
   readonly dataEnd: number;
   readonly budget: { bytesLeft: number };
 }
 
-/** Where the next intact batch begins. Its checksum does not match from any other place. */
-function* findNextBatch(window: FileWindow, { from, dataEnd, budget }: Search): Reading<number | undefined> {
-  for (let offset = from; offset < dataEnd && budget.bytesLeft > 0; offset += ALIGNMENT) {
-    budget.bytesLeft -= ALIGNMENT;
-    const batch = yield* batchAt(window, offset, budget);
+/** Finds the offset of the next intact batch. A batch's checksum matches only from its true start. */
+function* findNextBatch(
+  window: FileWindow,
+  { from, dataEnd, budget }: BatchSearch,
+): Reading<number | undefined> {
+  for (let offset = from; offset < dataEnd && budget.bytesLeft > 0; offset += FRAME_ALIGNMENT_BYTES) {
+    budget.bytesLeft -= FRAME_ALIGNMENT_BYTES;
+    const batch = yield* readWalBatch(window, offset, budget);
     if (batch?.isIntact === true) return offset;
   }
   return undefined;
 }
 
-/** The index of the last entry that the log has now. */
-export async function lastIndexIn(files: ServerFiles): Promise<bigint | undefined> {
-  const names = (await files.list('.')).filter((name) => segmentNamed(name) !== undefined).sort();
+/** Reads the index of the log's current last entry. */
+export async function readLastWalIndex(files: ServerFiles): Promise<bigint | undefined> {
+  const names = (await files.list('.')).filter((name) => parseWalSegmentName(name) !== undefined).sort();
   for (const name of names.reverse()) {
     let last: bigint | undefined;
-    const entry = ({ index }: Position) => {
+    const onEntry = ({ index }: Position) => {
       last = index;
     };
-    const reader = new WalReader({ entry, problem: () => {} });
+    const reader = new RaftWalReader({ onEntry, onProblem: () => {} });
     await files.read(CATALOG_FILE, reader.catalog.read);
     await files.read(name, (fileBytes) => reader.read({ name, fileBytes, isLast: true }));
     if (last !== undefined) return last;

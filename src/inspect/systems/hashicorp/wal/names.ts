@@ -1,12 +1,14 @@
-/** FIRSTINDEX-ID.wal: 20 decimal and 16 hexadecimal digits. */
-const SEGMENT_NAME = /^(\d{20})-([0-9a-f]{16})\.wal$/;
+/** `FIRSTINDEX-ID.wal`, with 20 decimal and 16 hexadecimal digits. */
+const SEGMENT_NAME_PATTERN = /^(\d{20})-([0-9a-f]{16})\.wal$/;
 
-export function segmentNamed(name: string): { readonly firstIndex: bigint; readonly id: bigint } | undefined {
-  const [, firstIndex, id] = SEGMENT_NAME.exec(name) ?? [];
+export function parseWalSegmentName(
+  name: string,
+): { readonly firstIndex: bigint; readonly id: bigint } | undefined {
+  const [, firstIndex, id] = SEGMENT_NAME_PATTERN.exec(name) ?? [];
   return firstIndex === undefined ? undefined : { firstIndex: BigInt(firstIndex), id: BigInt(`0x${id}`) };
 }
 
-export function segmentName({
+export function formatWalSegmentName({
   firstIndex,
   id,
 }: {
