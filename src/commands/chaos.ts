@@ -11,7 +11,7 @@ import { VIOLATION_EXIT_CODE } from '../cli/trials/violation-exit-code.ts';
 import { requirePresent } from '../lib/assert.ts';
 import { toRaftError } from '../lib/errors.ts';
 import { formatJsonLine } from '../lib/text/json-line.ts';
-import { foundIn } from '../operate/found-cluster.ts';
+import { toFoundCluster } from '../operate/found-cluster.ts';
 import { requireCluster } from '../operate/local/cluster-file.ts';
 import { watchCluster } from '../operate/monitor/watch-cluster.ts';
 import { type Fault, withFaults } from '../operate/recording/with-faults.ts';
@@ -100,7 +100,7 @@ Ctrl-C ends the faults early.`;
       });
     const over = new AbortController();
     const watch = async () => {
-      const seen = watchCluster({ ...foundIn(cluster), intervalMs: RECORDED_MS, signal: over.signal });
+      const seen = watchCluster({ ...toFoundCluster(cluster), intervalMs: RECORDED_MS, signal: over.signal });
       for await (const overview of seen) recorder.add(withFaults(overview, faults));
     };
     const watching = flags.record === undefined ? undefined : recorder.during(watch);

@@ -7,17 +7,17 @@ export interface FoundCluster extends ClusterEndpoints {
   /** The local cluster; undefined if the cluster was found by its addresses. */
   readonly cluster: Cluster | undefined;
   /** Set for a cluster of another system, such as etcd, which needs its own watcher. */
-  readonly watcher?: Watcher | undefined;
+  readonly watcher?: ClusterPoller | undefined;
 }
 
 /** Polls a cluster, and keeps what it has learned for the next poll. */
-export interface Watcher {
+export interface ClusterPoller {
   /** Responses that take longer than `waitMs` count from the next poll on. */
-  look(waitMs: number): Promise<ClusterOverview>;
+  poll(waitMs: number): Promise<ClusterOverview>;
   close(): void;
 }
 
-export function foundIn(cluster: Cluster): FoundCluster {
+export function toFoundCluster(cluster: Cluster): FoundCluster {
   const { clusterId, credentials } = cluster;
   return { servers: cluster.nodes.map(({ url }) => url), cluster, clusterId, credentials };
 }

@@ -1,3 +1,6 @@
+// Decides whether a node can be stopped without losing quorum. A stop can be reserved through a lock in the cluster,
+// so that concurrent scripts do not stop too many nodes together.
+
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -25,22 +28,22 @@ const RETRY_MS = 250;
 export interface StopOptions {
   /** Reserves the stop for this long, in milliseconds. */
   readonly reserveMs?: number | undefined;
-  /** Whether to go ahead if this owner has already reserved the same node. Default: no. */
+  /** Whether to share an existing reservation of the same node that `owner` holds. Default: never. */
   readonly sharesWith?: (owner: string) => boolean;
-  /** Begins the name of the owner. */
+  /** A prefix for the owner name of the reservation. */
   readonly ownerPrefix?: string;
-  /** How long to ask again while the answer is no. */
+  /** How long to keep retrying while the stop is denied, in milliseconds. */
   readonly waitMs?: number | undefined;
   /** Called while waiting, whenever the reason changes. */
   readonly onWait?: (reason: string) => void;
-  /** Ends the waiting. A request in progress is finished, so that the caller learns of its reservation. */
+  /** Cancels the wait. A request in flight still completes, so that the caller learns of its reservation. */
   readonly signal?: AbortSignal;
 }
 
 export interface StopPermit {
   readonly id: string;
   readonly name: string;
-  /** The entry of the reservation; null without one. */
+  /** The log index of the reservation; null if none was made. */
   readonly index: number | null;
 }
 
@@ -49,25 +52,28 @@ interface StopRequest extends Omit<StopPermit, 'index'> {
   readonly client: RaftClient;
 }
 
-/** Resolves if the cluster keeps its majority without a node. Errors: `quorum-at-risk` with the reason, `usage`. */
-export async function mayStop(
+/**
+ * Resolves with a permit if the cluster keeps its majority without `node`. Errors: `quorum-at-risk` with the reason,
+ * `usage`.
+ */
+export async function requestStopPermit(
   found: FoundCluster,
   node: string,
   options: StopOptions = {},
 ): Promise<StopPermit> {
   const { waitMs = 0, ownerPrefix = '', signal, onWait } = options;
-  const beganMs = performance.now();
-  // With this name, a request that is sent again gets the reservation of the first one.
+  const startedMs = performance.now();
+  // A unique owner name makes retries idempotent: a repeated request gets the reservation of the first one.
   const owner = `${ownerPrefix}${hostname()}:${process.pid}:${randomBytes(2).toString('hex')}`;
   let reason: string | undefined;
   for (;;) {
     try {
-      return await withRequest(found, node, (request) => ask(request, owner, options));
+      return await runStopRequest(found, node, (request) => checkAndReserve(request, owner, options));
     } catch (error) {
       const { code, message } = toRaftError(error);
-      const isNo = code === 'quorum-at-risk';
-      const patienceMs = isNo ? waitMs : Math.max(waitMs, 2 * CLIENT_TIMEOUT_MS);
-      if ((!isNo && !isOutage(error)) || performance.now() - beganMs >= patienceMs) throw error;
+      const isDenied = code === 'quorum-at-risk';
+      const retryLimitMs = isDenied ? waitMs : Math.max(waitMs, 2 * CLIENT_TIMEOUT_MS);
+      if ((!isDenied && !isOutage(error)) || performance.now() - startedMs >= retryLimitMs) throw error;
       if (message !== reason) onWait?.(message);
       reason = message;
       await delay(RETRY_MS, undefined, { signal });
@@ -75,60 +81,64 @@ export async function mayStop(
   }
 }
 
-/** Ends the reservations of a node. `index` is null if it had none. */
-export function releaseStop(found: FoundCluster, node: string): Promise<StopPermit> {
-  return withRequest(found, node, async ({ client, id, name }) => {
-    const first = (await reservations(client)).get(id);
-    let own = first;
-    while (own !== undefined) {
-      const { index } = await client.command(JSON.stringify({ op: 'release', lease: own.lease }));
-      const next = (await reservations(client)).get(id);
-      // A shared one has moved up. A later one belongs to a script that has waited for this release.
-      own = next !== undefined && next.lease < index ? next : undefined;
+/** Releases the reservations of a node. The returned `index` is null if it had none. */
+export function releaseStopReservations(found: FoundCluster, node: string): Promise<StopPermit> {
+  return runStopRequest(found, node, async ({ client, id, name }) => {
+    const first = (await fetchReservations(client)).get(id);
+    let current = first;
+    while (current !== undefined) {
+      const { index } = await client.command(JSON.stringify({ op: 'release', lease: current.lease }));
+      const next = (await fetchReservations(client)).get(id);
+      // Also release an older, shared reservation that has become the holder. A newer one belongs to a script that
+      // was waiting for this release.
+      current = next !== undefined && next.lease < index ? next : undefined;
     }
     return { id, name, index: first?.lease ?? null };
   });
 }
 
-/** Ends only the reservation of this permit. */
-export async function returnPermit(found: FoundCluster, { id, index }: StopPermit): Promise<void> {
+/** Releases only the reservation of this permit. */
+export async function releaseStopPermit(found: FoundCluster, { id, index }: StopPermit): Promise<void> {
   if (index === null) return;
-  await withRequest(found, id, ({ client }) =>
+  await runStopRequest(found, id, ({ client }) =>
     client.command(JSON.stringify({ op: 'release', lease: index })),
   );
 }
 
-async function withRequest<T>(
+async function runStopRequest<T>(
   found: FoundCluster,
   node: string,
-  use: (request: StopRequest) => Promise<T>,
+  action: (request: StopRequest) => Promise<T>,
 ): Promise<T> {
   const view = await fetchClusterView(found, CLIENT_TIMEOUT_MS);
   if (view.source === undefined) requireLeader(view);
   const { id, name } = requireKnownNode(view, node);
   const client = createClient(toClientOptions(view));
   try {
-    return await use({ found, client, id, name: name ?? id });
+    return await action({ found, client, id, name: name ?? id });
   } finally {
     client.close();
   }
 }
 
-/** This command sees more than the leader, such as the links between followers. But only the leader knows who asked first. */
-async function ask(
+/**
+ * Checks locally first, then reserves at the leader. This process sees more than the leader, such as the links
+ * between followers, but only the leader can order concurrent requests.
+ */
+async function checkAndReserve(
   { found, client, id, name }: StopRequest,
   owner: string,
   { reserveMs: ttlMs, sharesWith }: StopOptions,
 ): Promise<StopPermit> {
   const observation = await observeCluster(found);
   const hasLocks = (observation.leader?.stats.locks?.count ?? 0) > 0;
-  const reserved = hasLocks ? await reservations(client) : new Map<string, LockHolder>();
-  const why = whyNotStop(observation, id, { reserved: [...reserved.keys()] });
-  const others = (ids: Iterable<string>) =>
+  const reserved = hasLocks ? await fetchReservations(client) : new Map<string, LockHolder>();
+  const reason = whyNotStop(observation, id, { reserved: [...reserved.keys()] });
+  const listOtherNames = (ids: Iterable<string>) =>
     [...new Set(ids)]
       .filter((each) => each !== id)
       .map((each) => observation.nodes.find((node) => node.id === each)?.name ?? each);
-  if (why !== undefined) throw mustNotStop(name, why, others(reserved.keys()));
+  if (reason !== undefined) throw createStopDeniedError(name, reason, listOtherNames(reserved.keys()));
   if (ttlMs === undefined) return { id, name, index: null };
   const holder = reserved.get(id);
   const isShared = holder !== undefined && sharesWith?.(holder.owner) === true;
@@ -136,17 +146,17 @@ async function ask(
   if (index !== null) return { id, name, index };
   if (!isShared && absences.reserved.includes(id))
     throw new RaftError('quorum-at-risk', `The stop of ${name} is already reserved.`, {
-      suggestions: releaseHints([name]),
+      suggestions: suggestRelease([name]),
     });
-  throw mustNotStop(
+  throw createStopDeniedError(
     name,
     whyNotStop(observation, id, absences) ?? 'The members are changing.',
-    others(absences.reserved),
+    listOtherNames(absences.reserved),
   );
 }
 
-/** By the ids of their nodes. */
-async function reservations(client: RaftClient): Promise<ReadonlyMap<string, LockHolder>> {
+/** Fetches the current stop reservations, by node id. */
+async function fetchReservations(client: RaftClient): Promise<ReadonlyMap<string, LockHolder>> {
   const locks = await client.locks(RESERVATION_PREFIX);
   return new Map(
     locks.flatMap(({ name, holders }) =>
@@ -155,13 +165,13 @@ async function reservations(client: RaftClient): Promise<ReadonlyMap<string, Loc
   );
 }
 
-function mustNotStop(name: string, why: string, reserved: readonly string[]): RaftError {
-  return new RaftError('quorum-at-risk', `Do not stop ${name}. ${why}`, {
-    suggestions: ['raft status   # shows the state of each node', ...releaseHints(reserved)],
+function createStopDeniedError(name: string, reason: string, reserved: readonly string[]): RaftError {
+  return new RaftError('quorum-at-risk', `Do not stop ${name}. ${reason}`, {
+    suggestions: ['raft status   # shows the state of each node', ...suggestRelease(reserved)],
   });
 }
 
-function releaseHints(names: readonly string[]): readonly string[] {
+function suggestRelease(names: readonly string[]): readonly string[] {
   if (names.length === 0) return [];
   return [
     `raft lock --list ${RESERVATION_PREFIX}   # shows who has reserved a stop`,

@@ -25,7 +25,7 @@ export async function transferLeadership(
   timeoutMs = CLIENT_TIMEOUT_MS,
 ): Promise<Leader> {
   const view = await fetchClusterView(found, timeoutMs);
-  // The others may still be able to pass the request on to a leader that does not answer here.
+  // If the leader does not respond to this client, another node may still be able to forward the request to it.
   const leader = (view.silentLeader === undefined ? undefined : view.source) ?? requireLeader(view);
   const target = node === undefined ? null : nodeId(requireKnownNode(view, node).id);
   if (target !== null) assertCanLead(view, leader, target);

@@ -19,7 +19,7 @@ it('keeps the events of another system, and tells an outage once', async () => {
   ];
   let count = 0;
   const watcher = {
-    look: async () => ({ ...HEALTHY, ...looks[count], atMs: HEALTHY.atMs + 10_000 * count++ }),
+    poll: async () => ({ ...HEALTHY, ...looks[count], atMs: HEALTHY.atMs + 10_000 * count++ }),
     close: () => {},
   };
   const found = { servers: [], cluster: undefined, credentials: undefined, watcher, intervalMs: 1 };

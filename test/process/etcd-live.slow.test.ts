@@ -29,7 +29,7 @@ it('watching an idle etcd adds nothing to its log', async ({ skip }) => {
 async function commitIndexAt(url: string): Promise<number> {
   const watcher = new EtcdWatcher({ urls: [url], etcdctl: { flags: {}, variables: [] } });
   try {
-    const { nodes } = await watcher.look(3_000);
+    const { nodes } = await watcher.poll(3_000);
     return nodes[0]?.commitIndex ?? 0;
   } finally {
     watcher.close();

@@ -5,7 +5,7 @@ import { toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
-import { type FoundCluster, foundIn } from '../../operate/found-cluster.ts';
+import { type FoundCluster, toFoundCluster } from '../../operate/found-cluster.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
 import { parseNodeUrls, usage } from '../flags/values.ts';
 import { type ServerFlags, serverVariable, tlsVariable } from './cluster-flags.ts';
@@ -24,7 +24,7 @@ export async function findCluster(flags: ServerFlags): Promise<FoundCluster> {
     flags.dir,
     'Or choose another one: --dir DIR, or --server URL if it has no cluster directory.',
   );
-  const found = foundIn(cluster);
+  const found = toFoundCluster(cluster);
   return flags.tls === undefined ? found : { ...found, credentials: await credentialsIn(flags.tls) };
 }
 

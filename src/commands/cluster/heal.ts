@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
-import { foundIn } from '../../operate/found-cluster.ts';
+import { toFoundCluster } from '../../operate/found-cluster.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { setLinkFaults } from '../../operate/local/link-faults.ts';
@@ -37,6 +37,6 @@ export class ClusterHeal extends BaseCommand {
 
 /** Undefined if no node tells. */
 async function hasCutLinks(cluster: Cluster): Promise<boolean | undefined> {
-  const overview = await lookAtCluster(foundIn(cluster)).catch(() => undefined);
+  const overview = await lookAtCluster(toFoundCluster(cluster)).catch(() => undefined);
   return overview?.cutLinks && overview.cutLinks.length > 0;
 }

@@ -7,7 +7,7 @@ import { namesFrom, someNodes } from '../../cli/node/arguments.ts';
 import { changeMembers, type PlanMembers } from '../../client/admin/change-members.ts';
 import { getStableMembership, planRemoval } from '../../client/protocol/membership-plan.ts';
 import { CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
-import { foundIn } from '../../operate/found-cluster.ts';
+import { toFoundCluster } from '../../operate/found-cluster.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { removeFiles } from '../../operate/local/join-node.ts';
@@ -73,7 +73,7 @@ you add --purge, but the cluster cannot use it again.`;
       throw usage('This would remove every voter.', ['To stop all nodes: raft cluster down']);
     };
     const wanted = {
-      found: foundIn(cluster),
+      found: toFoundCluster(cluster),
       plan,
       isRelative: true,
       isForced,

@@ -6,7 +6,7 @@ import { leaseTime, longTime, serverFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { lineFor } from '../../cli/io/terminal.ts';
 import { formatDuration } from '../../lib/text/format.ts';
-import { mayStop, releaseStop } from '../../operate/may-stop.ts';
+import { releaseStopReservations, requestStopPermit } from '../../operate/may-stop.ts';
 
 export class NodeMayStop extends BaseCommand {
   static override summary = 'Ask whether the cluster keeps its majority without a node.';
@@ -52,12 +52,12 @@ A reservation ends when the node has started again and caught up, or its time is
     const { args, flags } = await this.parse(NodeMayStop);
     const found = await findCluster(flags);
     if (flags.release) {
-      const ended = await releaseStop(found, args.node);
+      const ended = await releaseStopReservations(found, args.node);
       return this.printResult(ended, () =>
         lineFor(`${ended.name} ${ended.index === null ? 'was not' : 'is no longer'} reserved.`),
       );
     }
-    const permit = await mayStop(found, args.node, {
+    const permit = await requestStopPermit(found, args.node, {
       reserveMs: flags.reserve,
       waitMs: flags.wait,
       sharesWith: () => flags.share,

@@ -15,7 +15,7 @@ import { readNodeIdentity } from '../../node/data-directory.ts';
 import { prepareRejoin, removeStoppedMember, requireCanRejoin } from '../../node/recovery/rejoin.ts';
 import { moveDataAside } from '../../node/recovery/set-aside.ts';
 import { readStartupSettings } from '../../node/startup.ts';
-import { foundIn } from '../../operate/found-cluster.ts';
+import { toFoundCluster } from '../../operate/found-cluster.ts';
 import { editCluster, readCluster, requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { clusterDocument } from '../../operate/local/cluster-status.ts';
 import { certificateOf, isSecure } from '../../operate/local/cluster-tls.ts';
@@ -61,7 +61,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     const cluster = await requireCluster(dir);
     const [node] = selectNodes(cluster, [name]);
     if (node === undefined) return;
-    const found = foundIn(cluster);
+    const found = toFoundCluster(cluster);
     const certificate = await credentialsIn(isSecure(node) ? [certificateOf(cluster, node)] : undefined);
     await requireCanRejoin(found, { id: node.id, machine: cluster.machine, certificate });
     await stopNodes([node]);

@@ -57,7 +57,7 @@ export class EtcdWatcher {
     this.#login = login && new Login(this.#client, urls, login);
   }
 
-  async look(waitMs: number): Promise<ClusterOverview> {
+  async poll(waitMs: number): Promise<ClusterOverview> {
     if (this.#last === undefined) await this.#lookFirst(waitMs);
     else {
       await this.#askAll(waitMs, METRICS_INTERVAL_MS);

@@ -3,7 +3,7 @@ import type { WithProgress } from '../../client/admin/change-members.ts';
 import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
 import { createClient } from '../../client/client.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { foundIn } from '../found-cluster.ts';
+import { toFoundCluster } from '../found-cluster.ts';
 import { markEstablished } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { type Child, launchNodes } from './launch.ts';
@@ -26,7 +26,7 @@ interface JoinOptions extends Pick<NewNode, 'joins'> {
  * refuses it.
  */
 export async function joinNode(cluster: Cluster, options: NewNode & JoinOptions): Promise<ClusterNode> {
-  requireLeader(await fetchClusterView(foundIn(cluster), LEADER_WAIT_MS));
+  requireLeader(await fetchClusterView(toFoundCluster(cluster), LEADER_WAIT_MS));
   const { cluster: after, node } = await addNode(cluster, options);
   try {
     await startMember(after, node, options);
@@ -52,12 +52,12 @@ async function untilMember(
   { joins, timeoutMs, withProgress }: JoinOptions,
 ): Promise<void> {
   const isMember = async (): Promise<boolean> => {
-    const { leader } = await fetchClusterView(foundIn(cluster), 0);
+    const { leader } = await fetchClusterView(toFoundCluster(cluster), 0);
     const part = leader?.members.find(({ id }) => id === child.node.id)?.part;
     return part === joins && leader?.configuration.phase === 'stable';
   };
-  const view = await fetchClusterView(foundIn(cluster), 0);
-  const client = createClient(foundIn(cluster));
+  const view = await fetchClusterView(toFoundCluster(cluster), 0);
+  const client = createClient(toFoundCluster(cluster));
   try {
     await withProgress(client, view, () => waitForJoin(child, isMember, timeoutMs));
   } finally {
@@ -68,7 +68,7 @@ async function untilMember(
 /** Deletes a node that did not become a member, if that is certain. Returns the error for the user. */
 async function undo(cluster: Cluster, node: ClusterNode, error: RaftError): Promise<RaftError> {
   const { code, message } = error;
-  const { leader } = await fetchClusterView(foundIn(cluster), LEADER_WAIT_MS);
+  const { leader } = await fetchClusterView(toFoundCluster(cluster), LEADER_WAIT_MS);
   const isOut = leader?.configuration.phase === 'stable' && !leader.members.some(({ id }) => id === node.id);
   if (!isOut || code === 'outcome-unknown') {
     const suggestions = [

@@ -1,7 +1,7 @@
 import { appendFileSync } from 'node:fs';
 import { RaftError } from '../../lib/errors.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
-import { foundIn } from '../found-cluster.ts';
+import { toFoundCluster } from '../found-cluster.ts';
 import type { TopActions } from '../monitor/top-actions.ts';
 import { transferLeadership } from '../transfer-leadership.ts';
 import { markEstablished, requireCluster, selectNodes } from './cluster-file.ts';
@@ -105,7 +105,7 @@ export function topActions({ dir }: Cluster): TopActions {
       return `${name} was killed.`;
     },
     async transfer(name) {
-      const leader = await transferLeadership(foundIn(await requireCluster(dir)), name);
+      const leader = await transferLeadership(toFoundCluster(await requireCluster(dir)), name);
       return `${leader.name} leads in term ${leader.term}.`;
     },
   };

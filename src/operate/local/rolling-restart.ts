@@ -3,8 +3,8 @@ import { fetchNodeStatuses } from '../../client/ask-statuses.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
-import { foundIn } from '../found-cluster.ts';
-import { mayStop, returnPermit, type StopOptions, type StopPermit } from '../may-stop.ts';
+import { toFoundCluster } from '../found-cluster.ts';
+import { releaseStopPermit, requestStopPermit, type StopOptions, type StopPermit } from '../may-stop.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { startStopped } from './node-actions.ts';
 import { stopNodes } from './stop-nodes.ts';
@@ -29,7 +29,7 @@ export async function* restartInTurn(
   waitMs: number,
   signal: AbortSignal,
 ): AsyncGenerator<ClusterNode, void> {
-  const view = await fetchClusterView(foundIn(cluster), CLIENT_TIMEOUT_MS);
+  const view = await fetchClusterView(toFoundCluster(cluster), CLIENT_TIMEOUT_MS);
   const { id: leaderId, members } = requireLeader(view);
   const voters = members.filter(({ part }) => part !== 'learner');
   if (voters.length < VOTERS_MIN && nodes.some(({ id }) => voters.some((voter) => voter.id === id)))
@@ -53,7 +53,7 @@ export async function* restartInTurn(
       signal.throwIfAborted();
     } catch (error) {
       // If this fails too, the reservation expires.
-      await returnPermit(foundIn(cluster), permit).catch(() => {});
+      await releaseStopPermit(toFoundCluster(cluster), permit).catch(() => {});
       throw error;
     }
     await caughtUp(cluster, node, waitMs);
@@ -62,8 +62,8 @@ export async function* restartInTurn(
 }
 
 function reserve(cluster: Cluster, { id }: ClusterNode, options: StopOptions): Promise<StopPermit> {
-  const found = foundIn(cluster);
-  return mayStop(found, id, {
+  const found = toFoundCluster(cluster);
+  return requestStopPermit(found, id, {
     ...options,
     reserveMs: RESERVE_MS,
     ownerPrefix: OWNER_PREFIX,
@@ -71,7 +71,7 @@ function reserve(cluster: Cluster, { id }: ClusterNode, options: StopOptions): P
     sharesWith: (owner) => !owner.startsWith(OWNER_PREFIX),
   }).catch((error: unknown) => {
     // During an upgrade, or with another state machine.
-    if (toRaftError(error).code === 'unsupported') return mayStop(found, id, options);
+    if (toRaftError(error).code === 'unsupported') return requestStopPermit(found, id, options);
     throw error;
   });
 }
@@ -79,7 +79,7 @@ function reserve(cluster: Cluster, { id }: ClusterNode, options: StopOptions): P
 async function caughtUp(cluster: Cluster, { name, url }: ClusterNode, waitMs: number): Promise<void> {
   let wanted: number | undefined;
   const check = async () => {
-    wanted ??= (await fetchClusterView(foundIn(cluster), 0)).leader?.commitIndex;
+    wanted ??= (await fetchClusterView(toFoundCluster(cluster), 0)).leader?.commitIndex;
     const [status] = await fetchNodeStatuses([url], cluster);
     return wanted !== undefined && status?.leaderId != null && status.lastApplied >= wanted
       ? status

@@ -5,7 +5,7 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
-import type { FoundCluster, Watcher } from '../found-cluster.ts';
+import type { ClusterPoller, FoundCluster } from '../found-cluster.ts';
 import { buildOverview } from '../health/build-overview.ts';
 import { clockReading } from '../health/clock-reading.ts';
 import { HealingLinks } from '../health/healing-links.ts';
@@ -56,7 +56,7 @@ interface DirectView {
 export async function lookAtCluster(options: FoundCluster): Promise<ClusterOverview> {
   const watcher = options.watcher ?? new ClusterWatcher(options);
   try {
-    return await watcher.look(FIRST_WAIT_MS);
+    return await watcher.poll(FIRST_WAIT_MS);
   } finally {
     watcher.close();
   }
@@ -77,7 +77,7 @@ export async function* watchCluster(options: WatchClusterOptions): AsyncGenerato
   const timeline = new Timeline({ intervalMs });
   try {
     for (let waitMs = FIRST_WAIT_MS; signal?.aborted !== true; waitMs = WAIT_MS) {
-      const seen = await watcher.look(waitMs);
+      const seen = await watcher.poll(waitMs);
       const overview = { ...seen, events: events.after(seen) };
       timeline.add(overview);
       const beganMs = performance.now();
@@ -92,7 +92,7 @@ export async function* watchCluster(options: WatchClusterOptions): AsyncGenerato
   }
 }
 
-class ClusterWatcher implements Watcher {
+class ClusterWatcher implements ClusterPoller {
   readonly #options: FoundCluster;
   readonly #probe: NodeProbe;
   /** By address. */
@@ -113,7 +113,7 @@ class ClusterWatcher implements Watcher {
     for (const { id, name, url } of options.cluster?.nodes ?? []) this.#known.set(id, { id, name, url });
   }
 
-  async look(waitMs: number): Promise<ClusterOverview> {
+  async poll(waitMs: number): Promise<ClusterOverview> {
     const { cluster } = this.#options;
     return buildOverview(await this.observe(waitMs), {
       isLocal: cluster !== undefined,

@@ -10,7 +10,7 @@ import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { createPrng, nextInteger } from '../../lib/prng.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { foundIn } from '../../operate/found-cluster.ts';
+import { toFoundCluster } from '../../operate/found-cluster.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { until } from '../../operate/local/until.ts';
 import { systemClock } from '../../raft/clock.ts';
@@ -113,7 +113,9 @@ export class Chaos {
   /** Errors: `no-leader` if the cluster does not work before the first fault. */
   async run(): Promise<ChaosReport> {
     const { cluster, stop, durationMs } = this.#options;
-    const members = getStableMembership(requireLeader(await fetchClusterView(foundIn(cluster), 5_000)));
+    const members = getStableMembership(
+      requireLeader(await fetchClusterView(toFoundCluster(cluster), 5_000)),
+    );
     const noFaults = new AbortController();
     stop.addEventListener('abort', () => noFaults.abort());
     const timer = setTimeout(() => noFaults.abort(), durationMs);
@@ -188,7 +190,12 @@ export class Chaos {
   async #recover(members: Membership): Promise<RaftError | undefined> {
     const { cluster, actions, note } = this.#options;
     note('no more faults');
-    const wanted = { found: foundIn(cluster), plan: async () => members, isRelative: true, isForced: false };
+    const wanted = {
+      found: toFoundCluster(cluster),
+      plan: async () => members,
+      isRelative: true,
+      isForced: false,
+    };
     const repairs = [
       () => actions.setNetwork(NO_LINK_FAULTS),
       () => actions.resume(cluster.nodes),

@@ -3,7 +3,7 @@ import { getStableMembership, planSetMember } from '../../client/protocol/member
 import { RaftError } from '../../lib/errors.ts';
 import { type LinkFaults, NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { nextInteger, type Prng } from '../../lib/prng.ts';
-import { foundIn } from '../../operate/found-cluster.ts';
+import { toFoundCluster } from '../../operate/found-cluster.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { cutsWhere } from '../../operate/local/link-faults.ts';
 import { transferLeadership } from '../../operate/transfer-leadership.ts';
@@ -113,7 +113,7 @@ async function chooseNodes({ cluster, prng, turn }: FaultContext): Promise<reado
   const first = nodes[turn % nodes.length];
   if (first === undefined) return [];
   if (nextInteger(prng, 0, 3) > 0)
-    await attempt(transferLeadership(foundIn(cluster), first.name, TRANSFER_TIMEOUT_MS));
+    await attempt(transferLeadership(toFoundCluster(cluster), first.name, TRANSFER_TIMEOUT_MS));
   const others = nodes.filter((node) => node !== first);
   const count = nextInteger(prng, 1, Math.max(1, Math.floor((nodes.length - 1) / 2)));
   const start = nextInteger(prng, 0, others.length);
@@ -123,7 +123,7 @@ async function chooseNodes({ cluster, prng, turn }: FaultContext): Promise<reado
 async function movePart(cluster: Cluster, node: ClusterNode, part: 'voter' | 'learner'): Promise<void> {
   const member = { id: nodeId(node.id), url: node.url };
   const plan: PlanMembers = async (_view, leader) => planSetMember(getStableMembership(leader), member, part);
-  const wanted = { found: foundIn(cluster), plan, isRelative: true, isForced: false };
+  const wanted = { found: toFoundCluster(cluster), plan, isRelative: true, isForced: false };
   await changeMembers({ ...wanted, timeoutMs: CHANGE_TIMEOUT_MS }, (_client, _view, change) => change());
 }
 

@@ -65,7 +65,7 @@ describe('watching etcd', () => {
     expect(await etcdAt([url], {})).toEqual([url]);
     const watcher = watcherOf({ urls: [url] });
     for (let looks = 0; looks < 3; looks++)
-      expect(await watcher.look(3_000)).toMatchObject({ writes: 'accepted', problems: [] });
+      expect(await watcher.poll(3_000)).toMatchObject({ writes: 'accepted', problems: [] });
     expect(requests.length).toBeGreaterThan(5);
     expect(requests.filter((request) => !HARMLESS.includes(request))).toEqual([]);
   });
@@ -73,8 +73,8 @@ describe('watching etcd', () => {
   it('logs in once, if it is told to, and says so', async () => {
     const { url, requests } = await memberServer({ hasLogin: true });
     const watcher = watcherOf({ urls: [url], login: { name: 'root', password: 'secret' } });
-    await watcher.look(3_000);
-    const overview = await watcher.look(3_000);
+    await watcher.poll(3_000);
+    const overview = await watcher.poll(3_000);
     expect(overview.system?.title).toContain('Logging in has written 1 entry to its log.');
     expect(requests.filter((request) => request.includes('/auth/'))).toEqual(['POST /v3/auth/authenticate']);
     expect(JSON.stringify(overview)).not.toMatch(/secret|token-1/);
@@ -82,13 +82,13 @@ describe('watching etcd', () => {
 
   it('does not log in if no member asks for it', async () => {
     const { url, requests } = await memberServer();
-    await watcherOf({ urls: [url], login: { name: 'root', password: 'secret' } }).look(3_000);
+    await watcherOf({ urls: [url], login: { name: 'root', password: 'secret' } }).poll(3_000);
     expect(requests.filter((request) => request.includes('/auth/'))).toEqual([]);
   });
 
   it('says what is missing if a member tells nothing', async () => {
     const { url } = await memberServer({ hasLogin: true });
-    await expect(watcherOf({ urls: [url] }).look(3_000)).rejects.toMatchObject({
+    await expect(watcherOf({ urls: [url] }).poll(3_000)).rejects.toMatchObject({
       code: 'not-permitted',
       message: `The state of this etcd is not known. ${url}: it tells its status only to root (--user root).`,
     });
@@ -119,7 +119,7 @@ it.each([
   );
   const watcher = new EtcdWatcher({ urls: [url], etcdctl: { flags: {}, variables } });
   onTestFinished(() => watcher.close());
-  const { problems, system } = await watcher.look(3_000);
+  const { problems, system } = await watcher.poll(3_000);
   expect(system?.title).toBe('etcd, from its metrics: it tells its status only to root (--user root)');
   expect(problems[0]?.suggestions).toContain(`etcdctl --endpoints=${url}${end}`);
 });
