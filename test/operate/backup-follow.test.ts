@@ -10,10 +10,10 @@ import { requirePresent } from '../../src/lib/assert.ts';
 import { toRaftError } from '../../src/lib/errors.ts';
 import { PATHS } from '../../src/net/http/paths.ts';
 import { type RunningNode, startNode } from '../../src/node/start-node.ts';
-import { readBackup } from '../../src/operate/backup/directory.ts';
+import { listBackup } from '../../src/operate/backup/directory.ts';
 import type { BackupEvent } from '../../src/operate/backup/events.ts';
-import { readEntries, writeEntries } from '../../src/operate/backup/files.ts';
-import { type FollowOptions, followCluster } from '../../src/operate/backup/follow.ts';
+import { readEntriesFile, writeEntriesFile } from '../../src/operate/backup/files.ts';
+import { type BackupOptions, runBackup } from '../../src/operate/backup/follow.ts';
 import { verifyBackup } from '../../src/operate/backup/verify.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { eventually } from '../support/eventually.ts';
@@ -86,9 +86,9 @@ async function put(keys: string, node = current): Promise<void> {
 }
 
 /** Resolves with `ok` or the code of the error. */
-function backUp(options: Partial<FollowOptions> = {}): Promise<string> {
+function backUp(options: Partial<BackupOptions> = {}): Promise<string> {
   const report = (event: BackupEvent) => void events.push(event);
-  return followCluster(
+  return runBackup(
     { servers: [url], cluster: undefined, credentials: undefined },
     { dir, isOnce: true, stop: new AbortController().signal, report, ...options },
   ).then(
@@ -125,7 +125,7 @@ function ageSnapshots(): void {
   for (const path of findFiles('.snapshot')) utimesSync(path, 0, new Date(Date.now() - 2 * DAY_MS));
 }
 
-const verify = async () => await verifyBackup(await readBackup(dir));
+const verify = async () => await verifyBackup(await listBackup(dir));
 
 describe('a backup has one history', () => {
   it.each([
@@ -256,10 +256,10 @@ describe('a backup succeeds only if its last state can be restored', () => {
 
   it('and replaces entries that do not lead to the state of the cluster', async () => {
     await backUp();
-    const [file] = (await readBackup(dir)).entries;
-    const content = await readEntries(requirePresent(file, 'a file'));
+    const [file] = (await listBackup(dir)).entries;
+    const content = await readEntriesFile(requirePresent(file, 'a file'));
     removeFiles('.entries.gz');
-    await writeEntries(dir, { ...content, stateHash: 1 });
+    await writeEntriesFile(dir, { ...content, stateHash: 1 });
 
     expect(await backUp()).toBe('ok');
     expect(await restoreKeys()).toBe('ab');

@@ -9,20 +9,25 @@ import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
 import {
   type Backup,
-  entriesPath,
-  gapPath,
-  lastIndexOf,
-  readBackup,
+  getBackupSnapshotPath,
+  getEntriesPath,
+  getGapMarkerPath,
+  getLastBackupIndex,
+  listBackup,
   requireBackupOrEmpty,
-  snapshotPath,
   withBackup,
 } from '../../src/operate/backup/directory.ts';
-import { readEnd } from '../../src/operate/backup/end.ts';
+import { readResumePoint } from '../../src/operate/backup/end.ts';
 import type { BackupEvent } from '../../src/operate/backup/events.ts';
-import { writeAnchor, writeEntries, writeMarker, writeSnapshot } from '../../src/operate/backup/files.ts';
-import { restoringTransaction } from '../../src/operate/backup/restore-keys.ts';
+import {
+  writeAnchor,
+  writeBackupSnapshot,
+  writeEntriesFile,
+  writeMarker,
+} from '../../src/operate/backup/files.ts';
+import { buildRestoreTransaction } from '../../src/operate/backup/restore-keys.ts';
 import { type Clocks, Retention } from '../../src/operate/backup/retention.ts';
-import { indexAt, stateAt } from '../../src/operate/backup/state-at.ts';
+import { findBackupIndexAt, restoreStateAt } from '../../src/operate/backup/state-at.ts';
 import { deleteLeftovers, isSnapshotDue, mergeSmallFiles } from '../../src/operate/backup/upkeep.ts';
 import { verifyBackup } from '../../src/operate/backup/verify.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
@@ -58,28 +63,31 @@ async function saveThrough(
 ): Promise<string> {
   const after = position;
   const entries = Array.from({ length: last - after.index }, () => write(timeMs));
-  await writeEntries(dir, {
+  await writeEntriesFile(dir, {
     after,
     entries,
     frames: encodeFrames(entries),
     stateHash: hasHash ? machine.hash() : undefined,
   });
-  return entriesPath(dir, { first: after.index + 1, last, isMerged: false });
+  return getEntriesPath(dir, { first: after.index + 1, last, isMerged: false });
 }
 
 async function saveSnapshot(timeMs = 1_000 * position.index): Promise<string> {
   const index = logIndex(position.index);
   const configuration = { index: INDEX_ZERO, configuration: createConfiguration({ voters }) };
   const info = { ...position, index, term: term(1), timeMs, configuration };
-  await writeSnapshot(dir, Readable.from(encodeSnapshot(info, machine.snapshot() ?? [])));
-  return snapshotPath(dir, index);
+  await writeBackupSnapshot(dir, Readable.from(encodeSnapshot(info, machine.snapshot() ?? [])));
+  return getBackupSnapshotPath(dir, index);
 }
 
 /** The value of `n`, or the code of the error. */
 async function restored(at: number | Date): Promise<string> {
-  const backup = await readBackup(dir);
+  const backup = await listBackup(dir);
   const restore = async () => {
-    const { state, info } = await stateAt(backup, at instanceof Date ? await indexAt(backup, +at) : at);
+    const { state, info } = await restoreStateAt(
+      backup,
+      at instanceof Date ? await findBackupIndexAt(backup, +at) : at,
+    );
     const kv = new KvMachine();
     new SessionMachine(kv).restore(state, info.index);
     return String(kv.items.get('n')?.value);
@@ -88,7 +96,7 @@ async function restored(at: number | Date): Promise<string> {
 }
 
 async function verdict() {
-  const { ranges, ...rest } = await verifyBackup(await readBackup(dir));
+  const { ranges, ...rest } = await verifyBackup(await listBackup(dir));
   return { ...rest, ranges: ranges.map(({ from, to }) => `${from.index}-${to.index}`) };
 }
 
@@ -120,7 +128,7 @@ describe('a backup', () => {
     await saveThrough(3);
     await saveThrough(5);
     for (const _ of [6, 7, 8]) write();
-    await writeMarker(gapPath(dir, 6, 8));
+    await writeMarker(getGapMarkerPath(dir, 6, 8));
     await saveSnapshot();
     await saveThrough(10);
 
@@ -190,7 +198,7 @@ describe('a backup', () => {
   it.each([0, 1, 2])(
     'notices the loss of the oldest snapshot, or of a file before a snapshot: %d',
     async (lost) => {
-      const paths = [snapshotPath(dir, 1)];
+      const paths = [getBackupSnapshotPath(dir, 1)];
       for (const last of [3, 5]) {
         paths.push(await saveThrough(last));
         await saveSnapshot();
@@ -209,7 +217,7 @@ describe('a backup', () => {
   it('does not begin among the snapshots of a node', async () => {
     const other = temporaryDirectory();
     for (const path of [dir, other]) await requireBackupOrEmpty(path);
-    writeFileSync(snapshotPath(other, 1), readFileSync(snapshotPath(dir, 1)));
+    writeFileSync(getBackupSnapshotPath(other, 1), readFileSync(getBackupSnapshotPath(dir, 1)));
     await expect(requireBackupOrEmpty(other)).rejects.toThrow('not a backup');
   });
 
@@ -255,13 +263,16 @@ describe('a backup', () => {
   it('is compared from its last entry with a time on', async () => {
     await saveThrough(3);
     const entries = [{ index: logIndex(4), term: term(1), command: encodePayload({ kind: 'noop' }) }];
-    await writeEntries(dir, {
+    await writeEntriesFile(dir, {
       after: position,
       entries,
       frames: encodeFrames(entries),
       stateHash: undefined,
     });
-    expect((await readEnd(await readBackup(dir), 4)).tail).toMatchObject([{ index: 3 }, { index: 4 }]);
+    expect((await readResumePoint(await listBackup(dir), 4)).tail).toMatchObject([
+      { index: 3 },
+      { index: 4 },
+    ]);
   });
 });
 
@@ -342,7 +353,11 @@ describe('retention', () => {
   });
 
   it.each([
-    ['a restore', async (backup: Backup) => (await stateAt(backup, lastIndexOf(backup))).info, { index: 7 }],
+    [
+      'a restore',
+      async (backup: Backup) => (await restoreStateAt(backup, getLastBackupIndex(backup))).info,
+      { index: 7 },
+    ],
     ['a verification', verifyBackup, { ok: true, ranges: [{ to: { index: 7 } }] }],
   ])('does not disturb %s', async (_, read, result) => {
     await saveThrough(3);
@@ -384,14 +399,14 @@ describe('the upkeep', () => {
   it('merges the small files before a large one', async () => {
     for (const last of [2, 3, 10_000, 10_001, 10_002]) await saveThrough(last);
     await mergeSmallFiles(dir);
-    expect((await readBackup(dir)).entries.filter(({ isMerged }) => isMerged)).toMatchObject([
+    expect((await listBackup(dir)).entries.filter(({ isMerged }) => isMerged)).toMatchObject([
       { first: 2, last: 3 },
     ]);
   });
 
   it('merges small files, and deletes them only an hour later', async () => {
     while (position.index < 260) await saveThrough(position.index + 1);
-    writeFileSync(`${snapshotPath(dir, 0)}.0123abcd.new`, '');
+    writeFileSync(`${getBackupSnapshotPath(dir, 0)}.0123abcd.new`, '');
     for (const _ of [1, 2]) await mergeSmallFiles(dir);
     await deleteLeftovers(dir, Date.now());
     expect(await verdict()).toMatchObject({ ok: true, files: 261 });
@@ -433,8 +448,8 @@ describe('a restore', () => {
   it('of keys is refused if one has changed since, or if they exceed one command', () => {
     const difference = { key: 'n', now: '1', index: 1, restored: '0' };
     write();
-    expect(apply(3, { op: 'txn', ...restoringTransaction([difference]) }).applied).toBe(false);
-    expect(() => restoringTransaction([{ ...difference, restored: '"'.repeat(600_000) }])).toThrow(
+    expect(apply(3, { op: 'txn', ...buildRestoreTransaction([difference]) }).applied).toBe(false);
+    expect(() => buildRestoreTransaction([{ ...difference, restored: '"'.repeat(600_000) }])).toThrow(
       'Nothing was written',
     );
   });

@@ -4,10 +4,10 @@ import { formatZonedTime } from '../../lib/sys/time-text.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 import { formatBytes, formatDuration } from '../../lib/text/format.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
-import type { BackupContents, Moment } from '../../operate/backup/contents.ts';
+import type { BackupContents, RestorePoint } from '../../operate/backup/contents.ts';
 import type { BackupEvent } from '../../operate/backup/events.ts';
 import type { KeyDifference } from '../../operate/backup/restore-keys.ts';
-import type { BackupVerdict } from '../../operate/backup/verify.ts';
+import type { BackupVerifyResult } from '../../operate/backup/verify.ts';
 import { type Column, renderTable } from '../io/table.ts';
 import { valueText } from '../log/change-lines.ts';
 
@@ -58,7 +58,7 @@ export function contentsText({
   bytes,
 }: BackupContents): string {
   if (clusterId === null) return 'No snapshot is intact, so nothing can be restored.';
-  const when = ({ time }: Moment) => (time === null ? '?' : formatZonedTime(Date.parse(time)));
+  const when = ({ time }: RestorePoint) => (time === null ? '?' : formatZonedTime(Date.parse(time)));
   const rows = ranges.flatMap(({ from, to }, at) => {
     const next = ranges[at + 1]?.from ?? { index: lastIndex + 1, time: null };
     const row = ['restorable', when(from), when(to), String(from.index), String(to.index)];
@@ -70,7 +70,7 @@ export function contentsText({
   return `${renderTable(COLUMNS, rows)}\n${summary}`;
 }
 
-export function verdictText(verdict: BackupVerdict): string {
+export function verdictText(verdict: BackupVerifyResult): string {
   const { ok, problems, hashes } = verdict;
   if (!ok)
     return [...problems.map(escapeControlCharacters), '', 'This is left:', contentsText(verdict)].join('\n');

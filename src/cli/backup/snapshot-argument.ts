@@ -55,12 +55,13 @@ export async function requireState(
   if (moment instanceof Date) refuseFuture(moment.getTime());
   const understood = describeTimeFlags({ at });
   if (understood !== undefined) note(understood);
-  const { lastIndexOf, withBackup } = await import('../../operate/backup/directory.ts');
-  const { indexAt, stateAt } = await import('../../operate/backup/state-at.ts');
+  const { getLastBackupIndex, withBackup } = await import('../../operate/backup/directory.ts');
+  const { findBackupIndexAt, restoreStateAt } = await import('../../operate/backup/state-at.ts');
   const { snapshot, last } = await withBackup(path, async (backup) => {
-    const last = lastIndexOf(backup);
-    const wanted = moment instanceof Date ? await indexAt(backup, moment.getTime()) : Number(moment ?? last);
-    return { snapshot: await stateAt(backup, wanted), last };
+    const last = getLastBackupIndex(backup);
+    const wanted =
+      moment instanceof Date ? await findBackupIndexAt(backup, moment.getTime()) : Number(moment ?? last);
+    return { snapshot: await restoreStateAt(backup, wanted), last };
   });
   if (moment instanceof Date && snapshot.info.index === last)
     note(`The backup ends with ${momentWords(snapshot)}. It cannot show whether anything was written later.`);

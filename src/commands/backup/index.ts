@@ -7,7 +7,7 @@ import { serverFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { signalExitCode } from '../../cli/io/signals.ts';
 import { formatLocalTime } from '../../lib/sys/time-text.ts';
-import { followCluster } from '../../operate/backup/follow.ts';
+import { runBackup } from '../../operate/backup/follow.ts';
 
 export class BackupCommand extends BaseCommand {
   static override summary = 'Back up a cluster continuously, to restore any moment.';
@@ -42,7 +42,7 @@ Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 mea
       stop.signal.aborted || flags.once ? process.exit(signalExitCode(signal)) : stop.abort(),
     );
     this.continueWithoutOutput();
-    await followCluster(await findCluster(flags), {
+    await runBackup(await findCluster(flags), {
       dir: args.backup,
       keepMs: flags.keep,
       isOnce: flags.once,

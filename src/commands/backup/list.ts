@@ -3,7 +3,7 @@ import { contentsText } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { getExitCode } from '../../lib/errors.ts';
-import { contentsOf } from '../../operate/backup/contents.ts';
+import { readBackupContents } from '../../operate/backup/contents.ts';
 import { withBackup } from '../../operate/backup/directory.ts';
 
 export class BackupList extends BaseCommand {
@@ -19,7 +19,7 @@ backup verify. The exit code is 65 if no snapshot is intact.`;
 
   async run(): Promise<void> {
     const { args } = await this.parse(BackupList);
-    const contents = await withBackup(args.backup, contentsOf);
+    const contents = await withBackup(args.backup, readBackupContents);
     this.printResult(contents, () => contentsText(contents));
     if (contents.ranges.length === 0) this.exit(getExitCode('damaged'));
   }

@@ -21,11 +21,11 @@ import type { RaftClient } from '../../client/client-types.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 import {
+  buildRestoreTransaction,
   compareKeys,
   fetchLiveState,
   type KeyComparison,
-  restoringTransaction,
-  writeKeysBack,
+  sendRestoreTransaction,
 } from '../../operate/backup/restore-keys.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
@@ -112,11 +112,11 @@ empty prefix and the backup of another cluster get a warning with the number of 
     for (const change of changes) this.print(differenceLine(change));
     if (leased.length > 0) this.print(`Left alone: ${pluralize(leased.length, 'key')} with a lease.`);
     this.noteIf(formatWarning(comparison, prefix === ''));
-    const transaction = restoringTransaction(changes);
+    const transaction = buildRestoreTransaction(changes);
     const written =
       isDryRun || changes.length === 0
         ? undefined
-        : await this.whileSent(() => writeKeysBack(client, transaction));
+        : await this.whileSent(() => sendRestoreTransaction(client, transaction));
     const what = `${pluralize(changes.length, 'key')} to the state after ${momentWords(snapshot)}`;
     this.printResult(
       { index: snapshot.info.index, changes, leased, writtenAt: written?.index ?? null },

@@ -1,42 +1,45 @@
 import { RaftError } from '../../lib/errors.ts';
 import { formatUtcTime } from '../../lib/sys/time-text.ts';
-import { type Backup, lastIndexOf, type Span, spansOf } from './directory.ts';
-import { damageOf, readHeader, readSnapshotInfo } from './files.ts';
-import { bytesOf } from './upkeep.ts';
+import { type Backup, getLastBackupIndex, listRestoreChains, type RestoreChain } from './directory.ts';
+import { catchDamage, readBackupSnapshotInfo, readEntriesHeader } from './files.ts';
+import { sumFileSizes } from './upkeep.ts';
 
-export interface Moment {
+export interface RestorePoint {
   readonly index: number;
-  /** In UTC; null if it is not known. */
+  /** The time in UTC. Null if unknown. */
   readonly time: string | null;
 }
 
-/** What `raft backup list --json` prints. */
+/** The output of `raft backup list --json`. */
 export interface BackupContents {
   readonly dir: string;
   /** Null if no snapshot could be read. */
   readonly clusterId: string | null;
-  /** What can be restored. Between two ranges, entries are missing. */
-  readonly ranges: readonly { readonly from: Moment; readonly to: Moment }[];
-  /** The highest index of any file. If it is behind the last range, a file before it is missing. */
+  /** The ranges that can be restored. Entries are missing between consecutive ranges. */
+  readonly ranges: readonly { readonly from: RestorePoint; readonly to: RestorePoint }[];
+  /** The highest index in any file. If it is past the end of the last range, an earlier file is missing. */
   readonly lastIndex: number;
   readonly snapshots: readonly number[];
   readonly files: number;
   readonly bytes: number;
 }
 
-/** Reads only the first snapshot and the last header of each range. */
-export async function contentsOf(backup: Backup): Promise<BackupContents> {
+/** Summarizes what a backup can restore. Reads only the first snapshot and the last file header of each range. */
+export async function readBackupContents(backup: Backup): Promise<BackupContents> {
   const { dir, snapshots, entries } = backup;
-  const ranges: { from: Moment; to: Moment }[] = [];
+  const ranges: { from: RestorePoint; to: RestorePoint }[] = [];
   let clusterId: string | null = null;
-  for (const span of spansOf(backup)) {
-    const info = await readSnapshotInfo(span.snapshot).catch(damageOf);
+  for (const span of listRestoreChains(backup)) {
+    const info = await readBackupSnapshotInfo(span.snapshot).catch(catchDamage);
     if (info instanceof RaftError)
-      return await contentsOf({ ...backup, snapshots: snapshots.filter((file) => file !== span.snapshot) });
+      return await readBackupContents({
+        ...backup,
+        snapshots: snapshots.filter((file) => file !== span.snapshot),
+      });
     clusterId = info.clusterId;
     ranges.push({
-      from: momentOf(info.index, info.timeMs),
-      to: momentOf(span.last, await lastTimeIn(span, info.timeMs)),
+      from: toRestorePoint(info.index, info.timeMs),
+      to: toRestorePoint(span.last, await readLastEntryTime(span, info.timeMs)),
     });
   }
   const files = [...snapshots, ...entries];
@@ -44,22 +47,22 @@ export async function contentsOf(backup: Backup): Promise<BackupContents> {
     dir,
     clusterId,
     ranges,
-    lastIndex: lastIndexOf(backup),
+    lastIndex: getLastBackupIndex(backup),
     snapshots: snapshots.map(({ index }) => index),
     files: files.length,
-    bytes: await bytesOf(files),
+    bytes: await sumFileSizes(files),
   };
 }
 
-async function lastTimeIn({ files }: Span, startMs: number | null): Promise<number | null> {
+async function readLastEntryTime({ files }: RestoreChain, startMs: number | null): Promise<number | null> {
   for (const file of files.toReversed()) {
-    const header = await readHeader(file).catch(damageOf);
+    const header = await readEntriesHeader(file).catch(catchDamage);
     if (header instanceof RaftError) return null;
     if (header.timesMs !== null) return header.timesMs[1];
   }
   return startMs;
 }
 
-export function momentOf(index: number, timeMs: number | null): Moment {
+export function toRestorePoint(index: number, timeMs: number | null): RestorePoint {
   return { index, time: timeMs === null ? null : formatUtcTime(timeMs) };
 }

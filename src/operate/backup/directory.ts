@@ -1,43 +1,52 @@
+// The layout of a backup directory: snapshots, files of log entries, and empty marker files. Each file name encodes
+// the indexes that the file covers, so a listing shows what can be restored.
+
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 
-/** A file with the state after the entry `index`. */
-export interface SnapshotFile {
+/** A file with the state after entry `index`. */
+export interface BackupSnapshotFile {
   readonly path: string;
   readonly index: number;
 }
 
-/** A file with the entries from `first` to `last`. Such files can overlap. */
+/** A file with the log entries from `first` to `last`. These files can overlap. */
 export interface EntriesFile {
   readonly path: string;
   readonly first: number;
   readonly last: number;
-  /** It was made of smaller ones. */
+  /** Whether the file was merged from smaller files. */
   readonly isMerged: boolean;
 }
 
-/** The files of a backup by their names, in the order of their indexes. */
+/** The files of a backup, as their names describe them, sorted by index. */
 export interface Backup {
   readonly dir: string;
-  readonly snapshots: readonly SnapshotFile[];
+  readonly snapshots: readonly BackupSnapshotFile[];
   readonly entries: readonly EntriesFile[];
-  /** Files with the entry at the index of a snapshot. Backups of 0.2.0 have none. */
-  readonly anchors: readonly SnapshotFile[];
-  /** The last of these is the index of the oldest snapshot that has to be there. */
+  /**
+   * Anchor files, each with the log entry at a snapshot's index. They tie the snapshot to the cluster's log. Backups
+   * written by 0.2.0 have none.
+   */
+  readonly anchors: readonly BackupSnapshotFile[];
+  /** Start markers. The last one gives the index of the oldest snapshot that must exist. */
   readonly starts: readonly { readonly path: string; readonly index: number }[];
-  /** Entries that the backup never got. It continued with a snapshot of `last`. */
+  /** Gap markers: ranges of entries that the backup never received. It resumed with a snapshot at `last`. */
   readonly gaps: readonly Omit<EntriesFile, 'isMerged'>[];
-  /** Of the nodes that were seen in the cluster. */
+  /** Incarnation ids of all nodes that the backup has seen in the cluster. */
   readonly incarnations: readonly string[];
-  /** Paths of files that are being written, or were left by a process that was killed. */
+  /** Paths of temporary files that are being written, or were left behind by a killed process. */
   readonly unfinished: readonly string[];
 }
 
-/** A snapshot and all entries that follow it without a gap: the state after each index up to `last` can be restored. */
-export interface Span {
-  readonly snapshot: SnapshotFile;
+/**
+ * A snapshot and the entry files that follow it without a gap. The state after any index up to `last` can be restored
+ * from them.
+ */
+export interface RestoreChain {
+  readonly snapshot: BackupSnapshotFile;
   readonly files: readonly EntriesFile[];
   readonly last: number;
 }
@@ -50,83 +59,86 @@ const GAP_NAME = /^(\d{20})-(\d{20})\.gap$/;
 const INCARNATION_NAME = /^(.+)\.incarnation$/;
 const UNFINISHED_NAME = /\.(snapshot|entries\.gz|anchor|start|gap|incarnation)\.[0-9a-f]{8}\.new$/;
 
-/** How often a directory that keeps changing is listed. */
+/** How many times to list a directory that keeps changing. */
 const LISTINGS_MAX = 5;
 
-const digits = (index: number) => String(index).padStart(20, '0');
+const padIndex = (index: number) => String(index).padStart(20, '0');
 
-export function snapshotPath(dir: string, index: number): string {
-  return join(dir, `${digits(index)}.snapshot`);
+export function getBackupSnapshotPath(dir: string, index: number): string {
+  return join(dir, `${padIndex(index)}.snapshot`);
 }
 
-export function entriesPath(dir: string, { first, last, isMerged }: Omit<EntriesFile, 'path'>): string {
-  return join(dir, `${digits(first)}-${digits(last)}${isMerged ? '.merged' : ''}.entries.gz`);
+export function getEntriesPath(dir: string, { first, last, isMerged }: Omit<EntriesFile, 'path'>): string {
+  return join(dir, `${padIndex(first)}-${padIndex(last)}${isMerged ? '.merged' : ''}.entries.gz`);
 }
 
-export function anchorPath(dir: string, index: number): string {
-  return join(dir, `${digits(index)}.anchor`);
+export function getAnchorPath(dir: string, index: number): string {
+  return join(dir, `${padIndex(index)}.anchor`);
 }
 
-export function startPath(dir: string, index: number): string {
-  return join(dir, `${digits(index)}.start`);
+export function getStartMarkerPath(dir: string, index: number): string {
+  return join(dir, `${padIndex(index)}.start`);
 }
 
-export function gapPath(dir: string, first: number, last: number): string {
-  return join(dir, `${digits(first)}-${digits(last)}.gap`);
+export function getGapMarkerPath(dir: string, first: number, last: number): string {
+  return join(dir, `${padIndex(first)}-${padIndex(last)}.gap`);
 }
 
-export function incarnationPath(dir: string, incarnation: string): string {
+export function getIncarnationMarkerPath(dir: string, incarnation: string): string {
   return join(dir, `${incarnation}.incarnation`);
 }
 
-function namesIn(dir: string): Promise<string[]> {
+function listFileNames(dir: string): Promise<string[]> {
   return readdir(dir).catch((cause: unknown) => {
     throw createReadError(dir, cause);
   });
 }
 
-/** A listing is not atomic: beside a running backup, it can miss a new file and include the next one. */
+/**
+ * Lists `dir` until two listings agree. A listing is not atomic: while a backup runs, it can miss a new file yet
+ * include the next one.
+ */
 async function listUntilStable(dir: string): Promise<string[]> {
-  let names = await namesIn(dir);
+  let names = await listFileNames(dir);
   for (let listings = 1; listings < LISTINGS_MAX; listings++) {
     const previous = names;
-    names = await namesIn(dir);
+    names = await listFileNames(dir);
     if (names.length === previous.length && names.every((name, at) => name === previous[at])) break;
   }
   return names.sort();
 }
 
-/** Ignores other files. Errors: those of `unreadable`. */
-export async function readBackup(dir: string): Promise<Backup> {
+/** Lists the backup files in `dir`, ignoring all other files. Throws if the directory cannot be read. */
+export async function listBackup(dir: string): Promise<Backup> {
   const names = await listUntilStable(dir);
-  const named = (pattern: RegExp) =>
+  const matchNames = (pattern: RegExp) =>
     names.map((name) => pattern.exec(name)).filter((match) => match !== null);
-  const indexed = (pattern: RegExp) =>
-    named(pattern).map(([name, index]) => ({ path: join(dir, name), index: Number(index) }));
+  const listIndexedFiles = (pattern: RegExp) =>
+    matchNames(pattern).map(([name, index]) => ({ path: join(dir, name), index: Number(index) }));
   return {
     dir,
-    snapshots: indexed(SNAPSHOT_NAME),
-    entries: named(ENTRIES_NAME).map(([name, first, last, merged]) => ({
+    snapshots: listIndexedFiles(SNAPSHOT_NAME),
+    entries: matchNames(ENTRIES_NAME).map(([name, first, last, merged]) => ({
       path: join(dir, name),
       first: Number(first),
       last: Number(last),
       isMerged: merged !== undefined,
     })),
-    anchors: indexed(ANCHOR_NAME),
-    starts: indexed(START_NAME),
-    gaps: named(GAP_NAME).map(([name, first, last]) => ({
+    anchors: listIndexedFiles(ANCHOR_NAME),
+    starts: listIndexedFiles(START_NAME),
+    gaps: matchNames(GAP_NAME).map(([name, first, last]) => ({
       path: join(dir, name),
       first: Number(first),
       last: Number(last),
     })),
-    incarnations: named(INCARNATION_NAME).map(([, name = '']) => name),
-    unfinished: named(UNFINISHED_NAME).map(({ input }) => join(dir, input)),
+    incarnations: matchNames(INCARNATION_NAME).map(([, name = '']) => name),
+    unfinished: matchNames(UNFINISHED_NAME).map(({ input }) => join(dir, input)),
   };
 }
 
-/** As `readBackup`, but throws `no-such-file` if nothing can be restored from it. */
+/** Like `listBackup`, but throws `no-such-file` if the backup has no snapshot. */
 async function requireBackup(dir: string): Promise<Backup> {
-  const backup = await readBackup(dir);
+  const backup = await listBackup(dir);
   if (backup.snapshots.length > 0) return backup;
   throw new RaftError(
     'no-such-file',
@@ -138,8 +150,8 @@ async function requireBackup(dir: string): Promise<Backup> {
 }
 
 /**
- * Lists a backup and reads it. Starts over if a running backup has deleted a file that `read` needed. Errors:
- * `no-such-file` if nothing can be restored from it.
+ * Lists a backup and passes it to `read`. Retries if a running backup has deleted a file that `read` needed. Throws
+ * `no-such-file` if the backup has no snapshot.
  */
 export async function withBackup<T>(dir: string, read: (backup: Backup) => Promise<T>): Promise<T> {
   for (let backup = await requireBackup(dir); ; ) {
@@ -149,18 +161,23 @@ export async function withBackup<T>(dir: string, read: (backup: Backup) => Promi
       if (toRaftError(error).code !== 'no-such-file') throw error;
       const listed = [...backup.snapshots, ...backup.entries];
       backup = await requireBackup(dir);
-      const left = new Set([...backup.snapshots, ...backup.entries].map(({ path }) => path));
-      if (listed.every(({ path }) => left.has(path))) throw error;
+      const remaining = new Set([...backup.snapshots, ...backup.entries].map(({ path }) => path));
+      if (listed.every(({ path }) => remaining.has(path))) throw error;
     }
   }
 }
 
-/** Snapshots alone do not make a backup: those of a node have the same names, and `--keep` would delete them. */
+/**
+ * Throws `configuration` unless `dir` is empty or a backup. Snapshots alone do not count: a node's own snapshots have
+ * the same names, and `--keep` would delete them.
+ */
 export async function requireBackupOrEmpty(dir: string): Promise<void> {
-  const names = await namesIn(dir);
-  if (names.some((name) => [INCARNATION_NAME, START_NAME, ENTRIES_NAME].some((own) => own.test(name))))
+  const names = await listFileNames(dir);
+  if (
+    names.some((name) => [INCARNATION_NAME, START_NAME, ENTRIES_NAME].some((pattern) => pattern.test(name)))
+  )
     return;
-  // A new volume can have lost+found and hidden files.
+  // A new volume can contain lost+found and hidden files.
   if (names.every((name) => name === 'lost+found' || name.startsWith('.') || UNFINISHED_NAME.test(name)))
     return;
   throw new RaftError('configuration', `${dir} is not empty, and it is not a backup.`, {
@@ -168,33 +185,39 @@ export async function requireBackupOrEmpty(dir: string): Promise<void> {
   });
 }
 
-export function without(backup: Backup, file: object): Backup {
+export function withoutBackupFile(backup: Backup, file: object): Backup {
   const isOther = (other: object) => other !== file;
   return { ...backup, snapshots: backup.snapshots.filter(isOther), entries: backup.entries.filter(isOther) };
 }
 
-/** The highest index that any file has. */
-export function lastIndexOf({ snapshots, entries }: Backup): number {
+/** Returns the highest log index in any file of the backup. */
+export function getLastBackupIndex({ snapshots, entries }: Backup): number {
   return entries.reduce((highest, { last }) => Math.max(highest, last), snapshots.at(-1)?.index ?? 0);
 }
 
-/** Of overlapping files, it takes the one that reaches furthest. */
-export function spanFrom(snapshot: SnapshotFile, { entries }: Pick<Backup, 'entries'>): Span {
+/**
+ * Collects the entry files that follow `snapshot` without a gap. If files overlap, picks the one that reaches
+ * furthest.
+ */
+export function buildRestoreChain(
+  snapshot: BackupSnapshotFile,
+  { entries }: Pick<Backup, 'entries'>,
+): RestoreChain {
   const files: EntriesFile[] = [];
-  const endOf = (file: EntriesFile | undefined) => file?.last ?? snapshot.index;
+  const getLastIndex = (file: EntriesFile | undefined) => file?.last ?? snapshot.index;
   for (const file of entries) {
-    if (file.first > endOf(files.at(-1)) + 1) break;
-    if (file.last <= endOf(files.at(-1))) continue;
-    if (file.first <= endOf(files.at(-2)) + 1) files.pop();
+    if (file.first > getLastIndex(files.at(-1)) + 1) break;
+    if (file.last <= getLastIndex(files.at(-1))) continue;
+    if (file.first <= getLastIndex(files.at(-2)) + 1) files.pop();
     files.push(file);
   }
-  return { snapshot, files, last: endOf(files.at(-1)) };
+  return { snapshot, files, last: getLastIndex(files.at(-1)) };
 }
 
-/** The oldest first. Between two of them, entries are missing. */
-export function spansOf(backup: Backup): readonly Span[] {
-  const spans: Span[] = [];
+/** Returns the backup's restore chains, oldest first. Entries are missing between consecutive chains. */
+export function listRestoreChains(backup: Backup): readonly RestoreChain[] {
+  const chains: RestoreChain[] = [];
   for (const snapshot of backup.snapshots)
-    if (snapshot.index > (spans.at(-1)?.last ?? -1)) spans.push(spanFrom(snapshot, backup));
-  return spans;
+    if (snapshot.index > (chains.at(-1)?.last ?? -1)) chains.push(buildRestoreChain(snapshot, backup));
+  return chains;
 }

@@ -1,12 +1,12 @@
-/** What `raft backup` reports. With `--json`, each is a line. */
+/** An event that `raft backup` reports. With `--json`, each event is one line. */
 export type BackupEvent =
-  /** `following` and `stopped`: it has everything up to this index. */
+  /** For `following` and `stopped`, the backup is complete up to `index`. */
   | { readonly type: 'snapshot' | 'following' | 'stopped'; readonly index: number }
-  /** The states after these indexes cannot be restored. */
+  /** The states after the indexes `from` to `to` cannot be restored. */
   | { readonly type: 'gap'; readonly from: number; readonly to: number }
   | { readonly type: 'waiting' | 'snapshot-failed' | 'damaged'; readonly reason: string }
   | { readonly type: 'keeping'; readonly keepMs: number }
-  /** The backup now begins with the state after this index, which is of this time. */
+  /** Old files were deleted. The backup now starts with the state at `index` and `timeMs`. */
   | {
       readonly type: 'deleted';
       readonly index: number;
@@ -14,7 +14,10 @@ export type BackupEvent =
       readonly files: number;
       readonly bytes: number;
     }
-  /** The history before this index is not deleted, because only one of two clocks calls it old. */
+  /**
+   * The history before `index` was not deleted, because file times and entry timestamps disagree on whether it has
+   * expired.
+   */
   | {
       readonly type: 'kept';
       readonly index: number;
@@ -22,4 +25,4 @@ export type BackupEvent =
       readonly entryAgeMs: number;
     };
 
-export type Report = (event: BackupEvent) => void;
+export type BackupReporter = (event: BackupEvent) => void;

@@ -1,3 +1,6 @@
+// Reads and writes the individual files of a backup. An entries file is gzipped: one line of JSON as header, then the
+// log frames.
+
 import { createReadStream, existsSync } from 'node:fs';
 import { readFile, rename } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
@@ -15,193 +18,202 @@ import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { decodePayload, type Entry, getPayloadTime } from '../../raft/model/entry.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import {
-  anchorPath,
+  type BackupSnapshotFile,
   type EntriesFile,
-  entriesPath,
-  readBackup,
-  type SnapshotFile,
-  snapshotPath,
-  startPath,
+  getAnchorPath,
+  getBackupSnapshotPath,
+  getEntriesPath,
+  getStartMarkerPath,
+  listBackup,
 } from './directory.ts';
 
 const FORMAT = 'raft-backup';
 const VERSION = 1;
 const LINE_FEED = 0x0a;
 
-/** The header is a gzip member of its own, so that its checksum is within this many bytes. */
+/** The header is a separate gzip member, so that it and its checksum lie within this many bytes. */
 const HEADER_BYTES_MAX = 1_024;
 
-/** An entry in the log of a cluster. */
-export interface Position {
+/** The position of an entry in the log of a particular cluster. */
+export interface ClusterLogPosition {
   readonly clusterId: string;
   readonly index: number;
   readonly term: number;
 }
 
-/** The first line of a file with entries. */
+/** The first line of an entries file. */
 export interface EntriesHeader {
-  /** The entry before the first one. */
-  readonly after: Position;
-  /** The earliest and the latest time in its entries; null if none has one. */
+  /** The position of the entry that precedes the file's first entry. */
+  readonly after: ClusterLogPosition;
+  /** The earliest and latest timestamps of the file's entries. Null if no entry has one. */
   readonly timesMs: readonly [number, number] | null;
-  /** The hash of the state on a node after the last entry, if it was known. */
+  /** A node's state hash after the file's last entry, if known. */
   readonly stateHash: number | undefined;
 }
 
-export interface Entries extends Omit<EntriesHeader, 'timesMs'> {
-  /** At least one. */
+export interface EntryBatch extends Omit<EntriesHeader, 'timesMs'> {
+  /** The decoded entries. Never empty. */
   readonly entries: readonly Entry[];
-  /** The same, encoded. */
+  /** The same entries, encoded as log frames. */
   readonly frames: Uint8Array;
 }
 
-export function timeOfEntry({ command }: Entry): number | undefined {
+export function getEntryTime({ command }: Entry): number | undefined {
   return getPayloadTime(decodePayload(command));
 }
 
-/** The position of the last one. */
-function endOf({ after, entries }: Entries): Position {
+function getLastPosition({ after, entries }: EntryBatch): ClusterLogPosition {
   const { index, term } = requirePresent(entries.at(-1), 'the last entry');
   return { clusterId: after.clusterId, index, term };
 }
 
-export async function writeEntries(dir: string, content: Entries, { isMerged = false } = {}): Promise<void> {
+export async function writeEntriesFile(
+  dir: string,
+  content: EntryBatch,
+  { isMerged = false } = {},
+): Promise<void> {
   const {
     after: { clusterId, index, term },
     entries,
     frames,
     stateHash,
   } = content;
-  const header: EntriesHeader = { after: { clusterId, index, term }, timesMs: timesOf(entries), stateHash };
+  const header: EntriesHeader = {
+    after: { clusterId, index, term },
+    timesMs: computeTimeRange(entries),
+    stateHash,
+  };
   const line = `${JSON.stringify({ format: FORMAT, version: VERSION, ...header })}\n`;
-  const members = [line, frames].map((part) => promisify(gzip)(part, { level: constants.Z_BEST_SPEED }));
-  await write(
-    entriesPath(dir, { first: index + 1, last: endOf(content).index, isMerged }),
-    await Promise.all(members),
+  const gzipMembers = [line, frames].map((part) => promisify(gzip)(part, { level: constants.Z_BEST_SPEED }));
+  await writeBackupFile(
+    getEntriesPath(dir, { first: index + 1, last: getLastPosition(content).index, isMerged }),
+    await Promise.all(gzipMembers),
   );
 }
 
-/** Errors: `damaged`, `unsupported`, and those of `unreadable`. */
-export async function readEntries(file: EntriesFile): Promise<Entries> {
-  const { header, frames } = await unpack(file);
+/** Reads an entries file and checks it against its name. Throws `damaged`, `unsupported`, or a read error. */
+export async function readEntriesFile(file: EntriesFile): Promise<EntryBatch> {
+  const { header, frames } = await decompressEntriesFile(file);
   const { entries, end } = decodeEntries(frames);
-  const isWhole =
+  const isComplete =
     end === 'complete' &&
     entries.at(-1)?.index === file.last &&
     entries.every(({ index }, at) => index === file.first + at);
-  if (!isWhole) throw damaged(file, 'does not have the entries of its name');
+  if (!isComplete) throw createDamagedFileError(file, 'does not have the entries of its name');
   return { ...header, entries, frames };
 }
 
-export async function readHeader(file: EntriesFile): Promise<EntriesHeader> {
-  return (await unpack(file, HEADER_BYTES_MAX)).header;
+export async function readEntriesHeader(file: EntriesFile): Promise<EntriesHeader> {
+  return (await decompressEntriesFile(file, HEADER_BYTES_MAX)).header;
 }
 
 /**
- * Saves a snapshot as it arrives. It gets its name only if `accept` does not throw. Errors: `unreachable` if it is damaged,
- * and those of the pieces.
+ * Streams a snapshot into the backup. The file is discarded if `accept` throws. Throws `unreachable` if the snapshot
+ * arrives damaged, and any error from `chunks`.
  */
-export async function writeSnapshot(
+export async function writeBackupSnapshot(
   dir: string,
-  pieces: AsyncIterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array>,
   accept?: (info: SnapshotInfo) => Promise<void>,
 ): Promise<SnapshotInfo> {
   let info: SnapshotInfo | undefined;
-  await write(snapshotPath(dir, 0), pieces, {
+  await writeBackupFile(getBackupSnapshotPath(dir, 0), chunks, {
     async choosePath(temporary) {
       info = await verifySnapshotFile(temporary);
       if (info === undefined) throw new RaftError('unreachable', 'The snapshot arrived damaged.');
       await accept?.(info);
-      const path = snapshotPath(dir, info.index);
-      // A damaged file with this name would be kept in place of the new one.
+      const path = getBackupSnapshotPath(dir, info.index);
+      // Move a damaged file of the same name aside, or it would be kept instead of the new one.
       if (existsSync(path) && (await verifySnapshotFile(path))?.index !== info.index)
         await rename(path, `${path}.damaged`);
       return path;
     },
   });
   const saved = requirePresent(info, 'what was checked');
-  const { starts, snapshots } = await readBackup(dir);
-  if (starts.length === 0) await writeMarker(startPath(dir, (snapshots[0] ?? saved).index));
+  const { starts, snapshots } = await listBackup(dir);
+  if (starts.length === 0) await writeMarker(getStartMarkerPath(dir, (snapshots[0] ?? saved).index));
   return saved;
 }
 
-/** Saves the entries up to the index of a snapshot, with which the cluster's log is compared later. */
+/** Saves the last entries up to a snapshot's index, to compare them with the cluster's log later. */
 export function writeAnchor(dir: string, index: number, entries: readonly Entry[]): Promise<void> {
-  return write(anchorPath(dir, index), [encodeFrames(entries)], { replaces: true });
+  return writeBackupFile(getAnchorPath(dir, index), [encodeFrames(entries)], { replaces: true });
 }
 
-/** Empty if the file is missing or damaged. */
+/** Reads the anchor of the snapshot at `index`. Returns no entries if the file is missing or damaged. */
 export async function readAnchor(dir: string, index: number): Promise<readonly Entry[]> {
-  const { entries, end } = decodeEntries(await readFile(anchorPath(dir, index)).catch(() => EMPTY_BYTES));
+  const { entries, end } = decodeEntries(await readFile(getAnchorPath(dir, index)).catch(() => EMPTY_BYTES));
   return end === 'complete' && entries.at(-1)?.index === index ? entries : [];
 }
 
-/** An empty file that records a fact in its name, so that no file ever has to change. */
+/** Creates an empty marker file. Its name holds the information, so that no file ever has to change. */
 export function writeMarker(path: string): Promise<void> {
-  return write(path, []);
+  return writeBackupFile(path, []);
 }
 
-export async function readSnapshot(file: SnapshotFile): Promise<Snapshot> {
-  const snapshot = await loadSnapshot(file.path).catch(failing(file));
-  if (snapshot?.info.index !== file.index) throw damaged(file, 'is damaged');
+export async function readBackupSnapshot(file: BackupSnapshotFile): Promise<Snapshot> {
+  const snapshot = await loadSnapshot(file.path).catch(rethrowAsReadError(file));
+  if (snapshot?.info.index !== file.index) throw createDamagedFileError(file, 'is damaged');
   return snapshot;
 }
 
-export async function readSnapshotInfo(file: SnapshotFile): Promise<SnapshotInfo> {
-  const info = await verifySnapshotFile(file.path).catch(failing(file));
-  if (info?.index !== file.index) throw damaged(file, 'is damaged');
+export async function readBackupSnapshotInfo(file: BackupSnapshotFile): Promise<SnapshotInfo> {
+  const info = await verifySnapshotFile(file.path).catch(rethrowAsReadError(file));
+  if (info?.index !== file.index) throw createDamagedFileError(file, 'is damaged');
   return info;
 }
 
-export function damaged({ path }: { readonly path: string }, what: string): RaftError {
+export function createDamagedFileError({ path }: { readonly path: string }, what: string): RaftError {
   return new RaftError('damaged', `${path} ${what}.`);
 }
 
-/** For `catch`: damage becomes a value. */
-export function damageOf(error: unknown): RaftError {
+/** A `catch` handler that returns a `damaged` error and rethrows all others. */
+export function catchDamage(error: unknown): RaftError {
   if (error instanceof RaftError && error.code === 'damaged') return error;
   throw error;
 }
 
-/** For `catch`: a file that is damaged or gone becomes a value. */
-export function catchLoss(error: unknown): RaftError {
-  return error instanceof RaftError && error.code === 'no-such-file' ? error : damageOf(error);
+/** A `catch` handler that returns a `damaged` or `no-such-file` error and rethrows all others. */
+export function catchDamagedOrMissing(error: unknown): RaftError {
+  return error instanceof RaftError && error.code === 'no-such-file' ? error : catchDamage(error);
 }
 
-function timesOf(entries: readonly Entry[]): EntriesHeader['timesMs'] {
+function computeTimeRange(entries: readonly Entry[]): EntriesHeader['timesMs'] {
   let [min, max] = [Number.POSITIVE_INFINITY, 0];
   for (const entry of entries) {
-    const timeMs = timeOfEntry(entry);
+    const timeMs = getEntryTime(entry);
     min = Math.min(min, timeMs ?? min);
     max = Math.max(max, timeMs ?? max);
   }
   return min > max ? null : [min, max];
 }
 
-async function unpack(
+async function decompressEntriesFile(
   file: EntriesFile,
   bytesMax?: number,
 ): Promise<{ header: EntriesHeader; frames: Uint8Array }> {
-  const packed = await buffer(createReadStream(file.path, { end: bytesMax })).catch(failing(file));
+  const compressed = await buffer(createReadStream(file.path, { end: bytesMax })).catch(
+    rethrowAsReadError(file),
+  );
   const finishFlush = bytesMax === undefined ? constants.Z_FINISH : constants.Z_SYNC_FLUSH;
-  const bytes = await promisify(gunzip)(packed, { finishFlush }).catch(() => Buffer.alloc(0));
+  const bytes = await promisify(gunzip)(compressed, { finishFlush }).catch(() => Buffer.alloc(0));
   const lineEnd = bytes.indexOf(LINE_FEED) + 1;
   const header = tryParseJsonBytes(bytes.subarray(0, lineEnd));
-  if (getField(header, 'format') !== FORMAT) throw damaged(file, 'is damaged');
+  if (getField(header, 'format') !== FORMAT) throw createDamagedFileError(file, 'is damaged');
   if (getField(header, 'version') !== VERSION) throw createOtherVersionError(`Could not read ${file.path}`);
   return { header: header as EntriesHeader, frames: bytes.subarray(lineEnd) };
 }
 
-async function write(
+async function writeBackupFile(
   path: string,
-  pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+  chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
   options?: AtomicWriteOptions,
 ): Promise<void> {
   try {
-    await writeFileAtomic(path, pieces, { ...options, mode: 0o600 });
+    await writeFileAtomic(path, chunks, { ...options, mode: 0o600 });
   } catch (error) {
     if (error instanceof RaftError) throw error;
-    // Another process follows the cluster, too. The same name has the same entries.
+    // Another backup process wrote this file first. Files with the same name have the same entries.
     if (getSystemErrorCode(error) === 'EEXIST') return;
     const failure = createWriteError(path, error);
     if (failure.code !== 'disk-full') throw failure;
@@ -212,7 +224,7 @@ async function write(
   }
 }
 
-function failing({ path }: { readonly path: string }): (cause: unknown) => never {
+function rethrowAsReadError({ path }: { readonly path: string }): (cause: unknown) => never {
   return (cause) => {
     throw cause instanceof RaftError ? cause : createReadError(path, cause);
   };

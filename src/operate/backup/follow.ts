@@ -6,41 +6,42 @@ import { makeDirectories } from '../../lib/sys/owner.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { FoundCluster } from '../found-cluster.ts';
-import { lastIndexOf, readBackup, requireBackupOrEmpty, spanFrom } from './directory.ts';
-import type { Report } from './events.ts';
+import { buildRestoreChain, getLastBackupIndex, listBackup, requireBackupOrEmpty } from './directory.ts';
+import type { BackupReporter } from './events.ts';
 import { Retention } from './retention.ts';
 import { BackupSource } from './source.ts';
 import { findRestoreProblem } from './state-at.ts';
 import { deleteLeftovers, isSnapshotDue, mergeSmallFiles } from './upkeep.ts';
 import { BackupWriter, catchOutage } from './writer.ts';
 
-/** How often new entries are fetched, in milliseconds. This leaves time to try a second node within a second. */
+/** How often new entries are fetched. This leaves time to try a second node within a second. */
 const POLL_MS = 400;
 
-/** Shorter outages, such as elections, are not reported. In milliseconds. */
-const QUIET_MS = 3_000;
+/** Outages shorter than this, such as elections, are not reported. */
+const OUTAGE_GRACE_MS = 3_000;
 
-/** How often files are merged and deleted, and members are looked up, in milliseconds. */
-const UPKEEP_MS = 60_000;
+/** How often files are merged and deleted, and the member list is refreshed. */
+const MAINTENANCE_INTERVAL_MS = 60_000;
 
-/** How often the last state is restored as a test, in milliseconds. */
-const READ_BACK_MS = 3_600_000;
+/** How often the latest state is restored as a test. */
+const TEST_RESTORE_INTERVAL_MS = 3_600_000;
 
-export interface FollowOptions {
+export interface BackupOptions {
   readonly dir: string;
-  /** How far back it must be possible to restore, in milliseconds. Default: for ever. */
+  /** The retention period: how far back a restore must be possible. Default: forever. */
   readonly keepMs?: number | undefined;
-  /** Ends when it has what was committed at its start. */
+  /** Whether to return once everything that was committed at the start is saved. */
   readonly isOnce?: boolean;
   readonly stop: AbortSignal;
-  readonly report: Report;
+  readonly report: BackupReporter;
 }
 
 /**
- * Saves a snapshot of a cluster and then every committed entry. It waits through outages, and resolves only if the last
- * state can be restored. Errors: `no-leader` if no node answers at first, `damaged`, and those of `BackupWriter`.
+ * Saves a snapshot of a cluster and then every committed entry. Waits through outages, and resolves only if the
+ * latest state can be restored. Throws `no-leader` if no node responds at the start, `damaged`, and the errors of
+ * `BackupWriter`.
  */
-export async function followCluster(found: FoundCluster, options: FollowOptions): Promise<void> {
+export async function runBackup(found: FoundCluster, options: BackupOptions): Promise<void> {
   const { dir, keepMs, isOnce, report } = options;
   const view = await fetchClusterView(found, CLIENT_TIMEOUT_MS);
   const { clusterId, commitIndex } = (isOnce === true ? undefined : view.source) ?? requireLeader(view);
@@ -51,29 +52,29 @@ export async function followCluster(found: FoundCluster, options: FollowOptions)
   if (keepMs !== undefined) report({ type: 'keeping', keepMs });
   const source = new BackupSource({ ...found, clusterId }, view);
   try {
-    const follower = new Follower(source, options);
-    await (isOnce === true ? follower.runOnce(commitIndex) : follower.run());
-    await follower.finish();
+    const runner = new BackupRunner(source, options);
+    await (isOnce === true ? runner.runOnce(commitIndex) : runner.run());
+    await runner.finish();
   } finally {
     source.close();
   }
 }
 
-/** Decides when entries are fetched, snapshots are taken, and files are deleted. */
-class Follower {
+/** Schedules the work of a backup: fetching entries, taking snapshots and deleting old files. */
+class BackupRunner {
   readonly #source: BackupSource;
-  readonly #options: FollowOptions;
+  readonly #options: BackupOptions;
   readonly #writer: BackupWriter;
   readonly #retention: Retention | undefined;
   #state: 'starting' | 'following' | 'waiting' = 'starting';
-  #steps: Promise<unknown> = Promise.resolve();
+  #stepQueue: Promise<unknown> = Promise.resolve();
   #hasPruned = false;
-  /** When the last step began, if it succeeded. */
-  #steppedMs = Number.NEGATIVE_INFINITY;
-  #servedMs = performance.now();
-  #readBackMs = Number.NEGATIVE_INFINITY;
+  /** Start time of the last step, or -Infinity if it failed. */
+  #lastStepStartMs = Number.NEGATIVE_INFINITY;
+  #lastSuccessMs = performance.now();
+  #lastTestRestoreMs = Number.NEGATIVE_INFINITY;
 
-  constructor(source: BackupSource, options: FollowOptions) {
+  constructor(source: BackupSource, options: BackupOptions) {
     const { dir, keepMs, report } = options;
     this.#source = source;
     this.#options = options;
@@ -81,52 +82,58 @@ class Follower {
     this.#retention = keepMs === undefined ? undefined : new Retention(dir, keepMs, report);
   }
 
-  /** A large snapshot takes long, so the upkeep runs beside the entries. If one of them fails, both stop. */
+  /**
+   * Runs the fetch and maintenance loops concurrently, because a large snapshot takes long. If one fails, both stop.
+   */
   async run(): Promise<void> {
-    const ended = new AbortController();
-    const stop = AbortSignal.any([this.#options.stop, ended.signal]);
+    const loopExited = new AbortController();
+    const stop = AbortSignal.any([this.#options.stop, loopExited.signal]);
     await Promise.all(
-      [this.#follow(stop), this.#maintain(stop)].map((work) => work.finally(() => ended.abort())),
+      [this.#runFetchLoop(stop), this.#runMaintenanceLoop(stop)].map((work) =>
+        work.finally(() => loopExited.abort()),
+      ),
     );
   }
 
   async runOnce(through: number): Promise<void> {
     await this.#catchUp(through);
-    await this.#upkeep({ replays: false });
+    await this.#runMaintenance({ replays: false });
   }
 
   async finish(): Promise<void> {
-    await this.#repair({ replays: true });
+    await this.#ensureRestorable({ replays: true });
     this.#options.report({ type: 'stopped', index: this.#writer.index });
   }
 
-  async #follow(stop: AbortSignal): Promise<void> {
+  async #runFetchLoop(stop: AbortSignal): Promise<void> {
     const { report } = this.#options;
-    // After a signal, it fetches once more.
+    // Fetch one last time after `stop` is aborted.
     for (let isLast = false; !isLast; ) {
       isLast = stop.aborted;
-      const beganMs = performance.now();
+      const startMs = performance.now();
       const result = await this.#step();
       if (result === 'more') continue;
       if (result === 'current') {
         if (this.#state !== 'following') report({ type: 'following', index: this.#writer.index });
         this.#state = 'following';
-      } else if (this.#state !== 'waiting' && performance.now() - this.#servedMs >= QUIET_MS) {
+      } else if (this.#state !== 'waiting' && performance.now() - this.#lastSuccessMs >= OUTAGE_GRACE_MS) {
         report({ type: 'waiting', reason: result.message });
         this.#state = 'waiting';
       }
-      await sleep(beganMs + POLL_MS - performance.now(), stop);
+      await sleep(startMs + POLL_MS - performance.now(), stop);
     }
   }
 
-  /** Saves everything up to an index. Unlike `#follow`, it waits only through short outages. */
+  /**
+   * Saves all entries up to `index`. Unlike `#runFetchLoop`, throws if an outage lasts longer than `OUTAGE_GRACE_MS`.
+   */
   async #catchUp(index: number): Promise<void> {
     for (let failingSinceMs: number | undefined; ; ) {
       const result = await this.#step();
       if (result === 'current' && this.#writer.index >= index) return;
       failingSinceMs = result === 'more' ? undefined : (failingSinceMs ?? performance.now());
       if (failingSinceMs === undefined) continue;
-      if (performance.now() - failingSinceMs >= QUIET_MS)
+      if (performance.now() - failingSinceMs >= OUTAGE_GRACE_MS)
         throw result instanceof RaftError
           ? result
           : new RaftError('unreachable', `No node has entry ${index}.`);
@@ -134,9 +141,12 @@ class Follower {
     }
   }
 
-  /** Steps run one after another: a snapshot catches up beside `#follow`. An outage is returned. */
+  /**
+   * Saves the next page of entries. Returns an outage instead of throwing it. Steps are queued, because a snapshot
+   * calls `#catchUp` while the fetch loop runs.
+   */
   #step(): Promise<'more' | 'current' | RaftError> {
-    const step = this.#steps.then(() =>
+    const step = this.#stepQueue.then(() =>
       this.#advance()
         .catch(async (error: unknown) => {
           if (toRaftError(error).code !== 'disk-full') throw error;
@@ -145,37 +155,37 @@ class Follower {
         })
         .catch(catchOutage),
     );
-    this.#steps = step;
+    this.#stepQueue = step;
     return step;
   }
 
   async #advance(): Promise<'more' | 'current'> {
-    const beganMs = performance.now();
-    // After an outage, or if this process was frozen, the cluster or the directory may be another one.
-    const isFresh = beganMs - this.#steppedMs < QUIET_MS;
-    this.#steppedMs = Number.NEGATIVE_INFINITY;
+    const startMs = performance.now();
+    // After an outage, or if this process was suspended, the cluster or the directory may have been replaced.
+    const isFresh = startMs - this.#lastStepStartMs < OUTAGE_GRACE_MS;
+    this.#lastStepStartMs = Number.NEGATIVE_INFINITY;
     if (!isFresh) await this.#writer.checkCluster();
     if (!this.#hasPruned) await this.#prune();
     const result = await this.#writer.advance();
-    [this.#steppedMs, this.#servedMs] = [beganMs, performance.now()];
+    [this.#lastStepStartMs, this.#lastSuccessMs] = [startMs, performance.now()];
     return result;
   }
 
-  async #maintain(stop: AbortSignal): Promise<void> {
-    const pauseMs = Math.min(UPKEEP_MS, (this.#options.keepMs ?? Number.POSITIVE_INFINITY) / 2);
+  async #runMaintenanceLoop(stop: AbortSignal): Promise<void> {
+    const pauseMs = Math.min(MAINTENANCE_INTERVAL_MS, (this.#options.keepMs ?? Number.POSITIVE_INFINITY) / 2);
     while (this.#state !== 'following' && !stop.aborted) await sleep(POLL_MS, stop);
     for (; !stop.aborted; await sleep(pauseMs, stop)) {
-      const replays = performance.now() - this.#readBackMs >= READ_BACK_MS;
+      const replays = performance.now() - this.#lastTestRestoreMs >= TEST_RESTORE_INTERVAL_MS;
       const outage = await this.#writer.checkCluster().catch(catchOutage);
-      if (outage === undefined) await this.#upkeep({ replays });
+      if (outage === undefined) await this.#runMaintenance({ replays });
     }
   }
 
-  async #upkeep({ replays }: { readonly replays: boolean }): Promise<void> {
+  async #runMaintenance({ replays }: { readonly replays: boolean }): Promise<void> {
     const { dir, keepMs, isOnce, report } = this.#options;
     await this.#prune();
     try {
-      await this.#repair({ replays });
+      await this.#ensureRestorable({ replays });
       if (await isSnapshotDue(dir, Date.now(), keepMs)) await this.#addSnapshot();
     } catch (error) {
       const outage = catchOutage(error);
@@ -195,10 +205,13 @@ class Follower {
     return this.#writer.addSnapshot((index) => this.#catchUp(index));
   }
 
-  /** Makes sure that the last state can be restored. Unless it `replays` that state, it notices only lost files. */
-  async #repair({ replays }: { readonly replays: boolean }): Promise<void> {
+  /**
+   * Ensures that the latest state can be restored, by refetching entries or taking a new snapshot. Without `replays`,
+   * detects only missing files.
+   */
+  async #ensureRestorable({ replays }: { readonly replays: boolean }): Promise<void> {
     const { dir, report } = this.#options;
-    await this.#writer.refill().catch(catchOutage);
+    await this.#writer.refetchLostEntries().catch(catchOutage);
     const problem = await this.#findProblem(replays);
     if (problem !== undefined) {
       report({ type: 'damaged', reason: problem });
@@ -209,17 +222,18 @@ class Follower {
           suggestions: [`raft backup verify ${quoteShellArg(dir)}   # shows what can be restored`],
         });
     }
-    if (replays) this.#readBackMs = performance.now();
+    if (replays) this.#lastTestRestoreMs = performance.now();
   }
 
   async #findProblem(replays: boolean): Promise<string | undefined> {
     this.#writer.requireDirectory();
     const saved = this.#writer.index;
-    const backup = await readBackup(this.#options.dir);
+    const backup = await listBackup(this.#options.dir);
     const newest = backup.snapshots.at(-1);
     if (newest === undefined) return `${backup.dir} has no snapshot.`;
-    const { last } = spanFrom(newest, backup);
-    if (last < Math.max(saved, lastIndexOf(backup))) return `The file with entry ${last + 1} is missing.`;
+    const { last } = buildRestoreChain(newest, backup);
+    if (last < Math.max(saved, getLastBackupIndex(backup)))
+      return `The file with entry ${last + 1} is missing.`;
     return replays ? (await findRestoreProblem(backup, newest, last))?.message : undefined;
   }
 }

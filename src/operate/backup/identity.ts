@@ -1,24 +1,30 @@
+// Checks that a running cluster is the one that a backup was taken from, and has not been rolled back.
+
 import type { ClusterView } from '../../client/admin/cluster-view.ts';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { incarnationPath, readBackup } from './directory.ts';
-import { type Position, writeMarker } from './files.ts';
+import { getIncarnationMarkerPath, listBackup } from './directory.ts';
+import { type ClusterLogPosition, writeMarker } from './files.ts';
 
-const NEW_DIRECTORY = 'Choose a new directory. A cluster that was restored or recovered needs one, too.';
+const NEW_DIRECTORY_ADVICE =
+  'Choose a new directory. A cluster that was restored or recovered needs one, too.';
 
 /**
- * A cluster that was deleted and set up again has the same id, but its nodes have new incarnations. This requires a node
- * that the backup has seen before, unless an entry has proven the cluster, and records the others. Returns the path of one
- * such record. Errors: `configuration`, or `unreachable` if such a node may be among those that do not answer.
+ * Requires at least one node that the backup has seen before, and records the new ones. A cluster that was deleted
+ * and recreated has the same id, but its nodes have new incarnations. `isProven` skips the check, because a matching
+ * log entry has already identified the cluster.
+ *
+ * Returns the path of one incarnation marker. Throws `configuration`, or `unreachable` if a known node may be among
+ * those that do not respond.
  */
-export async function recognizeNodes(
+export async function verifyAndRecordNodes(
   dir: string,
   view: ClusterView,
   { isProven = false } = {},
 ): Promise<string> {
   const statuses = view.answers.flatMap(({ status }) => status ?? []);
   if (statuses.length === 0) throw view.refusal ?? new RaftError('unreachable', 'No node answered.');
-  const { incarnations, snapshots, entries } = await readBackup(dir);
+  const { incarnations, snapshots, entries } = await listBackup(dir);
   const unseen = statuses
     .map(({ incarnation }) => encodeURIComponent(incarnation))
     .filter((name) => !incarnations.includes(name));
@@ -31,33 +37,33 @@ export async function recognizeNodes(
     throw new RaftError(
       'configuration',
       `${dir} may be the backup of another cluster: it has seen none of these nodes before.`,
-      { suggestions: [NEW_DIRECTORY] },
+      { suggestions: [NEW_DIRECTORY_ADVICE] },
     );
   }
-  for (const name of unseen) await writeMarker(incarnationPath(dir, name));
-  return incarnationPath(dir, requirePresent(unseen[0] ?? incarnations[0], 'a node that was seen'));
+  for (const name of unseen) await writeMarker(getIncarnationMarkerPath(dir, name));
+  return getIncarnationMarkerPath(dir, requirePresent(unseen[0] ?? incarnations[0], 'a node that was seen'));
 }
 
 /**
- * A leader has every committed entry (§5.4), which a follower need not. The view must be newer than the position, and
- * without a leader it proves nothing.
+ * Whether the cluster lacks the entry at a position that the backup has saved. Only the leader is checked, because
+ * only it must have every committed entry (§5.4). False without a leader. The view must be newer than the position.
  */
-export function isBehind({ leader }: ClusterView, { index, term }: Position): boolean {
+export function isClusterBehind({ leader }: ClusterView, { index, term }: ClusterLogPosition): boolean {
   return leader !== undefined && (leader.lastIndex < index || leader.term < term);
 }
 
-export function otherHistory(why: string): RaftError {
+export function createDivergedHistoryError(reason: string): RaftError {
   return new RaftError(
     'configuration',
-    `The cluster does not continue this backup: ${why}. It was rolled back or set up again.`,
+    `The cluster does not continue this backup: ${reason}. It was rolled back or set up again.`,
     {
       suggestions: ['Keep this backup: it has entries that the cluster lacks. Back up into a new directory.'],
     },
   );
 }
 
-export function otherCluster(dir: string, why: string): RaftError {
-  return new RaftError('configuration', `${dir} is the backup of another cluster: ${why}.`, {
-    suggestions: [NEW_DIRECTORY],
+export function createOtherClusterBackupError(dir: string, reason: string): RaftError {
+  return new RaftError('configuration', `${dir} is the backup of another cluster: ${reason}.`, {
+    suggestions: [NEW_DIRECTORY_ADVICE],
   });
 }

@@ -7,9 +7,12 @@ import { decodeConfigurationEntry } from '../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import type { EntriesFile } from './directory.ts';
-import { damaged, type Entries, timeOfEntry } from './files.ts';
+import { createDamagedFileError, type EntryBatch, getEntryTime } from './files.ts';
 
-/** The state of a backup, from a snapshot on. Of a machine other than the key-value store, it only follows the position. */
+/**
+ * Replays a backup's entries on top of a snapshot. For state machines other than the key-value store, it tracks only
+ * the log position.
+ */
 export class BackupReplay {
   readonly #start: Snapshot;
   readonly #replay: Replay | undefined;
@@ -19,7 +22,7 @@ export class BackupReplay {
   constructor(start: Snapshot) {
     this.#start = start;
     this.#info = start.info;
-    // No key has an empty name, so it keeps no second copy of the values.
+    // Track the empty key, which never exists, so that `Replay` keeps no second copy of the values.
     this.#replay = isKvSnapshot(decodeSessionSnapshot(start.state).machine)
       ? new Replay(start, '')
       : undefined;
@@ -33,23 +36,30 @@ export class BackupReplay {
     return this.#replay?.hash;
   }
 
-  /** False while no hash from a node has covered the last entries. Always true for machines that are not replayed. */
+  /**
+   * Whether a node's state hash has confirmed all entries applied so far. Always true for state machines that are not
+   * replayed.
+   */
   get isConfirmed(): boolean {
     return this.#isConfirmed || this.#replay === undefined;
   }
 
   /**
-   * Applies the entries of a file that come next, up to an index. Returns whether the state was then compared with that of
-   * a node. Errors: `damaged` if the file belongs to another history.
+   * Applies the file's next entries, up to index `through`. Returns whether the resulting state was compared with a
+   * node's state hash. Throws `damaged` if the file belongs to another history.
    */
-  apply(file: EntriesFile, { after, entries, stateHash }: Entries, through = file.last): boolean {
+  apply(file: EntriesFile, { after, entries, stateHash }: EntryBatch, through = file.last): boolean {
     const { clusterId, index, term } = this.#info;
-    if (after.clusterId !== clusterId) throw damaged(file, `belongs to another cluster, ${after.clusterId}`);
+    if (after.clusterId !== clusterId)
+      throw createDamagedFileError(file, `belongs to another cluster, ${after.clusterId}`);
     if ((entries[index - file.first] ?? after).term !== term)
-      throw damaged(file, `does not follow entry ${index} of term ${term}`);
+      throw createDamagedFileError(file, `does not follow entry ${index} of term ${term}`);
     for (const entry of entries.slice(index - after.index, through - after.index)) {
       if (entry.term < this.#info.term)
-        throw damaged(file, `does not follow entry ${this.#info.index} of term ${this.#info.term}`);
+        throw createDamagedFileError(
+          file,
+          `does not follow entry ${this.#info.index} of term ${this.#info.term}`,
+        );
       this.#isConfirmed = false;
       this.#replay?.apply({
         offset: 0,
@@ -62,20 +72,23 @@ export class BackupReplay {
         ...this.#info,
         index: entry.index,
         term: entry.term,
-        timeMs: timeOfEntry(entry) ?? this.#info.timeMs,
+        timeMs: getEntryTime(entry) ?? this.#info.timeMs,
         ...(configuration && { configuration: { index: entry.index, configuration } }),
       };
     }
     if ((this.#replay?.level ?? 0) > LEVEL_MAX) throw createOtherVersionError(`Could not apply ${file.path}`);
     if (through < file.last || stateHash === undefined || this.hash === undefined) return false;
     if (this.hash !== stateHash)
-      throw damaged(file, `leads to another state than a node had after entry ${file.last}`);
+      throw createDamagedFileError(file, `leads to another state than a node had after entry ${file.last}`);
     this.#isConfirmed = true;
     return true;
   }
 
-  /** Errors: `unsupported` if entries of another machine would have to be applied. */
-  snapshot(): Snapshot {
+  /**
+   * Returns the current state as a snapshot. Throws `unsupported` if that needs entries of a state machine other than
+   * the key-value store.
+   */
+  toSnapshot(): Snapshot {
     const { index } = this.#start.info;
     if (this.#info.index === index) return this.#start;
     if (this.#replay === undefined)

@@ -1,3 +1,5 @@
+// Restores the keys with a prefix from a snapshot into a running cluster, in one transaction.
+
 import type { RaftClient } from '../../client/client-types.ts';
 import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
 import { createNotKvStoreError } from '../../client/kv-answer.ts';
@@ -12,27 +14,39 @@ import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
 import type { FoundCluster } from '../found-cluster.ts';
 
-/** A key that differs between a cluster and a snapshot. Null where it does not exist. */
+/**
+ * A key that differs between the live cluster (`now`) and a snapshot (`restored`). Null means that the key does not
+ * exist there.
+ */
 export interface KeyDifference {
   readonly key: string;
   readonly now: string | null;
-  /** The entry that wrote the present value. */
+  /** Index of the entry that wrote the live value. */
   readonly index: number | null;
   readonly restored: string | null;
 }
 
 export interface KeyComparison {
-  /** Sorted by key. */
+  /** The keys to restore, sorted. */
   readonly changes: readonly KeyDifference[];
-  /** Keys that differ, but have a lease here or there. They say who is alive, which a backup cannot know. */
+  /**
+   * Keys that differ, but have a lease in the snapshot or the cluster. They are not restored: they show who is alive,
+   * which a backup cannot know.
+   */
   readonly leased: readonly string[];
-  /** Whether any key has the prefix, here or there. */
+  /** Whether any key in the snapshot or the cluster has the prefix. */
   readonly hasKeys: boolean;
-  /** The saved state is not an earlier state of the live cluster. A cluster that was set up again can have the same id. */
+  /**
+   * Whether the snapshot is not an earlier state of the live cluster. The id alone does not show this: a recreated
+   * cluster can have the same id.
+   */
   readonly isOtherCluster: boolean;
 }
 
-/** The state of a cluster at one index. A list of keys would not do: a transaction can commit between two of its pages. */
+/**
+ * Fetches a consistent snapshot of the cluster. A key listing would not do: a transaction can commit between two of
+ * its pages.
+ */
 export async function fetchLiveState(found: FoundCluster, timeoutMs: number): Promise<Snapshot> {
   const chunks = fetchClusterSnapshot(found.servers, found, timeoutMs);
   const snapshot = await readSnapshot(createStreamReader(chunks)).finally(() => chunks.return());
@@ -43,23 +57,23 @@ export async function fetchLiveState(found: FoundCluster, timeoutMs: number): Pr
 }
 
 export function compareKeys(saved: Snapshot, live: Snapshot, prefix: string): KeyComparison {
-  const [before, now] = [decodeStore(saved), decodeStore(live)];
-  if (before === undefined)
+  const [savedState, liveState] = [decodeKvState(saved), decodeKvState(live)];
+  if (savedState === undefined)
     throw new RaftError('unsupported', 'This is not a backup of the key-value store.');
-  if (now === undefined) throw createNotKvStoreError();
-  const leased = new Set([...before.leases, ...now.leases].flatMap(({ keys }) => keys));
+  if (liveState === undefined) throw createNotKvStoreError();
+  const leased = new Set([...savedState.leases, ...liveState.leases].flatMap(({ keys }) => keys));
   const savedItems = new Map<string, KvItem>();
   const differences = new Map<string, KeyDifference>();
-  for (const item of before.items) {
+  for (const item of savedState.items) {
     const { key, value } = item;
     savedItems.set(key, item);
     if (key.startsWith(prefix)) differences.set(key, { key, now: null, index: null, restored: value });
   }
   const savedCount = differences.size;
   let isOtherCluster = saved.info.clusterId !== live.info.clusterId || saved.info.index > live.info.index;
-  for (const { key, value, index } of now.items) {
+  for (const { key, value, index } of liveState.items) {
     const item = savedItems.get(key);
-    // In one history, a key that was not written since the saved state is the same there.
+    // Within one history, a key that has not been written since the snapshot must be identical in the snapshot.
     isOtherCluster ||= index <= saved.info.index && (item?.index !== index || item.value !== value);
     if (!key.startsWith(prefix)) continue;
     if (item?.value === value) differences.delete(key);
@@ -74,13 +88,16 @@ export function compareKeys(saved: Snapshot, live: Snapshot, prefix: string): Ke
   };
 }
 
-function decodeStore({ state }: Snapshot): ReturnType<typeof decodeKvSnapshot> | undefined {
+function decodeKvState({ state }: Snapshot): ReturnType<typeof decodeKvSnapshot> | undefined {
   const { machine } = decodeSessionSnapshot(state);
   return isKvSnapshot(machine) ? decodeKvSnapshot(machine) : undefined;
 }
 
-/** Writes keys back, unless one has changed since the comparison. Throws `too-large`: two transactions would not be atomic. */
-export function restoringTransaction(differences: readonly KeyDifference[]): Transaction {
+/**
+ * Builds a transaction that restores the keys, unless one has changed since the comparison. Throws `too-large`
+ * instead of splitting it, because two transactions would not be atomic.
+ */
+export function buildRestoreTransaction(differences: readonly KeyDifference[]): Transaction {
   const transaction: Transaction = {
     conditions: differences.map(({ key, index }) =>
       index === null ? { key, exists: false } : { key, index },
@@ -93,7 +110,7 @@ export function restoringTransaction(differences: readonly KeyDifference[]): Tra
     (total, { key, restored }) => total + key.length + (restored?.length ?? 0),
     0,
   );
-  // The whole state could exceed the longest string.
+  // Check `length` before stringifying: the complete state could exceed the maximum string length.
   if (
     differences.length <= TRANSACTION_ITEMS_MAX &&
     length <= COMMAND_BYTES_MAX &&
@@ -109,8 +126,8 @@ export function restoringTransaction(differences: readonly KeyDifference[]): Tra
   );
 }
 
-/** Sends a `restoringTransaction`. Throws `answered-no` if one of its keys has changed. */
-export async function writeKeysBack(
+/** Sends a transaction from `buildRestoreTransaction`. Throws `answered-no` if one of its keys has changed. */
+export async function sendRestoreTransaction(
   client: RaftClient,
   transaction: Transaction,
 ): Promise<{ readonly index: number }> {

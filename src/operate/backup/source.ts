@@ -12,35 +12,44 @@ import { ExpectedCluster, HttpAgents } from '../../net/http/agents.ts';
 import type { Entry } from '../../raft/model/entry.ts';
 import type { FoundCluster } from '../found-cluster.ts';
 import { findTail } from './end.ts';
-import { otherHistory } from './identity.ts';
+import { createDivergedHistoryError } from './identity.ts';
 
-/** A node that sends nothing for this long is left for the next one, in milliseconds. If no other one serves, it doubles. */
-const SILENCE_MS = { min: 500, max: 16_000 } as const;
+/**
+ * How long a node may send nothing before the next one is tried. The timeout doubles if no node can serve the
+ * request.
+ */
+const READ_TIMEOUT_MS = { min: 500, max: 16_000 } as const;
 
-/** How long to wait for a node that may still have entries that the others have deleted, in milliseconds. */
-const AWAY_MS = 10_000;
+/** How long to wait for an unreachable node that may still have entries that the others have compacted. */
+const UNREACHABLE_NODE_WAIT_MS = 10_000;
 
-/** How long to wait for the time of a node, in milliseconds. */
+/** Timeout for reading a node's clock. */
 const CLOCK_WAIT_MS = 2_000;
 
-/** A request for this index gets no entries, so it is the cheapest way to read a node's clock from the `Date` header. */
-const BEYOND_ANY_LOG = 10 ** 15 - 1;
+/**
+ * A request for this index returns no entries, so it is the cheapest way to read a node's clock from the `Date`
+ * header.
+ */
+const INDEX_BEYOND_ANY_LOG = 10 ** 15 - 1;
 
-interface Wanted {
-  /** A node that lacks this entry is stale. */
+interface PageRequirements {
+  /** A node that lacks the entry at this index is stale. */
   readonly through: number;
-  /** The entries with which the page must begin. */
+  /** The entries that the page must start with. */
   readonly tail?: readonly Entry[];
 }
 
-/** The nodes from which a backup reads. It stays with one as long as that has what is committed. */
+/**
+ * Reads entries and snapshots from a cluster for a backup. Sticks to one node as long as that node has all committed
+ * entries.
+ */
 export class BackupSource {
   readonly clusterId: string | undefined;
   readonly #found: FoundCluster;
   readonly #agents: HttpAgents;
   #servers: string[];
-  #silenceMs: number = SILENCE_MS.min;
-  /** The highest index that a node has called committed. */
+  #readTimeoutMs: number = READ_TIMEOUT_MS.min;
+  /** The highest commit index that any node has reported. */
   #commitIndex = 0;
   #compactedSinceMs: number | undefined;
 
@@ -52,36 +61,36 @@ export class BackupSource {
       found.credentials,
       new ExpectedCluster(found.clusterId),
     );
-    this.#servers = serversIn(view);
+    this.#servers = rankServers(view);
   }
 
   /**
-   * The entries from an index on, from a node that has at least those up to `through`; none if there are no more. Errors:
-   * `compacted` if no node that answers has them.
+   * Fetches a page of entries starting at `from`, from a node that has at least the entries up to `through`. The page
+   * is empty if there are no more. Throws `compacted` if no responding node has them.
    */
-  async read(from: number, wanted: Wanted = { through: from - 1 }): Promise<FetchedLog> {
+  async read(from: number, required: PageRequirements = { through: from - 1 }): Promise<FetchedLog> {
     for (;;) {
-      const result = await this.#askEach(from, wanted);
+      const result = await this.#tryEachNode(from, required);
       if (!Array.isArray(result)) {
         this.#compactedSinceMs = undefined;
         return result;
       }
-      const failure = mostTelling(result);
+      const failure = pickFailureToReport(result);
       if (failure.code !== 'compacted' || !result.some(isOutage)) throw failure;
       this.#compactedSinceMs ??= performance.now();
-      if (performance.now() - this.#compactedSinceMs >= AWAY_MS) throw failure;
+      if (performance.now() - this.#compactedSinceMs >= UNREACHABLE_NODE_WAIT_MS) throw failure;
       await delay(OUTAGE_RETRY_MS);
     }
   }
 
   /**
-   * The entries after `tail`. They come in one response with the node's own copy of `tail`, which proves that they continue
-   * it. Undefined if no node can serve that copy. Errors: `configuration` if it differs.
+   * Fetches the entries after `tail`. The same response includes the node's own copy of `tail`, which proves that
+   * they continue it. Returns undefined if no node can serve that copy. Throws `configuration` if the copy differs.
    */
   async readAfter(tail: readonly Entry[]): Promise<FetchedLog | undefined> {
     const from = tail[0]?.index;
     if (from === undefined) return undefined;
-    const page = await this.read(from, { through: from + tail.length - 1, tail }).catch(unlessUnavailable);
+    const page = await this.read(from, { through: from + tail.length - 1, tail }).catch(ignoreUnavailable);
     return (
       page && {
         ...page,
@@ -91,10 +100,10 @@ export class BackupSource {
     );
   }
 
-  /** The tail of the log up to an index, as `End` defines it. Empty if no node can serve it. */
+  /** Fetches the tail of the log up to `through` (see `ResumePoint.tail`). Empty if no node can serve it. */
   async readTail(through: number): Promise<readonly Entry[]> {
     for (let from = through; from > 0; from--) {
-      const page = await this.read(from, { through }).catch(unlessUnavailable);
+      const page = await this.read(from, { through }).catch(ignoreUnavailable);
       if (page === undefined) break;
       const tail = findTail(page.entries.slice(0, through - from + 1));
       if (tail.length > 0) return tail;
@@ -102,9 +111,12 @@ export class BackupSource {
     return [];
   }
 
-  /** The earliest time on the clocks of the nodes: one of them may share its clock with the backup. NaN if none answers. */
+  /**
+   * Returns the earliest time on the nodes' clocks, because one node may share its clock with the backup. NaN if no
+   * node responds.
+   */
   async readClock(): Promise<number> {
-    const request = { from: BEYOND_ANY_LOG, silenceMs: CLOCK_WAIT_MS };
+    const request = { from: INDEX_BEYOND_ANY_LOG, silenceMs: CLOCK_WAIT_MS };
     const pages = await Promise.all(
       this.#servers.map((server) => fetchLog(this.#agents, { server, ...request }).catch(() => undefined)),
     );
@@ -112,38 +124,40 @@ export class BackupSource {
     return times.length === 0 ? Number.NaN : Math.min(...times);
   }
 
-  async #askEach(from: number, wanted: Wanted): Promise<FetchedLog | RaftError[]> {
+  async #tryEachNode(from: number, required: PageRequirements): Promise<FetchedLog | RaftError[]> {
     const failures: RaftError[] = [];
     for (const server of [...this.#servers]) {
-      const beganMs = performance.now();
-      const page = await fetchLog(this.#agents, { server, from, silenceMs: this.#silenceMs }).catch(
+      const startMs = performance.now();
+      const page = await fetchLog(this.#agents, { server, from, silenceMs: this.#readTimeoutMs }).catch(
         toRaftError,
       );
-      const failure = page instanceof RaftError ? page : this.#whyStale(server, page, from, wanted.through);
+      const failure =
+        page instanceof RaftError ? page : this.#checkStaleness(server, page, from, required.through);
       if (failure !== undefined) {
         failures.push(failure);
         this.#servers = [...this.#servers.filter((other) => other !== server), server];
       }
-      if (page instanceof RaftError || !acceptPage(page, wanted, failure !== undefined)) continue;
-      if (performance.now() - beganMs < SILENCE_MS.min) this.#silenceMs = SILENCE_MS.min;
+      if (page instanceof RaftError || !acceptPage(page, required, failure !== undefined)) continue;
+      if (performance.now() - startMs < READ_TIMEOUT_MS.min) this.#readTimeoutMs = READ_TIMEOUT_MS.min;
       return page;
     }
     if (failures.some(({ code }) => code === 'unreachable'))
-      this.#silenceMs = Math.min(2 * this.#silenceMs, SILENCE_MS.max);
+      this.#readTimeoutMs = Math.min(2 * this.#readTimeoutMs, READ_TIMEOUT_MS.max);
     return failures;
   }
 
-  snapshot(): AsyncIterable<Uint8Array> {
+  downloadSnapshot(): AsyncIterable<Uint8Array> {
     return fetchSnapshot([...this.#servers], this.#found, CLIENT_TIMEOUT_MS);
   }
 
-  /** Members come and go while a backup runs. */
-  async findMembers(): Promise<ClusterView> {
+  /** Refreshes the list of servers, because the membership can change while a backup runs. */
+  async refreshMembers(): Promise<ClusterView> {
     const servers = [...new Set([...this.#found.servers, ...this.#servers])];
     const view = await fetchClusterView({ ...this.#found, servers }, 0);
     if (view.leader === undefined) return view;
-    this.#servers = serversIn(view);
-    // The cluster may have been rolled back to an index that the backup has not passed yet.
+    this.#servers = rankServers(view);
+    // The cluster may have been rolled back to an index that the backup has not passed yet, so lower the expected
+    // commit index.
     this.#commitIndex = Math.min(this.#commitIndex, view.leader.lastIndex);
     return view;
   }
@@ -152,46 +166,55 @@ export class BackupSource {
     this.#agents.destroy();
   }
 
-  #whyStale(
+  #checkStaleness(
     server: string,
     { entries, commitIndex }: FetchedLog,
     from: number,
     through: number,
   ): RaftError | undefined {
     if (commitIndex === null) return new RaftError('no-leader', `${server} knows no leader.`);
-    const known = Math.max(this.#commitIndex, through);
+    const requiredIndex = Math.max(this.#commitIndex, through);
     this.#commitIndex = Math.max(this.#commitIndex, commitIndex);
-    const has = Math.min(commitIndex, from - 1 + entries.length);
-    return has < known
-      ? new RaftError('unreachable', `${server} does not have entry ${known} yet.`)
+    const availableIndex = Math.min(commitIndex, from - 1 + entries.length);
+    return availableIndex < requiredIndex
+      ? new RaftError('unreachable', `${server} does not have entry ${requiredIndex} yet.`)
       : undefined;
   }
 }
 
-/** A stale node is good for the new entries that it has. Errors: `configuration` if the cluster has another history. */
+/**
+ * Whether a page is usable. A page from a stale node is usable if it contains new entries. Throws `configuration` if
+ * the cluster has a different history.
+ */
 function acceptPage(
   { entries, commitIndex }: FetchedLog,
-  { through, tail = [] }: Wanted,
+  { through, tail = [] }: PageRequirements,
   isStale: boolean,
 ): boolean {
   const differing = tail.find(({ term, command }, at) => {
-    const there = entries[at];
-    return there !== undefined && (there.term !== term || !areBytesEqual(there.command, command));
+    const nodeEntry = entries[at];
+    return nodeEntry !== undefined && (nodeEntry.term !== term || !areBytesEqual(nodeEntry.command, command));
   });
   if (differing === undefined) return !isStale || (entries.at(-1)?.index ?? 0) > through;
-  // A node without a leader does not speak for the cluster: it may be left over from an earlier one.
+  // A mismatch from a node without a leader proves nothing: the node may be left over from an earlier cluster.
   if (commitIndex === null) return false;
-  throw otherHistory(`its entry ${differing.index} differs`);
+  throw createDivergedHistoryError(`its entry ${differing.index} differs`);
 }
 
-/** For `catch`: the nodes have deleted the entries, or their release cannot serve any. */
-function unlessUnavailable(error: unknown): undefined {
+/**
+ * A `catch` handler that ignores errors meaning that the nodes have compacted the entries, or that their release
+ * cannot serve entries.
+ */
+function ignoreUnavailable(error: unknown): undefined {
   const { code } = toRaftError(error);
   if (code !== 'compacted' && code !== 'unsupported') throw error;
 }
 
-/** Those that answer first, and of them the leader last: it has the most work. */
-function serversIn({ answers, known }: ClusterView): string[] {
+/**
+ * Orders the servers for reading: responding followers, then the leader (which has the most work), then unresponsive
+ * nodes.
+ */
+function rankServers({ answers, known }: ClusterView): string[] {
   const rank = ({ status }: (typeof answers)[number]) =>
     status === undefined ? 2 : Number(status.role === 'leader');
   return answers
@@ -200,11 +223,17 @@ function serversIn({ answers, known }: ClusterView): string[] {
     .map(({ url }) => url);
 }
 
-/** A refusal is final only if no node is merely away. */
-function mostTelling(failures: readonly RaftError[]): RaftError {
-  const first = (code: string) => failures.find((failure) => failure.code === code);
+/**
+ * Picks the most informative failure. A node's rejection counts as final only if no other node is merely unavailable.
+ */
+function pickFailureToReport(failures: readonly RaftError[]): RaftError {
+  const findByCode = (code: string) => failures.find((failure) => failure.code === code);
   return requirePresent(
-    first('compacted') ?? first('no-leader') ?? first('unreachable') ?? first('stopping') ?? failures[0],
+    findByCode('compacted') ??
+      findByCode('no-leader') ??
+      findByCode('unreachable') ??
+      findByCode('stopping') ??
+      failures[0],
     'a failure',
   );
 }

@@ -1,3 +1,5 @@
+// Restores the state of a backup at a log index, and finds the index that corresponds to a time.
+
 import { TimeSearch } from '../../inspect/replay/time-search.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { formatZonedTime } from '../../lib/sys/time-text.ts';
@@ -5,121 +7,131 @@ import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import {
   type Backup,
+  type BackupSnapshotFile,
+  buildRestoreChain,
   type EntriesFile,
-  lastIndexOf,
-  type SnapshotFile,
-  type Span,
-  spanFrom,
-  spansOf,
-  without,
+  getLastBackupIndex,
+  listRestoreChains,
+  type RestoreChain,
+  withoutBackupFile,
 } from './directory.ts';
 import {
-  catchLoss,
-  damageOf,
-  readEntries,
-  readHeader,
-  readSnapshot,
-  readSnapshotInfo,
-  timeOfEntry,
+  catchDamage,
+  catchDamagedOrMissing,
+  getEntryTime,
+  readBackupSnapshot,
+  readBackupSnapshotInfo,
+  readEntriesFile,
+  readEntriesHeader,
 } from './files.ts';
 import { BackupReplay } from './replay.ts';
 
 /**
- * The state after an index. If a file is damaged, it tries an older snapshot, or other files with the same entries. Errors:
- * `compacted` if the backup does not have this index, `damaged`.
+ * Returns the state after entry `index`. If a file is damaged, falls back to an older snapshot, or to other files
+ * with the same entries. Throws `compacted` if the backup does not cover the index, or `damaged`.
  */
-export function stateAt(backup: Backup, index: number): Promise<Snapshot> {
-  return replayTo(backup, index, (replay) => replay.snapshot());
+export function restoreStateAt(backup: Backup, index: number): Promise<Snapshot> {
+  return replayTo(backup, index, (replay) => replay.toSnapshot());
 }
 
-/** Why the state after an index cannot be restored from a snapshot; undefined if it can. */
+/** Test-restores the state after entry `index` from the snapshot `base`. Returns the error, or undefined on success. */
 export function findRestoreProblem(
   backup: Backup,
-  base: SnapshotFile,
+  base: BackupSnapshotFile,
   index: number,
 ): Promise<RaftError | undefined> {
-  return replayTo({ ...backup, snapshots: [base] }, index, () => undefined).catch(catchLoss);
+  return replayTo({ ...backup, snapshots: [base] }, index, () => undefined).catch(catchDamagedOrMissing);
 }
 
-async function replayTo<T>(backup: Backup, index: number, take: (replay: BackupReplay) => T): Promise<T> {
+async function replayTo<T>(
+  backup: Backup,
+  index: number,
+  getResult: (replay: BackupReplay) => T,
+): Promise<T> {
   let damage: RaftError | undefined;
   for (let usable = backup; ; ) {
     const base = usable.snapshots.findLast((snapshot) => snapshot.index <= index);
-    const span = base && spanFrom(base, usable);
-    if (span === undefined || span.last < index) throw damage ?? notCovered(backup, `after index ${index}`);
-    let reading: object = span.snapshot;
+    const chain = base && buildRestoreChain(base, usable);
+    if (chain === undefined || chain.last < index)
+      throw damage ?? createNotInBackupError(backup, `after index ${index}`);
+    let currentFile: object = chain.snapshot;
     try {
-      const replay = new BackupReplay(await readSnapshot(span.snapshot));
-      for (const file of span.files) {
+      const replay = new BackupReplay(await readBackupSnapshot(chain.snapshot));
+      for (const file of chain.files) {
         if (replay.info.index === index) break;
-        reading = file;
-        replay.apply(file, await readEntries(file), Math.min(index, file.last));
+        currentFile = file;
+        replay.apply(file, await readEntriesFile(file), Math.min(index, file.last));
       }
-      const result = take(replay);
-      await confirmReplay(replay, span);
+      const result = getResult(replay);
+      await confirmReplay(replay, chain);
       return result;
     } catch (error) {
-      const found = damageOf(error);
-      damage ??= withAdvice(backup, found);
-      usable = without(usable, reading);
+      const found = catchDamage(error);
+      damage ??= withVerifyAdvice(backup, found);
+      usable = withoutBackupFile(usable, currentFile);
     }
   }
 }
 
 /**
- * Replays on to the next hash from a node, if the files reach one. A backup of 0.2.0 can have entries of another history
- * after a snapshot, and only that hash shows it. Errors: `damaged`.
+ * Continues the replay up to the next state hash from a node, if the files reach one. A backup written by 0.2.0 can
+ * have entries of another history after a snapshot, and only that hash reveals it. Throws `damaged`.
  */
-async function confirmReplay(replay: BackupReplay, { files }: Span): Promise<void> {
+async function confirmReplay(replay: BackupReplay, { files }: RestoreChain): Promise<void> {
   for (const file of files.filter(({ last }) => last > replay.info.index)) {
-    const content = replay.isConfirmed ? undefined : await readEntries(file).catch(damageOf);
+    const content = replay.isConfirmed ? undefined : await readEntriesFile(file).catch(catchDamage);
     if (content === undefined || content instanceof RaftError) return;
     replay.apply(file, content);
   }
 }
 
 /**
- * The last index before an entry that is later than a time, as `raft log state` finds it; or the last one of all. Errors:
- * `compacted` if entries are missing there, `damaged` if they may be in a damaged file, `usage` if the clock went back over
- * this time.
+ * Returns the index just before the first entry later than `timeMs`, as `raft log state` does, or the last index if
+ * no entry is later. Throws `compacted` if entries are missing at that time, `damaged` if they may be in a damaged
+ * file, and `usage` if the clock was set back across that time.
  */
-export async function indexAt(backup: Backup, timeMs: number): Promise<number> {
+export async function findBackupIndexAt(backup: Backup, timeMs: number): Promise<number> {
   let damage: RaftError | undefined;
   for (let usable = backup; ; ) {
-    const search = new TimeSearch(timeMs);
-    const failure = await searchSpans(search, spansOf(usable), lastIndexOf(backup));
+    const searchIntactFiles = new TimeSearch(timeMs);
+    const failure = await searchSpans(
+      searchIntactFiles,
+      listRestoreChains(usable),
+      getLastBackupIndex(backup),
+    );
     if (failure === undefined) {
-      const index = search.findIndex('--index');
-      if (index === undefined) throw damage ?? notCovered(backup, `at ${formatZonedTime(timeMs)}`);
+      const index = searchIntactFiles.findIndex('--index');
+      if (index === undefined)
+        throw damage ?? createNotInBackupError(backup, `at ${formatZonedTime(timeMs)}`);
       return Number(index);
     }
     // Search again without the damaged file, so that its entries count as missing.
-    damage ??= withAdvice(backup, failure.error);
-    usable = without(usable, failure.file);
+    damage ??= withVerifyAdvice(backup, failure.error);
+    usable = withoutBackupFile(usable, failure.file);
   }
 }
 
 /** Feeds the times of all spans to `search`. Stops at the first damaged file and returns it. */
 async function searchSpans(
-  search: TimeSearch,
-  spans: readonly Span[],
+  searchIntactFiles: TimeSearch,
+  chains: readonly RestoreChain[],
   lastIndex: number,
 ): Promise<{ file: object; error: RaftError } | undefined> {
-  for (const { snapshot, files, last } of spans) {
-    const info = await readSnapshotInfo(snapshot).catch(damageOf);
+  for (const { snapshot, files, last } of chains) {
+    const info = await readBackupSnapshotInfo(snapshot).catch(catchDamage);
     if (info instanceof RaftError) return { file: snapshot, error: info };
-    search.resumeAt(info.timeMs ?? 0);
+    searchIntactFiles.resumeAt(info.timeMs ?? 0);
     let reached = snapshot.index;
     for (const file of files) {
-      const times = await readEntryTimes(file, search).catch(damageOf);
+      const times = await readEntryTimes(file, searchIntactFiles).catch(catchDamage);
       if (times instanceof RaftError) return { file, error: times };
       for (const [index, entryMs] of times) {
         if (index <= reached) continue;
-        search.observe(BigInt(index), entryMs);
+        searchIntactFiles.observe(BigInt(index), entryMs);
         reached = index;
       }
     }
-    if (last === lastIndex) search.observeEnd(BigInt(last));
+    if (last === lastIndex) searchIntactFiles.observeEnd(BigInt(last));
   }
   return undefined;
 }
@@ -131,22 +143,22 @@ async function readEntryTimes(
   file: EntriesFile,
   { timeMs, isPast }: TimeSearch,
 ): Promise<readonly EntryTime[]> {
-  const { timesMs } = await readHeader(file);
+  const { timesMs } = await readEntriesHeader(file);
   if (timesMs === null || (isPast && timesMs[0] > timeMs)) return [];
   if (timesMs[1] <= timeMs) return [[file.last, timesMs[1]]];
-  return (await readEntries(file)).entries.flatMap((entry): EntryTime[] => {
-    const entryMs = timeOfEntry(entry);
+  return (await readEntriesFile(file)).entries.flatMap((entry): EntryTime[] => {
+    const entryMs = getEntryTime(entry);
     return entryMs === undefined ? [] : [[entry.index, entryMs]];
   });
 }
 
-function withAdvice({ dir }: Backup, { message }: RaftError): RaftError {
+function withVerifyAdvice({ dir }: Backup, { message }: RaftError): RaftError {
   return new RaftError('damaged', message, {
     suggestions: [`raft backup verify ${quoteShellArg(dir)}   # shows what can be restored`],
   });
 }
 
-function notCovered({ dir }: Backup, when: string): RaftError {
+function createNotInBackupError({ dir }: Backup, when: string): RaftError {
   return new RaftError('compacted', `${dir} does not have the state ${when}.`, {
     suggestions: [`raft backup list ${quoteShellArg(dir)}   # shows what can be restored`],
   });

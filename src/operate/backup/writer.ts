@@ -6,45 +6,57 @@ import { LOG_PAGE_BYTES_MAX } from '../../lib/limits.ts';
 import { sum } from '../../lib/sum.ts';
 import type { Entry } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
-import { gapPath, lastIndexOf, readBackup, spanFrom } from './directory.ts';
-import { canPrecede, type End, extendEnd, readEnd } from './end.ts';
-import type { Report } from './events.ts';
-import { catchLoss, writeAnchor, writeEntries, writeMarker, writeSnapshot } from './files.ts';
-import { isBehind, otherCluster, otherHistory, recognizeNodes } from './identity.ts';
+import { buildRestoreChain, getGapMarkerPath, getLastBackupIndex, listBackup } from './directory.ts';
+import { advanceResumePoint, canTailPrecedeSnapshot, type ResumePoint, readResumePoint } from './end.ts';
+import type { BackupReporter } from './events.ts';
+import {
+  catchDamagedOrMissing,
+  writeAnchor,
+  writeBackupSnapshot,
+  writeEntriesFile,
+  writeMarker,
+} from './files.ts';
+import {
+  createDivergedHistoryError,
+  createOtherClusterBackupError,
+  isClusterBehind,
+  verifyAndRecordNodes,
+} from './identity.ts';
 import type { BackupSource } from './source.ts';
 
-/** An idle cluster is not asked for a larger tail several times a second. In bytes. */
+/** Largest tail that is refetched from an idle cluster on every poll, which is several times a second. */
 const POLLED_TAIL_BYTES_MAX = 64 * 1024;
 
 const ATTEMPTS_MAX = 3;
 
 /**
- * Adds entries and snapshots to a backup, and only those of its own history. Errors: `configuration` if the cluster has
- * another one, `no-such-file` if the directory is gone, outages, and those of the disk.
+ * Appends entries and snapshots to a backup, after checking that they belong to the backup's history. Throws
+ * `configuration` if the cluster has a different history, `no-such-file` if the directory is gone, and outage and
+ * disk errors.
  */
 export class BackupWriter {
   readonly #dir: string;
   readonly #source: BackupSource;
-  readonly #report: Report;
-  #end: End | undefined;
-  /** The end, if the cluster had the same history and nothing after it when it was last asked. */
-  #idleEnd: End | undefined;
-  /** A file that is never deleted. Without it, this is no longer the directory of the backup. */
-  #marker: string | undefined;
+  readonly #report: BackupReporter;
+  #resumePoint: ResumePoint | undefined;
+  /** The resume point at which the last poll found the same history and no new entries. */
+  #idleResumePoint: ResumePoint | undefined;
+  /** A marker file that is never deleted. If it disappears, the directory is no longer this backup. */
+  #markerPath: string | undefined;
 
-  constructor(dir: string, source: BackupSource, report: Report) {
+  constructor(dir: string, source: BackupSource, report: BackupReporter) {
     this.#dir = dir;
     this.#source = source;
     this.#report = report;
   }
 
-  /** The last index that was saved; 0 if there is none. */
+  /** The last saved index, or 0 if there is none. */
   get index(): number {
-    return this.#end?.index ?? 0;
+    return this.#resumePoint?.index ?? 0;
   }
 
   requireDirectory(): void {
-    if (this.#marker === undefined || existsSync(this.#marker)) return;
+    if (this.#markerPath === undefined || existsSync(this.#markerPath)) return;
     throw new RaftError(
       'no-such-file',
       `The backup in ${this.#dir} is gone: it was unmounted, emptied or replaced.`,
@@ -54,61 +66,70 @@ export class BackupWriter {
     );
   }
 
-  /** Reads where the backup ends, if that is further than known: another process may have continued it. */
-  async #load(): Promise<void> {
+  /** Reloads the resume point if the directory is ahead of it: another process may have continued the backup. */
+  async #loadResumePoint(): Promise<void> {
     this.requireDirectory();
-    const backup = await readBackup(this.#dir);
-    if (lastIndexOf(backup) <= this.index) return;
-    const end = await readEnd(backup, lastIndexOf(backup));
+    const backup = await listBackup(this.#dir);
+    if (getLastBackupIndex(backup) <= this.index) return;
+    const end = await readResumePoint(backup, getLastBackupIndex(backup));
     const { clusterId } = this.#source;
     if (end.clusterId !== clusterId)
-      throw otherCluster(this.#dir, `its id is ${end.clusterId}, not ${clusterId}`);
-    if (end.index > this.index) this.#end = end;
+      throw createOtherClusterBackupError(this.#dir, `its id is ${end.clusterId}, not ${clusterId}`);
+    if (end.index > this.index) this.#resumePoint = end;
   }
 
-  /** Checks that the cluster is the one of the backup, with the same history, and records its nodes. */
+  /** Checks that the cluster is the one being backed up and has the same history, and records its nodes. */
   async checkCluster(): Promise<void> {
-    await this.#load();
-    const end = this.#end;
-    const view = await this.#source.findMembers();
-    if (end !== undefined && isBehind(view, end))
-      throw otherHistory(`it does not have entry ${end.index} of term ${end.term}`);
-    const result = end && (await this.#compare(end).catch(catchOutage));
+    await this.#loadResumePoint();
+    const end = this.#resumePoint;
+    const view = await this.#source.refreshMembers();
+    if (end !== undefined && isClusterBehind(view, end))
+      throw createDivergedHistoryError(`it does not have entry ${end.index} of term ${end.term}`);
+    const result = end && (await this.#hasSameHistory(end).catch(catchOutage));
     this.requireDirectory();
-    // A new cluster without a leader looks like an outage, so the nodes are checked first.
-    this.#marker = await recognizeNodes(this.#dir, view, { isProven: result === true });
+    // Check the nodes before throwing an outage, because a new cluster without a leader also looks like one.
+    this.#markerPath = await verifyAndRecordNodes(this.#dir, view, { isProven: result === true });
     if (result instanceof RaftError) throw result;
   }
 
-  /** Whether the cluster's log proves that it has the same history. */
-  async #compare({ index, tail, snapshot }: End): Promise<boolean> {
+  /**
+   * Whether the cluster's log proves that it has the backup's history. False if that cannot be proven. Throws
+   * `configuration` if the histories differ.
+   */
+  async #hasSameHistory({ index, tail, snapshot }: ResumePoint): Promise<boolean> {
     if (tail.length > 0) return (await this.#source.readAfter(tail)) !== undefined;
-    if (snapshot !== undefined && !canPrecede(await this.#source.readTail(index), snapshot))
-      throw otherHistory(`its entry ${index} differs`);
+    if (snapshot !== undefined && !canTailPrecedeSnapshot(await this.#source.readTail(index), snapshot))
+      throw createDivergedHistoryError(`its entry ${index} differs`);
     return false;
   }
 
-  /** Saves the next page of entries, or a snapshot if no page can be tied to the end. One call at a time. */
+  /**
+   * Saves the next page of entries, or a snapshot if no page provably continues the backup. Must not be called
+   * concurrently.
+   */
   async advance(): Promise<'more' | 'current'> {
     this.requireDirectory();
-    const after = this.#end;
+    const after = this.#resumePoint;
     if (after !== undefined && (await this.#isStillIdle(after))) return 'current';
     const page = after && (await this.#source.readAfter(after.tail));
     if (after === undefined || page === undefined) return await this.#continueWithSnapshot(after);
     if (page.entries.length === 0) {
-      this.#idleEnd = after;
+      this.#idleResumePoint = after;
       return 'current';
     }
     this.requireDirectory();
-    await writeEntries(this.#dir, { ...page, after });
-    this.#end = extendEnd(after, page.entries);
+    await writeEntriesFile(this.#dir, { ...page, after });
+    this.#resumePoint = advanceResumePoint(after, page.entries);
     return countBytes(after.tail) + page.frames.length >= LOG_PAGE_BYTES_MAX ? 'more' : 'current';
   }
 
-  /** Asks only for new entries, if comparing would cost much: a large tail, or a snapshot for lack of one. */
-  async #isStillIdle(end: End): Promise<boolean> {
+  /**
+   * Whether an idle cluster still has no new entries. This shortcut applies only if comparing histories is expensive:
+   * the tail is large, or there is none and a snapshot would be needed.
+   */
+  async #isStillIdle(end: ResumePoint): Promise<boolean> {
     const isCheap = end.tail.length > 0 && countBytes(end.tail) <= POLLED_TAIL_BYTES_MAX;
-    if (end !== this.#idleEnd || isCheap) return false;
+    if (end !== this.#idleResumePoint || isCheap) return false;
     try {
       return (await this.#source.read(end.index + 1)).entries.length === 0;
     } catch (error) {
@@ -117,49 +138,59 @@ export class BackupWriter {
     }
   }
 
-  async #continueWithSnapshot(after: End | undefined): Promise<'more' | 'current'> {
-    const { snapshot, tail } = await this.#download(async (info) => {
+  async #continueWithSnapshot(after: ResumePoint | undefined): Promise<'more' | 'current'> {
+    const { snapshot, tail } = await this.#downloadSnapshot(async (info) => {
       await this.checkCluster();
-      if (after !== undefined && !canFollow(info, after))
-        throw otherHistory(`its state after index ${info.index} cannot follow entry ${after.index}`);
+      if (after !== undefined && !canSnapshotFollow(info, after))
+        throw createDivergedHistoryError(
+          `its state after index ${info.index} cannot follow entry ${after.index}`,
+        );
     });
     const { clusterId, index, term } = snapshot;
-    const { entries, gaps, starts } = await readBackup(this.#dir);
-    // Files can follow one that was lost. That loss is not a gap.
+    const { entries, gaps, starts } = await listBackup(this.#dir);
+    // Start the gap after the highest saved entry, even if an earlier file was lost: a lost file must not be recorded
+    // as a gap.
     const from =
       1 + [...entries, ...gaps].reduce((max, { last }) => Math.max(max, last), starts.at(-1)?.index ?? 0);
-    if (from <= index) await writeMarker(gapPath(this.#dir, from, index));
+    if (from <= index) await writeMarker(getGapMarkerPath(this.#dir, from, index));
     if (from < index) this.#report({ type: 'gap', from, to: index - 1 });
-    // Last, so that a process that is killed before it leads to another snapshot, and the gap is always recorded.
+    // Write the anchor last. If the process is killed before this, the next run takes another snapshot, so the gap is
+    // always recorded.
     if (tail.length > 0) await writeAnchor(this.#dir, index, tail);
-    this.#end = { clusterId, index, term, tail, snapshot };
+    this.#resumePoint = { clusterId, index, term, tail, snapshot };
     if (tail.length > 0) return 'more';
-    this.#idleEnd = this.#end;
+    this.#idleResumePoint = this.#resumePoint;
     return 'current';
   }
 
-  /** Saves a snapshot beside `advance`. It counts only once `catchUp` has saved the entries that lead to it. */
+  /**
+   * Saves a snapshot, concurrently with `advance`. The snapshot is accepted only after `catchUp` has saved the
+   * entries that lead up to it.
+   */
   async addSnapshot(catchUp: (index: number) => Promise<void>): Promise<void> {
-    const { snapshot, tail } = await this.#download(async ({ index }) => {
+    const { snapshot, tail } = await this.#downloadSnapshot(async ({ index }) => {
       await catchUp(index);
       await this.checkCluster();
     });
     if (tail.length > 0) await writeAnchor(this.#dir, snapshot.index, tail);
   }
 
-  /** `tie` must show that the cluster has the backup's history. The tail then shows that the snapshot has it, too. */
-  async #download(
-    tie: (info: SnapshotInfo) => Promise<void>,
+  /**
+   * Downloads and saves a snapshot. `verifyHistory` must prove that the cluster has the backup's history. The
+   * cluster's tail then proves the same for the snapshot.
+   */
+  async #downloadSnapshot(
+    verifyHistory: (info: SnapshotInfo) => Promise<void>,
   ): Promise<{ snapshot: SnapshotInfo; tail: readonly Entry[] }> {
     this.requireDirectory();
     let tail: readonly Entry[] = [];
-    const snapshot = await writeSnapshot(this.#dir, this.#source.snapshot(), async (info) => {
-      // A short outage must not waste a long download.
+    const snapshot = await writeBackupSnapshot(this.#dir, this.#source.downloadSnapshot(), async (info) => {
+      // Retry, so that a short outage does not waste a long download.
       tail = await retryOutages(async () => {
-        await tie(info);
+        await verifyHistory(info);
         return await this.#source.readTail(info.index);
       });
-      if (!canPrecede(tail, info))
+      if (!canTailPrecedeSnapshot(tail, info))
         throw new RaftError(
           'unreachable',
           'The cluster was rolled back or replaced while it sent a snapshot.',
@@ -169,26 +200,29 @@ export class BackupWriter {
     return { snapshot, tail };
   }
 
-  /** Fetches the entries of lost files after the newest snapshot again, as far as the nodes still have them. */
-  async refill(): Promise<void> {
+  /** Refetches the entries of lost files after the newest snapshot, if the nodes still have them. */
+  async refetchLostEntries(): Promise<void> {
     for (;;) {
-      const backup = await readBackup(this.#dir);
+      const backup = await listBackup(this.#dir);
       const newest = backup.snapshots.at(-1);
-      const reached = newest && spanFrom(newest, backup).last;
+      const reached = newest && buildRestoreChain(newest, backup).last;
       if (reached === undefined || reached >= this.index) return;
-      const after = await readEnd(backup, reached).catch(catchLoss);
+      const after = await readResumePoint(backup, reached).catch(catchDamagedOrMissing);
       if (after instanceof RaftError) return;
       const page = await this.#source.readAfter(after.tail);
       if (page === undefined || page.entries.length === 0) return;
-      // The page must also lead to the files after it.
+      // Check the cluster again, because the page must also match the files after it.
       await this.checkCluster();
-      await writeEntries(this.#dir, { ...page, after });
+      await writeEntriesFile(this.#dir, { ...page, after });
     }
   }
 }
 
-/** A snapshot has every acknowledged write, so in the same history it is never before the end of a backup. */
-function canFollow(info: SnapshotInfo, { index, term, snapshot }: End): boolean {
+/**
+ * Whether a fresh snapshot can continue the backup. It contains every acknowledged write, so within one history it is
+ * never behind the resume point.
+ */
+function canSnapshotFollow(info: SnapshotInfo, { index, term, snapshot }: ResumePoint): boolean {
   if (info.index !== index) return info.index > index && info.term >= term;
   return info.term === term && (snapshot === undefined || snapshot.timeMs === info.timeMs);
 }
@@ -206,7 +240,7 @@ function countBytes(entries: readonly Entry[]): number {
   return sum(entries.map(({ command }) => command.length));
 }
 
-/** For `catch`: an outage becomes a value. */
+/** A `catch` handler that returns an outage error and rethrows all others. */
 export function catchOutage(error: unknown): RaftError {
   if (isOutage(error)) return error;
   throw error;
