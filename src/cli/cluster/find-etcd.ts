@@ -49,13 +49,13 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<FoundCluster> {
   const found = await tlsIn(flags, files).catch(toRaftError);
   // Variables for etcd may be wrong, and do not matter to nodes of this program.
   const tls = found instanceof RaftError ? await tlsOfNodes(flags) : found;
-  const { etcdAt } = await import('../../operate/etcd/recognise.ts');
+  const { detectEtcd } = await import('../../operate/etcd/recognise.ts');
   // --cacert is also what users of Consul and Vault give. All other failures, the watcher explains better.
   if (flags.cacert !== undefined && !(found instanceof RaftError)) {
-    const answer = await etcdAt(endpoints, tls).catch(toRaftError);
+    const answer = await detectEtcd(endpoints, tls).catch(toRaftError);
     if (answer instanceof RaftError && answer.code === 'unsupported') throw answer;
   }
-  const urls = isEtcd ? endpoints : await etcdAt(endpoints, tls);
+  const urls = isEtcd ? endpoints : await detectEtcd(endpoints, tls);
   if (urls === undefined) return findCluster(flags);
   if (found instanceof RaftError) throw found;
   const { EtcdWatcher } = await import('../../operate/etcd/etcd-watcher.ts');

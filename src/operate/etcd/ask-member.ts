@@ -6,104 +6,118 @@ import type { ExchangeResult } from '../../net/http/exchange.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { clockReading } from '../health/clock-reading.ts';
 import type { ProbeFailure } from '../health/observation.ts';
-import { alarmsIn, memberListIn, statusIn } from './answers.ts';
+import { parseAlarms, parseEtcdStatus, parseMemberList } from './answers.ts';
 import type { MemberClient } from './member-client.ts';
-import { gaugeOf, metricsIn, type Reading } from './metrics.ts';
-import type { DataHash, MemberAnswer } from './observation.ts';
-import { REQUESTS } from './requests.ts';
+import { getGauge, type MetricsReading, parsePrometheusText } from './metrics.ts';
+import type { DataHash, MemberPollResult } from './observation.ts';
+import { ETCD_REQUESTS } from './requests.ts';
 
-/** Readings of the last minute, and one from before it. */
-const READINGS_MS = 65_000;
+/** How long metrics readings are retained: one minute, plus one earlier reading. */
+const READINGS_RETENTION_MS = 65_000;
 
-export interface AskOptions {
+export interface PollMemberOptions {
   readonly timeoutMs: number;
   readonly token?: string | undefined;
-  /** Metrics cost a member ten times as much as its status. */
+  /** Minimum time between two fetches of the metrics, which cost a member ten times as much as its status. */
   readonly metricsAfterMs: number;
-  /** In each round, every member is asked once for the hash of its data, if some are known to differ. */
+  /** While a `CORRUPT_ALARM` alarm is active, each member's data hash is fetched once per value of this counter. */
   readonly hashRound: number;
 }
 
-/** What an address answers now, with what it answered before and need not be asked for again. */
-export async function askMember(
-  client: Pick<MemberClient, 'send' | 'validityOf'>,
+/**
+ * Polls one address. The status is always fetched; metrics, member list and hash are reused from `previous` while
+ * still fresh.
+ */
+export async function pollMember(
+  client: Pick<MemberClient, 'send' | 'getCertificateValidity'>,
   url: string,
-  before: MemberAnswer | undefined,
-  options: AskOptions,
-): Promise<MemberAnswer> {
-  const askedMs = performance.now();
-  const first = await client.send(url, REQUESTS.status, options);
-  if (first.type === 'failed')
-    return { url, readings: [], failure: failureOf(url, first), members: before?.members };
-  const status = first.status === 200 ? statusIn(tryParseJsonBytes(first.body)) : undefined;
-  const isCorrupt = alarmsIn(status?.errors ?? []).some(({ type }) => type === 'CORRUPT');
-  const isSame = before?.hash?.round === options.hashRound && before.status?.id === status?.id;
-  const answer: MemberAnswer = {
+  previous: MemberPollResult | undefined,
+  options: PollMemberOptions,
+): Promise<MemberPollResult> {
+  const sentMs = performance.now();
+  const statusExchange = await client.send(url, ETCD_REQUESTS.status, options);
+  if (statusExchange.type === 'failed')
+    return {
+      url,
+      readings: [],
+      failure: classifyRequestFailure(url, statusExchange),
+      members: previous?.members,
+    };
+  const status =
+    statusExchange.status === 200 ? parseEtcdStatus(tryParseJsonBytes(statusExchange.body)) : undefined;
+  const isCorrupt = parseAlarms(status?.errors ?? []).some(({ type }) => type === 'CORRUPT');
+  const isHashCurrent = previous?.hash?.round === options.hashRound && previous.status?.id === status?.id;
+  const answer: MemberPollResult = {
     url,
     status,
-    refusal: status === undefined ? refusalIn(first) : undefined,
-    members: before?.members,
-    alarms: before?.alarms,
-    hash: isCorrupt && isSame ? before.hash : undefined,
-    readings: before?.readings ?? [],
-    validity: client.validityOf(url),
-    clock: clockIn(first, askedMs),
+    refusal: status === undefined ? describeStatusRefusal(statusExchange) : undefined,
+    members: previous?.members,
+    alarms: previous?.alarms,
+    hash: isCorrupt && isHashCurrent ? previous.hash : undefined,
+    readings: previous?.readings ?? [],
+    validity: client.getCertificateValidity(url),
+    clock: estimateOffsetFromDate(statusExchange, sentMs),
   };
   const readMs = answer.readings.at(-1)?.atMs ?? Number.NEGATIVE_INFINITY;
-  if (askedMs - readMs < options.metricsAfterMs) return answer;
+  if (sentMs - readMs < options.metricsAfterMs) return answer;
   const [members, metrics, health] = await Promise.all([
-    client.send(url, REQUESTS.members, options),
-    client.send(url, REQUESTS.metrics, options),
-    status === undefined ? client.send(url, REQUESTS.health, options) : undefined,
+    client.send(url, ETCD_REQUESTS.members, options),
+    client.send(url, ETCD_REQUESTS.metrics, options),
+    status === undefined ? client.send(url, ETCD_REQUESTS.health, options) : undefined,
   ]);
   const hash =
-    isCorrupt && answer.hash === undefined ? await client.send(url, REQUESTS.hash, options) : undefined;
+    isCorrupt && answer.hash === undefined ? await client.send(url, ETCD_REQUESTS.hash, options) : undefined;
   return {
     ...answer,
-    members: bodyOf(members, (body) => memberListIn(tryParseJsonBytes(body))) ?? answer.members,
-    alarms: health?.type === 'answered' ? healthAlarms(health.body) : undefined,
-    hash: hash === undefined ? answer.hash : { round: options.hashRound, ...bodyOf(hash, hashIn) },
-    readings: withReading(
+    members: parseBodyIfOk(members, (body) => parseMemberList(tryParseJsonBytes(body))) ?? answer.members,
+    alarms: health?.type === 'answered' ? parseHealthAlarms(health.body) : undefined,
+    hash:
+      hash === undefined ? answer.hash : { round: options.hashRound, ...parseBodyIfOk(hash, parseDataHash) },
+    readings: appendReading(
       answer.readings,
-      bodyOf(metrics, (body) => metricsIn(decodeUtf8(body))),
+      parseBodyIfOk(metrics, (body) => parsePrometheusText(decodeUtf8(body))),
       status?.term,
     ),
   };
 }
 
-/** Whether a member asks for a login, or for a new one, and can carry it out: that needs a leader. */
-export function needsLogin({ refusal, readings }: MemberAnswer, token: string | undefined): boolean {
-  const isAsked = refusal === INVALID_TOKEN || (refusal === ONLY_ROOT && token === undefined);
-  return isAsked && gaugeOf(readings.at(-1)?.metrics, 'etcd_server_has_leader') !== 0;
+/** Whether a member requires a login or a new token, and has the leader that a login needs. */
+export function needsLogin({ refusal, readings }: MemberPollResult, token: string | undefined): boolean {
+  const isRequired =
+    refusal === INVALID_TOKEN_REASON || (refusal === ROOT_ONLY_REASON && token === undefined);
+  return isRequired && getGauge(readings.at(-1)?.metrics, 'etcd_server_has_leader') !== 0;
 }
 
-/** Of this client. */
-export const REFUSED_CERTIFICATE = 'it does not accept this certificate';
+/** The reason given when a member rejects this client's certificate. */
+export const CERTIFICATE_REJECTED_REASON = 'it does not accept this certificate';
 
-const INVALID_TOKEN = 'the login has ended';
-/** Of members that want a login. */
-export const ONLY_ROOT = 'it tells its status only to root (--user root)';
+const INVALID_TOKEN_REASON = 'the login has ended';
+/** The reason given when a member requires a login as root. */
+export const ROOT_ONLY_REASON = 'it tells its status only to root (--user root)';
 
-function bodyOf<T>(exchange: ExchangeResult, read: (body: Uint8Array) => T): T | undefined {
-  return exchange.type === 'answered' && exchange.status === 200 ? read(exchange.body) : undefined;
+function parseBodyIfOk<T>(exchange: ExchangeResult, parse: (body: Uint8Array) => T): T | undefined {
+  return exchange.type === 'answered' && exchange.status === 200 ? parse(exchange.body) : undefined;
 }
 
-function withReading(
-  readings: readonly Reading[],
-  metrics: Reading['metrics'] | undefined,
+function appendReading(
+  readings: readonly MetricsReading[],
+  metrics: MetricsReading['metrics'] | undefined,
   term: number | undefined,
-): readonly Reading[] {
+): readonly MetricsReading[] {
   if (metrics === undefined) return readings;
   const atMs = performance.now();
-  return [...readings.filter((reading) => atMs - reading.atMs < READINGS_MS), { atMs, metrics, term }];
+  return [
+    ...readings.filter((reading) => atMs - reading.atMs < READINGS_RETENTION_MS),
+    { atMs, metrics, term },
+  ];
 }
 
-function healthAlarms(body: Uint8Array): MemberAnswer['alarms'] {
+function parseHealthAlarms(body: Uint8Array): MemberPollResult['alarms'] {
   const reason = getField(tryParseJsonBytes(body), 'reason');
-  return alarmsIn(typeof reason === 'string' ? [reason] : []);
+  return parseAlarms(typeof reason === 'string' ? [reason] : []);
 }
 
-function hashIn(body: Uint8Array): Omit<DataHash, 'round'> {
+function parseDataHash(body: Uint8Array): Omit<DataHash, 'round'> {
   const json = tryParseJsonBytes(body);
   const hash = getField(json, 'hash');
   return {
@@ -112,21 +126,27 @@ function hashIn(body: Uint8Array): Omit<DataHash, 'round'> {
   };
 }
 
-/** The `Date` of an answer has whole seconds. */
-function clockIn(exchange: ExchangeResult, askedMs: number): MemberAnswer['clock'] {
+/** Estimates a member's clock offset from the `Date` header, which has a resolution of one second. */
+function estimateOffsetFromDate(exchange: ExchangeResult, sentMs: number): MemberPollResult['clock'] {
   const atMs = exchange.type === 'answered' ? Date.parse(exchange.headers.date ?? '') : Number.NaN;
   if (Number.isNaN(atMs)) return undefined;
-  const { aheadMs, errorMs } = clockReading(atMs + 500, askedMs, performance.now());
+  const { aheadMs, errorMs } = clockReading(atMs + 500, sentMs, performance.now());
   return { aheadMs, errorMs: errorMs + 500 };
 }
 
-/** With TLS 1.3, a server refuses a client after the connection was made. */
-function failureOf(url: string, exchange: Extract<ExchangeResult, { type: 'failed' }>): ProbeFailure {
+/**
+ * Classifies a failed request. With TLS 1.3, a server rejects a client certificate only after the connection is
+ * established.
+ */
+function classifyRequestFailure(
+  url: string,
+  exchange: Extract<ExchangeResult, { type: 'failed' }>,
+): ProbeFailure {
   const { cause, code = '', sent } = exchange;
   if (/CERTIFICATE_REQUIRED|HANDSHAKE_FAILURE/.test(code))
     return { type: 'forbidden', reason: 'it asks for the certificate of a client (--cert, --key)' };
   if (/BAD_CERTIFICATE|UNKNOWN_CA|CERTIFICATE_(UNKNOWN|EXPIRED|REVOKED)/.test(code))
-    return { type: 'forbidden', reason: REFUSED_CERTIFICATE };
+    return { type: 'forbidden', reason: CERTIFICATE_REJECTED_REASON };
   if (code === HTTP2_ONLY_CODE) {
     const reason = `${withoutScheme(url)} answers only gRPC: give the address in its --listen-client-http-urls`;
     return { type: 'unreachable', reason };
@@ -141,12 +161,12 @@ function failureOf(url: string, exchange: Extract<ExchangeResult, { type: 'faile
   return failure;
 }
 
-/** Why a member that answers does not tell its status. `/metrics` may still have it. */
-function refusalIn(exchange: Extract<ExchangeResult, { type: 'answered' }>): string {
+/** Returns why a responding member withholds its status. `/metrics` may still provide the same facts. */
+function describeStatusRefusal(exchange: Extract<ExchangeResult, { type: 'answered' }>): string {
   const text = decodeUtf8(exchange.body).slice(0, 500);
-  if (/invalid auth token/.test(text)) return INVALID_TOKEN;
-  if (/user name|user not found|permission denied/.test(text)) return ONLY_ROOT;
+  if (/invalid auth token/.test(text)) return INVALID_TOKEN_REASON;
+  if (/user name|user not found|permission denied/.test(text)) return ROOT_ONLY_REASON;
   if (/CommonName/.test(text)) return 'it does not tell its status to a certificate with a common name';
   if (/bad certificate|tls:/.test(text)) return 'its own certificate does not allow it to forward requests';
-  return `its answer is ${exchange.status} at ${withoutScheme(exchange.headers.location ?? REQUESTS.status.path)}`;
+  return `its answer is ${exchange.status} at ${withoutScheme(exchange.headers.location ?? ETCD_REQUESTS.status.path)}`;
 }

@@ -1,79 +1,79 @@
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import { isFull, isRunning, type Member, type Observation } from './observation.ts';
+import { type EtcdMember, type EtcdObservation, isAtQuota, isMemberRunning } from './observation.ts';
 
-/** What the voters do for writes, as far as it is known. */
+/** Which etcd voters take part in writes, as far as is known. */
 export interface Availability {
-  /** How many voters there are. */
+  /** The number of voters. */
   readonly voters: number;
   readonly quorum: number;
   /** Voters that follow the leader. */
-  readonly serving: readonly Member[];
-  /** How many of them can fail without stopping writes. */
-  readonly tolerated: number;
-  /** Followers that do not hear each other. Only the leader, or one more member, can replace the leader. */
-  readonly apart: readonly Member[];
-  /** Voters that certainly take no part in a write now: they run without a leader, or do not run. */
-  readonly idle: readonly Member[];
+  readonly serving: readonly EtcdMember[];
+  /** How many serving voters can fail without stopping writes. */
+  readonly toleratedFailures: number;
+  /** Followers that do not hear from each other, which limits who can be elected if the leader fails. */
+  readonly disconnected: readonly EtcdMember[];
+  /** Voters that certainly take no part in writes: they are down, or running without following the leader. */
+  readonly idle: readonly EtcdMember[];
 }
 
-export function availabilityOf(observation: Observation): Availability {
+export function computeAvailability(observation: EtcdObservation): Availability {
   const voting = observation.members.filter(({ isLearner }) => !isLearner);
-  const voters = voting.length + observation.unseen;
+  const voters = voting.length + observation.unseenCount;
   const quorum = getQuorumSize(voters);
-  const serving = voting.filter((member) => serves(member, observation));
+  const serving = voting.filter((member) => isServing(member, observation));
   const apart = serving.filter((member) => member.lacksPeers && member !== observation.leader);
-  // All but one of them may have to fail before the rest can elect any of its members.
-  const useless = apart.length === 0 ? 0 : Math.max(1, apart.length - 1);
+  // Followers that are disconnected from each other cannot vote for each other, so count at most one of them.
+  const discounted = apart.length === 0 ? 0 : Math.max(1, apart.length - 1);
   return {
     voters,
     quorum,
     serving,
-    tolerated: Math.max(0, serving.length - useless - quorum),
-    apart,
+    toleratedFailures: Math.max(0, serving.length - discounted - quorum),
+    disconnected: apart,
     idle: voting.filter((member) => isIdle(member, observation)),
   };
 }
 
-/** Whether writes are accepted; `unknown` if that depends on members of which nothing is known. */
-export function writesOf(observation: Observation): ClusterOverview['writes'] {
-  // etcd refuses most writes while an alarm is on.
-  if (observation.alarms.length > 0 || observation.members.some(isFull)) return 'refused';
-  const { voters, quorum, serving, idle } = availabilityOf(observation);
+/** Returns whether writes are accepted; `unknown` if that depends on members whose state is unknown. */
+export function classifyEtcdWrites(observation: EtcdObservation): ClusterOverview['writes'] {
+  // etcd rejects most writes while an alarm is active.
+  if (observation.alarms.length > 0 || observation.members.some(isAtQuota)) return 'refused';
+  const { voters, quorum, serving, idle } = computeAvailability(observation);
   if (serving.length >= quorum) return 'accepted';
   const { members } = observation;
-  // The addresses that were given may be those of a minority.
+  // No member was identified, and the given addresses may be only a minority.
   if (members.every(({ id }) => id === null)) return 'unknown';
-  // Then no member can say whether the others have lost them, but clients have none to write to.
-  const isGone = ({ probeFailure, clientUrls }: Member) =>
+  // If all members refuse connections, no peer can confirm that they are down, but clients have nowhere to write.
+  const isGone = ({ probeFailure, clientUrls }: EtcdMember) =>
     probeFailure?.type === 'refused' && clientUrls.length > 0;
   if (members.length > 0 && members.every(isGone)) return 'refused';
   return idle.length > voters - quorum ? 'refused' : 'unknown';
 }
 
 /**
- * Whether a member does not run. That nothing listens for clients is not enough: its peers must have lost it, too. One that
- * accepts connections and does not answer is paused or hangs, and its peers do not notice that.
+ * Whether a member is down. A refused client connection is not enough: its peers must have lost it too. A member that
+ * accepts connections but does not respond is paused or hung, which its peers do not notice.
  */
-export function isDown({ probeFailure, isConnected, hasStarted }: Member): boolean {
+export function isDown({ probeFailure, isConnected, hasStarted }: EtcdMember): boolean {
   if (!hasStarted || probeFailure?.type === 'silent') return true;
   return probeFailure?.type === 'refused' && isConnected === false;
 }
 
-/** Whether a member takes part, although this machine gets no answer. */
-export function isOutOfReach({ probeFailure, isConnected }: Member): boolean {
+/** Whether a member is connected to its peers although this host gets no response from it. */
+export function isOutOfReach({ probeFailure, isConnected }: EtcdMember): boolean {
   return probeFailure !== undefined && probeFailure.type !== 'silent' && isConnected === true;
 }
 
-function serves(member: Member, { leader, hasLeader }: Observation): boolean {
+function isServing(member: EtcdMember, { leader, hasLeader }: EtcdObservation): boolean {
   if (!hasLeader || (leader !== null && isDown(leader))) return false;
-  if (!isRunning(member)) return isOutOfReach(member);
+  if (!isMemberRunning(member)) return isOutOfReach(member);
   const { facts } = member;
-  // It follows the leader, but its answers do not get there.
+  // The member follows the leader, but its responses do not arrive.
   if (member !== leader && member.isHeard === false) return false;
   return facts.hasLeader && (facts.leaderId === null || leader === null || facts.leaderId === leader.id);
 }
 
-function isIdle(member: Member, observation: Observation): boolean {
-  return isRunning(member) ? !serves(member, observation) : isDown(member);
+function isIdle(member: EtcdMember, observation: EtcdObservation): boolean {
+  return isMemberRunning(member) ? !isServing(member, observation) : isDown(member);
 }

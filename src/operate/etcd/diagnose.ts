@@ -5,44 +5,49 @@ import { type Finding, names } from '../health/finding.ts';
 import type { Problem } from '../health/overview.ts';
 import { differentClocks } from '../health/rules/clock-rule.ts';
 import { runRules } from '../health/rules/run-rules.ts';
-import { isRunning, type Member, type Observation } from './observation.ts';
-import type { Rule, RuleContext } from './rule.ts';
+import { type EtcdMember, type EtcdObservation, isMemberRunning } from './observation.ts';
+import type { EtcdRule, EtcdRuleContext } from './rule.ts';
 import {
-  cutOff,
-  followersApart,
-  lostQuorum,
-  missingMembers,
-  neverStarted,
-  noLeader,
-  otherClusters,
-  removedMembers,
-  splitBrain,
-  unlistedAddresses,
+  findDisconnectedFollowers,
+  findLostEtcdQuorum,
+  findMissingEtcdLeader,
+  findMissingMembers,
+  findOtherEtcdClusters,
+  findPartitionedMembers,
+  findRemovedMembers,
+  findSplitBrain,
+  findUnlistedAddresses,
+  findUnstartedMembers,
 } from './rules/availability-rules.ts';
-import { differentData, fullDatabase, nearlyFullDatabase, unusedSpace } from './rules/database-rules.ts';
 import {
-  differentVersions,
-  frequentElections,
-  membersBehind,
-  readyLearners,
-  slowDisks,
-  slowNetwork,
+  findDivergedData,
+  findFragmentedDatabases,
+  findFullDatabases,
+  findNearlyFullDatabases,
+} from './rules/database-rules.ts';
+import {
+  findFrequentEtcdElections,
+  findLaggingMembers,
+  findMixedVersions,
+  findPromotableLearners,
+  findSlowEtcdDisks,
+  findSlowEtcdNetwork,
 } from './rules/speed-rules.ts';
 
-const WARNING_MS = 30 * DAY_MS;
+const EXPIRY_WARNING_MS = 30 * DAY_MS;
 
-/** Certificates that live this long are renewed by a program. */
-const SHORT_MS = 7 * DAY_MS;
+/** Certificates with at most this lifetime are assumed to be renewed automatically. */
+const SHORT_LIFETIME_MS = 7 * DAY_MS;
 
-function endsSoon(validity: Validity, nowMs: number): boolean {
-  const isShort = validity.endsMs - validity.startsMs <= SHORT_MS;
-  return isShort ? isDueForRenewal(validity, nowMs) : validity.endsMs - nowMs < WARNING_MS;
+function shouldWarnOfExpiry(validity: Validity, nowMs: number): boolean {
+  const isShort = validity.endsMs - validity.startsMs <= SHORT_LIFETIME_MS;
+  return isShort ? isDueForRenewal(validity, nowMs) : validity.endsMs - nowMs < EXPIRY_WARNING_MS;
 }
 
-const expiringCertificates: Rule = ({ atMs, members }) =>
-  members.filter(isRunning).flatMap((member): readonly Finding[] => {
+const findExpiringEtcdCertificates: EtcdRule = ({ atMs, members }) =>
+  members.filter(isMemberRunning).flatMap((member): readonly Finding[] => {
     const { validity } = member.answer;
-    if (validity === undefined || !endsSoon(validity, atMs)) return [];
+    if (validity === undefined || !shouldWarnOfExpiry(validity, atMs)) return [];
     const days = Math.floor((validity.endsMs - atMs) / DAY_MS);
     const when = days < 1 ? 'today' : `in ${pluralize(days, 'day')}`;
     const message = `The certificate of ${member.name} expires ${when}.`;
@@ -50,43 +55,47 @@ const expiringCertificates: Rule = ({ atMs, members }) =>
     return [{ code: 'certificate-expires', nodes: [member], message, next: [{ text }] }];
   });
 
-/** Members that this command was not told about, if there is no list of them. */
-const unseenMembers: Rule = ({ unseen, members }) => {
-  if (unseen === 0) return [];
-  const message = `The cluster has ${pluralize(unseen, 'more member')}, whose ${unseen === 1 ? 'address is' : 'addresses are'} not known: ${names(members.filter(isRunning))} does not give the list.`;
+/** Reports members whose addresses were not given, if the member list is unavailable. */
+const findUnseenMembers: EtcdRule = ({ unseenCount, members }) => {
+  if (unseenCount === 0) return [];
+  const message = `The cluster has ${pluralize(unseenCount, 'more member')}, whose ${unseenCount === 1 ? 'address is' : 'addresses are'} not known: ${names(members.filter(isMemberRunning))} does not give the list.`;
   const text = 'Give the addresses of all members with --endpoints or --server.';
   return [{ code: 'out-of-reach', nodes: [], message, next: [{ text }] }];
 };
 
-/** The rules, causes before their effects. */
-const RULES: readonly Rule[] = [
-  otherClusters,
-  splitBrain,
-  lostQuorum,
-  missingMembers,
-  cutOff,
-  followersApart,
-  fullDatabase,
-  differentData,
-  neverStarted,
-  slowDisks,
-  slowNetwork,
-  membersBehind,
-  noLeader,
-  frequentElections,
-  nearlyFullDatabase,
-  readyLearners,
-  differentVersions,
+/** All health rules for etcd. Order matters: causes come before their effects. */
+const RULES: readonly EtcdRule[] = [
+  findOtherEtcdClusters,
+  findSplitBrain,
+  findLostEtcdQuorum,
+  findMissingMembers,
+  findPartitionedMembers,
+  findDisconnectedFollowers,
+  findFullDatabases,
+  findDivergedData,
+  findUnstartedMembers,
+  findSlowEtcdDisks,
+  findSlowEtcdNetwork,
+  findLaggingMembers,
+  findMissingEtcdLeader,
+  findFrequentEtcdElections,
+  findNearlyFullDatabases,
+  findPromotableLearners,
+  findMixedVersions,
   ({ members }) => differentClocks({ nodes: members }),
-  expiringCertificates,
-  unusedSpace,
-  unseenMembers,
-  removedMembers,
-  unlistedAddresses,
+  findExpiringEtcdCertificates,
+  findFragmentedDatabases,
+  findUnseenMembers,
+  findRemovedMembers,
+  findUnlistedAddresses,
 ];
 
-/** The problems of a cluster, the root cause first. */
-export function diagnose(observation: Observation, etcdctl: RuleContext['etcdctl']): readonly Problem[] {
-  const apply = (rule: Rule, explained: ReadonlySet<Member>) => rule(observation, { explained, etcdctl });
+/** Runs all rules and returns the problems of an etcd cluster, root cause first. */
+export function diagnoseEtcd(
+  observation: EtcdObservation,
+  etcdctl: EtcdRuleContext['etcdctl'],
+): readonly Problem[] {
+  const apply = (rule: EtcdRule, explained: ReadonlySet<EtcdMember>) =>
+    rule(observation, { explained, etcdctl });
   return runRules(RULES, observation.members, apply, { isLocal: false });
 }

@@ -4,82 +4,88 @@ import { RaftError } from '../../lib/errors.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import { askMember, needsLogin, ONLY_ROOT, REFUSED_CERTIFICATE } from './ask-member.ts';
+import { CERTIFICATE_REJECTED_REASON, needsLogin, pollMember, ROOT_ONLY_REASON } from './ask-member.ts';
 import { isDown } from './availability.ts';
-import { clientCertificateTrouble, serverCertificateAdvice } from './certificate-trouble.ts';
-import { asRoot, type EtcdctlOptions, etcdctlCommand } from './etcdctl.ts';
-import { eventsIn } from './events.ts';
-import { Login } from './login.ts';
+import { diagnoseClientCertificate, suggestServerCertificateFix } from './certificate-trouble.ts';
+import { addRootUser, type EtcdctlOptions, formatEtcdctlCommand } from './etcdctl.ts';
+import { collectEtcdEvents } from './events.ts';
+import { EtcdLogin } from './login.ts';
 import { MemberClient, type MemberTls } from './member-client.ts';
-import { isRunning, type MemberAnswer, type Observation, observe } from './observation.ts';
-import { buildOverview } from './overview.ts';
-import { KEEP_ALIVES_MS } from './traffic.ts';
+import {
+  buildEtcdObservation,
+  type EtcdObservation,
+  isMemberRunning,
+  type MemberPollResult,
+} from './observation.ts';
+import { buildEtcdOverview } from './overview.ts';
+import { KEEP_ALIVE_WINDOW_MS } from './traffic.ts';
 
-/** A member that takes longer than this to answer is silent. */
-const ANSWER_TIMEOUT_MS = 2_500;
+/** A member that takes longer than this to respond counts as unresponsive. */
+const RESPONSE_TIMEOUT_MS = 2_500;
 
-/** Between two readings of the metrics, and of the member list. */
+/** Interval between fetches of the metrics and the member list. */
 const METRICS_INTERVAL_MS = 5_000;
 
-/** The first overview also has what only two readings tell, such as the time of a write to disk, and who hears whom. */
+/** Delay before a second reading. Some facts need two, such as disk latency and which members hear from each other. */
 const FIRST_INTERVAL_MS = 1_000;
 
-/** After a failure, a new leader needs one or two election timeouts, which are a second by default. */
-const ELECTION_MS = 2_500;
+/** How long to wait for a new leader. An election takes one or two election timeouts, of one second by default. */
+const ELECTION_WAIT_MS = 2_500;
 const ELECTION_POLL_MS = 500;
 
-/** Why a member refuses a user with the right password. */
-const NO_LOGIN_YET = 'it cannot log in anybody without a leader';
+/** The reason given when a login cannot complete, even with the right password. */
+const LOGIN_NEEDS_LEADER_REASON = 'it cannot log in anybody without a leader';
 
 export interface EtcdTarget {
   readonly urls: readonly string[];
   readonly tls?: MemberTls;
-  /** Each login writes an entry to the log of the cluster. */
+  /** Credentials. Each login appends an entry to the cluster's log. */
   readonly login?: { readonly name: string; readonly password: string } | undefined;
   readonly etcdctl: EtcdctlOptions;
 }
 
-/** Looks at a cluster of etcd over HTTP, with requests that write nothing. */
+/** Polls an etcd cluster over HTTP. Apart from an optional login, its requests write nothing. */
 export class EtcdWatcher {
   readonly #target: EtcdTarget;
   readonly #client: MemberClient;
-  /** By address. */
-  readonly #answers = new Poller<MemberAnswer>();
-  readonly #login: Login | undefined;
+  /** The latest poll result for each address. */
+  readonly #answers = new Poller<MemberPollResult>();
+  readonly #login: EtcdLogin | undefined;
   #hashRound = 0;
-  #last: Observation | undefined;
+  #last: EtcdObservation | undefined;
   #leaderSinceMs: number | undefined;
 
   constructor(target: EtcdTarget) {
     this.#target = target;
     this.#client = new MemberClient(target.tls);
     const { login, urls } = target;
-    this.#login = login && new Login(this.#client, urls, login);
+    this.#login = login && new EtcdLogin(this.#client, urls, login);
   }
 
   async poll(waitMs: number): Promise<ClusterOverview> {
-    if (this.#last === undefined) await this.#lookFirst(waitMs);
+    if (this.#last === undefined) await this.#collectBaseline(waitMs);
     else {
-      await this.#askAll(waitMs, METRICS_INTERVAL_MS);
-      // The others have the evidence: who is still connected to it, and whether there is a new leader.
-      if (this.#hasNewTrouble(this.#last)) {
-        await this.#askAgain(0);
+      await this.#pollAll(waitMs, METRICS_INTERVAL_MS);
+      // Poll the others again for evidence: who is still connected to the failed member, and whether there is a new
+      // leader.
+      if (this.#hasNewProblem(this.#last)) {
+        await this.#pollResponsive(0);
         await delay(FIRST_INTERVAL_MS);
-        await this.#askAgain(0);
+        await this.#pollResponsive(0);
       }
     }
     const observation = this.#observe();
     this.#throwIfForbidden();
-    const events = eventsIn(observation, this.#last);
-    this.#remember(observation);
+    const events = collectEtcdEvents(observation, this.#last);
+    this.#recordObservation(observation);
     const past = {
       leaderForMs: this.#leaderSinceMs === undefined ? null : performance.now() - this.#leaderSinceMs,
       events,
     };
     const { etcdctl } = this.#target;
-    const needsRoot = this.#answering().some(({ refusal }) => refusal === ONLY_ROOT);
-    const overview = buildOverview(observation, past, (members, command) =>
-      etcdctlCommand(needsRoot ? asRoot(etcdctl) : etcdctl, members, command),
+    const needsRoot = this.#listResponses().some(({ refusal }) => refusal === ROOT_ONLY_REASON);
+    const overview = buildEtcdOverview(observation, past, (members, command) =>
+      formatEtcdctlCommand(needsRoot ? addRootUser(etcdctl) : etcdctl, members, command),
     );
     const { system } = overview;
     const logins = this.#login?.count ?? 0;
@@ -92,59 +98,69 @@ export class EtcdWatcher {
     this.#client.close();
   }
 
-  async #lookFirst(waitMs: number): Promise<void> {
-    await this.#askAll(waitMs, 0);
-    if (this.#answering().length === 0) return;
-    // Whether followers hear each other takes longer to see.
-    const hasFollowers = this.#observe().members.filter(isRunning).length > 2;
-    await delay(hasFollowers ? KEEP_ALIVES_MS : FIRST_INTERVAL_MS);
-    await this.#askAgain(0);
-    const endMs = performance.now() + ELECTION_MS;
+  async #collectBaseline(waitMs: number): Promise<void> {
+    await this.#pollAll(waitMs, 0);
+    if (this.#listResponses().length === 0) return;
+    // It takes longer to see whether followers hear from each other, because they exchange only keep-alives.
+    const hasFollowers = this.#observe().members.filter(isMemberRunning).length > 2;
+    await delay(hasFollowers ? KEEP_ALIVE_WINDOW_MS : FIRST_INTERVAL_MS);
+    await this.#pollResponsive(0);
+    const endMs = performance.now() + ELECTION_WAIT_MS;
     while (this.#isElecting() && performance.now() < endMs) {
       await delay(ELECTION_POLL_MS);
-      await this.#askAgain(0);
+      await this.#pollResponsive(0);
     }
   }
 
-  /** Whether a member does not answer, or follows no leader or another one, that did well at the last look. */
-  #hasNewTrouble(last: Observation): boolean {
-    const isWell = ({ members, leader }: Observation, id: string | null): boolean => {
+  /**
+   * Whether a member that was healthy in the last poll is now unresponsive, has no leader, or follows a different
+   * one.
+   */
+  #hasNewProblem(last: EtcdObservation): boolean {
+    const isHealthy = ({ members, leader }: EtcdObservation, id: string | null): boolean => {
       const facts = members.find((member) => member.id === id)?.facts;
       return facts?.hasLeader === true && (facts.leaderId ?? leader?.id) === leader?.id;
     };
     const now = this.#observe();
-    return now.members.some(({ id }) => isWell(last, id) && !isWell(now, id));
+    return now.members.some(({ id }) => isHealthy(last, id) && !isHealthy(now, id));
   }
 
-  /** Whether there may be a leader soon: the last one is gone, and enough members are left. */
+  /** Whether a new leader is likely soon: there is none, and a majority of voters is up. */
   #isElecting(): boolean {
     const { members, hasLeader, leader } = this.#observe();
     const voters = members.filter(({ isLearner }) => !isLearner);
-    const able = voters.filter((member) => !isDown(member)).length;
-    const isWithout = !hasLeader || (leader !== null && isDown(leader));
-    return members.some(isRunning) && isWithout && 2 * able > voters.length;
+    const upCount = voters.filter((member) => !isDown(member)).length;
+    const isLeaderless = !hasLeader || (leader !== null && isDown(leader));
+    return members.some(isMemberRunning) && isLeaderless && 2 * upCount > voters.length;
   }
 
-  /** Asks the given addresses, then those of the members that have not answered there. */
-  async #askAll(waitMs: number, metricsAfterMs: number): Promise<void> {
+  /** Polls the given addresses, then the client URLs of the members that did not respond at one of them. */
+  async #pollAll(waitMs: number, metricsAfterMs: number): Promise<void> {
     const sinceMs = performance.now();
     const { urls } = this.#target;
-    await this.#ask(urls, { waitMs, sinceMs, metricsAfterMs });
+    await this.#pollAddresses(urls, { waitMs, sinceMs, metricsAfterMs });
     const { members } = this.#observe();
     const others = members.flatMap(({ answer, clientUrls }) =>
       answer === undefined || !urls.includes(answer.url) ? clientUrls : [],
     );
-    await this.#ask(others, { waitMs, sinceMs, metricsAfterMs });
+    await this.#pollAddresses(others, { waitMs, sinceMs, metricsAfterMs });
     this.#answers.retain([...urls, ...others]);
   }
 
-  /** Asks only those that have answered: the others would take their time again. */
-  async #askAgain(metricsAfterMs: number): Promise<void> {
-    const urls = this.#answering().map(({ url }) => url);
-    await this.#ask(urls, { waitMs: ANSWER_TIMEOUT_MS, sinceMs: performance.now(), metricsAfterMs });
+  /** Polls only the addresses that responded last time. The others would time out again. */
+  async #pollResponsive(metricsAfterMs: number): Promise<void> {
+    const urls = this.#listResponses().map(({ url }) => url);
+    await this.#pollAddresses(urls, {
+      waitMs: RESPONSE_TIMEOUT_MS,
+      sinceMs: performance.now(),
+      metricsAfterMs,
+    });
   }
 
-  #ask(urls: readonly string[], options: PollOptions & { readonly metricsAfterMs: number }): Promise<void> {
+  #pollAddresses(
+    urls: readonly string[],
+    options: PollOptions & { readonly metricsAfterMs: number },
+  ): Promise<void> {
     const failure = { type: 'silent', reason: 'there was no answer yet' } as const;
     const requests = urls.map((url) => ({
       key: url,
@@ -155,12 +171,12 @@ export class EtcdWatcher {
   }
 
   /** Queries one address, and logs in if the member requires it. */
-  async #queryMember(url: string, metricsAfterMs: number): Promise<MemberAnswer> {
+  async #queryMember(url: string, metricsAfterMs: number): Promise<MemberPollResult> {
     const before = this.#answers.getLast(url);
-    const askWith = (token: string | undefined, afterMs: number): Promise<MemberAnswer> => {
+    const askWith = (token: string | undefined, afterMs: number): Promise<MemberPollResult> => {
       const hashRound = this.#hashRound;
-      const options = { timeoutMs: ANSWER_TIMEOUT_MS, token, metricsAfterMs: afterMs, hashRound };
-      return askMember(this.#client, url, before, options);
+      const options = { timeoutMs: RESPONSE_TIMEOUT_MS, token, metricsAfterMs: afterMs, hashRound };
+      return pollMember(this.#client, url, before, options);
     };
     const token = this.#login?.token;
     let answer = await askWith(token, metricsAfterMs);
@@ -170,7 +186,8 @@ export class EtcdWatcher {
       if (this.#login?.token !== token) answer = await askWith(this.#login?.token, 0);
     }
     const isWaiting = this.#login !== undefined && this.#login.token === undefined;
-    const refusal = isWaiting && answer.refusal === ONLY_ROOT ? NO_LOGIN_YET : answer.refusal;
+    const refusal =
+      isWaiting && answer.refusal === ROOT_ONLY_REASON ? LOGIN_NEEDS_LEADER_REASON : answer.refusal;
     return {
       ...answer,
       refusal,
@@ -178,33 +195,36 @@ export class EtcdWatcher {
     };
   }
 
-  #answering(): readonly MemberAnswer[] {
+  #listResponses(): readonly MemberPollResult[] {
     return this.#answers.listLast().filter(({ failure }) => failure === undefined);
   }
 
-  #observe(): Observation {
-    return observe(this.#answers.listWithLateness(), Date.now());
+  #observe(): EtcdObservation {
+    return buildEtcdObservation(this.#answers.listWithLateness(), Date.now());
   }
 
-  /** If no member accepts this client, the state of the cluster is unknown. */
+  /** Throws `not-permitted` if no member accepts this client, since the cluster's state is then unknown. */
   #throwIfForbidden(): void {
     const answers = this.#answers.listLast();
-    const isBlind = answers.every(({ status, readings }) => status === undefined && readings.length === 0);
+    const hasNoData = answers.every(({ status, readings }) => status === undefined && readings.length === 0);
     const refused = answers.find(
       ({ refusal, failure }) => refusal !== undefined || failure?.type === 'forbidden',
     );
-    if (!isBlind || refused === undefined) return;
+    if (!hasNoData || refused === undefined) return;
     const reason = refused.refusal ?? refused.failure?.reason ?? '';
     const { tls = {}, etcdctl } = this.#target;
-    const trouble = reason === REFUSED_CERTIFICATE ? clientCertificateTrouble(tls) : undefined;
+    const certificateProblem =
+      reason === CERTIFICATE_REJECTED_REASON ? diagnoseClientCertificate(tls) : undefined;
     const why =
-      trouble === undefined
+      certificateProblem === undefined
         ? reason
-        : `${reason} (${etcdctl.flags.cert ?? 'that of ETCDCTL_CERT'}): ${trouble}`;
+        : `${reason} (${etcdctl.flags.cert ?? 'that of ETCDCTL_CERT'}): ${certificateProblem}`;
     const advice =
-      (reason === NO_LOGIN_YET ? 'Start the members that are down, then try again.' : undefined) ??
-      serverCertificateAdvice(refused.failure, withoutScheme(refused.url)) ??
-      (trouble === undefined
+      (reason === LOGIN_NEEDS_LEADER_REASON
+        ? 'Start the members that are down, then try again.'
+        : undefined) ??
+      suggestServerCertificateFix(refused.failure, withoutScheme(refused.url)) ??
+      (certificateProblem === undefined
         ? 'Give the same as to etcdctl: --cacert FILE, --cert FILE and --key FILE, or --user NAME.'
         : 'Give another one: --cert FILE --key FILE');
     throw new RaftError('not-permitted', `The state of this etcd is not known. ${refused.url}: ${why}.`, {
@@ -212,18 +232,18 @@ export class EtcdWatcher {
     });
   }
 
-  #remember(observation: Observation): void {
+  #recordObservation(observation: EtcdObservation): void {
     const before = this.#last;
     if (before !== undefined) {
-      if (contentsOf(observation) !== contentsOf(before)) this.#hashRound++;
+      if (computeDataFingerprint(observation) !== computeDataFingerprint(before)) this.#hashRound++;
       if (observation.leader?.id !== before.leader?.id) this.#leaderSinceMs = performance.now();
     }
     this.#last = observation;
   }
 }
 
-/** What changes the data of members, as text. */
-function contentsOf({ members }: Observation): string {
+/** Returns a string that changes whenever the members' data hashes can change: with the membership or a revision. */
+function computeDataFingerprint({ members }: EtcdObservation): string {
   return JSON.stringify(
     members.map(({ id, name, isLearner, facts }) => [id, name, isLearner, facts?.revision]),
   );

@@ -1,45 +1,53 @@
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
-import type { Member } from './observation.ts';
+import type { EtcdMember } from './observation.ts';
 
-/** How `etcdctl` is to reach the members, as the user has said it. */
+/** The user's connection settings, to be repeated in suggested `etcdctl` commands. */
 export interface EtcdctlOptions {
-  /** Names without dashes, such as `cacert`, and their values. */
+  /** Flag values by name without the dashes, such as `cacert`. */
   readonly flags: Readonly<Record<string, string>>;
-  /** Names whose variables are set, such as `endpoints` for ETCDCTL_ENDPOINTS. */
+  /** Flags that are set through the environment, such as `endpoints` for `ETCDCTL_ENDPOINTS`. */
   readonly variables: readonly string[];
 }
 
-/** A command that can be pasted. `etcdctl` ends if a flag and its variable are both there, so a variable is replaced. */
-export function etcdctlCommand(
+/**
+ * Formats an `etcdctl` command that can be pasted. `etcdctl` exits if both a flag and its environment variable are
+ * set, so such a variable is overridden instead.
+ */
+export function formatEtcdctlCommand(
   { flags, variables }: EtcdctlOptions,
-  members: readonly Member[],
+  members: readonly EtcdMember[],
   command: string,
 ): string {
-  const endpoints = members.map(endpointOf).join(',');
+  const endpoints = members.map(getGrpcEndpoint).join(',');
   const all = Object.entries({ endpoints, ...flags }).filter(([, value]) => value !== '');
-  const replaced = all.filter(([name]) => variables.includes(name));
-  const given = all.filter(([name]) => !variables.includes(name));
+  const asVariables = all.filter(([name]) => variables.includes(name));
+  const asFlags = all.filter(([name]) => !variables.includes(name));
   return [
-    ...replaced.map(([name, value]) => `${variableOf(name)}=${quoteShellArg(value)}`),
+    ...asVariables.map(([name, value]) => `${toEnvironmentVariable(name)}=${quoteShellArg(value)}`),
     'etcdctl',
-    ...given.map(([name, value]) => `--${name}=${quoteShellArg(value)}`),
+    ...asFlags.map(([name, value]) => `--${name}=${quoteShellArg(value)}`),
     command,
   ].join(' ');
 }
 
-/** For a cluster that has refused this client. `etcdctl` asks for the password. ETCDCTL_USER was not tried, so it stays. */
-export function asRoot(options: EtcdctlOptions): EtcdctlOptions {
+/**
+ * Adds `--user=root`, for a cluster that has rejected this client; `etcdctl` prompts for the password. Keeps
+ * `ETCDCTL_USER` if it is set, because that user was not tried.
+ */
+export function addRootUser(options: EtcdctlOptions): EtcdctlOptions {
   return options.variables.includes('user')
     ? options
     : { ...options, flags: { ...options.flags, user: 'root' } };
 }
 
-function variableOf(name: string): string {
+function toEnvironmentVariable(name: string): string {
   return `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`;
 }
 
-/** With `--listen-client-http-urls`, a member answers HTTP at another port of its machine than `etcdctl`. */
-function endpointOf({ url, clientUrls }: Member): string {
+/**
+ * Returns the URL for `etcdctl`. With `--listen-client-http-urls`, a member serves HTTP and gRPC on different ports.
+ */
+function getGrpcEndpoint({ url, clientUrls }: EtcdMember): string {
   if (clientUrls.includes(url)) return url;
   return clientUrls.find((each) => new URL(each).hostname === new URL(url).hostname) ?? url;
 }

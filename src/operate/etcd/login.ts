@@ -2,22 +2,22 @@ import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import type { MemberClient } from './member-client.ts';
-import { loginRequest } from './requests.ts';
+import { buildLoginRequest } from './requests.ts';
 
 const TIMEOUT_MS = 2_500;
 
-/** Between two attempts. Each may write an entry, even if nobody hears of it. */
-const INTERVAL_MS = 5_000;
+/** Minimum time between login attempts. Each may append a log entry, even if no response arrives. */
+const RETRY_INTERVAL_MS = 5_000;
 
-/** Logs in to a cluster when its members ask for it. */
-export class Login {
+/** Obtains and renews an etcd auth token on demand. */
+export class EtcdLogin {
   readonly #user: { readonly name: string; readonly password: string };
   readonly #client: Pick<MemberClient, 'send'>;
   readonly #urls: readonly string[];
   #token: string | undefined;
   #count = 0;
-  #asking: Promise<void> | undefined;
-  #askedMs = Number.NEGATIVE_INFINITY;
+  #pendingLogin: Promise<void> | undefined;
+  #lastAttemptMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     client: Pick<MemberClient, 'send'>,
@@ -29,35 +29,35 @@ export class Login {
     this.#urls = urls;
   }
 
-  /** Undefined before the first login. */
+  /** The current token; undefined before the first login. */
   get token(): string | undefined {
     return this.#token;
   }
 
-  /** How many entries this has written to the log of the cluster. */
+  /** The number of successful logins, each of which appended an entry to the cluster's log. */
   get count(): number {
     return this.#count;
   }
 
-  /** Gets another token than the refused one. Throws `not-permitted` if the members do not accept the name or password. */
-  async renew(refused: string | undefined): Promise<void> {
-    // All members refuse it, but one login is enough.
-    if (this.#token !== refused) return;
-    if (this.#asking === undefined && performance.now() - this.#askedMs >= INTERVAL_MS) {
-      this.#askedMs = performance.now();
-      this.#asking = this.#ask().finally(() => {
-        this.#asking = undefined;
+  /** Replaces `rejectedToken` with a new token. Throws `not-permitted` if the name or password is rejected. */
+  async renew(rejectedToken: string | undefined): Promise<void> {
+    // Already renewed: every member rejects the old token, but one login is enough.
+    if (this.#token !== rejectedToken) return;
+    if (this.#pendingLogin === undefined && performance.now() - this.#lastAttemptMs >= RETRY_INTERVAL_MS) {
+      this.#lastAttemptMs = performance.now();
+      this.#pendingLogin = this.#authenticate().finally(() => {
+        this.#pendingLogin = undefined;
       });
     }
-    await this.#asking;
+    await this.#pendingLogin;
   }
 
-  async #ask(): Promise<void> {
+  async #authenticate(): Promise<void> {
     const { name, password } = this.#user;
-    const request = loginRequest(name, password);
+    const request = buildLoginRequest(name, password);
     for (const url of this.#urls) {
       const exchange = await this.#client.send(url, request, { timeoutMs: TIMEOUT_MS });
-      // Without a leader, a member cannot tell.
+      // Try the next member: one without a leader cannot authenticate.
       if (exchange.type === 'failed' || exchange.status >= 500) continue;
       const json = tryParseJsonBytes(exchange.body);
       const token = getField(json, 'token');

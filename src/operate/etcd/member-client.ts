@@ -8,38 +8,42 @@ import { lookUpHost } from '../../net/http/name-lookup.ts';
 import type { Validity } from '../../net/tls/validity.ts';
 import type { MemberRequest } from './requests.ts';
 
-/** Certificates in PEM. Without `ca`, the authorities of the system count. */
+/** TLS options, with certificates in PEM. Without `ca`, the system's certificate authorities are trusted. */
 export type MemberTls = Pick<AgentOptions, 'ca' | 'cert' | 'key' | 'rejectUnauthorized'>;
 
-/** Only a new handshake shows that a certificate was renewed, or has expired. */
+/**
+ * Interval at which TLS connections are reopened. Only a new handshake shows that a certificate was renewed or has
+ * expired.
+ */
 const HANDSHAKE_INTERVAL_MS = 60_000;
 
-interface Connection {
-  /** When its sockets were last replaced, by the monotonic clock. */
+interface MemberConnection {
+  /** When the sockets were last replaced, on the monotonic clock. */
   renewedMs: number;
   readonly agent: PlainAgent;
-  /** Of the certificate that the member has shown. */
+  /** The validity period of the certificate that the member presented. */
   validity?: Validity;
 }
 
 /**
- * Sends requests to members. It keeps one connection to each, because a TLS handshake costs a member more than an answer.
+ * Sends HTTP requests to etcd members. Keeps one connection to each, because a TLS handshake costs a member more than
+ * a response.
  */
 export class MemberClient {
   readonly #tls: MemberTls;
-  readonly #connections = new Map<string, Connection>();
+  readonly #connections = new Map<string, MemberConnection>();
 
   constructor(tls: MemberTls = {}) {
     this.#tls = tls;
   }
 
-  /** Never rejects. */
+  /** Sends one request. Never rejects: a failure is returned as an `ExchangeResult`. */
   async send(
     url: string,
     request: MemberRequest,
     { timeoutMs, token }: { readonly timeoutMs: number; readonly token?: string | undefined },
   ): Promise<ExchangeResult> {
-    const connection = this.#connectionTo(url);
+    const connection = this.#getConnection(url);
     const { agent, validity, renewedMs } = connection;
     if (validity !== undefined && performance.now() - renewedMs >= HANDSHAKE_INTERVAL_MS) {
       connection.renewedMs = performance.now();
@@ -55,15 +59,15 @@ export class MemberClient {
       responseBytesMax: bytesMax,
     };
     const exchange = await sendHttpRequest({ findAgent: () => agent, cluster: undefined }, url, call);
-    // The member may have closed the connection while it was not used.
+    // Retry a read once: the member may have closed the idle connection.
     const isBroken = exchange.type === 'failed' && exchange.code === 'ECONNRESET';
     return isBroken && request.writes !== true
       ? sendHttpRequest({ findAgent: () => agent, cluster: undefined }, url, call)
       : exchange;
   }
 
-  /** How long the certificate of a member is valid; undefined without TLS. */
-  validityOf(url: string): Validity | undefined {
+  /** Returns the validity period of a member's certificate; undefined without TLS. */
+  getCertificateValidity(url: string): Validity | undefined {
     return this.#connections.get(url)?.validity;
   }
 
@@ -71,19 +75,19 @@ export class MemberClient {
     for (const { agent } of this.#connections.values()) agent.destroy();
   }
 
-  #connectionTo(url: string): Connection {
+  #getConnection(url: string): MemberConnection {
     const known = this.#connections.get(url);
     if (known !== undefined) return known;
     const options = { keepAlive: true, lookup: lookUpHost };
-    const check = (host: string, certificate: PeerCertificate): Error | undefined => {
+    const checkIdentity = (host: string, certificate: PeerCertificate): Error | undefined => {
       const { valid_from, valid_to } = certificate;
       connection.validity = { startsMs: Date.parse(valid_from), endsMs: Date.parse(valid_to) };
       return checkServerIdentity(host, certificate);
     };
-    const connection: Connection = {
+    const connection: MemberConnection = {
       renewedMs: performance.now(),
       agent: url.startsWith('https:')
-        ? new Agent({ ...options, ...this.#tls, checkServerIdentity: check, maxCachedSessions: 0 })
+        ? new Agent({ ...options, ...this.#tls, checkServerIdentity: checkIdentity, maxCachedSessions: 0 })
         : new PlainAgent(options),
     };
     this.#connections.set(url, connection);

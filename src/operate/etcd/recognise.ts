@@ -1,56 +1,60 @@
+// Detects which program listens at the given addresses: etcd, one of our own nodes, or Consul, Nomad or Vault.
+
 import { HTTP2_ONLY_CODE } from '../../client/http-call.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { MemberClient, type MemberTls } from './member-client.ts';
-import { metricsIn } from './metrics.ts';
-import { type OtherProgram, otherProgramAt } from './other-programs.ts';
-import { REQUESTS } from './requests.ts';
+import { parsePrometheusText } from './metrics.ts';
+import { type HashicorpStatus, probeHashicorpServer } from './other-programs.ts';
+import { ETCD_REQUESTS } from './requests.ts';
 
 const TIMEOUT_MS = 1_000;
 
-/** Registered for etcd. If nothing answers, it is the only hint at the program. */
+/** etcd's registered port. If nothing responds, it is the only hint that the program is etcd. */
 const ETCD_PORT = '2379';
 
 /**
- * The addresses if etcd answers at one of them, else undefined. Ends with the first answer, because a cluster has one program.
- * Throws `not-permitted` if the program there asks for a certificate, and there is none, and `unreachable` if all that answers
- * is gRPC. Throws `unsupported`, with their state, if only Consul, Nomad or Vault answer.
+ * Returns the addresses to use if etcd responds at one of them, otherwise undefined. The first conclusive response
+ * decides, because all members run the same program.
+ *
+ * Throws `not-permitted` if the server requires a client certificate and none was given, `unreachable` if it speaks
+ * only gRPC, and `unsupported`, with their state, if only Consul, Nomad or Vault respond.
  */
-export async function etcdAt(
+export async function detectEtcd(
   urls: readonly string[],
   tls: MemberTls,
 ): Promise<readonly string[] | undefined> {
-  // The name of a program is no secret, and the authority of its certificate may not be known yet.
+  // Skip certificate verification: the program's name is not a secret, and the CA may not be known yet.
   const client = new MemberClient({ ...tls, rejectUnauthorized: false });
   let hasAnswer = false;
   let grpcUrl: string | undefined;
-  const trusting = new MemberClient(tls);
-  const others = new Map<string, OtherProgram>();
-  const asking = urls.map(async (url) => {
-    const answer = await askVersion(client, url);
-    // etcd closes such a connection without a word; nodes of this program answer.
+  const verifyingClient = new MemberClient(tls);
+  const others = new Map<string, HashicorpStatus>();
+  const probes = urls.map(async (url) => {
+    const answer = await probeVersion(client, url);
+    // etcd closes a plain HTTP connection to a TLS port without a response, whereas our own nodes respond.
     const isClosed = answer === 'closed' && url.startsWith('http:');
-    const secure = isClosed ? await askVersion(client, withTls(url)) : answer;
-    // With TLS 1.3, a program refuses a client without a certificate after the connection was made.
-    if (secure === 'closed' && tls.cert === undefined) return 'certificate' as const;
-    hasAnswer ||= secure !== undefined;
-    if (secure === 'grpc') grpcUrl = url;
-    if (secure === 'other') {
-      const at = isClosed ? withTls(url) : url;
-      const getWith = (sender: MemberClient) => (path: string) =>
-        sender.send(at, { ...REQUESTS.version, path }, { timeoutMs: TIMEOUT_MS });
-      const other = await otherProgramAt(at, getWith(client), getWith(trusting));
+    const finalAnswer = isClosed ? await probeVersion(client, toHttpsUrl(url)) : answer;
+    // With TLS 1.3, a server rejects a client without a certificate only after the connection is established.
+    if (finalAnswer === 'closed' && tls.cert === undefined) return 'certificate' as const;
+    hasAnswer ||= finalAnswer !== undefined;
+    if (finalAnswer === 'grpc') grpcUrl = url;
+    if (finalAnswer === 'other') {
+      const probeUrl = isClosed ? toHttpsUrl(url) : url;
+      const createGetter = (sender: MemberClient) => (path: string) =>
+        sender.send(probeUrl, { ...ETCD_REQUESTS.version, path }, { timeoutMs: TIMEOUT_MS });
+      const other = await probeHashicorpServer(probeUrl, createGetter(client), createGetter(verifyingClient));
       if (other !== undefined) others.set(url, other);
     }
-    if (typeof secure !== 'boolean') throw new Error('no answer');
-    return !secure ? ('node' as const) : isClosed ? urls.map(withTls) : urls;
+    if (typeof finalAnswer !== 'boolean') throw new Error('no answer');
+    return !finalAnswer ? ('node' as const) : isClosed ? urls.map(toHttpsUrl) : urls;
   });
-  const found = await Promise.any(asking).catch(() => undefined);
+  const found = await Promise.any(probes).catch(() => undefined);
   client.close();
-  trusting.close();
+  verifyingClient.close();
   if (found === 'node') return undefined;
-  if (found === undefined && others.size > 0) throw onlyOthers(urls, others);
+  if (found === undefined && others.size > 0) throw createUnsupportedProgramError(urls, others);
   if (found === undefined && grpcUrl !== undefined)
     throw new RaftError(
       'unreachable',
@@ -63,14 +67,17 @@ export async function etcdAt(
   if (found !== 'certificate') return found;
   throw new RaftError(
     'not-permitted',
-    `${urls.map(withTls).join(', ')} ${urls.length === 1 ? 'asks' : 'ask'} for the certificate of a client.`,
+    `${urls.map(toHttpsUrl).join(', ')} ${urls.length === 1 ? 'asks' : 'ask'} for the certificate of a client.`,
     {
       suggestions: ['Of etcd: --cacert FILE --cert FILE --key FILE. Of a node of this program: --tls FILE'],
     },
   );
 }
 
-function onlyOthers(urls: readonly string[], others: ReadonlyMap<string, OtherProgram>): RaftError {
+function createUnsupportedProgramError(
+  urls: readonly string[],
+  others: ReadonlyMap<string, HashicorpStatus>,
+): RaftError {
   const sentences = urls.map((url) => others.get(url)?.sentence ?? `The state of ${url} is unknown.`);
   return new RaftError(
     'unsupported',
@@ -81,24 +88,27 @@ function onlyOthers(urls: readonly string[], others: ReadonlyMap<string, OtherPr
   );
 }
 
-/** Whether etcd answers; undefined if nothing does. Nodes of this program answer in JSON, so without it, it is `other`. */
-async function askVersion(
+/**
+ * Requests `/version`. Returns true for etcd, false for any other JSON response (as from our own nodes), `other` for
+ * a program that does not respond with JSON, and undefined if nothing responds.
+ */
+async function probeVersion(
   client: MemberClient,
   url: string,
 ): Promise<boolean | 'closed' | 'grpc' | 'other' | undefined> {
-  const exchange = await client.send(url, REQUESTS.version, { timeoutMs: TIMEOUT_MS });
+  const exchange = await client.send(url, ETCD_REQUESTS.version, { timeoutMs: TIMEOUT_MS });
   if (exchange.type === 'answered') {
     const json = tryParseJsonBytes(exchange.body);
     if (json !== undefined) return getField(json, 'etcdserver') !== undefined;
-    // An address of --listen-metrics-urls has no version.
-    const metrics = await client.send(url, REQUESTS.metrics, { timeoutMs: TIMEOUT_MS });
+    // An address from `--listen-metrics-urls` does not serve `/version`.
+    const metrics = await client.send(url, ETCD_REQUESTS.metrics, { timeoutMs: TIMEOUT_MS });
     if (metrics.type === 'failed') return undefined;
-    return metricsIn(decodeUtf8(metrics.body)) === undefined ? 'other' : true;
+    return parsePrometheusText(decodeUtf8(metrics.body)) === undefined ? 'other' : true;
   }
   if (exchange.code === HTTP2_ONLY_CODE) return 'grpc';
   return exchange.sent && exchange.cause === 'connection' ? 'closed' : undefined;
 }
 
-function withTls(url: string): string {
+function toHttpsUrl(url: string): string {
   return url.replace(/^http:/, 'https:');
 }

@@ -1,25 +1,31 @@
 import type { Finding } from '../health/finding.ts';
-import type { Member, Observation } from './observation.ts';
+import type { EtcdMember, EtcdObservation } from './observation.ts';
 
-export interface RuleContext {
-  /** Members that already have a problem, which may be the cause of others. */
-  readonly explained: ReadonlySet<Member>;
-  /** A command of etcd for these members that can be pasted. */
-  readonly etcdctl: (members: readonly Member[], command: string) => string;
+export interface EtcdRuleContext {
+  /** Members for which an earlier rule found a problem, which may be the cause of later ones. */
+  readonly explained: ReadonlySet<EtcdMember>;
+  /** Formats an `etcdctl` command for these members that can be pasted. */
+  readonly etcdctl: (members: readonly EtcdMember[], command: string) => string;
 }
 
-/** Finds problems in an observation. */
-export type Rule = (observation: Observation, context: RuleContext) => readonly Finding[];
+/** Finds one kind of problem in an observation of an etcd cluster. */
+export type EtcdRule = (observation: EtcdObservation, context: EtcdRuleContext) => readonly Finding[];
 
-/** The members as a command should go through them: the leader last, because clients notice it most. */
-export function leaderLast({ members, leader }: Observation): readonly Member[] {
+/**
+ * Returns the running members in the order for a rolling operation: the leader last, because clients notice its pause
+ * most.
+ */
+export function listRunningLeaderLast({ members, leader }: EtcdObservation): readonly EtcdMember[] {
   const running = members.filter(({ facts }) => facts !== null);
   return [...running.filter((member) => member !== leader), ...running.filter((member) => member === leader)];
 }
 
-/** The member to which a command for the whole cluster goes: the leader, else one that runs. */
-export function anyOf(observation: Observation): readonly Member[] {
-  return leaderLast(observation)
+/**
+ * Returns the member to send a cluster-wide command to: the leader, or else a running voter. The list has at most one
+ * element.
+ */
+export function pickCommandTarget(observation: EtcdObservation): readonly EtcdMember[] {
+  return listRunningLeaderLast(observation)
     .filter(({ isLearner }) => !isLearner)
     .slice(-1);
 }

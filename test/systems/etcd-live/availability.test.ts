@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { MemberStatus } from '../../../src/operate/etcd/answers.ts';
-import { metricsIn } from '../../../src/operate/etcd/metrics.ts';
-import { type MemberAnswer, observe } from '../../../src/operate/etcd/observation.ts';
-import { buildOverview } from '../../../src/operate/etcd/overview.ts';
+import type { EtcdStatus } from '../../../src/operate/etcd/answers.ts';
+import { parsePrometheusText } from '../../../src/operate/etcd/metrics.ts';
+import { buildEtcdObservation, type MemberPollResult } from '../../../src/operate/etcd/observation.ts';
+import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
 
 const NAMES = ['m1', 'm2', 'm3'];
 const MEMBERS = NAMES.map((name) => {
@@ -28,8 +28,8 @@ function runs(
   leaderId: string | null,
   connected: readonly string[],
   { hears, keepAlives = 8 }: Traffic = {},
-): MemberAnswer {
-  const status: MemberStatus = {
+): MemberPollResult {
+  const status: EtcdStatus = {
     id: name,
     clusterId: 'c',
     version: '3.5.30',
@@ -53,25 +53,35 @@ function runs(
         `etcd_network_peer_received_bytes_total{From="${from}"} ${atMs === 0 ? 60 : 60 + 30 * keepAlives}`,
     );
     const leads = `etcd_server_is_leader ${leaderId === name ? 1 : 0}`;
-    const metrics = metricsIn(['etcd_server_has_leader 1', leads, ...peers, ...received].join('\n'));
+    const metrics = parsePrometheusText(
+      ['etcd_server_has_leader 1', leads, ...peers, ...received].join('\n'),
+    );
     return metrics === undefined ? [] : { atMs, metrics };
   });
   return { url: `http://${name}:2379`, status, members: MEMBERS, readings };
 }
 
-function fails(name: string, type: 'refused' | 'silent' | 'unreachable'): MemberAnswer {
+function fails(name: string, type: 'refused' | 'silent' | 'unreachable'): MemberPollResult {
   return { url: `http://${name}:2379`, readings: [], failure: { type, reason: 'it is tested' } };
 }
 
-function verdict(...answers: readonly MemberAnswer[]) {
+function verdict(...answers: readonly MemberPollResult[]) {
   const past = { leaderForMs: null, events: [] };
-  const { writes, leader, problems } = buildOverview(observe(answers, 0), past, () => 'etcdctl');
+  const { writes, leader, problems } = buildEtcdOverview(
+    buildEtcdObservation(answers, 0),
+    past,
+    () => 'etcdctl',
+  );
   return { writes, leader, codes: problems.map(({ code }) => code) };
 }
 
-function tolerated(...answers: readonly MemberAnswer[]) {
+function tolerated(...answers: readonly MemberPollResult[]) {
   const past = { leaderForMs: null, events: [] };
-  const { toleratedFailures, problems } = buildOverview(observe(answers, 0), past, () => 'etcdctl');
+  const { toleratedFailures, problems } = buildEtcdOverview(
+    buildEtcdObservation(answers, 0),
+    past,
+    () => 'etcdctl',
+  );
   return [toleratedFailures, ...problems.map(({ message }) => message)];
 }
 
@@ -176,7 +186,7 @@ it('a member that was removed is none, although it still runs', () => {
 it('a database at its quota takes no write, although the alarm was turned off', () => {
   const reached = [0, 300].map((free) => {
     const answer = runs('m1', 'm1', []);
-    const metrics = metricsIn('etcd_server_has_leader 1\netcd_server_quota_backend_bytes 16777216');
+    const metrics = parsePrometheusText('etcd_server_has_leader 1\netcd_server_quota_backend_bytes 16777216');
     const status = answer.status && { ...answer.status, dbBytes: 16_777_216 - free };
     const readings = metrics === undefined ? [] : [{ atMs: 0, metrics }];
     return verdict({ ...answer, members: MEMBERS.slice(0, 1), status, readings });
@@ -230,8 +240,12 @@ it('a given address that fails is reported, unless it may be that of a missing m
   expect(verdict(m1, m2, fails('m3', 'refused'), fails('alias', 'refused')).codes).toEqual(['node-down']);
 });
 
-function advice(...answers: readonly MemberAnswer[]): string {
-  const { problems } = buildOverview(observe(answers, 0), { leaderForMs: null, events: [] }, () => 'etcdctl');
+function advice(...answers: readonly MemberPollResult[]): string {
+  const { problems } = buildEtcdOverview(
+    buildEtcdObservation(answers, 0),
+    { leaderForMs: null, events: [] },
+    () => 'etcdctl',
+  );
   return problems.flatMap(({ suggestions }) => suggestions).join('\n');
 }
 
@@ -283,7 +297,7 @@ it.each([
 ])(
   'earlier changes of the leader count only if frequent and maybe recent: %i s, readings %j',
   (seconds, times, messages) => {
-    const metrics = metricsIn(
+    const metrics = parsePrometheusText(
       `etcd_server_has_leader 1\netcd_server_leader_changes_seen_total 7\nprocess_start_time_seconds ${-seconds}`,
     );
     const readings = times.flatMap((atMs) => (metrics === undefined ? [] : { atMs, metrics }));

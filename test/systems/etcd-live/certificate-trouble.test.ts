@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
-import { clientCertificateTrouble } from '../../../src/operate/etcd/certificate-trouble.ts';
+import { diagnoseClientCertificate } from '../../../src/operate/etcd/certificate-trouble.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 it('names what is wrong with the certificate that members do not accept', async () => {
@@ -18,7 +18,7 @@ it('names what is wrong with the certificate that members do not accept', async 
     await authority.issue({ ...client, days: -2 }),
     await foreign.issue(client),
   ];
-  expect(certificates.map((cert) => clientCertificateTrouble({ cert, ca }))).toEqual([
+  expect(certificates.map((cert) => diagnoseClientCertificate({ cert, ca }))).toEqual([
     undefined,
     expect.stringMatching(/^it expired on \d{4}-\d\d-\d\d$/),
     'it is not from the authority in --cacert',

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { askMember } from '../../../src/operate/etcd/ask-member.ts';
-import { type DataHash, observe } from '../../../src/operate/etcd/observation.ts';
-import { buildOverview } from '../../../src/operate/etcd/overview.ts';
-import { REQUESTS } from '../../../src/operate/etcd/requests.ts';
+import { pollMember } from '../../../src/operate/etcd/ask-member.ts';
+import { buildEtcdObservation, type DataHash } from '../../../src/operate/etcd/observation.ts';
+import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
+import { ETCD_REQUESTS } from '../../../src/operate/etcd/requests.ts';
 
 const NAMES = ['m1', 'm2', 'm3'];
 
@@ -18,7 +18,11 @@ function saidAbout(hashes: readonly DataHash[]): string | undefined {
     const status = { id: name, clusterId: 'c', version: '3.5.30', leaderId: 'm3', ...index, ...rest };
     return { url: `http://${name}:2379`, status, members, readings: [], hash: hashes[i] };
   });
-  const overview = buildOverview(observe(answers, 0), { leaderForMs: null, events: [] }, () => 'etcdctl');
+  const overview = buildEtcdOverview(
+    buildEtcdObservation(answers, 0),
+    { leaderForMs: null, events: [] },
+    () => 'etcdctl',
+  );
   return overview.problems.find(({ code }) => code === 'states-differ')?.message;
 }
 
@@ -38,17 +42,17 @@ it.each([
 it('a hash is asked for again in the next round, and forgotten with the alarm', async () => {
   let hash = 0;
   let errors = ['alarm:CORRUPT '];
-  const client: Parameters<typeof askMember>[0] = {
-    validityOf: () => undefined,
+  const client: Parameters<typeof pollMember>[0] = {
+    getCertificateValidity: () => undefined,
     send: async (_, { path }) => {
       const header = { member_id: '1', cluster_id: '2', revision: '62' };
       const body =
-        path === REQUESTS.hash.path ? { header, hash: ++hash } : { header, version: '3.5.30', errors };
+        path === ETCD_REQUESTS.hash.path ? { header, hash: ++hash } : { header, version: '3.5.30', errors };
       return { type: 'answered', status: 200, headers: {}, body: encodeUtf8(JSON.stringify(body)) };
     },
   };
-  const ask = (before: Parameters<typeof askMember>[2], hashRound: number) =>
-    askMember(client, 'http://m1', before, { timeoutMs: 1_000, metricsAfterMs: 0, hashRound });
+  const ask = (before: Parameters<typeof pollMember>[2], hashRound: number) =>
+    pollMember(client, 'http://m1', before, { timeoutMs: 1_000, metricsAfterMs: 0, hashRound });
   const first = await ask(undefined, 1);
   expect(first.hash).toEqual({ round: 1, revision: '62', value: 1 });
   expect((await ask(first, 1)).hash).toEqual(first.hash);

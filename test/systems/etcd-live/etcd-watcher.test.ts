@@ -3,9 +3,9 @@ import { createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo, Server } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type EtcdTarget, EtcdWatcher } from '../../../src/operate/etcd/etcd-watcher.ts';
-import { etcdctlCommand } from '../../../src/operate/etcd/etcdctl.ts';
+import { formatEtcdctlCommand } from '../../../src/operate/etcd/etcdctl.ts';
 import { MemberClient } from '../../../src/operate/etcd/member-client.ts';
-import { etcdAt } from '../../../src/operate/etcd/recognise.ts';
+import { detectEtcd } from '../../../src/operate/etcd/recognise.ts';
 import { memberServer } from './member-server.ts';
 
 function watcherOf(target: Pick<EtcdTarget, 'urls' | 'login'>): EtcdWatcher {
@@ -38,7 +38,7 @@ describe('an address of etcd', () => {
         response.end(request.url === '/metrics' ? 'etcd_server_has_leader 1\n' : '404 page not found\n');
       }),
     );
-    expect(await etcdAt([url], {})).toEqual([url]);
+    expect(await detectEtcd([url], {})).toEqual([url]);
   });
 
   it('is assumed by its port if nothing answers', async () => {
@@ -46,13 +46,13 @@ describe('an address of etcd', () => {
       .spyOn(MemberClient.prototype, 'send')
       .mockResolvedValue({ type: 'failed', sent: false, cause: 'connection', reason: 'refused' });
     onTestFinished(() => send.mockRestore());
-    expect(await etcdAt(['http://m1:2379'], {})).toEqual(['http://m1:2379']);
-    expect(await etcdAt(['http://m1:2400'], {})).toBeUndefined();
+    expect(await detectEtcd(['http://m1:2379'], {})).toEqual(['http://m1:2379']);
+    expect(await detectEtcd(['http://m1:2400'], {})).toBeUndefined();
   });
 
   it('may have only gRPC', async () => {
     const url = await serverWith(createHttp2Server());
-    await expect(etcdAt([url], {})).rejects.toMatchObject({
+    await expect(detectEtcd([url], {})).rejects.toMatchObject({
       code: 'unreachable',
       message: `${url} answers only gRPC, as etcd does with --listen-client-http-urls.`,
     });
@@ -62,7 +62,7 @@ describe('an address of etcd', () => {
 describe('watching etcd', () => {
   it('sends only requests that write nothing', async () => {
     const { url, requests } = await memberServer();
-    expect(await etcdAt([url], {})).toEqual([url]);
+    expect(await detectEtcd([url], {})).toEqual([url]);
     const watcher = watcherOf({ urls: [url] });
     for (let looks = 0; looks < 3; looks++)
       expect(await watcher.poll(3_000)).toMatchObject({ writes: 'accepted', problems: [] });
@@ -97,11 +97,13 @@ describe('watching etcd', () => {
 
 it('a command replaces variables that are set, because etcdctl refuses a flag beside its variable', () => {
   const options = { flags: { cacert: '/etc/my ca.crt', user: 'root' }, variables: ['endpoints'] };
-  expect(etcdctlCommand(options, [], 'alarm disarm')).toBe(
+  expect(formatEtcdctlCommand(options, [], 'alarm disarm')).toBe(
     "etcdctl --cacert='/etc/my ca.crt' --user=root alarm disarm",
   );
-  const member = { url: 'http://a:1', clientUrls: [] } as unknown as Parameters<typeof etcdctlCommand>[1][0];
-  expect(etcdctlCommand({ flags: {}, variables: ['endpoints'] }, [member], 'defrag')).toBe(
+  const member = { url: 'http://a:1', clientUrls: [] } as unknown as Parameters<
+    typeof formatEtcdctlCommand
+  >[1][0];
+  expect(formatEtcdctlCommand({ flags: {}, variables: ['endpoints'] }, [member], 'defrag')).toBe(
     'ETCDCTL_ENDPOINTS=http://a:1 etcdctl defrag',
   );
 });
@@ -152,7 +154,7 @@ describe('an address of another program', () => {
     [/is not initialized/, 'vault status', vault({ sealed: true, initialized: false })],
     [/does not report Raft/, 'vault status', vault({ storage_type: 'file' })],
   ])('gives %s and %s', async (message, command, bodies) => {
-    await expect(etcdAt([await serving(bodies)], {})).rejects.toMatchObject({
+    await expect(detectEtcd([await serving(bodies)], {})).rejects.toMatchObject({
       code: 'unsupported',
       message: expect.stringMatching(message),
       suggestions: [expect.stringContaining(command)],
@@ -160,6 +162,8 @@ describe('an address of another program', () => {
   });
 
   it('does not hide a node at another address', async () => {
-    expect(await etcdAt([await serving(vault({})), await serving({ '/version': {} })], {})).toBeUndefined();
+    expect(
+      await detectEtcd([await serving(vault({})), await serving({ '/version': {} })], {}),
+    ).toBeUndefined();
   });
 });

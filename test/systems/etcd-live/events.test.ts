@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { eventsIn } from '../../../src/operate/etcd/events.ts';
-import { metricsIn } from '../../../src/operate/etcd/metrics.ts';
-import { observe } from '../../../src/operate/etcd/observation.ts';
-import { buildOverview } from '../../../src/operate/etcd/overview.ts';
+import { collectEtcdEvents } from '../../../src/operate/etcd/events.ts';
+import { parsePrometheusText } from '../../../src/operate/etcd/metrics.ts';
+import { buildEtcdObservation } from '../../../src/operate/etcd/observation.ts';
+import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
 import { recalled } from '../../../src/operate/monitor/timeline/recalled.ts';
 
 /** One member that started at 1 s, and leads or does not. */
@@ -11,19 +11,19 @@ function seenAt(atMs: number, leaderId: string | null) {
   const rest = { isLearner: false, dbBytes: 0, dbBytesInUse: 0, errors: [] };
   const status = { id: 'm1', clusterId: 'c', version: '3.5.30', leaderId, ...index, ...rest };
   const member = { id: 'm1', name: 'm1', peerUrls: [], clientUrls: ['http://m1'], isLearner: false };
-  const metrics = metricsIn('etcd_server_has_leader 1\nprocess_start_time_seconds 1');
+  const metrics = parsePrometheusText('etcd_server_has_leader 1\nprocess_start_time_seconds 1');
   const readings = metrics === undefined ? [] : [{ atMs: 0, metrics }];
-  return observe([{ url: 'http://m1', status, members: [member], readings }], atMs);
+  return buildEtcdObservation([{ url: 'http://m1', status, members: [member], readings }], atMs);
 }
 
 it('a new leader has its term, and no member has lost one because it started', () => {
   const now = seenAt(90_000, 'm1');
-  const events = eventsIn(now, seenAt(60_000, null));
+  const events = collectEtcdEvents(now, seenAt(60_000, null));
   expect(events).toMatchObject([
     { atMs: 90_000, node: 'm1', type: 'role', term: 7, message: 'became leader in term 7' },
     { atMs: 1_000, node: 'm1', type: 'started' },
   ]);
-  const overview = buildOverview(now, { leaderForMs: 0, events }, () => 'etcdctl');
+  const overview = buildEtcdOverview(now, { leaderForMs: 0, events }, () => 'etcdctl');
   const periods = overview.nodes.flatMap((node) => recalled(node, overview));
   expect(periods.map(({ phase }) => phase)).not.toContain('no-contact');
 });

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { Login } from '../../../src/operate/etcd/login.ts';
+import { EtcdLogin } from '../../../src/operate/etcd/login.ts';
 
 /** A login to members that answer the first request with this status, and the others with a token. */
 function loginWith(firstStatus: number) {
@@ -14,7 +14,7 @@ function loginWith(firstStatus: number) {
     const body = status === 200 ? { token: `token-${requests}` } : { message: 'etcdserver: it is tested' };
     return { type: 'answered', status, headers: {}, body: encodeUtf8(JSON.stringify(body)) } as const;
   };
-  const login = new Login({ send }, ['http://m1'], { name: 'root', password: 'secret' });
+  const login = new EtcdLogin({ send }, ['http://m1'], { name: 'root', password: 'secret' });
   const wait = () => {
     nowMs += 10_000;
   };

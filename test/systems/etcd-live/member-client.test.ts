@@ -5,7 +5,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { credentialsIn } from '../../../src/cli/cluster/find-cluster.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { MemberClient } from '../../../src/operate/etcd/member-client.ts';
-import { REQUESTS } from '../../../src/operate/etcd/requests.ts';
+import { ETCD_REQUESTS } from '../../../src/operate/etcd/requests.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 it('a renewed certificate is seen after a minute', async () => {
@@ -27,8 +27,8 @@ it('a renewed certificate is seen after a minute', async () => {
     server.close();
   });
   const daysLeft = async () => {
-    await client.send(url, REQUESTS.version, { timeoutMs: 10_000 });
-    return Math.round(((client.validityOf(url)?.endsMs ?? 0) - Date.now()) / 86_400_000);
+    await client.send(url, ETCD_REQUESTS.version, { timeoutMs: 10_000 });
+    return Math.round(((client.getCertificateValidity(url)?.endsMs ?? 0) - Date.now()) / 86_400_000);
   };
   expect(await daysLeft()).toBe(2);
   server.setSecureContext(renewed);

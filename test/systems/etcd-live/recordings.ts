@@ -2,10 +2,10 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import type { ExchangeResult } from '../../../src/net/http/exchange.ts';
-import { askMember } from '../../../src/operate/etcd/ask-member.ts';
-import { etcdctlCommand } from '../../../src/operate/etcd/etcdctl.ts';
-import { type MemberAnswer, observe } from '../../../src/operate/etcd/observation.ts';
-import { buildOverview } from '../../../src/operate/etcd/overview.ts';
+import { pollMember } from '../../../src/operate/etcd/ask-member.ts';
+import { formatEtcdctlCommand } from '../../../src/operate/etcd/etcdctl.ts';
+import { buildEtcdObservation, type MemberPollResult } from '../../../src/operate/etcd/observation.ts';
+import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
 import type { MemberRequest } from '../../../src/operate/etcd/requests.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
 
@@ -25,7 +25,7 @@ interface RecordedMember {
 
 /** The overview of a recorded cluster, from the recordings of one situation in the order of their time. */
 export async function recordedOverview(situation: string): Promise<ClusterOverview> {
-  const answers = new Map<string, MemberAnswer>();
+  const answers = new Map<string, MemberPollResult>();
   let atMs = 0;
   for (const moment of ['before', 'a', 'b']) {
     const metrics = metricsAt(situation, moment);
@@ -36,12 +36,12 @@ export async function recordedOverview(situation: string): Promise<ClusterOvervi
       atMs = 1000 * member.at;
       const client = clientOf(member, metrics.get(member.member));
       const options = { timeoutMs: 1_000, metricsAfterMs: 0, hashRound: 0 };
-      answers.set(member.url, await askMember(client, member.url, answers.get(member.url), options));
+      answers.set(member.url, await pollMember(client, member.url, answers.get(member.url), options));
     }
   }
   const past = { leaderForMs: null, events: [] };
-  return buildOverview(observe([...answers.values()], atMs), past, (members, command) =>
-    etcdctlCommand({ flags: {}, variables: [] }, members, command),
+  return buildEtcdOverview(buildEtcdObservation([...answers.values()], atMs), past, (members, command) =>
+    formatEtcdctlCommand({ flags: {}, variables: [] }, members, command),
   );
 }
 
@@ -66,7 +66,7 @@ function metricsAt(situation: string, moment: string): ReadonlyMap<string, strin
 
 function clientOf({ answers }: RecordedMember, metrics: string | undefined) {
   return {
-    validityOf: () => undefined,
+    getCertificateValidity: () => undefined,
     send: async (_: string, { method, path, body }: MemberRequest): Promise<ExchangeResult> => {
       const text = `${method} ${path}${body === undefined ? '' : ` ${body}`}`;
       const found = answers.find(({ request }) => request.replaceAll(': ', ':') === text) ?? answers[0];

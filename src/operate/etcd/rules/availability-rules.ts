@@ -1,3 +1,6 @@
+// Health rules for the availability of etcd: lost quorum, split brain, members that are down or partitioned, and
+// stale addresses.
+
 import {
   describeFailure,
   describeMissing,
@@ -5,43 +8,44 @@ import {
   names,
   type Suggestion,
 } from '../../health/finding.ts';
-import { availabilityOf, isDown, isOutOfReach, writesOf } from '../availability.ts';
-import { serverCertificateAdvice } from '../certificate-trouble.ts';
-import { isRunning, type Member, type Observation } from '../observation.ts';
-import { anyOf, type Rule } from '../rule.ts';
-import { getsNothing } from '../traffic.ts';
+import { classifyEtcdWrites, computeAvailability, isDown, isOutOfReach } from '../availability.ts';
+import { suggestServerCertificateFix } from '../certificate-trouble.ts';
+import { type EtcdMember, type EtcdObservation, isMemberRunning } from '../observation.ts';
+import { type EtcdRule, pickCommandTarget } from '../rule.ts';
+import { hasNoPeerTraffic } from '../traffic.ts';
 
-const WHICH_ONE: Suggestion = {
+const COMPARE_DATA_SUGGESTION: Suggestion = {
   text: 'raft status DIR DIR   # with copies of all data directories, if none comes back: which one to continue from',
 };
 
-const OTHERS: Suggestion = {
+const MORE_ENDPOINTS_SUGGESTION: Suggestion = {
   text: 'If it has other members, give their addresses too: --endpoints URL,URL',
 };
 
-const WAITING: Suggestion = {
+const STARTUP_WAIT_SUGGESTION: Suggestion = {
   text: 'After a start, etcd answers only once it reaches a majority. Its log shows what prevents that, such as an expired peer certificate.',
 };
 
-/** Addresses that belong to another cluster. Everything else is said about one cluster. */
-export const otherClusters: Rule = ({ strangers, clusterId }) => {
-  if (strangers.length === 0) return [];
-  const urls = strangers.map(({ url }) => url).join(', ');
-  const ids = [...new Set(strangers.map(({ status }) => status?.clusterId))].join(', ');
+/** Reports given addresses that belong to another cluster. All other rules look at one cluster only. */
+export const findOtherEtcdClusters: EtcdRule = ({ otherClusterAnswers, clusterId }) => {
+  if (otherClusterAnswers.length === 0) return [];
+  const urls = otherClusterAnswers.map(({ url }) => url).join(', ');
+  const ids = [...new Set(otherClusterAnswers.map(({ status }) => status?.clusterId))].join(', ');
   const message = `The addresses belong to different clusters: ${urls} to ${ids}, the others to ${clusterId}, which is shown.`;
   return [
     { code: 'other-cluster', nodes: [], message, next: [{ text: 'Give the addresses of one cluster.' }] },
   ];
 };
 
-/** Two parts of one cluster commit writes. Which of them matter, only the operator knows. */
-export const splitBrain: Rule = ({ splitOff, members }) => {
+/** Reports two parts of one cluster that both commit writes. Only the operator knows which part to keep. */
+export const findSplitBrain: EtcdRule = ({ splitOff, members }) => {
   if (splitOff.length === 0) return [];
-  const running = members.filter(isRunning);
+  const running = members.filter(isMemberRunning);
   const nodes = running.filter(({ answer }) => splitOff.includes(answer));
   const others = names(running.filter((member) => !nodes.includes(member)));
-  const part = nodes.length === splitOff.length ? names(nodes) : splitOff.map(({ url }) => url).join(', ');
-  const message = `The cluster has split: writes to ${part} do not reach ${others}. Each part has its own leader and member list, as after --force-new-cluster.`;
+  const splitOffNames =
+    nodes.length === splitOff.length ? names(nodes) : splitOff.map(({ url }) => url).join(', ');
+  const message = `The cluster has split: writes to ${splitOffNames} do not reach ${others}. Each part has its own leader and member list, as after --force-new-cluster.`;
   const next = [
     'Send all clients to one part. Stop the other part, and keep its data directories: they may have writes that exist nowhere else.',
     'raft log diff DIR DIR   # with a data directory of each part: shows where they differ',
@@ -49,47 +53,62 @@ export const splitBrain: Rule = ({ splitOff, members }) => {
   return [{ code: 'other-cluster', nodes, message, next: next.map((text) => ({ text })) }];
 };
 
-/** Too few voters take part in writes. */
-export const lostQuorum: Rule = (observation) => {
+/** Reports that too few voters take part in writes. */
+export const findLostEtcdQuorum: EtcdRule = (observation) => {
   const { members, alarms } = observation;
-  const { voters, quorum, serving } = availabilityOf(observation);
+  const { voters, quorum, serving } = computeAvailability(observation);
   const missing = members.filter(
-    (member) => !isRunning(member) && !member.isLearner && !isOutOfReach(member),
+    (member) => !isMemberRunning(member) && !member.isLearner && !isOutOfReach(member),
   );
   if (serving.length >= quorum || missing.length === 0) return [];
-  const running = members.filter((member) => isRunning(member) && !member.isLearner);
-  // The others can elect a leader.
+  const running = members.filter((member) => isMemberRunning(member) && !member.isLearner);
+  // Enough voters are up to elect a leader.
   if (running.length + members.filter(isOutOfReach).length >= quorum) return [];
-  // Then there is no list of the members.
+  // No member has returned the member list.
   if (running.length === 0 && members.every(({ peerUrls }) => peerUrls.length === 0)) {
     const message = `No member answers: ${describeMissing(missing)}.`;
-    const waiting = missing.some(({ probeFailure }) => probeFailure?.type === 'silent') ? [WAITING] : [];
-    const next = [OTHERS, ...waiting, ...bringBack(missing), WHICH_ONE];
+    const waiting = missing.some(({ probeFailure }) => probeFailure?.type === 'silent')
+      ? [STARTUP_WAIT_SUGGESTION]
+      : [];
+    const next = [
+      MORE_ENDPOINTS_SUGGESTION,
+      ...waiting,
+      ...suggestMemberRestarts(missing),
+      COMPARE_DATA_SUGGESTION,
+    ];
     return [{ code: 'no-quorum', nodes: missing, message, next }];
   }
-  const isKnown = writesOf({ ...observation, alarms: [] }) === 'refused';
+  const isKnown = classifyEtcdWrites({ ...observation, alarms: [] }) === 'refused';
   const why = `${describeMissing(missing)}, and ${quorum} of ${voters} voters are needed`;
   const message = isKnown
     ? `Writes are not possible: ${why}.`
-    : `It is unknown whether writes are possible: ${why}.${alone(running)}`;
+    : `It is unknown whether writes are possible: ${why}.${describeLeaderless(running)}`;
   const next = [
     ...(isKnown ? [] : [{ text: 'Run this command on the machine of a member that does not answer here.' }]),
-    ...bringBack(missing),
-    ...upgradeStopped(observation),
-    ...(isKnown && alarms.length === 0 && missing.some(({ hasStarted }) => hasStarted) ? [WHICH_ONE] : []),
+    ...suggestMemberRestarts(missing),
+    ...suggestIfUpgradeCrashed(observation),
+    ...(isKnown && alarms.length === 0 && missing.some(({ hasStarted }) => hasStarted)
+      ? [COMPARE_DATA_SUGGESTION]
+      : []),
   ];
   return [{ code: isKnown ? 'no-quorum' : 'out-of-reach', nodes: missing, message, next }];
 };
 
-/** Members that are cut off from this machine may still serve each other. */
-function alone(running: readonly Member[]): string {
+/**
+ * Returns a sentence if none of the responding members has a leader. Members that this host cannot reach may still
+ * have one.
+ */
+function describeLeaderless(running: readonly EtcdMember[]): string {
   if (running.length === 0 || running.some(({ facts }) => facts?.hasLeader === true)) return '';
   return ` ${names(running)} ${running.length === 1 ? 'has' : 'have'} no leader.`;
 }
 
-/** In a cluster that is being upgraded, one request of the new version ends the members of the old one. */
-function upgradeStopped({ members }: Observation): readonly Suggestion[] {
-  const newer = members.filter(isRunning).find(({ facts: { version, clusterVersion } }) => {
+/**
+ * Suggests a fix if an upgrade from 3.4 was in progress: a request that only the new version supports crashes the 3.4
+ * members.
+ */
+function suggestIfUpgradeCrashed({ members }: EtcdObservation): readonly Suggestion[] {
+  const newer = members.filter(isMemberRunning).find(({ facts: { version, clusterVersion } }) => {
     return clusterVersion === '3.4' && version !== null && !version.startsWith('3.4.');
   });
   if (newer === undefined) return [];
@@ -98,123 +117,139 @@ function upgradeStopped({ members }: Observation): readonly Suggestion[] {
   return [{ text }];
 }
 
-/** Members that do not answer, if the others can go on. */
-export const missingMembers: Rule = (observation, { explained }) => {
+/** Reports each unresponsive member that no earlier rule, such as the one for lost quorum, has explained. */
+export const findMissingMembers: EtcdRule = (observation, { explained }) => {
   const { members, leader } = observation;
   return members
-    .filter((member) => !isRunning(member) && member.hasStarted && !explained.has(member))
+    .filter((member) => !isMemberRunning(member) && member.hasStarted && !explained.has(member))
     .map((member): Finding => {
-      if (isOutOfReach(member)) return outOfReach(member, member === leader);
+      if (isOutOfReach(member)) return buildOutOfReachFinding(member, member === leader);
       const reason = describeFailure([member]);
       const isSilent = member.probeFailure?.type === 'silent';
-      // Then this machine is not the only one that gets no answer.
+      // The other members get no response either, so the fault is not on this host.
       const isLost = !isSilent && member.isConnected === false;
-      const seen = isLost ? ', and the other members get nothing from it' : '';
-      const led = member === leader ? `${member.name}, the last leader,` : member.name;
-      const then = member === leader ? ' There is no other leader yet.' : '';
+      const peersNote = isLost ? ', and the other members get nothing from it' : '';
+      const subject = member === leader ? `${member.name}, the last leader,` : member.name;
+      const leaderNote = member === leader ? ' There is no other leader yet.' : '';
       return {
         code: isSilent ? 'node-paused' : 'node-down',
         nodes: [member],
-        message: `${led} ${reason}${seen}.${then}`,
-        next: bringBack([member]),
+        message: `${subject} ${reason}${peersNote}.${leaderNote}`,
+        next: suggestMemberRestarts([member]),
       };
     });
 };
 
-function outOfReach(member: Member, isLeader: boolean): Finding {
-  const who = isLeader ? `the leader ${member.name}` : member.name;
-  const message = `This machine gets no response from ${who} (${member.probeFailure?.reason}), but the other members do.`;
+function buildOutOfReachFinding(member: EtcdMember, isLeader: boolean): Finding {
+  const subject = isLeader ? `the leader ${member.name}` : member.name;
+  const message = `This machine gets no response from ${subject} (${member.probeFailure?.reason}), but the other members do.`;
   const text =
-    serverCertificateAdvice(member.probeFailure, member.name) ??
+    suggestServerCertificateFix(member.probeFailure, member.name) ??
     `Give an address of ${member.name} that works from this machine, with --endpoints or --server.`;
   const next = [{ text }];
   return { code: 'out-of-reach', nodes: [member], message, next };
 }
 
-/** What brings back members that do not answer. How etcd is started, only their machines know. */
-function bringBack(missing: readonly Member[]): readonly Suggestion[] {
-  const kinds: readonly (readonly [Member[], (them: string) => readonly string[]])[] = [
+/**
+ * Suggests how to bring back unresponsive members. Gives no start command, because how etcd is started is unknown
+ * here.
+ */
+function suggestMemberRestarts(missing: readonly EtcdMember[]): readonly Suggestion[] {
+  const kinds: readonly (readonly [EtcdMember[], (memberNames: string) => readonly string[]])[] = [
     [
       missing.filter(({ probeFailure }) => probeFailure?.type === 'silent'),
-      (them) => [
-        `ps -o pid,stat,pcpu,args -C etcd   # on the machine of ${them}: T in STAT is a paused process, which kill -CONT PID resumes; else its log says what it waits for`,
+      (memberNames) => [
+        `ps -o pid,stat,pcpu,args -C etcd   # on the machine of ${memberNames}: T in STAT is a paused process, which kill -CONT PID resumes; else its log says what it waits for`,
       ],
     ],
     [
       missing.filter(({ probeFailure }) => ['refused', 'stranger'].includes(probeFailure?.type ?? '')),
-      (them) => [
-        `Start ${them} again.`,
+      (memberNames) => [
+        `Start ${memberNames} again.`,
         'raft log verify DIR   # with its data directory, if it ends again: finds damage',
       ],
     ],
     [
       missing.filter(({ probeFailure }) => probeFailure?.type === 'unreachable'),
-      (them) => [`Check the machine and the network of ${them}.`],
+      (memberNames) => [`Check the machine and the network of ${memberNames}.`],
     ],
     [
       missing.filter(({ probeFailure }) => probeFailure?.type === 'unresolved'),
-      (them) => [`Check the address of ${them}.`],
+      (memberNames) => [`Check the address of ${memberNames}.`],
     ],
   ];
   const certificates = missing.flatMap(
-    ({ name, probeFailure }) => serverCertificateAdvice(probeFailure, name) ?? [],
+    ({ name, probeFailure }) => suggestServerCertificateFix(probeFailure, name) ?? [],
   );
-  const texts = kinds.flatMap(([members, textsFor]) =>
-    members.length === 0 ? [] : textsFor(names(members)),
+  const texts = kinds.flatMap(([members, buildTexts]) =>
+    members.length === 0 ? [] : buildTexts(names(members)),
   );
   return [...texts, ...certificates].map((text) => ({ text }));
 }
 
-/** Members that run, but do not follow the leader of the others. */
-export const cutOff: Rule = (observation, { explained }) => {
+/** Reports running voters that do not follow the leader, or whose responses do not reach it. */
+export const findPartitionedMembers: EtcdRule = (observation, { explained }) => {
   const { leader, members } = observation;
-  if (leader === null || !isRunning(leader)) return [];
-  const { serving } = availabilityOf(observation);
-  const apart = members.filter(
+  if (leader === null || !isMemberRunning(leader)) return [];
+  const { serving } = computeAvailability(observation);
+  const partitioned = members.filter(
     (member) =>
-      isRunning(member) &&
+      isMemberRunning(member) &&
       !member.isLearner &&
       !member.isLate &&
       !explained.has(member) &&
       !serving.includes(member),
   );
-  if (apart.length === 0 || isDown(leader)) return [];
-  const [runs, does, it] = apart.length === 1 ? ['runs', 'does', 'it'] : ['run', 'do', 'them'];
+  if (partitioned.length === 0 || isDown(leader)) return [];
+  const [runs, does, it] = partitioned.length === 1 ? ['runs', 'does', 'it'] : ['run', 'do', 'them'];
   const disk = {
-    text: `iostat -x 1   # on the machine of ${names(apart)}: a disk that hangs looks the same`,
+    text: `iostat -x 1   # on the machine of ${names(partitioned)}: a disk that hangs looks the same`,
   };
-  const isLost = apart.every(({ isConnected }) => isConnected === false);
-  // It may follow the leader, which does not know that.
+  const isLost = partitioned.every(({ isConnected }) => isConnected === false);
+  // The member may be following the leader, with only its responses being lost.
   const message = isLost
-    ? `${names(apart)} ${runs}, but ${leader.name}, the leader, gets no answers from ${it}.`
-    : `${names(apart)} ${runs}, but ${does} not follow ${leader.name}, the leader.`;
-  return [{ code: 'partition', nodes: apart, message, next: [...tryPeers(apart[0], leader), disk] }];
+    ? `${names(partitioned)} ${runs}, but ${leader.name}, the leader, gets no answers from ${it}.`
+    : `${names(partitioned)} ${runs}, but ${does} not follow ${leader.name}, the leader.`;
+  return [
+    {
+      code: 'partition',
+      nodes: partitioned,
+      message,
+      next: [...suggestTwoWayPeerTest(partitioned[0], leader), disk],
+    },
+  ];
 };
 
-/** Followers that do not hear each other. Writes do not need that, but the election after the next failure does. */
-export const followersApart: Rule = (observation, { explained, etcdctl }) => {
-  const { apart } = availabilityOf(observation);
-  const [first, second] = apart;
-  if (first === undefined || apart.some((member) => explained.has(member))) return [];
-  // The follower that it misses is already reported as cut off.
-  if (second === undefined && [...explained].some(isRunning)) return [];
-  const closed = closedToPeers(observation);
-  if (closed !== undefined && !explained.has(closed) && !apart.includes(closed)) {
-    const message = `The other members cannot connect to ${closed.name} at ${closed.peerUrls.join(', ')}. If the leader fails, there may be no new one.`;
-    const update = etcdctl(anyOf(observation), `member update ${closed.id} --peer-urls=URL`);
-    const next = [...tryPeer(first, closed), { text: `${update}   # if ${closed.name} has another address` }];
-    return [{ code: 'partition', nodes: [closed], message, next }];
+/** Reports followers that do not hear from each other. Writes are not affected, but the next election is. */
+export const findDisconnectedFollowers: EtcdRule = (observation, { explained, etcdctl }) => {
+  const { disconnected } = computeAvailability(observation);
+  const [first, second] = disconnected;
+  if (first === undefined || disconnected.some((member) => explained.has(member))) return [];
+  // The follower that `first` does not hear from has already been reported as partitioned.
+  if (second === undefined && [...explained].some(isMemberRunning)) return [];
+  const unreachable = findMemberClosedToPeers(observation);
+  if (unreachable !== undefined && !explained.has(unreachable) && !disconnected.includes(unreachable)) {
+    const message = `The other members cannot connect to ${unreachable.name} at ${unreachable.peerUrls.join(', ')}. If the leader fails, there may be no new one.`;
+    const update = etcdctl(pickCommandTarget(observation), `member update ${unreachable.id} --peer-urls=URL`);
+    const next = [
+      ...suggestPeerTest(first, unreachable),
+      { text: `${update}   # if ${unreachable.name} has another address` },
+    ];
+    return [{ code: 'partition', nodes: [unreachable], message, next }];
   }
   const message =
     second === undefined
       ? `${first.name} gets nothing from another follower. If the leader fails, there may be no new one.`
-      : `${names(apart)} get nothing from each other. If the leader fails, there may be no new one.`;
-  return [{ code: 'partition', nodes: apart, message, next: tryPeers(first, second) }];
+      : `${names(disconnected)} get nothing from each other. If the leader fails, there may be no new one.`;
+  return [{ code: 'partition', nodes: disconnected, message, next: suggestTwoWayPeerTest(first, second) }];
 };
 
-/** A member that two or more others fail to connect to, and none succeeds. It can take part over its own connections. */
-function closedToPeers({ members }: Observation): Member | undefined {
-  const running = members.filter(isRunning);
+/**
+ * Returns a member that two or more peers fail to connect to, and none succeeds. It can still take part over its
+ * outgoing connections.
+ */
+function findMemberClosedToPeers({ members }: EtcdObservation): EtcdMember | undefined {
+  const running = members.filter(isMemberRunning);
   const links = running.flatMap(
     ({ answer }) => answer.readings.at(-1)?.metrics.get('etcd_network_active_peers') ?? [],
   );
@@ -224,21 +259,21 @@ function closedToPeers({ members }: Observation): Member | undefined {
   });
 }
 
-/** All members that are needed answer, but none leads. */
-export const noLeader: Rule = (observation) => {
+/** Reports that a quorum of voters responds but none is leader. */
+export const findMissingEtcdLeader: EtcdRule = (observation) => {
   const { members, leader, hasLeader } = observation;
-  const running = members.filter(isRunning).filter(({ isLearner }) => !isLearner);
-  if (hasLeader || leader !== null || running.length < availabilityOf(observation).quorum) return [];
-  const peers = tryPeers(running[0], running[1]);
-  // If packets are dropped, etcd still counts the connections as active.
-  const isApart = running.every(
-    ({ isConnected, answer }) => isConnected === false || getsNothing(answer.readings),
+  const running = members.filter(isMemberRunning).filter(({ isLearner }) => !isLearner);
+  if (hasLeader || leader !== null || running.length < computeAvailability(observation).quorum) return [];
+  const peers = suggestTwoWayPeerTest(running[0], running[1]);
+  // Also check the traffic: if packets are dropped, etcd still counts the connections as active.
+  const areDisconnected = running.every(
+    ({ isConnected, answer }) => isConnected === false || hasNoPeerTraffic(answer.readings),
   );
-  if (running.length > 1 && isApart) {
+  if (running.length > 1 && areDisconnected) {
     const message = `Writes are not possible: ${names(running)} run, but get nothing from each other.`;
     return [{ code: 'partition', nodes: running, message, next: peers }];
   }
-  // A member that waits for its disk does not notice that its leader has stepped down.
+  // A member that is blocked on its disk does not notice that its leader has stepped down.
   const stuck = running.filter(({ facts }) => facts.hasLeader);
   const message = 'No leader, although enough members run. Their answers do not show why.';
   const next = [
@@ -251,16 +286,19 @@ export const noLeader: Rule = (observation) => {
   return [{ code: 'no-leader', nodes: [], message, next }];
 };
 
-/** A connection may fail in one direction only. */
-function tryPeers(one: Member | undefined, other: Member | undefined): readonly Suggestion[] {
-  const [there, log] = tryPeer(one, other);
-  return [there, ...tryPeer(other, one).slice(0, 1), log].filter((each) => each !== undefined);
+/** Suggests testing the connection in both directions, because it may fail in only one. */
+function suggestTwoWayPeerTest(
+  one: EtcdMember | undefined,
+  other: EtcdMember | undefined,
+): readonly Suggestion[] {
+  const [forward, log] = suggestPeerTest(one, other);
+  return [forward, ...suggestPeerTest(other, one).slice(0, 1), log].filter((each) => each !== undefined);
 }
 
-function tryPeer(from: Member | undefined, to: Member | undefined): readonly Suggestion[] {
+function suggestPeerTest(from: EtcdMember | undefined, to: EtcdMember | undefined): readonly Suggestion[] {
   const [url] = to?.peerUrls ?? [];
   if (from === undefined || to === undefined || url === undefined) return [];
-  // Without a certificate, or with HTTP/2, a healthy peer closes the connection, which looks like a broken network.
+  // A healthy peer closes connections that lack a certificate or use HTTP/2, which would look like a network fault.
   const [tls, files] = url.startsWith('https:')
     ? ['--http1.1 --cacert CA --cert CERT --key KEY ', ', with the files in its --peer-* flags']
     : ['', ''];
@@ -274,8 +312,8 @@ function tryPeer(from: Member | undefined, to: Member | undefined): readonly Sug
   ];
 }
 
-/** Members that were cut off when they were removed, so that nobody has told them. */
-export const removedMembers: Rule = ({ removed }) =>
+/** Reports members that were partitioned when they were removed, and so are still running. */
+export const findRemovedMembers: EtcdRule = ({ removed }) =>
   removed.map(({ url }) => ({
     code: 'not-added',
     nodes: [],
@@ -283,17 +321,20 @@ export const removedMembers: Rule = ({ removed }) =>
     next: [{ text: 'Stop it, and move its data directory away.' }],
   }));
 
-/** Addresses that clients may still use. While a member is missing, they may be other addresses of that one. */
-export const unlistedAddresses: Rule = ({ unlisted, members }) =>
-  (members.every(isRunning) ? unlisted : []).map(({ url, failure }) => ({
+/**
+ * Reports unresponsive addresses that are not in the member list, but that clients may still use. Skipped while a
+ * member is missing, since they may belong to it.
+ */
+export const findUnlistedAddresses: EtcdRule = ({ unlisted, members }) =>
+  (members.every(isMemberRunning) ? unlisted : []).map(({ url, failure }) => ({
     code: 'out-of-reach',
     nodes: [],
     message: `${url} is not in the member list, and gives no response: ${failure?.reason}.`,
     next: [{ text: 'If its member was removed, take it out of the endpoints of all clients.' }],
   }));
 
-/** Members that were added, but have never run. They count as voters that are down. */
-export const neverStarted: Rule = (observation, { etcdctl }) =>
+/** Reports members that were added but have never started. They count as voters that are down. */
+export const findUnstartedMembers: EtcdRule = (observation, { etcdctl }) =>
   observation.members
     .filter(({ hasStarted }) => !hasStarted)
     .map((member) => ({
@@ -302,6 +343,6 @@ export const neverStarted: Rule = (observation, { etcdctl }) =>
       message: `The member at ${member.peerUrls.join(', ')} was added, but has never started.`,
       next: [
         { text: 'Start it with --initial-cluster-state=existing, or remove it, which needs a majority:' },
-        { text: etcdctl(anyOf(observation), `member remove ${member.id}`) },
+        { text: etcdctl(pickCommandTarget(observation), `member remove ${member.id}`) },
       ],
     }));

@@ -1,85 +1,95 @@
+// Health rules for etcd's backend database: the space quota, fragmentation, and data that differs between members.
+
 import { type Finding, names } from '../../health/finding.ts';
-import { gaugeOf } from '../metrics.ts';
-import { isFull, isRunning, type Member, type Observation, type RunningMember } from '../observation.ts';
-import { anyOf, leaderLast, type Rule, type RuleContext } from '../rule.ts';
+import { getGauge } from '../metrics.ts';
+import {
+  type EtcdMember,
+  type EtcdObservation,
+  isAtQuota,
+  isMemberRunning,
+  type RunningMember,
+} from '../observation.ts';
+import { type EtcdRule, type EtcdRuleContext, listRunningLeaderLast, pickCommandTarget } from '../rule.ts';
 
-/** The part of the quota from which on a database is reported. */
-const NEAR = 0.8;
+/** Fraction of the quota at which a database is reported as nearly full. */
+const QUOTA_WARNING_RATIO = 0.8;
 
-/** Space that is worth a defragmentation, which stops a member for a moment. */
-const UNUSED_BYTES = 100e6;
+/** Least reclaimable space that justifies a defragmentation, which briefly blocks a member. */
+const DEFRAG_BYTES_MIN = 100e6;
 
-/** The first member that ran out of space stops the writes of all. */
-export const fullDatabase: Rule = (observation, context) => {
+/** Reports a `NOSPACE` alarm. One member that runs out of space stops writes on all members. */
+export const findFullDatabases: EtcdRule = (observation, context) => {
   const alarms = observation.alarms.filter(({ type }) => type === 'NOSPACE');
   if (alarms.length === 0) return [];
-  const disarm = { text: context.etcdctl(anyOf(observation), 'alarm disarm') };
+  const disarm = { text: context.etcdctl(pickCommandTarget(observation), 'alarm disarm') };
   const affected = observation.members.filter(({ id }) => alarms.some(({ memberId }) => memberId === id));
-  const full = observation.members.filter(isRunning).filter((member) => usedPart(member) >= NEAR);
-  const isKnown = affected.filter(isRunning).some((member) => usedPart(member) > 0);
-  if (full.length === 0 && isKnown) {
+  const full = observation.members
+    .filter(isMemberRunning)
+    .filter((member) => getQuotaUsage(member) >= QUOTA_WARNING_RATIO);
+  const isSizeKnown = affected.filter(isMemberRunning).some((member) => getQuotaUsage(member) > 0);
+  if (full.length === 0 && isSizeKnown) {
     const message = `Writes are still refused, although ${names(affected)} ${affected.length === 1 ? 'has' : 'have'} space again.`;
     return [{ code: 'state-full', nodes: affected, message, next: [disarm] }];
   }
-  const quota = affected.find(isRunning)?.facts.quotaBytes;
-  const limit = typeof quota === 'number' && quota > 0 ? ` of ${megabytes(quota)} MB` : '';
-  // An alarm can outlive its member.
-  const whose = affected.length === 0 ? 'a member' : names(affected);
-  const [database, its] =
+  const quota = affected.find(isMemberRunning)?.facts.quotaBytes;
+  const limit = typeof quota === 'number' && quota > 0 ? ` of ${toMegabytes(quota)} MB` : '';
+  // An alarm can outlive the member that raised it.
+  const owners = affected.length === 0 ? 'a member' : names(affected);
+  const [database, reachedText] =
     affected.length > 1 ? ['databases', 'have reached their'] : ['database', 'has reached its'];
-  const message = `Writes are refused: the ${database} of ${whose} ${its} quota${limit}.`;
-  const next = [...freeSpace(observation, affected, context), disarm, LARGER_QUOTA];
+  const message = `Writes are refused: the ${database} of ${owners} ${reachedText} quota${limit}.`;
+  const next = [...suggestCompactAndDefrag(observation, affected, context), disarm, LARGER_QUOTA_SUGGESTION];
   return [{ code: 'state-full', nodes: affected, message, next }];
 };
 
-const LARGER_QUOTA = {
+const LARGER_QUOTA_SUGGESTION = {
   text: 'If the keys themselves need that much, start all members with a larger --quota-backend-bytes.',
 };
 
-/** Databases that will soon reach their quota. */
-export const nearlyFullDatabase: Rule = (observation, context) => {
-  const near = observation.members
-    .filter(isRunning)
-    .filter((member) => usedPart(member) >= NEAR && !context.explained.has(member))
-    .toSorted((a, b) => usedPart(b) - usedPart(a));
-  const [first] = near;
+/** Reports databases that are at or near their quota while no alarm is active. */
+export const findNearlyFullDatabases: EtcdRule = (observation, context) => {
+  const nearlyFull = observation.members
+    .filter(isMemberRunning)
+    .filter((member) => getQuotaUsage(member) >= QUOTA_WARNING_RATIO && !context.explained.has(member))
+    .toSorted((a, b) => getQuotaUsage(b) - getQuotaUsage(a));
+  const [first] = nearlyFull;
   if (first === undefined || observation.alarms.length > 0) return [];
   const { dbBytes, quotaBytes } = first.facts;
-  const quota = megabytes(quotaBytes ?? 0);
-  // Somebody has turned off the alarm without making space. The next write raises it again.
-  const message = isFull(first)
+  const quota = toMegabytes(quotaBytes ?? 0);
+  // If it is full, the alarm was disarmed without freeing space. The next write raises it again.
+  const message = isAtQuota(first)
     ? `Writes are refused: the database of ${first.name} has reached its quota of ${quota} MB.`
-    : `Writes will soon be refused: the database of ${first.name} has ${megabytes(dbBytes ?? 0)} of ${quota} MB.`;
+    : `Writes will soon be refused: the database of ${first.name} has ${toMegabytes(dbBytes ?? 0)} of ${quota} MB.`;
   return [
     {
-      code: isFull(first) ? 'state-full' : 'quota-near',
-      nodes: near,
+      code: isAtQuota(first) ? 'state-full' : 'quota-near',
+      nodes: nearlyFull,
       message,
-      next: [...freeSpace(observation, near, context), LARGER_QUOTA],
+      next: [...suggestCompactAndDefrag(observation, nearlyFull, context), LARGER_QUOTA_SUGGESTION],
     },
   ];
 };
 
-/** Removes old versions of keys, then gives their space back: etcd does neither by itself when it is full. */
-function freeSpace(
-  observation: Observation,
-  full: readonly Member[],
-  { etcdctl }: RuleContext,
+/** Suggests compacting old revisions, then defragmenting to release their space. A full etcd does neither by itself. */
+function suggestCompactAndDefrag(
+  observation: EtcdObservation,
+  full: readonly EtcdMember[],
+  { etcdctl }: EtcdRuleContext,
 ): Finding['next'] {
-  const members = leaderLast(observation);
-  const running = members.filter(isRunning);
+  const members = listRunningLeaderLast(observation);
+  const running = members.filter(isMemberRunning);
   const revision = Math.max(0, ...running.map(({ facts }) => facts.revision ?? 0));
   const compacted = Math.max(
     0,
     ...running.map(
-      ({ answer }) => gaugeOf(answer.readings.at(-1)?.metrics, 'etcd_debugging_mvcc_compact_revision') ?? 0,
+      ({ answer }) => getGauge(answer.readings.at(-1)?.metrics, 'etcd_debugging_mvcc_compact_revision') ?? 0,
     ),
   );
   const isCompacted = revision <= compacted;
-  // Only the member that gets the command waits until it is done.
-  const [first] = full.filter(isRunning);
+  // Send the compaction to a full member: only the member that receives it waits for it to finish.
+  const [first] = full.filter(isMemberRunning);
   const compact = etcdctl(
-    first === undefined ? anyOf(observation) : [first],
+    first === undefined ? pickCommandTarget(observation) : [first],
     `compact --physical ${revision}`,
   );
   return [
@@ -88,41 +98,41 @@ function freeSpace(
   ];
 }
 
-/** Databases of which most is free. Reported while nothing else is wrong, because it can wait. */
-export const unusedSpace: Rule = (observation, { explained, etcdctl }) => {
-  const members = leaderLast(observation).filter(isRunning);
+/** Reports databases that are mostly free space. Skips members that have another problem, because this one can wait. */
+export const findFragmentedDatabases: EtcdRule = (observation, { explained, etcdctl }) => {
+  const members = listRunningLeaderLast(observation).filter(isMemberRunning);
   const unused = members.filter((member) => {
     const { dbBytesInUse } = member.facts;
-    const free = freeBytes(member);
-    return free >= UNUSED_BYTES && free >= (dbBytesInUse ?? free + 1) && !explained.has(member);
+    const free = getReclaimableBytes(member);
+    return free >= DEFRAG_BYTES_MIN && free >= (dbBytesInUse ?? free + 1) && !explained.has(member);
   });
-  const [first] = unused.toSorted((a, b) => freeBytes(b) - freeBytes(a));
+  const [first] = unused.toSorted((a, b) => getReclaimableBytes(b) - getReclaimableBytes(a));
   if (first === undefined) return [];
   const upTo = unused.length === 1 ? '' : 'up to ';
-  const message = `${names(observation.members.filter((member) => unused.some(({ id }) => id === member.id)))} could free ${upTo}${megabytes(freeBytes(first))} of ${megabytes(first.facts.dbBytes ?? 0)} MB.`;
+  const message = `${names(observation.members.filter((member) => unused.some(({ id }) => id === member.id)))} could free ${upTo}${toMegabytes(getReclaimableBytes(first))} of ${toMegabytes(first.facts.dbBytes ?? 0)} MB.`;
   const text = `${etcdctl(unused, 'defrag')}   # one after the other: each stops for a moment`;
   return [{ code: 'unused-space', nodes: unused, message, next: [{ text }] }];
 };
 
-/** The members have found that their data differs. */
-export const differentData: Rule = (observation, { etcdctl }) => {
+/** Reports a `CORRUPT_ALARM` alarm: etcd has found that the members' data differs. */
+export const findDivergedData: EtcdRule = (observation, { etcdctl }) => {
   const alarms = observation.alarms.filter(({ type }) => type === 'CORRUPT');
   if (alarms.length === 0) return [];
-  const members = leaderLast(observation);
-  const odd = oddHashes(observation.members.filter(isRunning));
-  const named = observation.members.filter(({ id }) => alarms.some(({ memberId }) => memberId === id));
-  const wrong = odd.length > 0 ? odd : named;
+  const members = listRunningLeaderLast(observation);
+  const outliers = findHashOutliers(observation.members.filter(isMemberRunning));
+  const alarmed = observation.members.filter(({ id }) => alarms.some(({ memberId }) => memberId === id));
+  const diverged = outliers.length > 0 ? outliers : alarmed;
   const compare = { text: `${etcdctl(members, 'endpoint hashkv')}   # compares them` };
-  const others = members.filter((each) => !wrong.includes(each));
+  const others = members.filter((each) => !diverged.includes(each));
   const disarm = {
     text: `${etcdctl(others.slice(-1), 'alarm disarm')}   # at last: writes are accepted again`,
   };
-  if (wrong.length !== 1) {
+  if (diverged.length !== 1) {
     const message = 'Reads and writes are refused: the data of the members differs.';
     const text = 'Replace the member whose hash differs from that of the majority, then turn off the alarm:';
-    return [{ code: 'states-differ', nodes: wrong, message, next: [compare, { text }, disarm] }];
+    return [{ code: 'states-differ', nodes: diverged, message, next: [compare, { text }, disarm] }];
   }
-  const [member] = wrong;
+  const [member] = diverged;
   const message = `Reads and writes are refused: the data of ${member?.name} differs from that of the others.`;
   const next = [
     compare,
@@ -134,11 +144,11 @@ export const differentData: Rule = (observation, { etcdctl }) => {
     { text: 'Start it with the settings that this prints.' },
     disarm,
   ];
-  return [{ code: 'states-differ', nodes: wrong, message, next }];
+  return [{ code: 'states-differ', nodes: diverged, message, next }];
 };
 
-/** The members whose hash differs from that of a majority in the same round and at the same revision. */
-function oddHashes(members: readonly RunningMember[]): readonly Member[] {
+/** Returns the members whose hash differs from the majority's in the same round and at the same revision. */
+function findHashOutliers(members: readonly RunningMember[]): readonly EtcdMember[] {
   const hashed = members.flatMap((member) => {
     const { hash } = member.answer;
     return hash?.value === undefined ? [] : [{ member, hash, at: `${hash.round} ${hash.revision}` }];
@@ -146,20 +156,20 @@ function oddHashes(members: readonly RunningMember[]): readonly Member[] {
   const agreeing = hashed.map(({ at, hash }) =>
     hashed.filter((each) => each.at === at && each.hash.value === hash.value),
   );
-  const most = agreeing.toSorted((a, b) => b.length - a.length)[0] ?? [];
-  if (2 * most.length <= members.length) return [];
-  const odd = hashed.filter((each) => each.at === most[0]?.at && !most.includes(each));
-  return odd.map(({ member }) => member);
+  const largestGroup = agreeing.toSorted((a, b) => b.length - a.length)[0] ?? [];
+  if (2 * largestGroup.length <= members.length) return [];
+  const outliers = hashed.filter((each) => each.at === largestGroup[0]?.at && !largestGroup.includes(each));
+  return outliers.map(({ member }) => member);
 }
 
-function usedPart({ facts: { dbBytes, quotaBytes } }: RunningMember): number {
+function getQuotaUsage({ facts: { dbBytes, quotaBytes } }: RunningMember): number {
   return dbBytes === null || !quotaBytes ? 0 : dbBytes / quotaBytes;
 }
 
-function freeBytes({ facts: { dbBytes, dbBytesInUse } }: RunningMember): number {
+function getReclaimableBytes({ facts: { dbBytes, dbBytesInUse } }: RunningMember): number {
   return (dbBytes ?? 0) - (dbBytesInUse ?? dbBytes ?? 0);
 }
 
-function megabytes(bytes: number): number {
+function toMegabytes(bytes: number): number {
   return Math.round(bytes / 1e6);
 }
