@@ -20,7 +20,7 @@ import { nodeId } from '../raft/model/brands.ts';
 import type { LockHolder } from '../raft/model/lock.ts';
 import { parseReservationName, RESERVATION_PREFIX } from '../raft/model/reservation.ts';
 import type { FoundCluster } from './found-cluster.ts';
-import { whyNotStop } from './health/may-stop.ts';
+import { findStopBlocker } from './health/may-stop.ts';
 import { observeCluster } from './monitor/watch-cluster.ts';
 
 const RETRY_MS = 250;
@@ -133,7 +133,7 @@ async function checkAndReserve(
   const observation = await observeCluster(found);
   const hasLocks = (observation.leader?.stats.locks?.count ?? 0) > 0;
   const reserved = hasLocks ? await fetchReservations(client) : new Map<string, LockHolder>();
-  const reason = whyNotStop(observation, id, { reserved: [...reserved.keys()] });
+  const reason = findStopBlocker(observation, id, { reserved: [...reserved.keys()] });
   const listOtherNames = (ids: Iterable<string>) =>
     [...new Set(ids)]
       .filter((each) => each !== id)
@@ -150,7 +150,7 @@ async function checkAndReserve(
     });
   throw createStopDeniedError(
     name,
-    whyNotStop(observation, id, absences) ?? 'The members are changing.',
+    findStopBlocker(observation, id, absences) ?? 'The members are changing.',
     listOtherNames(absences.reserved),
   );
 }

@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { chromium } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
 import { buildOverview } from '../../src/operate/health/build-overview.ts';
-import { observe } from '../../src/operate/health/observation.ts';
+import { buildObservation } from '../../src/operate/health/observation.ts';
 import { pageOf } from '../../src/operate/recording/page/page.ts';
 import { pageDataOf } from '../../src/operate/recording/page/page-data.ts';
 import { threeNodes } from '../operate/health/reports.ts';
@@ -20,7 +20,7 @@ function overviews() {
   return Array.from({ length: 20 }, (_, second) => {
     const answers = threeNodes({ 2: second < 10 ? named : null });
     const context = { known: [{ id: '2', name: NAME, url: 'http://node-2' }] };
-    return buildOverview(observe(answers, context, START_MS + 1_000 * second), { isLocal: true });
+    return buildOverview(buildObservation(answers, context, START_MS + 1_000 * second), { isLocal: true });
   });
 }
 

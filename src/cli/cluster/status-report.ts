@@ -1,14 +1,14 @@
 import type { MemberStatus } from '../../client/protocol/schema.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 import {
-  nameOf,
-  nameOfId,
-  roleWord,
-  toleranceWords,
-  writeWords,
+  describeFaultTolerance,
+  describeWriteAvailability,
+  formatNodeRole,
+  getNodeLabel,
+  getNodeLabelById,
 } from '../../operate/health/describe-overview.ts';
 import type { ClusterOverview, Problem } from '../../operate/health/overview.ts';
-import { upgradeWords } from '../../operate/health/upgrade.ts';
+import { describeUpgrade } from '../../operate/health/upgrade.ts';
 import { type Column, renderTable } from '../io/table.ts';
 
 const COLUMNS: readonly Column[] = [
@@ -24,16 +24,19 @@ export function statusText(overview: ClusterOverview): string {
   const rows = overview.nodes.map((node) => {
     const numbers = [node.term, node.lastIndex, node.commitIndex, node.lastApplied, node.lagEntries];
     return [
-      nameOf(node),
-      roleWord(node, overview.leader),
+      getNodeLabel(node),
+      formatNodeRole(node, overview.leader),
       node.part ?? '-',
       ...numbers.map((value) => (value === null ? '-' : String(value))),
       node.url,
     ];
   });
-  const health = [writeWords(overview), ...(overview.canWrite ? [toleranceWords(overview)] : [])].join(' ');
+  const health = [
+    describeWriteAvailability(overview),
+    ...(overview.canWrite ? [describeFaultTolerance(overview)] : []),
+  ].join(' ');
   const problems = overview.problems.flatMap(problemLines);
-  const more = [...configurationLine(overview), ...upgradeWords(overview), ...problems];
+  const more = [...configurationLine(overview), ...describeUpgrade(overview), ...problems];
   const title = overview.system === undefined ? [] : [overview.system.title];
   return [...title, renderTable(COLUMNS, rows), health, ...more].join('\n');
 }
@@ -64,7 +67,9 @@ function configurationLine({ configuration, nodes }: ClusterOverview): readonly 
     .filter(({ count }) => count > 0)
     .map(({ word, count }) => pluralize(count, word));
   const waiting =
-    waitsFor.length === 0 ? '' : ` It waits for ${waitsFor.map((id) => nameOfId({ nodes }, id)).join(', ')}.`;
+    waitsFor.length === 0
+      ? ''
+      : ` It waits for ${waitsFor.map((id) => getNodeLabelById({ nodes }, id)).join(', ')}.`;
   return [`Configuration ${index}, ${phase}: ${counts.join(', ')}.${waiting}`];
 }
 

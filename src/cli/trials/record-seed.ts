@@ -1,7 +1,7 @@
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { VERSION } from '../../node/version.ts';
 import { buildOverview } from '../../operate/health/build-overview.ts';
-import { type AddressAnswer, observe } from '../../operate/health/observation.ts';
+import { buildObservation, type ProbeResult } from '../../operate/health/observation.ts';
 import type { ClusterOverview } from '../../operate/health/overview.ts';
 import { withFaults } from '../../operate/recording/with-faults.ts';
 import { RecordingWriter } from '../../operate/recording/write-recording.ts';
@@ -26,10 +26,13 @@ function overviewOf({ cluster: { isCut }, nodes, atMs, faults }: SimView): Clust
   );
   const known = nodes.map(({ id, address }) => ({ id, name: `node${id}`, url: address }));
   const answers = nodes.map((node) => answerOf(node, atMs));
-  return withFaults(buildOverview(observe(answers, { known, userCuts }, atMs), { isLocal: false }), faults);
+  return withFaults(
+    buildOverview(buildObservation(answers, { known, userCuts }, atMs), { isLocal: false }),
+    faults,
+  );
 }
 
-function answerOf(node: SimNode, atMs: number): AddressAnswer {
+function answerOf(node: SimNode, atMs: number): ProbeResult {
   const { address: url, server, pausedWork, failure } = node;
   if (pausedWork !== undefined) return { url, answer: { type: 'paused', reason: 'its process is paused' } };
   const status = statusOf(node);

@@ -4,7 +4,7 @@ import { decodeUtf8 } from '../../lib/bytes.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
 import type { ExchangeResult } from '../../net/http/exchange.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
-import { clockReading } from '../health/clock-reading.ts';
+import { estimateClockOffset } from '../health/clock-reading.ts';
 import type { ProbeFailure } from '../health/observation.ts';
 import { parseAlarms, parseEtcdStatus, parseMemberList } from './answers.ts';
 import type { MemberClient } from './member-client.ts';
@@ -130,7 +130,7 @@ function parseDataHash(body: Uint8Array): Omit<DataHash, 'round'> {
 function estimateOffsetFromDate(exchange: ExchangeResult, sentMs: number): MemberPollResult['clock'] {
   const atMs = exchange.type === 'answered' ? Date.parse(exchange.headers.date ?? '') : Number.NaN;
   if (Number.isNaN(atMs)) return undefined;
-  const { aheadMs, errorMs } = clockReading(atMs + 500, sentMs, performance.now());
+  const { aheadMs, errorMs } = estimateClockOffset(atMs + 500, sentMs, performance.now());
   return { aheadMs, errorMs: errorMs + 500 };
 }
 

@@ -1,9 +1,9 @@
 import { pluralize } from '../../lib/text/counted.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import { isDueForRenewal, type Validity } from '../../net/tls/validity.ts';
-import { type Finding, names } from '../health/finding.ts';
+import { type Finding, formatNodeNames } from '../health/finding.ts';
 import type { Problem } from '../health/overview.ts';
-import { differentClocks } from '../health/rules/clock-rule.ts';
+import { findClockSkew } from '../health/rules/clock-rule.ts';
 import { runRules } from '../health/rules/run-rules.ts';
 import { type EtcdMember, type EtcdObservation, isMemberRunning } from './observation.ts';
 import type { EtcdRule, EtcdRuleContext } from './rule.ts';
@@ -58,7 +58,7 @@ const findExpiringEtcdCertificates: EtcdRule = ({ atMs, members }) =>
 /** Reports members whose addresses were not given, if the member list is unavailable. */
 const findUnseenMembers: EtcdRule = ({ unseenCount, members }) => {
   if (unseenCount === 0) return [];
-  const message = `The cluster has ${pluralize(unseenCount, 'more member')}, whose ${unseenCount === 1 ? 'address is' : 'addresses are'} not known: ${names(members.filter(isMemberRunning))} does not give the list.`;
+  const message = `The cluster has ${pluralize(unseenCount, 'more member')}, whose ${unseenCount === 1 ? 'address is' : 'addresses are'} not known: ${formatNodeNames(members.filter(isMemberRunning))} does not give the list.`;
   const text = 'Give the addresses of all members with --endpoints or --server.';
   return [{ code: 'out-of-reach', nodes: [], message, next: [{ text }] }];
 };
@@ -82,7 +82,7 @@ const RULES: readonly EtcdRule[] = [
   findNearlyFullDatabases,
   findPromotableLearners,
   findMixedVersions,
-  ({ members }) => differentClocks({ nodes: members }),
+  ({ members }) => findClockSkew({ nodes: members }),
   findExpiringEtcdCertificates,
   findFragmentedDatabases,
   findUnseenMembers,

@@ -5,7 +5,7 @@ import { compareNodes } from '../../client/protocol/compare-nodes.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
 import type { Validity } from '../../net/tls/validity.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
-import type { ClockReading } from '../health/clock-reading.ts';
+import type { ClockOffset } from '../health/clock-reading.ts';
 import type { ObservedNode, ProbeFailure } from '../health/observation.ts';
 import type { Alarm, EtcdStatus, ListedMember } from './answers.ts';
 import { parseAlarms } from './answers.ts';
@@ -40,7 +40,7 @@ export interface MemberPollResult {
   readonly readings: readonly MetricsReading[];
   readonly hash?: DataHash | undefined;
   readonly validity?: Validity | undefined;
-  readonly clock?: ClockReading | undefined;
+  readonly clock?: ClockOffset | undefined;
 }
 
 /** Facts about a running member, from its status or else its metrics. A value is null if neither has it. */

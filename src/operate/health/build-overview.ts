@@ -1,56 +1,57 @@
-import { clusterEvents } from './cluster-events.ts';
+import { mergeNodeEvents } from './cluster-events.ts';
 import { diagnose } from './diagnose.ts';
-import { lastMinute } from './last-minute.ts';
-import { cutLinks } from './links.ts';
+import { buildRecentHistory } from './last-minute.ts';
+import { listCutLinks } from './links.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import type { ClusterOverview, NodeOverview } from './overview.ts';
-import { isMajority, largestGroup } from './reach.ts';
-import { tooManyLeaders } from './rules/availability-rules.ts';
+import { findLargestVoterGroup, isMajority } from './reach.ts';
+import { countFrequentElections } from './rules/availability-rules.ts';
 import { isStateFull } from './rules/full-state-rule.ts';
-import { withoutLostLogs } from './rules/lost-log-rule.ts';
+import { markLostLogsAsDown } from './rules/lost-log-rule.ts';
 import type { SuggestionContext } from './rules/run-rules.ts';
-import { longestWay } from './rules/slow-network-rule.ts';
-import { unreachableMajority } from './rules/unreachable-majority-rule.ts';
-import { toleratedFailures } from './tolerance.ts';
-import { upgradeProgress } from './upgrade.ts';
-import { hasJustBegun, hasWriteQuorum, isConfirming } from './write-quorum.ts';
+import { findSlowLink } from './rules/slow-network-rule.ts';
+import { listUnreachableMajority } from './rules/unreachable-majority-rule.ts';
+import { countToleratedFailures } from './tolerance.ts';
+import { computeUpgradeProgress } from './upgrade.ts';
+import { hasWriteQuorum, isNewlyElected, isQuorumKeepingUp } from './write-quorum.ts';
 
-/** The overview of a cluster. `place` is for suggested commands. */
-export function buildOverview(observation: Observation, place: SuggestionContext): ClusterOverview {
+/** Builds the overview that `raft status` and `raft top` show. `context` determines which commands are suggested. */
+export function buildOverview(observation: Observation, context: SuggestionContext): ClusterOverview {
   const { atMs, leader, silentLeader, source, nodes } = observation;
   const locks = leader?.stats.locks;
-  const events = clusterEvents(nodes);
+  const events = mergeNodeEvents(nodes);
   return {
     atMs,
     leader: leader?.status.id ?? silentLeader?.id ?? null,
     leaderForMs: leader?.stats.leaderForMs ?? null,
-    canWrite: writesOf(observation) === 'accepted',
-    writes: writesOf(observation),
-    canElect: source !== null && isMajority(largestGroup(observation), source.members),
-    // Nodes that are so far apart may not agree on another leader.
+    canWrite: classifyWrites(observation) === 'accepted',
+    writes: classifyWrites(observation),
+    canElect: source !== null && isMajority(findLargestVoterGroup(observation), source.members),
+    // On a network this slow, the remaining nodes may fail to elect a new leader.
     toleratedFailures:
-      longestWay(observation) === undefined ? toleratedFailures(withoutLostLogs(observation)) : 0,
-    nodes: nodes.map((node) => nodeOverview(node, observation)),
-    cutLinks: cutLinks(observation),
+      findSlowLink(observation) === undefined ? countToleratedFailures(markLostLogsAsDown(observation)) : 0,
+    nodes: nodes.map((node) => buildNodeOverview(node, observation)),
+    cutLinks: listCutLinks(observation),
     configuration: source?.configuration ?? null,
-    upgrade: upgradeProgress(observation),
+    upgrade: computeUpgradeProgress(observation),
     ...(locks === undefined || locks.count === 0 ? {} : { locks }),
-    problems: diagnose(observation, place),
+    problems: diagnose(observation, context),
     events,
-    history: lastMinute(nodes, { atMs, events }),
+    history: buildRecentHistory(nodes, { atMs, events }),
   };
 }
 
-function writesOf(observation: Observation): ClusterOverview['writes'] {
+function classifyWrites(observation: Observation): ClusterOverview['writes'] {
   const { leader, silentLeader, source, nodes } = observation;
   if (leader !== null) {
     if (isStateFull(leader) || !hasWriteQuorum(observation)) return 'refused';
     const { commitIndex, lastIndex } = leader.status;
-    // The next election may come before it has committed its first entry.
-    const isPassing = commitIndex < lastIndex && hasJustBegun(leader) && tooManyLeaders(observation) > 0;
-    return isConfirming(observation) && !isPassing ? 'accepted' : 'unknown';
+    // With frequent elections, a new leader may be deposed before it commits its first entry.
+    const mayBeDeposed =
+      commitIndex < lastIndex && isNewlyElected(leader) && countFrequentElections(observation) > 0;
+    return isQuorumKeepingUp(observation) && !mayBeDeposed ? 'accepted' : 'unknown';
   }
-  // Only about processes on this machine is it known that they do not run.
+  // Only processes on this host can be known to be stopped or paused.
   const areDown = nodes.every(
     ({ probeFailure }) => probeFailure?.type === 'stopped' || probeFailure?.type === 'paused',
   );
@@ -58,17 +59,17 @@ function writesOf(observation: Observation): ClusterOverview['writes'] {
     silentLeader !== null ||
     nodes.some(({ state }) => state === 'incompatible') ||
     (source === null && !areDown) ||
-    unreachableMajority(observation).length > 0;
+    listUnreachableMajority(observation).length > 0;
   return isUnknown ? 'unknown' : 'refused';
 }
 
-function nodeOverview(node: ObservedNode, { leader, source }: Observation): NodeOverview {
+function buildNodeOverview(node: ObservedNode, { leader, source }: Observation): NodeOverview {
   const { id, name, url, state, report, probeFailure, answeredAtMs = null } = node;
   const member = source?.members.find((each) => each.id === id);
   const isNew = report?.status.members.length === 0;
   const peer = leader?.stats.peers.find((each) => each.id === id);
   const isLeader = leader !== null && leader.status.id === id;
-  // A match index of 0 means that the leader has not reached the node.
+  // A match index of 0 means that the leader has not reached the node yet.
   const lastIndex = report?.status.lastIndex ?? (member?.matchIndex || null);
   const { disk, loopDelay } = report?.stats.latencies ?? {};
   return {

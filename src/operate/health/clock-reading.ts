@@ -1,16 +1,16 @@
-/** How far the clock of a node is ahead of a clock that is the same for all readings, in milliseconds. */
-export interface ClockReading {
+/** How far a node's clock is ahead of a reference clock that all measurements share, in milliseconds. */
+export interface ClockOffset {
   readonly aheadMs: number;
-  /** How wrong `aheadMs` can be: the node read its clock at some moment between the request and the answer. */
+  /** Maximum error of `aheadMs`: the node read its clock at some point between request and response. */
   readonly errorMs: number;
 }
 
-/** `atMs` is what the clock of the node showed, the other times are those of this program. */
-export function clockReading(atMs: number, askedMs: number, answeredMs: number): ClockReading {
-  return { aheadMs: atMs - (askedMs + answeredMs) / 2, errorMs: (answeredMs - askedMs) / 2 };
+/** Estimates a node's clock offset from one request. `sentMs` and `receivedMs` are times on this program's clock. */
+export function estimateClockOffset(nodeTimeMs: number, sentMs: number, receivedMs: number): ClockOffset {
+  return { aheadMs: nodeTimeMs - (sentMs + receivedMs) / 2, errorMs: (receivedMs - sentMs) / 2 };
 }
 
-/** By how much two clocks differ at least. */
-export function leastDifferenceMs(a: ClockReading, b: ClockReading): number {
+/** Returns the smallest difference between two clocks that the measurement errors allow. */
+export function computeMinClockSkewMs(a: ClockOffset, b: ClockOffset): number {
   return Math.max(0, Math.abs(a.aheadMs - b.aheadMs) - a.errorMs - b.errorMs);
 }

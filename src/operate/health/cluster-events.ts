@@ -3,26 +3,31 @@ import type { ServiceEvent } from '../../raft/stats.ts';
 import type { ObservedNode } from './observation.ts';
 import type { ClusterEvent } from './overview.ts';
 
-/** An overview has at most so many. */
+/** Maximum number of events in an overview. */
 export const EVENTS_MAX = 50;
 
-/** The last events of all nodes. A new leader or configuration is reported by every node, but listed once. */
-export function clusterEvents(nodes: readonly ObservedNode[]): readonly ClusterEvent[] {
-  const nameOf = (id: string): string => nodes.find((node) => node.id === id)?.name ?? id;
+/**
+ * Merges the recent events of all nodes, newest first. Every node reports a new leader or configuration, but it is
+ * listed once.
+ */
+export function mergeNodeEvents(nodes: readonly ObservedNode[]): readonly ClusterEvent[] {
+  const getName = (id: string): string => nodes.find((node) => node.id === id)?.name ?? id;
   const events = nodes.flatMap((node) =>
     (node.report?.stats.events ?? []).flatMap((event, i, all): readonly ClusterEvent[] => {
-      const message = isNews(event, all.slice(0, i)) ? describe(event, nameOf) : undefined;
+      const message = shouldListEvent(event, all.slice(0, i))
+        ? describeServiceEvent(event, getName)
+        : undefined;
       if (message === undefined) return [];
       const { atMs } = event;
-      const about = { atMs, node: node.name, type: typeOf(event), message };
-      if (event.type === 'leader') return [{ ...about, node: nameOf(event.leaderId), term: event.term }];
+      const base = { atMs, node: node.name, type: toClusterEventType(event), message };
+      if (event.type === 'leader') return [{ ...base, node: getName(event.leaderId), term: event.term }];
       if (event.type === 'slow')
-        return [event.what === 'process' ? { ...about, pausedMs: event.tookMs } : about];
-      if (event.type !== 'started' && event.type !== 'role') return [about];
-      const found = all.slice(i + 1).find(({ type }) => type === 'leader');
-      const leaderlessMs = found && { leaderlessMs: found.atMs - atMs };
-      const awayMs = event.type === 'started' ? awayBefore(node, atMs, nodes) : undefined;
-      return [{ ...about, ...leaderlessMs, ...(awayMs === undefined ? {} : { awayMs }) }];
+        return [event.what === 'process' ? { ...base, pausedMs: event.tookMs } : base];
+      if (event.type !== 'started' && event.type !== 'role') return [base];
+      const nextLeaderEvent = all.slice(i + 1).find(({ type }) => type === 'leader');
+      const leaderlessMs = nextLeaderEvent && { leaderlessMs: nextLeaderEvent.atMs - atMs };
+      const awayMs = event.type === 'started' ? estimateDowntimeMs(node, atMs, nodes) : undefined;
+      return [{ ...base, ...leaderlessMs, ...(awayMs === undefined ? {} : { awayMs }) }];
     }),
   );
   const listed = new Set<string>();
@@ -39,11 +44,14 @@ export function clusterEvents(nodes: readonly ObservedNode[]): readonly ClusterE
     .reverse();
 }
 
-/** The clocks of the nodes agree this well. */
-const CLOCKS_DIFFER_MS = 1_000;
+/** Assumed maximum skew between the nodes' clocks. */
+const CLOCK_TOLERANCE_MS = 1_000;
 
-/** How long none of the others had heard a node when it started; undefined if they do not know an earlier process of it. */
-function awayBefore(
+/**
+ * Returns how long no peer had heard from a node when it restarted at `startedMs`. Undefined if no peer knew an
+ * earlier process of that node.
+ */
+function estimateDowntimeMs(
   { id }: ObservedNode,
   startedMs: number,
   nodes: readonly ObservedNode[],
@@ -51,22 +59,25 @@ function awayBefore(
   const heardMs = nodes.flatMap(({ report }) => {
     const { lastMs, lastAwayMs } = report?.stats.peers.find((peer) => peer.id === id)?.restarts ?? {};
     if (report === null || lastMs == null || lastAwayMs === undefined) return [];
-    const backMs = report.stats.atMs - lastMs;
-    // That was an earlier start, if it has not heard the new process yet.
-    return backMs < startedMs - CLOCKS_DIFFER_MS ? [] : [backMs - lastAwayMs];
+    const returnedAtMs = report.stats.atMs - lastMs;
+    // Ignore an earlier restart: this peer has not heard from the new process yet.
+    return returnedAtMs < startedMs - CLOCK_TOLERANCE_MS ? [] : [returnedAtMs - lastAwayMs];
   });
   const awayMs = startedMs - Math.max(...heardMs);
   return Number.isFinite(awayMs) && awayMs > 0 ? awayMs : undefined;
 }
 
-/** Without a leader, a node becomes pre-candidate again and again. Only the first time counts. */
-function isNews(event: ServiceEvent, before: readonly ServiceEvent[]): boolean {
+/**
+ * Whether an event is worth listing. A node without a leader becomes pre-candidate repeatedly, and only the first
+ * time is listed.
+ */
+function shouldListEvent(event: ServiceEvent, earlierEvents: readonly ServiceEvent[]): boolean {
   if (event.type !== 'role' || event.role !== 'pre-candidate') return true;
-  const last = before.findLast(({ type }) => type === 'leader' || type === 'role');
+  const last = earlierEvents.findLast(({ type }) => type === 'leader' || type === 'role');
   return last?.type === 'leader';
 }
 
-function typeOf({ type }: ServiceEvent): ClusterEvent['type'] {
+function toClusterEventType({ type }: ServiceEvent): ClusterEvent['type'] {
   switch (type) {
     case 'started':
     case 'configuration':
@@ -82,8 +93,8 @@ function typeOf({ type }: ServiceEvent): ClusterEvent['type'] {
   }
 }
 
-/** Undefined if the event only repeats another one. */
-function describe(event: ServiceEvent, nameOf: (id: string) => string): string | undefined {
+/** Returns the message for an event, or undefined if another event already covers it. */
+function describeServiceEvent(event: ServiceEvent, getName: (id: string) => string): string | undefined {
   switch (event.type) {
     case 'started':
       return 'started';
@@ -93,12 +104,12 @@ function describe(event: ServiceEvent, nameOf: (id: string) => string): string |
       if (event.role === 'pre-candidate') return 'lost contact with the leader';
       return event.previous === 'leader' ? `stopped leading: ${event.reason}` : undefined;
     case 'configuration': {
-      const voters = event.voters.map(nameOf).join(', ');
+      const voters = event.voters.map(getName).join(', ');
       const learners =
-        event.learners.length === 0 ? '' : `; learners ${event.learners.map(nameOf).join(', ')}`;
+        event.learners.length === 0 ? '' : `; learners ${event.learners.map(getName).join(', ')}`;
       return event.oldVoters === null
         ? `members are now ${voters}${learners}`
-        : `members are changing from ${event.oldVoters.map(nameOf).join(', ')} to ${voters}${learners}`;
+        : `members are changing from ${event.oldVoters.map(getName).join(', ')} to ${voters}${learners}`;
     }
     case 'caughtUp':
       return 'has its lost entries again';

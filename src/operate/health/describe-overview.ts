@@ -1,20 +1,25 @@
+// Labels and sentences for a `ClusterOverview`, shared by the commands and screens that show one.
+
 import { assertNever } from '../../lib/assert.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/counted.ts';
 import type { ClusterOverview, NodeOverview } from './overview.ts';
 
-/** Its name, else its id, else its address. */
-export function nameOf({ name, id, url }: NodeOverview): string {
+/** Returns the node's name, falling back to its id, then its address. */
+export function getNodeLabel({ name, id, url }: NodeOverview): string {
   return name || id || withoutScheme(url);
 }
 
-export function nameOfId({ nodes }: Pick<ClusterOverview, 'nodes'>, id: string): string {
+export function getNodeLabelById({ nodes }: Pick<ClusterOverview, 'nodes'>, id: string): string {
   const node = nodes.find((each) => each.id === id);
-  return node === undefined ? id : nameOf(node);
+  return node === undefined ? id : getNodeLabel(node);
 }
 
-/** The role of a node, or why it has none. `leader` is the id of the leader that a majority follows. */
-export function roleWord(node: NodeOverview, leader: string | null): string {
+/**
+ * Returns a short label for a node's role, or for why it has none. `leader` is the id of the leader that a majority
+ * follows.
+ */
+export function formatNodeRole(node: NodeOverview, leader: string | null): string {
   const { state, role, part, id } = node;
   if (part === 'removed') return part;
   switch (state) {
@@ -37,7 +42,7 @@ export function roleWord(node: NodeOverview, leader: string | null): string {
     case null:
       return 'no answer';
     case 'leader':
-      // An isolated leader does not know yet that it has been replaced.
+      // A partitioned leader may not know yet that it has been replaced.
       return id === leader ? role : 'no quorum';
     case 'candidate':
     case 'pre-candidate':
@@ -49,7 +54,7 @@ export function roleWord(node: NodeOverview, leader: string | null): string {
   }
 }
 
-export function writeWords({ writes }: Pick<ClusterOverview, 'writes'>): string {
+export function describeWriteAvailability({ writes }: Pick<ClusterOverview, 'writes'>): string {
   switch (writes) {
     case 'accepted':
       return 'Writes are accepted.';
@@ -62,15 +67,15 @@ export function writeWords({ writes }: Pick<ClusterOverview, 'writes'>): string 
   }
 }
 
-export function toleranceWords({ nodes, toleratedFailures }: ClusterOverview): string {
+export function describeFaultTolerance({ nodes, toleratedFailures }: ClusterOverview): string {
   const voters = nodes.filter(isVoter);
-  const isWhole = voters.every(({ state }) => state === 'running');
+  const areAllRunning = voters.every(({ state }) => state === 'running');
   if (toleratedFailures === 0) return 'The next failure may stop writes.';
-  if (isWhole) return `${toleratedFailures} of ${pluralize(voters.length, 'node')} can fail.`;
+  if (areAllRunning) return `${toleratedFailures} of ${pluralize(voters.length, 'node')} can fail.`;
   return `${toleratedFailures} more ${pluralizeNoun(toleratedFailures, 'node')} can fail.`;
 }
 
-/** Whether a node has a vote, in the old or in the new configuration. */
+/** Whether a node is a voter in the old or the new configuration. */
 export function isVoter({ part }: NodeOverview): boolean {
   return part === 'voter' || part === 'joining' || part === 'leaving';
 }

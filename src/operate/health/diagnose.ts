@@ -2,89 +2,95 @@ import type { Rule } from './finding.ts';
 import type { Observation } from './observation.ts';
 import type { Problem } from './overview.ts';
 import {
-  copiedNodes,
-  movedNodes,
-  otherClusters,
-  otherPrograms,
-  outOfReach,
-  refusedCertificates,
-  wrongAddresses,
+  findCopiedNodes,
+  findMovedNodes,
+  findNodesOutOfReach,
+  findOtherClusters,
+  findOtherPrograms,
+  findRejectedCertificates,
+  findWrongLeaderAddresses,
 } from './rules/address-rules.ts';
 import {
-  firstRelease,
-  frequentElections,
-  lostQuorum,
-  missingNodes,
-  noLeader,
-  partition,
-  stuckChange,
+  findFrequentElections,
+  findIncompatibleNodes,
+  findLostQuorum,
+  findMissingLeader,
+  findMissingNodes,
+  findPartitionedFollowers,
+  findStuckMembershipChange,
 } from './rules/availability-rules.ts';
-import { expiringCertificates } from './rules/certificate-rule.ts';
-import { clocksFarOff, differentClocks } from './rules/clock-rule.ts';
-import { differentStates } from './rules/difference-rule.ts';
-import { fullState } from './rules/full-state-rule.ts';
-import { largeWrites } from './rules/large-writes-rule.ts';
-import { brokenLinks } from './rules/link-rule.ts';
-import { outdatedMajority, outdatedNodes } from './rules/lost-data-rules.ts';
-import { lostLogs } from './rules/lost-log-rule.ts';
-import { notAdded } from './rules/not-added-rule.ts';
+import { findExpiringCertificates } from './rules/certificate-rule.ts';
+import { findClockSkew, findClocksRejectingCertificates } from './rules/clock-rule.ts';
+import { findDivergedStates } from './rules/difference-rule.ts';
+import { findFullState } from './rules/full-state-rule.ts';
+import { findLargeWrites } from './rules/large-writes-rule.ts';
+import { findBrokenLinks } from './rules/link-rule.ts';
+import { findOutdatedMajority, findOutdatedNodes } from './rules/lost-data-rules.ts';
+import { findLostLogs } from './rules/lost-log-rule.ts';
+import { findNodesNotAdded } from './rules/not-added-rule.ts';
 import {
-  failingDisks,
-  fullDisks,
-  nodesBehind,
-  overload,
-  slowDisks,
-  starvedProcesses,
+  findCpuStarvation,
+  findFailingDisks,
+  findFullDisks,
+  findLaggingNodes,
+  findOverload,
+  findSlowDisks,
 } from './rules/performance-rules.ts';
-import { restartingNodesDown, restartingNodesUp } from './rules/restart-rule.ts';
+import { findRestartLoopsWhileDown, findRestartLoopsWhileUp } from './rules/restart-rule.ts';
 import { runRules, type SuggestionContext } from './rules/run-rules.ts';
-import { silentLeader } from './rules/silent-leader-rule.ts';
-import { slowNetwork } from './rules/slow-network-rule.ts';
-import { majorityOutOfReach } from './rules/unreachable-majority-rule.ts';
-import { manyWatches } from './rules/watches-rule.ts';
+import { findUnresponsiveLeader } from './rules/silent-leader-rule.ts';
+import { findSlowNetwork } from './rules/slow-network-rule.ts';
+import { findMajorityOutOfReach } from './rules/unreachable-majority-rule.ts';
+import { findWatchOverload } from './rules/watches-rule.ts';
 
-/** The rules, causes before their effects. */
+/**
+ * All health rules. Order matters: causes come before their effects, and many rules skip nodes that an earlier rule
+ * has explained.
+ */
 const RULES: readonly Rule[] = [
-  firstRelease,
-  otherClusters,
-  otherPrograms,
-  clocksFarOff,
-  refusedCertificates,
-  movedNodes,
-  copiedNodes,
-  silentLeader,
-  majorityOutOfReach,
-  outdatedMajority,
-  lostQuorum,
-  stuckChange,
-  outdatedNodes,
-  restartingNodesDown,
-  missingNodes,
-  wrongAddresses,
-  partition,
-  restartingNodesUp,
-  lostLogs,
-  fullDisks,
-  failingDisks,
-  fullState,
-  largeWrites,
-  slowDisks,
-  manyWatches,
-  overload,
-  starvedProcesses,
-  slowNetwork,
-  nodesBehind,
-  brokenLinks,
-  noLeader,
-  frequentElections,
-  notAdded,
-  differentStates,
-  differentClocks,
-  expiringCertificates,
-  outOfReach,
+  findIncompatibleNodes,
+  findOtherClusters,
+  findOtherPrograms,
+  findClocksRejectingCertificates,
+  findRejectedCertificates,
+  findMovedNodes,
+  findCopiedNodes,
+  findUnresponsiveLeader,
+  findMajorityOutOfReach,
+  findOutdatedMajority,
+  findLostQuorum,
+  findStuckMembershipChange,
+  findOutdatedNodes,
+  findRestartLoopsWhileDown,
+  findMissingNodes,
+  findWrongLeaderAddresses,
+  findPartitionedFollowers,
+  findRestartLoopsWhileUp,
+  findLostLogs,
+  findFullDisks,
+  findFailingDisks,
+  findFullState,
+  findLargeWrites,
+  findSlowDisks,
+  findWatchOverload,
+  findOverload,
+  findCpuStarvation,
+  findSlowNetwork,
+  findLaggingNodes,
+  findBrokenLinks,
+  findMissingLeader,
+  findFrequentElections,
+  findNodesNotAdded,
+  findDivergedStates,
+  findClockSkew,
+  findExpiringCertificates,
+  findNodesOutOfReach,
 ];
 
-/** The problems of a cluster, the root cause first. Suggested commands do not name the cluster yet. */
+/**
+ * Runs all rules and returns the problems, root cause first. Suggested commands do not yet have the flags that select
+ * the cluster.
+ */
 export function diagnose(observation: Observation, context: SuggestionContext): readonly Problem[] {
   return runRules(RULES, observation.nodes, (rule, explained) => rule(observation, explained), context);
 }

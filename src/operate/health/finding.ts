@@ -1,21 +1,30 @@
+// The types of a health rule and its result, and the phrases and suggestions that several rules share.
+
 import type { Denial } from '../../lib/denial.ts';
 import { parseLegacyDenial } from '../../lib/text/legacy-messages.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { Observation, ObservedNode, ProbeFailure } from './observation.ts';
 import type { Problem } from './overview.ts';
 
-/** Finds problems in an observation. Nodes in `explained` already have a problem, which may be the cause of others. */
+/**
+ * Finds one kind of problem in an observation. `explained` holds the nodes for which an earlier rule found a problem,
+ * which may be the cause of this one.
+ */
 export type Rule = (observation: Observation, explained: ReadonlySet<ObservedNode>) => readonly Finding[];
 
-/** A problem, with suggested commands that do not name the cluster yet. */
+/** A problem as a rule returns it, before formatting. `next` holds the suggested next steps, best first. */
 export interface Finding extends Omit<Problem, 'nodes' | 'suggestions'> {
   readonly nodes: readonly ObservedNode[];
   readonly next: readonly Suggestion[];
 }
 
 /**
- * `raft`, `local` and `authority` are commands of this program. `local` works only on a local cluster, and `authority` gets
- * the directory of its certificates; other clusters get `else`.
+ * A next step for the user, in one of four forms:
+ * - `raft`: arguments of a `raft` command.
+ * - `local`: arguments of a `raft` command that works only on a local cluster. Other clusters get the text in `else`.
+ * - `authority`: arguments of a `raft` command to which the certificate directory is appended. Without one, `else` is
+ *   shown.
+ * - `text`: shown as it is.
  */
 export type Suggestion =
   | { readonly raft: string }
@@ -24,7 +33,7 @@ export type Suggestion =
   | { readonly text: string };
 
 /** Whether a node has reported that its data is damaged or gone. */
-export function isDamaged({ probeFailure }: ObservedNode): boolean {
+export function hasDamagedData({ probeFailure }: ObservedNode): boolean {
   return probeFailure?.isDamaged === true;
 }
 
@@ -33,65 +42,76 @@ export function findDenial(failure: ProbeFailure | undefined): Denial | undefine
   return failure && (failure.denial ?? parseLegacyDenial(failure.reason));
 }
 
-/** Suggestions that bring back nodes that do not answer, the most useful first. */
-export function restartSuggestions(nodes: readonly ObservedNode[]): readonly Suggestion[] {
+/** Suggests how to bring back unresponsive nodes, most useful first. */
+export function suggestRestarts(nodes: readonly ObservedNode[]): readonly Suggestion[] {
   const paused = nodes.filter(({ state }) => state === 'paused');
-  // A restart would fail with the same error.
+  // These nodes come with their own suggestions: a restart would fail with the same error.
   const failed = nodes.filter(({ probeFailure }) => (probeFailure?.suggestions ?? []).length > 0);
   const others = nodes.filter(
     (node) => !paused.includes(node) && !failed.includes(node) && node.state !== 'starting',
   );
-  // Only the processes of a local cluster are known to have stopped. It may have members elsewhere.
+  // Only processes of a local cluster are known to be stopped. Such a cluster may also have remote members.
   const stopped = others.filter(({ probeFailure }) => probeFailure?.type === 'stopped');
-  const unknown = others.filter(({ probeFailure }) => probeFailure?.type === 'unresolved');
-  // These processes run, or may run: a restart could destroy what shows the cause.
+  const unresolved = others.filter(({ probeFailure }) => probeFailure?.type === 'unresolved');
+  // Unresponsive and unreachable nodes may still be running, and a restart could destroy evidence of the cause.
   const silent = others.filter(({ probeFailure }) => probeFailure?.type === 'silent');
   const unreachable = others.filter(({ probeFailure }) => probeFailure?.type === 'unreachable');
-  const rest = others.filter((node) => ![stopped, unknown, silent, unreachable].flat().includes(node));
+  const rest = others.filter((node) => ![stopped, unresolved, silent, unreachable].flat().includes(node));
   return [
-    ...forAll(paused, (them) => ({
-      local: `cluster resume ${them}`,
-      else: `kill -CONT PID   # on the machine of ${names(paused)}`,
+    ...suggestIfAny(paused, (nodeArguments) => ({
+      local: `cluster resume ${nodeArguments}`,
+      else: `kill -CONT PID   # on the machine of ${formatNodeNames(paused)}`,
     })),
-    ...forAll(stopped, (them) => ({ local: `cluster start ${them}`, else: startAgain(stopped) })),
-    ...forAll(rest, () => ({ text: startAgain(rest) })),
-    ...forAll(silent, () => ({
-      text: `Check on the machine of ${names(silent)} whether the process is paused, short of CPU, or waits for its disk.`,
+    ...suggestIfAny(stopped, (nodeArguments) => ({
+      local: `cluster start ${nodeArguments}`,
+      else: formatRestartAdvice(stopped),
     })),
-    ...forAll(unreachable, () => ({ text: `Check the machine and the network of ${names(unreachable)}.` })),
-    ...forAll(unknown, () => ({ text: `Check the address of ${names(unknown)}.` })),
+    ...suggestIfAny(rest, () => ({ text: formatRestartAdvice(rest) })),
+    ...suggestIfAny(silent, () => ({
+      text: `Check on the machine of ${formatNodeNames(silent)} whether the process is paused, short of CPU, or waits for its disk.`,
+    })),
+    ...suggestIfAny(unreachable, () => ({
+      text: `Check the machine and the network of ${formatNodeNames(unreachable)}.`,
+    })),
+    ...suggestIfAny(unresolved, () => ({ text: `Check the address of ${formatNodeNames(unresolved)}.` })),
     ...failed.flatMap(({ probeFailure }) => (probeFailure?.suggestions ?? []).map((text) => ({ text }))),
   ];
 }
 
-function forAll(nodes: readonly ObservedNode[], next: (them: string) => Suggestion): readonly Suggestion[] {
-  return nodes.length === 0 ? [] : [next(nodes.map(({ name }) => quoteShellArg(name)).join(' '))];
+function suggestIfAny(
+  nodes: readonly ObservedNode[],
+  suggest: (nodeArguments: string) => Suggestion,
+): readonly Suggestion[] {
+  return nodes.length === 0 ? [] : [suggest(nodes.map(({ name }) => quoteShellArg(name)).join(' '))];
 }
 
-/** Nothing listens at the address: whether the process has ended, or listens elsewhere, only its machine knows. */
-function startAgain(nodes: readonly ObservedNode[]): string {
-  // The flag for it has another name in other programs, such as etcd.
+/**
+ * Returns advice for nodes at whose address nothing listens. From here, a process that exited looks like one that
+ * listens elsewhere.
+ */
+function formatRestartAdvice(nodes: readonly ObservedNode[]): string {
+  // Do not name the address flag: this text is also used for other programs, such as etcd.
   const [address, runs] = nodes.length === 1 ? ['its address', 'it runs'] : ['their addresses', 'they run'];
-  return `Start ${names(nodes)} again, or correct ${address} if ${runs}.`;
+  return `Start ${formatNodeNames(nodes)} again, or correct ${address} if ${runs}.`;
 }
 
-/** What is known about nodes without a report: `node1 is paused, node2 and node3 are down`. */
-export function describeMissing(nodes: readonly ObservedNode[]): string {
-  // The error of a node applies to this node only.
-  const keyOf = ({ probeFailure, name }: ObservedNode): string | undefined =>
+/** Describes nodes without a report, grouped by failure: `node1 is paused, node2 and node3 are down`. */
+export function describeMissingNodes(nodes: readonly ObservedNode[]): string {
+  // A node with an error message of its own gets its own group.
+  const getGroupKey = ({ probeFailure, name }: ObservedNode): string | undefined =>
     probeFailure?.reason !== '' && (probeFailure?.type === 'stopped' || probeFailure?.type === 'starting')
       ? name
       : probeFailure?.type;
-  return [...new Set(nodes.map(keyOf))]
+  return [...new Set(nodes.map(getGroupKey))]
     .map((key) => {
-      const alike = nodes.filter((node) => keyOf(node) === key);
-      return `${names(alike)} ${describeFailure(alike)}`;
+      const group = nodes.filter((node) => getGroupKey(node) === key);
+      return `${formatNodeNames(group)} ${describeProbeFailure(group)}`;
     })
     .join(', ');
 }
 
-/** What is known about nodes with the same kind of failure, as a predicate. */
-export function describeFailure(nodes: readonly ObservedNode[]): string {
+/** Describes nodes with the same kind of failure, as a phrase to follow their names: `are down`. */
+export function describeProbeFailure(nodes: readonly ObservedNode[]): string {
   const probeFailure = nodes[0]?.probeFailure;
   const [isOne, reason] = [nodes.length === 1, probeFailure?.reason ?? ''];
   const are = isOne ? 'is' : 'are';
@@ -114,7 +134,8 @@ export function describeFailure(nodes: readonly ObservedNode[]): string {
   }
 }
 
-export function names(nodes: readonly ObservedNode[]): string {
+/** Joins node names for a sentence: `node1, node2 and node3`. */
+export function formatNodeNames(nodes: readonly ObservedNode[]): string {
   const all = nodes.map(({ name }) => name);
   return all.length < 2 ? (all[0] ?? '') : `${all.slice(0, -1).join(', ')} and ${all.at(-1)}`;
 }

@@ -1,26 +1,32 @@
 import type { BlockedLink } from '../../lib/link-faults.ts';
-import type { AddressAnswer } from './observation.ts';
+import type { ProbeResult } from './observation.ts';
 
-/** A node greets the others every second, and notices that a cut has ended a moment later. */
+/** Time for a node to notice that a partition has healed. It sends a hello to each peer every second. */
 const HEALING_MS = 2_500;
 
-/** Remembers which cuts of the user have just ended: until a node has greeted the other one again, its last greeting is old. */
-export class HealingLinks {
+/**
+ * Hides the status of links that the user has just unblocked. Until a node's next hello, it still reports such a link
+ * as broken.
+ */
+export class HealedLinkFilter {
   #cuts: readonly BlockedLink[] = [];
   #healed: readonly (BlockedLink & { readonly untilMs: number })[] = [];
 
-  /** The answers without what they tell about those links. */
-  without(
-    answers: readonly AddressAnswer[],
+  /**
+   * Returns `answers` without the status of recently healed links. `cuts` are the links that the user currently
+   * blocks.
+   */
+  dropStaleLinks(
+    answers: readonly ProbeResult[],
     cuts: readonly BlockedLink[],
     nowMs: number,
-  ): readonly AddressAnswer[] {
+  ): readonly ProbeResult[] {
     const isCut = ({ from, to }: BlockedLink) => cuts.some((cut) => cut.from === from && cut.to === to);
-    const ended = this.#cuts.filter((cut) => !isCut(cut));
+    const justHealed = this.#cuts.filter((cut) => !isCut(cut));
     this.#cuts = cuts;
     this.#healed = [
       ...this.#healed.filter(({ untilMs }) => untilMs > nowMs),
-      ...ended.map((cut) => ({ ...cut, untilMs: nowMs + HEALING_MS })),
+      ...justHealed.map((cut) => ({ ...cut, untilMs: nowMs + HEALING_MS })),
     ];
     if (this.#healed.length === 0) return answers;
     const urls = new Map(

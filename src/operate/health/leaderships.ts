@@ -1,6 +1,6 @@
 import type { ClusterOverview } from './overview.ts';
 
-/** A time during which a node led, in milliseconds since 1970. */
+/** A period during which one node was leader. Times are in milliseconds since 1970. */
 export interface Leadership {
   readonly node: string;
   readonly term: number;
@@ -8,8 +8,11 @@ export interface Leadership {
   readonly toMs: number;
 }
 
-/** Who led when, by the events; the oldest first. A leader has ended when its successor missed it, or when it says so. */
-export function leaderships({
+/**
+ * Derives the leadership periods from cluster events, oldest first. A period ends when the leader steps down, its
+ * successor loses contact with it, or another leader is elected.
+ */
+export function listLeaderships({
   atMs,
   events,
 }: Pick<ClusterOverview, 'atMs' | 'events'>): readonly Leadership[] {

@@ -1,31 +1,36 @@
+// Determines which directed links between nodes work, from the results of the hellos that each node sends to its peers.
+
 import type { Observation, ObservedNode } from './observation.ts';
 import type { CutLink } from './overview.ts';
 
-/** A link is broken if nothing came back for this long: three greetings. */
-const BROKEN_MS = 3_000;
+/** A link is broken after this long without a response, which is three hellos. */
+const LINK_TIMEOUT_MS = 3_000;
 
 /**
- * Whether a node can connect to another one, as it reports itself. Undefined if that is not known: releases up to d840308 do
- * not tell, and nodes that have just started, stopped or been paused had no time to answer.
+ * Whether `from` reports that it can connect to `to`. Undefined if unknown: releases up to d840308 do not report
+ * links, and a node that has just started, stopped or been paused has had no time to respond.
  */
-export function reaches(from: ObservedNode, to: ObservedNode): boolean | undefined {
-  return judge(from, to, 'reachedMs');
+export function canReach(from: ObservedNode, to: ObservedNode): boolean | undefined {
+  return isLinkUp(from, to, 'reachedMs');
 }
 
 /**
- * Whether another node accepts the messages of a node, and so can vote for it. Undefined as above. A node that cannot connect
- * to a new process does not accept anything from it.
+ * Whether `by` accepts messages from `from`, and so can vote for it; undefined if unknown, as for `canReach`. A node
+ * accepts nothing from a new process until it can connect back to it.
  */
-export function isAccepted(from: ObservedNode, by: ObservedNode): boolean | undefined {
-  return judge(from, by, 'acceptedMs');
+export function isAcceptedBy(from: ObservedNode, by: ObservedNode): boolean | undefined {
+  return isLinkUp(from, by, 'acceptedMs');
 }
 
-/** Those that the user has cut are known at once, others after a few seconds. */
-export function cutLinks({ nodes, userCuts }: Observation): readonly CutLink[] {
-  // One that has stopped is not reached either, but its links may be whole.
+/**
+ * Lists the broken links between running nodes. Links that the user blocked appear at once, others after a few
+ * seconds.
+ */
+export function listCutLinks({ nodes, userCuts }: Observation): readonly CutLink[] {
+  // Skip stopped nodes: they are unreachable too, but their links may be intact.
   const running = nodes.filter(({ report }) => report !== null);
   const isCut = (from: ObservedNode, to: ObservedNode) =>
-    userCuts.some((cut) => cut.from === from.url && cut.to === to.url) || reaches(from, to) === false;
+    userCuts.some((cut) => cut.from === from.url && cut.to === to.url) || canReach(from, to) === false;
   return running.flatMap((from) =>
     running.flatMap((to) =>
       from.id !== null && to.id !== null && isCut(from, to) ? [{ from: from.id, to: to.id }] : [],
@@ -33,17 +38,21 @@ export function cutLinks({ nodes, userCuts }: Observation): readonly CutLink[] {
   );
 }
 
-function judge(from: ObservedNode, to: ObservedNode, key: 'reachedMs' | 'acceptedMs'): boolean | undefined {
+function isLinkUp(
+  from: ObservedNode,
+  to: ObservedNode,
+  key: 'reachedMs' | 'acceptedMs',
+): boolean | undefined {
   const link = from.report?.stats.links?.find(({ id }) => id === to.id);
   if (link === undefined || from.isLate || to.isLate) return undefined;
   const lastMs = link[key];
-  if (lastMs !== null && lastMs < BROKEN_MS) return true;
-  return link.greetedForMs < BROKEN_MS || !isSteady(to) ? undefined : false;
+  if (lastMs !== null && lastMs < LINK_TIMEOUT_MS) return true;
+  return link.greetedForMs < LINK_TIMEOUT_MS || !isWarmedUp(to) ? undefined : false;
 }
 
-/** Whether a node has run long enough, since its start or a pause, to be heard by the others. */
-export function isSteady({ report }: ObservedNode): boolean {
+/** Whether a node has run long enough since its start or last pause for its peers to have heard from it. */
+export function isWarmedUp({ report }: ObservedNode): boolean {
   if (report === null) return true;
   const { links, uptimeMs } = report.stats;
-  return Math.max(...(links?.map(({ greetedForMs }) => greetedForMs) ?? [uptimeMs])) >= BROKEN_MS;
+  return Math.max(...(links?.map(({ greetedForMs }) => greetedForMs) ?? [uptimeMs])) >= LINK_TIMEOUT_MS;
 }

@@ -1,3 +1,6 @@
+// Combines the responses from one poll of a cluster into an `Observation`, the input of all health rules. A probe is
+// a request for a node's report, sent by this host or, as a peer probe, by another member.
+
 import { compareNodes } from '../../client/protocol/compare-nodes.ts';
 import {
   findLeaderNamedByQuorum,
@@ -10,63 +13,67 @@ import type { Denial } from '../../lib/denial.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
 import type { BlockedLink } from '../../lib/link-faults.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
-import type { ClockReading } from './clock-reading.ts';
+import type { ClockOffset } from './clock-reading.ts';
 import type { NodeOverview } from './overview.ts';
 
-export interface AddressAnswer {
+/** The result of probing one address from this host. */
+export interface ProbeResult {
   readonly url: string;
-  /** Whether it is the answer to an earlier question, and the node has not answered the last one yet. */
+  /** Whether the latest probe is still pending, so that `answer` is from an earlier one. */
   readonly isLate?: boolean;
   readonly answer: NodeProbeResult | ProbeFailure;
-  /** When it last answered with a report, in milliseconds since 1970. */
+  /** When the address last returned a report, in milliseconds since 1970. */
   readonly answeredAtMs?: number | undefined;
-  /** Undefined without a report. */
-  readonly clock?: ClockReading | undefined;
+  /** The node's clock offset; undefined without a report. */
+  readonly clock?: ClockOffset | undefined;
 }
 
 /**
- * Why this machine has no report from a node. `stopped`: its process is on this machine, and does not run. `foreign`:
- * a node of another cluster answers at its address.
+ * Why a probe returned no report. Besides the types of `NodeProbeFailure`, `stopped` means that the node's process belongs on
+ * this host and is not running, and `foreign` that a node of another cluster responds at its address.
  */
 export interface ProbeFailure {
   readonly type: NodeProbeFailure['type'] | 'stopped' | 'foreign';
-  /** A clause about the node. */
+  /** The cause, as a clause to embed in a sentence about the node. */
   readonly reason: string;
   /** The cause of `forbidden`. Releases up to 0.2.0 send none, so rules read it with `findDenial`. */
   readonly denial?: Denial;
   /** Whether the node has reported that its data is damaged or gone. */
   readonly isDamaged?: boolean;
-  /** The id of the node that answers in its place, if the type is `foreign`. */
+  /** The id of the node that responded instead of the expected one. */
   readonly foreignId?: string;
-  /** That node has never had a leader. */
+  /** Whether the node that responded instead has never had a leader. */
   readonly isNew?: boolean;
-  /** What helps, if it is known: for a node that stopped with an error, what the node itself has suggested. */
+  /** Known fixes. For a node that exited with an error, these are the suggestions of that error. */
   readonly suggestions?: readonly string[];
 }
 
-/** The result when one member requests the report of another one. */
+/** The result of one member (`from`) requesting the report of another (`to`). */
 export interface PeerProbe {
   readonly from: string;
   readonly to: string;
   readonly answer: NodeProbeResult | ProbeFailure;
 }
 
-/** A node, listed once even if it has several addresses. */
+/** A node as seen in one poll. It appears once even if it has several addresses. */
 export interface ObservedNode {
   readonly id: string | null;
-  /** Its name, else its address. */
+  /** The node's name, or its address if the name is unknown. */
   readonly name: string;
   readonly url: string;
   readonly state: NodeOverview['state'];
   readonly report: NodeReport | null;
-  /** Whether its report is older than those of the others. */
+  /** Whether the node's latest probe is still pending, so that `report` is from an earlier poll. */
   readonly isLate: boolean;
-  /** Undefined if it answers this machine. Another node may have passed its report on. */
+  /** Why this host got no report; undefined if it got one. A peer may still have relayed `report`. */
   readonly probeFailure: ProbeFailure | undefined;
-  /** When it last answered this machine, even if it does not any more. */
+  /** When the node last responded to this host, possibly in an earlier poll. */
   readonly answeredAtMs: number | undefined;
-  /** Undefined if it does not answer this machine: when it read its clock is not known. */
-  readonly clock: ClockReading | undefined;
+  /**
+   * The node's clock offset. Undefined unless it responded directly, because the timing of a relayed report is
+   * unknown.
+   */
+  readonly clock: ClockOffset | undefined;
 }
 
 export type RunningNode = ObservedNode & { readonly report: NodeReport };
@@ -75,35 +82,35 @@ export function isRunning(node: ObservedNode): node is RunningNode {
   return node.report !== null;
 }
 
-/** The answers of all nodes at one moment. */
+/** The state of all nodes at one point in time. */
 export interface Observation {
   readonly atMs: number;
   readonly nodes: readonly ObservedNode[];
-  /** The leader that a majority follows. */
+  /** The report of the leader that a majority follows. */
   readonly leader: NodeReport | null;
-  /** A leader that a majority still hears from, although its report is not available. */
+  /** A leader that a majority still hears from, but whose report is unavailable. */
   readonly silentLeader: ObservedNode | null;
-  /** The leader's status, else that of the node that knows the newest configuration. */
+  /** The status from which the membership is taken: the leader's, or else the one with the newest configuration. */
   readonly source: NodeStatus | null;
   readonly peerProbes: readonly PeerProbe[];
-  /** Whether `raft cluster partition` has cut links of this cluster. */
+  /** Whether `raft cluster partition` has blocked links in this cluster. */
   readonly isCutByUser: boolean;
   readonly userCuts: readonly BlockedLink[];
-  /** The last errors of nodes of a local cluster that restart again and again, by id. */
+  /** The last error of each local node that is in a restart loop, by node id. */
   readonly lastErrors: ReadonlyMap<string, string>;
   readonly copies: readonly NodeCopy[];
 }
 
-/** A second process with the id of a node, at another address. */
+/** A second process that runs with the id of `node`, at another address. */
 export interface NodeCopy {
   readonly node: ObservedNode;
   readonly url: string;
 }
 
-/** Input besides the answers of the nodes. */
+/** Inputs to `buildObservation` other than the probe results. */
 export interface ObservationContext {
   readonly known: readonly KnownNode[];
-  /** Default: the cluster to which most of the nodes belong that answer. */
+  /** The expected cluster id. Defaults to the cluster that most responding nodes belong to. */
   readonly clusterId?: string | undefined;
   readonly peerProbes?: readonly PeerProbe[];
   readonly isCutByUser?: boolean;
@@ -111,46 +118,55 @@ export interface ObservationContext {
   readonly lastErrors?: ReadonlyMap<string, string>;
 }
 
-/** Combines the answers. The other nodes know which member has an address that does not answer. */
-export function observe(
-  answers: readonly AddressAnswer[],
+/**
+ * Combines probe results into an observation. Unresponsive addresses are matched to members through the
+ * configurations that other nodes report.
+ */
+export function buildObservation(
+  answers: readonly ProbeResult[],
   context: ObservationContext,
   atMs: number,
 ): Observation {
   const { known, isCutByUser = false, userCuts = [], lastErrors = new Map() } = context;
-  const clusterId = context.clusterId ?? clusterOfMost(answers);
+  const clusterId = context.clusterId ?? inferClusterId(answers);
   const peerProbes = (context.peerProbes ?? []).map(({ from, to, answer }) => ({
     from,
     to,
-    answer: ofNode(ofCluster(answer, clusterId), to),
+    answer: checkNodeId(checkClusterId(answer, clusterId), to),
   }));
-  const own = answers.map((each) => ({ ...each, answer: ofCluster(each.answer, clusterId) }));
-  const passedOn = new Map(
+  const ownAnswers = answers.map((each) => ({ ...each, answer: checkClusterId(each.answer, clusterId) }));
+  const relayedReports = new Map(
     peerProbes.flatMap(({ to, answer }) => (answer.type === 'report' ? [[to, answer.report] as const] : [])),
   );
-  const members = [...own.map(({ answer }) => answer), ...peerProbes.map(({ answer }) => answer)].flatMap(
-    (answer) => (answer.type === 'report' ? answer.report.status.members : []),
-  );
+  const members = [
+    ...ownAnswers.map(({ answer }) => answer),
+    ...peerProbes.map(({ answer }) => answer),
+  ].flatMap((answer) => (answer.type === 'report' ? answer.report.status.members : []));
   const nodes = new Map<string, ObservedNode>();
   const copies: NodeCopy[] = [];
-  const current = findNewestConfiguration(
-    own.flatMap(({ answer }) => (answer.type === 'report' ? answer.report.status : [])),
+  const newestStatus = findNewestConfiguration(
+    ownAnswers.flatMap(({ answer }) => (answer.type === 'report' ? answer.report.status : [])),
   );
-  const isAtItsAddress = ({ url, answer }: AddressAnswer): boolean =>
+  const isAtItsAddress = ({ url, answer }: ProbeResult): boolean =>
     answer.type === 'report' &&
-    current?.members.some((member) => member.id === answer.report.status.id && member.url === url) === true;
-  // Of two processes with one id, the members know the one at the address in their configuration.
-  const right = withoutMistaken(own, current?.members ?? []);
-  const byAddress = [...right.filter(isAtItsAddress), ...right.filter((each) => !isAtItsAddress(each))];
+    newestStatus?.members.some((member) => member.id === answer.report.status.id && member.url === url) ===
+      true;
+  // If two processes have the same id, prefer the one at the configured address.
+  const corrected = rejectMisroutedAnswers(ownAnswers, newestStatus?.members ?? []);
+  const byAddress = [
+    ...corrected.filter(isAtItsAddress),
+    ...corrected.filter((each) => !isAtItsAddress(each)),
+  ];
   for (const { url, answer, answeredAtMs, clock, isLate = false } of byAddress) {
     const direct = answer.type === 'report' ? answer.report : null;
-    const about = known.find((node) => node.url === url);
-    const id = direct?.status.id ?? about?.id ?? members.find((member) => member.url === url)?.id ?? null;
-    const report = direct ?? passedOn.get(id ?? '') ?? null;
+    const knownNode = known.find((node) => node.url === url);
+    const id = direct?.status.id ?? knownNode?.id ?? members.find((member) => member.url === url)?.id ?? null;
+    const report = direct ?? relayedReports.get(id ?? '') ?? null;
     const name = report?.status.name || known.find((node) => node.id === id)?.name || withoutScheme(url);
     const first = nodes.get(id ?? url);
     if (first?.report != null) {
-      // A node that has moved does not answer at its old address, and one process can have several addresses.
+      // Only a different pid means a copy: a moved node is gone from its old address, and one process can have
+      // several addresses.
       if (direct !== null && direct.status.pid !== first.report.status.pid) copies.push({ node: first, url });
       continue;
     }
@@ -161,7 +177,7 @@ export function observe(
       url,
       report,
       probeFailure,
-      state: stateOf(report, probeFailure),
+      state: classifyNodeState(report, probeFailure),
       isLate,
       answeredAtMs,
       clock: direct === null ? undefined : clock,
@@ -169,20 +185,23 @@ export function observe(
   }
   const reports = [...nodes.values()].flatMap(({ report }) => report ?? []);
   const statuses = reports.map(({ status }) => status);
-  const mute = [...nodes.values()].filter((node) => isMute(node, peerProbes)).flatMap(({ id }) => id ?? []);
-  const leader = findLeaderWithQuorum(statuses, mute);
+  const outOfReachIds = [...nodes.values()]
+    .filter((node) => mayBeOnlyOutOfReach(node, peerProbes))
+    .flatMap(({ id }) => id ?? []);
+  const leader = findLeaderWithQuorum(statuses, outOfReachIds);
   const source = leader ?? findNewestConfiguration(statuses) ?? null;
   for (const { id, url } of source?.members ?? []) {
-    // Another member may have been given the same address.
-    const there = [...nodes.values()].find((node) => node.url === url);
-    if (nodes.has(id) || url === null || there === undefined) continue;
+    // Two members may be configured with the same address. List the one that was not found there, too.
+    const nodeAtUrl = [...nodes.values()].find((node) => node.url === url);
+    if (nodes.has(id) || url === null || nodeAtUrl === undefined) continue;
     const name = known.find((node) => node.id === id)?.name ?? `node ${id}`;
-    const probeFailure = there.report === null ? there.probeFailure : takenBy(there.report);
-    const node = { id, name, url, report: null, probeFailure, state: stateOf(null, probeFailure) };
+    const probeFailure =
+      nodeAtUrl.report === null ? nodeAtUrl.probeFailure : toAddressTakenFailure(nodeAtUrl.report);
+    const node = { id, name, url, report: null, probeFailure, state: classifyNodeState(null, probeFailure) };
     nodes.set(id, { ...node, isLate: false, answeredAtMs: undefined, clock: undefined });
   }
-  const named = findLeaderNamedByQuorum([...nodes.values()].flatMap(lastingStatus));
-  const silentLeader = [...nodes.values()].find((node) => node.id === named && mayLead(node));
+  const namedLeaderId = findLeaderNamedByQuorum([...nodes.values()].flatMap(getFreshStatus));
+  const silentLeader = [...nodes.values()].find((node) => node.id === namedLeaderId && mayStillLead(node));
   return {
     atMs,
     nodes: [...nodes.values()].sort(compareNodes),
@@ -198,18 +217,18 @@ export function observe(
 }
 
 /**
- * The answers, without those of a process at the address of another member, if it also answers at its own. Then this machine
- * takes one name for the other.
+ * Turns a response into a failure if it came from another member's address and the same process also responds at its
+ * own. This host then resolves both names to one node.
  */
-function withoutMistaken(
-  answers: readonly AddressAnswer[],
+function rejectMisroutedAnswers(
+  answers: readonly ProbeResult[],
   members: readonly MemberStatus[],
-): readonly AddressAnswer[] {
-  const addressOf = (id: string) => members.find((member) => member.id === id)?.url;
-  const isAtHome = ({ id, pid }: NodeStatus) =>
+): readonly ProbeResult[] {
+  const getConfiguredUrl = (id: string) => members.find((member) => member.id === id)?.url;
+  const isAtOwnAddress = ({ id, pid }: NodeStatus) =>
     answers.some(
       ({ url, answer }) =>
-        url === addressOf(id) &&
+        url === getConfiguredUrl(id) &&
         answer.type === 'report' &&
         answer.report.status.id === id &&
         answer.report.status.pid === pid,
@@ -218,60 +237,76 @@ function withoutMistaken(
     const { url, answer } = each;
     if (answer.type !== 'report') return each;
     const { status } = answer.report;
-    const isOfAnother = members.some((member) => member.url === url) && addressOf(status.id) !== url;
-    return isOfAnother && isAtHome(status) ? { ...each, answer: takenBy(answer.report) } : each;
+    const isOtherMembersAddress =
+      members.some((member) => member.url === url) && getConfiguredUrl(status.id) !== url;
+    return isOtherMembersAddress && isAtOwnAddress(status)
+      ? { ...each, answer: toAddressTakenFailure(answer.report) }
+      : each;
   });
 }
 
 /**
- * Whether a node may be well, and only this machine cannot ask it. Its leader knows whether it hears it. That is from before the
- * node had time to answer, so another node must not miss it now. One whose certificate is refused keeps its connections.
+ * Whether a node may be healthy and merely unreachable from this host. The leader's view of it predates the probe, so
+ * no peer probe may have failed either. A node whose certificate is rejected keeps its existing connections.
  */
-function isMute({ id, report, probeFailure }: ObservedNode, peerProbes: readonly PeerProbe[]): boolean {
+function mayBeOnlyOutOfReach(
+  { id, report, probeFailure }: ObservedNode,
+  peerProbes: readonly PeerProbe[],
+): boolean {
   if (report !== null || probeFailure === undefined) return false;
   if (probeFailure.type === 'forbidden') return true;
-  const isMissed = peerProbes.some(({ to, answer }) => to === id && answer.type !== 'report');
-  return !isMissed && ['silent', 'unreachable', 'unresolved'].includes(probeFailure.type);
+  const hasFailedProbe = peerProbes.some(({ to, answer }) => to === id && answer.type !== 'report');
+  return !hasFailedProbe && ['silent', 'unreachable', 'unresolved'].includes(probeFailure.type);
 }
 
-/** A heartbeat is never this late. */
-const UNHEARD_MS = 2_000;
+/** Longer than any delay of a heartbeat from a live leader. */
+const HEARTBEAT_TIMEOUT_MS = 2_000;
 
-/** The status of a node, unless it has not taken back that it follows a leader which it does not hear any more. */
-function lastingStatus({ report, isLate }: ObservedNode): readonly NodeStatus[] {
+/**
+ * Returns the node's status, with `leaderId` cleared if it no longer hears from that leader. Empty without a current
+ * report.
+ */
+function getFreshStatus({ report, isLate }: ObservedNode): readonly NodeStatus[] {
   if (report === null || isLate) return [];
   const { status, stats } = report;
   const contact = stats.peers.find(({ id }) => id === status.leaderId);
-  return (contact?.lastContactMs ?? 0) < UNHEARD_MS ? [status] : [{ ...status, leaderId: null }];
+  return (contact?.lastContactMs ?? 0) < HEARTBEAT_TIMEOUT_MS ? [status] : [{ ...status, leaderId: null }];
 }
 
-/** Whether a node may be the leader that the others name. They need a moment to notice that its process has ended. */
-function mayLead({ state, report }: ObservedNode): boolean {
+/**
+ * Whether a node without a report may still be leading. Followers keep naming a leader for a while after its process
+ * has exited.
+ */
+function mayStillLead({ state, report }: ObservedNode): boolean {
   return report === null && (state === 'silent' || state === 'unreachable');
 }
 
-/** The cluster that has the most of these addresses in its configuration. */
-function clusterOfMost(answers: readonly AddressAnswer[]): string | undefined {
+/** Returns the id of the cluster whose configuration contains the most probed addresses. */
+function inferClusterId(answers: readonly ProbeResult[]): string | undefined {
   const statuses = answers.flatMap(({ answer }) => (answer.type === 'report' ? answer.report.status : []));
-  const claimsOf = (clusterId: string): number => {
+  const countClaimedAddresses = (clusterId: string): number => {
     const members = statuses
       .filter((status) => status.clusterId === clusterId)
       .flatMap((status) => status.members);
     return answers.filter(({ url }) => members.some((member) => member.url === url)).length;
   };
-  // After a restore, the old and the new cluster claim the same addresses.
-  const nodesOf = (wanted: string) => statuses.filter(({ clusterId }) => clusterId === wanted).length;
+  // Break ties by responding nodes: after a restore, the old and the new cluster claim the same addresses.
+  const countNodes = (wanted: string) => statuses.filter(({ clusterId }) => clusterId === wanted).length;
   return statuses
     .map(({ clusterId }) => clusterId)
-    .toSorted((a, b) => claimsOf(b) - claimsOf(a) || nodesOf(b) - nodesOf(a))[0];
+    .toSorted(
+      (a, b) => countClaimedAddresses(b) - countClaimedAddresses(a) || countNodes(b) - countNodes(a),
+    )[0];
 }
 
-/** A different node may answer at the address of this one. */
-function ofNode(answer: AddressAnswer['answer'], id: string): AddressAnswer['answer'] {
-  return answer.type === 'report' && answer.report.status.id !== id ? takenBy(answer.report) : answer;
+/** Turns a report into a failure if it is from a node other than `id`. */
+function checkNodeId(answer: ProbeResult['answer'], id: string): ProbeResult['answer'] {
+  return answer.type === 'report' && answer.report.status.id !== id
+    ? toAddressTakenFailure(answer.report)
+    : answer;
 }
 
-function takenBy({ status }: NodeReport): ProbeFailure {
+function toAddressTakenFailure({ status }: NodeReport): ProbeFailure {
   return {
     type: 'stranger',
     foreignId: status.id,
@@ -279,7 +314,8 @@ function takenBy({ status }: NodeReport): ProbeFailure {
   };
 }
 
-function ofCluster(answer: AddressAnswer['answer'], clusterId: string | undefined): AddressAnswer['answer'] {
+/** Turns a report into a failure if it is from another cluster. */
+function checkClusterId(answer: ProbeResult['answer'], clusterId: string | undefined): ProbeResult['answer'] {
   if (answer.type !== 'report' || answer.report.status.clusterId === clusterId) return answer;
   const { id, name, pid, clusterId: other, commitIndex } = answer.report.status;
   return {
@@ -290,12 +326,15 @@ function ofCluster(answer: AddressAnswer['answer'], clusterId: string | undefine
   };
 }
 
-function stateOf(report: NodeReport | null, probeFailure: ProbeFailure | undefined): NodeOverview['state'] {
+function classifyNodeState(
+  report: NodeReport | null,
+  probeFailure: ProbeFailure | undefined,
+): NodeOverview['state'] {
   if (report !== null || probeFailure === undefined) return 'running';
   switch (probeFailure.type) {
     case 'refused':
       return 'stopped';
-    // The node itself may run elsewhere, or belong to the other cluster.
+    // For these failures, the node itself may be running elsewhere or belong to the other cluster.
     case 'stranger':
     case 'foreign':
     case 'forbidden':

@@ -1,37 +1,39 @@
 import type { ConfigurationStatus, MemberStatus, NodeStatus } from '../../client/protocol/schema.ts';
 import type { LockSummary } from '../../raft/model/lock.ts';
 
-/** A cluster at one moment, as `raft status --json` and `raft top --json` print it. Times are in milliseconds. */
+/**
+ * A cluster at one point in time, as `raft status --json` and `raft top --json` print it. Times are in milliseconds.
+ */
 export interface ClusterOverview {
-  /** The time of the answers, in milliseconds since 1970. */
+  /** When the nodes were polled, in milliseconds since 1970. */
   readonly atMs: number;
-  /** What runs there, if it is not a cluster of this program. */
+  /** Present only for a cluster of another system, such as etcd. */
   readonly system?: SystemReport;
   /** The id of the leader that a majority follows, or null. */
   readonly leader: string | null;
-  /** How long that node has led; null if unknown. */
+  /** How long the leader has been leading; null if unknown. */
   readonly leaderForMs: number | null;
   /** Whether writes are accepted. */
   readonly canWrite: boolean;
-  /** `unknown` if no node that could tell answers, such as a leader that the others still hear from. */
+  /** `unknown` if the nodes that would know do not respond, such as a leader that its followers still hear from. */
   readonly writes: 'accepted' | 'refused' | 'unknown';
-  /** Whether enough voters run and reach each other to elect a leader. */
+  /** Whether enough voters are running and connected to elect a leader. */
   readonly canElect: boolean;
-  /** How many more voters can fail, whichever they are, before writes stop. */
+  /** How many more voters can fail, in the worst case, without stopping writes. */
   readonly toleratedFailures: number;
   readonly nodes: readonly NodeOverview[];
-  /** Missing in the recordings of earlier releases. */
+  /** Broken links between running nodes. Missing in recordings of earlier releases. */
   readonly cutLinks?: readonly CutLink[];
-  /** The leader's configuration, else the newest that a node knows; null if no node answers. */
+  /** The leader's configuration, or else the newest that any node knows; null if no node responds. */
   readonly configuration: ConfigurationStatus | null;
   readonly upgrade: UpgradeProgress;
-  /** As the leader knows them. Missing if none is held, or there is no leader. */
+  /** The locks according to the leader. Missing if no lock is held or there is no leader. */
   readonly locks?: LockSummary;
-  /** The root cause first; empty if there is no problem. */
+  /** Detected problems, root cause first; empty if the cluster is healthy. */
   readonly problems: readonly Problem[];
-  /** The last events on all nodes, the newest first. */
+  /** Recent events of all nodes, newest first. */
   readonly events: readonly ClusterEvent[];
-  /** One value per second for the last minute, the newest last; null if unknown. */
+  /** One value per second for the last minute, newest last; null for unknown seconds. */
   readonly history: {
     readonly writesPerSecond: readonly (number | null)[];
     /** Time until a majority has a command on disk, 99th percentile. */
@@ -39,40 +41,46 @@ export interface ClusterOverview {
   };
 }
 
-/** By their ids, two nodes that run, but of which the first does not reach the second. */
+/** The ids of two running nodes, of which `from` cannot reach `to`. */
 export interface CutLink {
   readonly from: string;
   readonly to: string;
 }
 
-/** What is known about the cluster of another system. It has no secrets, so it can be part of a report. */
+/** Details of a cluster of another system, such as etcd. Contains no secrets, so it can be included in a report. */
 export interface SystemReport {
-  /** Its name, version and cluster. */
+  /** The system's name, version and cluster id. */
   readonly title: string;
-  /** What each node has answered, in the words of the system. */
+  /** Each node's response, in the system's own terms. */
   readonly answers: readonly object[];
 }
 
-/** One node. Values that only the node itself knows are null if it does not answer. */
+/** One node. Values that only the node itself knows are null if it does not respond. */
 export interface NodeOverview {
   readonly id: string | null;
   readonly name: string | null;
   readonly url: string;
   readonly reachable: boolean;
-  /** Why it does not answer this machine, as a clause; null if it does. Another node may still have passed on its report. */
+  /**
+   * Why the node does not respond to this host, as a clause; null if it does. A peer may still have relayed its
+   * report.
+   */
   readonly reason: string | null;
-  /** When it last answered this machine, in milliseconds since 1970; null if it has not yet. */
+  /** When the node last responded to this host, in milliseconds since 1970; null if it never has. */
   readonly answeredAtMs: number | null;
-  /** The version of its program. */
+  /** The node's software version. */
   readonly version: string | null;
   /**
-   * `stopped`: the node does not listen there. `paused`: stopped by SIGSTOP, which is known only on this machine. `silent`:
-   * it accepts the connection, but does not answer. `unreachable`: no connection, or one side refuses the other. `incompatible`: it runs the
-   * first release.
+   * The state of the node's process:
+   * - `stopped`: nothing listens at its address.
+   * - `paused`: suspended by SIGSTOP, which is detected only on this host.
+   * - `silent`: accepts connections but does not respond.
+   * - `unreachable`: no connection, or one side rejects the other.
+   * - `incompatible`: runs the first release (data format 1).
    */
   readonly state: 'running' | 'starting' | 'stopped' | 'paused' | 'silent' | 'unreachable' | 'incompatible';
   readonly role: NodeStatus['role'] | null;
-  /** Its part in the configuration; `removed` if it is not a member, null if unknown. */
+  /** The node's membership status, such as voter or learner; `removed` if it is not a member, null if unknown. */
   readonly part: MemberStatus['part'] | 'removed' | null;
   readonly term: number | null;
   readonly lastIndex: number | null;
@@ -80,31 +88,33 @@ export interface NodeOverview {
   readonly lastApplied: number | null;
   /** How many log entries the node is behind the leader. */
   readonly lagEntries: number | null;
-  /** The age of the first missing entry. */
+  /** The age of the oldest entry that the node lacks. */
   readonly lagMs: number | null;
-  /** Time since the leader last heard from it; 0 for the leader. */
+  /** Time since the leader last heard from the node; 0 for the leader. */
   readonly lastContactMs: number | null;
-  /** Time of a write to disk with its fdatasync, over the last five seconds. */
+  /** Duration of a disk write, including fdatasync, over the last five seconds. */
   readonly diskP50Ms: number | null;
   readonly diskP99Ms: number | null;
   /** Round trip from the leader, including a write to disk; median over the last five seconds. */
   readonly roundTripMs: number | null;
-  /** Delay of the node's timers, 99th percentile over the last five seconds. */
+  /** Event loop delay, 99th percentile over the last five seconds. */
   readonly loopDelayMs: number | null;
-  /** Processor use over the last five seconds; 1 is a whole core. */
+  /** CPU use over the last five seconds; 1 is one full core. */
   readonly cpu: number | null;
   readonly memoryBytes: number | null;
   readonly logBytes: number | null;
   readonly diskFreeBytes: number | null;
 }
 
-/** The progress of an upgrade: see `LEVEL_MAX`. */
+/** The progress of an upgrade, in cluster feature levels (see `LEVEL_MAX`). */
 export interface UpgradeProgress {
-  /** The level of the cluster; null if no node answers. */
+  /** The cluster's feature level; null if no node responds. */
   readonly level: number | null;
-  /** The highest level that any node knows; null if no node answers. */
+  /** The highest level that any node supports; null if no node responds. */
   readonly levelMax: number | null;
-  /** The names of the members that keep the cluster from that level: they have an older version, or do not answer. */
+  /**
+   * Names of the members that keep the cluster below `levelMax`, because they run an older version or do not respond.
+   */
   readonly heldBackBy: readonly string[];
 }
 
@@ -149,11 +159,11 @@ export type ProblemCode =
 
 export interface Problem {
   readonly code: ProblemCode;
-  /** The names of the nodes that cause it. */
+  /** Names of the nodes that cause the problem. */
   readonly nodes: readonly string[];
-  /** One sentence. */
+  /** A one-sentence description. */
   readonly message: string;
-  /** What to do next, the best first. Commands can be pasted. */
+  /** Next steps, best first. Commands can be pasted into a shell. */
   readonly suggestions: readonly string[];
 }
 
@@ -161,17 +171,17 @@ export interface ClusterEvent {
   readonly atMs: number;
   readonly node: string;
   /**
-   * `answers`: this machine saw that the node ended, or when it stopped or began to answer. `fault`: only in the recording of
-   * a test, which has caused it.
+   * `answers`: this host saw the node exit, stop responding or respond again. `fault`: a fault that a test injected,
+   * only in recordings of tests.
    */
   readonly type: 'started' | 'answers' | 'role' | 'configuration' | 'slow' | 'other' | 'fault';
   readonly message: string;
-  /** Only if the node became the leader: of this term. */
+  /** The new term, if the node became leader. */
   readonly term?: number;
-  /** Only if the process did not run until then: for how long. */
+  /** The length of the pause, if the process was paused until this event. */
   readonly pausedMs?: number;
-  /** Only if a node came back as a new process: for how long none of the others had heard it. */
+  /** If the node restarted, how long no peer had heard from it. */
   readonly awayMs?: number;
-  /** Only of a node that had no leader from then on, and found one: for how long. */
+  /** If the node had no leader after this event and later found one, how long that took. */
   readonly leaderlessMs?: number;
 }

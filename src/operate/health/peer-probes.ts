@@ -1,23 +1,23 @@
 import type { Observation, ObservedNode } from './observation.ts';
 
-/** Asks one member to request the report of another one. */
+/** A request that one member fetch the report of another, which tests the link between them. */
 export interface PeerProbeRequest {
-  /** The address of the node `from`. */
+  /** The address of the member `from`. */
   readonly url: string;
-  /** The id of the member that sends the request. */
+  /** The id of the member that sends the probe. */
   readonly from: string;
-  /** The id of the member whose report it requests. */
+  /** The id of the member to probe. */
   readonly to: string;
 }
 
-/** How many nodes probe each missing one. */
-const PROBES_MAX = 2;
+/** How many members probe each missing node. */
+const PROBERS_PER_NODE_MAX = 2;
 
 /**
- * The members that the answering nodes should probe: those that this machine cannot reach or that the leader does not hear
- * from. Without a leader, all of them.
+ * Returns the peer probes to send: to each member that this host cannot reach or that the leader does not hear from.
+ * Without a leader, every responding member probes all others.
  */
-export function peerProbesFor({
+export function planPeerProbes({
   nodes,
   leader,
   silentLeader,
@@ -26,17 +26,17 @@ export function peerProbesFor({
   const members = nodes.filter(({ id }) => source?.members.some((member) => member.id === id) === true);
   const answering = members.filter(({ probeFailure }) => probeFailure === undefined);
   if (leader === null && silentLeader === null)
-    return answering.flatMap((from) => members.flatMap((to) => peerProbeOf(from, to)));
+    return answering.flatMap((from) => members.flatMap((to) => buildProbeRequest(from, to)));
   const isUnheard = ({ id }: ObservedNode): boolean =>
     leader?.status.members.some((member) => member.id === id && member.isHeard === false) === true;
-  const leads = ({ report }: ObservedNode): boolean => report !== null && report === leader;
-  const probing = [...answering.filter(leads), ...answering.filter((node) => !leads(node))];
+  const isLeader = ({ report }: ObservedNode): boolean => report !== null && report === leader;
+  const probers = [...answering.filter(isLeader), ...answering.filter((node) => !isLeader(node))];
   return members
     .filter((node) => node.probeFailure !== undefined || isUnheard(node))
-    .flatMap((to) => probing.slice(0, PROBES_MAX).flatMap((from) => peerProbeOf(from, to)));
+    .flatMap((to) => probers.slice(0, PROBERS_PER_NODE_MAX).flatMap((from) => buildProbeRequest(from, to)));
 }
 
-function peerProbeOf(from: ObservedNode, to: ObservedNode): readonly PeerProbeRequest[] {
+function buildProbeRequest(from: ObservedNode, to: ObservedNode): readonly PeerProbeRequest[] {
   return from.id === null || to.id === null || from === to
     ? []
     : [{ url: from.url, from: from.id, to: to.id }];

@@ -1,7 +1,7 @@
 import type { Problem, ProblemCode } from './overview.ts';
 
-/** Problems that are measured over a few seconds. They would come and go with each measurement. */
-const MEASURED: ReadonlySet<ProblemCode> = new Set([
+/** Problems that are based on a few seconds of measurements, and so would appear and disappear from poll to poll. */
+const FLAPPING_CODES: ReadonlySet<ProblemCode> = new Set([
   'large-writes',
   'slow-disk',
   'slow-network',
@@ -11,19 +11,19 @@ const MEASURED: ReadonlySet<ProblemCode> = new Set([
   'frequent-elections',
 ]);
 
-/** How long such a problem stays after it was last measured, in milliseconds. */
-const STAY_MS = 8_000;
+/** How long a flapping problem stays listed after it was last detected. */
+const LINGER_MS = 8_000;
 
-/** Keeps measured problems on the screen for some seconds, so that they can be read. */
-export class SteadyProblems {
+/** Keeps short-lived problems on the screen for a few seconds, so that they can be read. */
+export class ProblemDebouncer {
   readonly #seen = new Map<string, { readonly problem: Problem; readonly atMs: number }>();
 
-  /** The problems of this moment, and then those that were measured shortly before. */
+  /** Returns the current problems, followed by recently detected ones whose nodes have no current problem. */
   update(problems: readonly Problem[], nowMs: number): readonly Problem[] {
-    const keys = new Set(problems.map(keyOf));
+    const keys = new Set(problems.map(getProblemKey));
     for (const problem of problems)
-      if (MEASURED.has(problem.code)) this.#seen.set(keyOf(problem), { problem, atMs: nowMs });
-    for (const [key, { atMs }] of this.#seen) if (nowMs - atMs > STAY_MS) this.#seen.delete(key);
+      if (FLAPPING_CODES.has(problem.code)) this.#seen.set(getProblemKey(problem), { problem, atMs: nowMs });
+    for (const [key, { atMs }] of this.#seen) if (nowMs - atMs > LINGER_MS) this.#seen.delete(key);
     const affected = new Set(problems.flatMap(({ nodes }) => nodes));
     const earlier = [...this.#seen]
       .filter(([key, { problem }]) => !keys.has(key) && !problem.nodes.some((name) => affected.has(name)))
@@ -32,6 +32,6 @@ export class SteadyProblems {
   }
 }
 
-function keyOf({ code, nodes }: Problem): string {
+function getProblemKey({ code, nodes }: Problem): string {
   return `${code} ${nodes.join()}`;
 }

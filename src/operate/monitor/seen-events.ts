@@ -1,5 +1,5 @@
 import { EVENTS_MAX } from '../health/cluster-events.ts';
-import { nameOf } from '../health/describe-overview.ts';
+import { getNodeLabel } from '../health/describe-overview.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
 import { phaseSince } from './timeline/phase.ts';
 import { SILENT_END_MS } from './timeline/timeline.ts';
@@ -37,7 +37,7 @@ export class SeenEvents {
     if (before === undefined || before.state === node.state) return;
     const message = changeWords(before, node);
     if (message === undefined) return;
-    const name = nameOf(node);
+    const name = getNodeLabel(node);
     const { atMs } = overview;
     const wasRunning = before.state === 'running';
     const silence = [...this.#known.values()].find(

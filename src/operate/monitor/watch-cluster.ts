@@ -7,20 +7,20 @@ import { sleep } from '../../lib/sys/sleep.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { ClusterPoller, FoundCluster } from '../found-cluster.ts';
 import { buildOverview } from '../health/build-overview.ts';
-import { clockReading } from '../health/clock-reading.ts';
-import { HealingLinks } from '../health/healing-links.ts';
+import { estimateClockOffset } from '../health/clock-reading.ts';
+import { HealedLinkFilter } from '../health/healing-links.ts';
 import {
-  type AddressAnswer,
+  buildObservation,
   type Observation,
   type ObservationContext,
-  observe,
   type PeerProbe,
   type ProbeFailure,
+  type ProbeResult,
 } from '../health/observation.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import { type PeerProbeRequest, peerProbesFor } from '../health/peer-probes.ts';
-import { nodesRestartingOften } from '../health/rules/restart-rule.ts';
-import { SteadyProblems } from '../health/steady-problems.ts';
+import { type PeerProbeRequest, planPeerProbes } from '../health/peer-probes.ts';
+import { listRestartingNodes } from '../health/rules/restart-rule.ts';
+import { ProblemDebouncer } from '../health/steady-problems.ts';
 import { lastErrorOf } from '../local/last-error.ts';
 import { readLinkFaults } from '../local/link-faults.ts';
 import { TLS_DIR } from '../local/names.ts';
@@ -45,7 +45,7 @@ export interface WatchClusterOptions extends FoundCluster {
 
 /** The answers that this machine got directly, without the probes between nodes. */
 interface DirectView {
-  readonly answers: readonly AddressAnswer[];
+  readonly answers: readonly ProbeResult[];
   readonly context: ObservationContext;
   readonly observation: Observation;
 }
@@ -72,7 +72,7 @@ export function observeCluster(options: FoundCluster): Promise<Observation> {
 export async function* watchCluster(options: WatchClusterOptions): AsyncGenerator<ClusterOverview> {
   const watcher = options.watcher ?? new ClusterWatcher(options);
   const { signal, intervalMs } = options;
-  const steady = new SteadyProblems();
+  const steady = new ProblemDebouncer();
   const events = new SeenEvents();
   const timeline = new Timeline({ intervalMs });
   try {
@@ -96,10 +96,10 @@ class ClusterWatcher implements ClusterPoller {
   readonly #options: FoundCluster;
   readonly #probe: NodeProbe;
   /** By address. */
-  readonly #answers = new Poller<AddressAnswer>();
+  readonly #answers = new Poller<ProbeResult>();
   /** Results of probes between nodes, by their ids. Undefined if a node does not support them. */
   readonly #peerProbes = new Poller<PeerProbe | undefined>();
-  readonly #healing = new HealingLinks();
+  readonly #healing = new HealedLinkFilter();
   /** When the current look began. */
   #lookMs = 0;
   /** When each address last answered with a report, in milliseconds since 1970. */
@@ -126,15 +126,15 @@ class ClusterWatcher implements ClusterPoller {
     if (waitMs > WAIT_MS) {
       // Nodes that answer early can probe the others while those still have time to answer.
       const early = await this.#observeDirectly(WAIT_MS);
-      void this.#probePeers(peerProbesFor(early.observation), waitMs);
+      void this.#probePeers(planPeerProbes(early.observation), waitMs);
     }
     const first = await this.#observeDirectly(waitMs);
     const hasLeader = first.observation.leader !== null;
     const { answers, context, observation: direct } = hasLeader ? first : await this.#refreshAnswers(first);
     this.#throwIfForbidden(answers);
-    const peerProbes = await this.#probePeers(peerProbesFor(direct), waitMs);
+    const peerProbes = await this.#probePeers(planPeerProbes(direct), waitMs);
     const lastErrors = await this.#lastErrors(direct);
-    return observe(answers, { ...context, peerProbes, lastErrors }, direct.atMs);
+    return buildObservation(answers, { ...context, peerProbes, lastErrors }, direct.atMs);
   }
 
   /** Asks the nodes directly. */
@@ -170,11 +170,11 @@ class ClusterWatcher implements ClusterPoller {
     // A node that has just been paused or cut off has not taken back what it reported before.
     const late = this.#answers.listWithLateness();
     const userCuts = cluster === undefined ? [] : (await readLinkFaults(cluster)).cuts;
-    const answers = this.#healing.without(late, userCuts, performance.now());
+    const answers = this.#healing.dropStaleLinks(late, userCuts, performance.now());
     // A node that has moved has left its address in the directory.
     const known = [...this.#known.values(), ...(cluster?.nodes ?? [])];
     const context = { known, clusterId, isCutByUser: userCuts.length > 0, userCuts };
-    const observation = observe(answers, context, Date.now());
+    const observation = buildObservation(answers, context, Date.now());
     for (const { id, name, url, report } of observation.nodes)
       if (id !== null && report !== null)
         this.#known.set(id, { id, name: report.status.name ? name : null, url });
@@ -186,7 +186,7 @@ class ClusterWatcher implements ClusterPoller {
   }
 
   /** If no node accepts this client, the state of the cluster is unknown. */
-  #throwIfForbidden(answers: readonly AddressAnswer[]): void {
+  #throwIfForbidden(answers: readonly ProbeResult[]): void {
     const forbidden = answers.find(({ answer }) => answer.type === 'forbidden')?.answer;
     const isBlind = !answers.some(({ answer }) => answer.type === 'report');
     if (forbidden !== undefined && 'error' in forbidden && isBlind) throw forbidden.error;
@@ -203,13 +203,13 @@ class ClusterWatcher implements ClusterPoller {
     return this.#answers.poll(requests, { waitMs, sinceMs });
   }
 
-  async #askAndDate(url: string): Promise<AddressAnswer> {
+  async #askAndDate(url: string): Promise<ProbeResult> {
     const answer = await this.#askOne(url);
     if (answer.answer.type === 'report') this.#answeredAtMs.set(url, Date.now());
     return { ...answer, answeredAtMs: this.#answeredAtMs.get(url) };
   }
 
-  async #askOne(url: string): Promise<AddressAnswer> {
+  async #askOne(url: string): Promise<ProbeResult> {
     const node = this.#options.cluster?.nodes.find((each) => each.url === url);
     // Some tools limit processor time by pausing a process again and again. It still answers, so only a missing answer
     // confirms the pause.
@@ -218,7 +218,7 @@ class ClusterWatcher implements ClusterPoller {
     const askedMs = performance.now();
     const answer = await this.#probe.fetchReport(url, { timeoutMs: ANSWER_TIMEOUT_MS });
     if (answer.type === 'report') {
-      const clock = clockReading(answer.report.stats.atMs, askedMs, performance.now());
+      const clock = estimateClockOffset(answer.report.stats.atMs, askedMs, performance.now());
       return { url, answer, clock };
     }
     if (isPaused) return { url, answer: { type: 'paused', reason: 'its process is paused' } };
@@ -262,7 +262,7 @@ class ClusterWatcher implements ClusterPoller {
   async #lastErrors(observation: Observation): Promise<ReadonlyMap<string, string>> {
     const nodes = this.#options.cluster?.nodes ?? [];
     const errors = new Map<string, string>();
-    for (const unsteady of nodesRestartingOften(observation)) {
+    for (const unsteady of listRestartingNodes(observation)) {
       const node = nodes.find(({ id }) => id === unsteady.node.id);
       const error = node && (await lastErrorOf(node));
       if (node !== undefined && error !== undefined) errors.set(node.id, error.reason);

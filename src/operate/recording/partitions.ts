@@ -1,4 +1,4 @@
-import { nameOf } from '../health/describe-overview.ts';
+import { getNodeLabel } from '../health/describe-overview.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 
 /** A time during which some nodes ran, but reached none of the others. Times are in milliseconds since 1970. */
@@ -45,7 +45,7 @@ function sidesOf({ nodes, cutLinks = [] }: ClusterOverview): readonly (readonly 
           rest.delete(other);
           side.push(next);
         }
-    sides.push(side.map(nameOf));
+    sides.push(side.map(getNodeLabel));
   }
   return sides.toSorted((a, b) => b.length - a.length);
 }

@@ -1,5 +1,5 @@
 import { pluralize } from '../../lib/text/counted.ts';
-import { nameOf, writeWords } from '../health/describe-overview.ts';
+import { describeWriteAvailability, getNodeLabel } from '../health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../health/overview.ts';
 import { phaseOf } from '../monitor/timeline/phase.ts';
 import type { Lane } from '../monitor/timeline/timeline.ts';
@@ -81,7 +81,7 @@ function isCauseOf(failure: Failure, change: Change, nodes: number): boolean {
 
 function beginning(first: ClusterOverview): Moment {
   const leader = first.nodes.find(({ id }) => id !== null && id === first.leader);
-  const who = leader === undefined ? 'No node leads.' : `${nameOf(leader)} leads.`;
+  const who = leader === undefined ? 'No node leads.' : `${getNodeLabel(leader)} leads.`;
   const text = [
     `The recording of ${pluralize(first.nodes.length, 'node')} begins.`,
     who,
@@ -97,11 +97,14 @@ function ending(last: ClusterOverview): Moment {
   const run = `All ${pluralize(nodes.length, 'node')} run`;
   const state =
     behind.length > 0
-      ? [`${listed(behind.map(nameOf))} did not have the latest data yet.`]
+      ? [`${listed(behind.map(getNodeLabel))} did not have the latest data yet.`]
       : away.length === 0
         ? [`${run} and have the latest data.`]
         : [];
-  return { atMs, text: ['The recording ends.', ...away, ...state, writeWords(last)].join(' ') };
+  return {
+    atMs,
+    text: ['The recording ends.', ...away, ...state, describeWriteAvailability(last)].join(' '),
+  };
 }
 
 /** A node that follows has the entries of the last moment. Other systems tell only how many it lacks. */
@@ -126,7 +129,7 @@ function stateWords(overview: ClusterOverview): readonly string[] {
   return Object.entries(STATES).flatMap(([phase, [one, several]]) => {
     // Without a leader, no node has contact with one.
     if (phase === 'no-contact' && overview.leader === null) return [];
-    const names = overview.nodes.filter((node) => phaseOf(node, overview) === phase).map(nameOf);
+    const names = overview.nodes.filter((node) => phaseOf(node, overview) === phase).map(getNodeLabel);
     return names.length === 0 ? [] : [`${listed(names)} ${names.length === 1 ? one : several}.`];
   });
 }

@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { diagnose } from '../../../src/operate/health/diagnose.ts';
 import {
-  type AddressAnswer,
+  buildObservation,
   type ObservationContext,
-  observe,
   type PeerProbe,
   type ProbeFailure,
+  type ProbeResult,
 } from '../../../src/operate/health/observation.ts';
-import { peerProbesFor } from '../../../src/operate/health/peer-probes.ts';
+import { planPeerProbes } from '../../../src/operate/health/peer-probes.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { member } from '../../commands/statuses.ts';
 import { threeNodes } from './reports.ts';
@@ -16,12 +16,12 @@ import { threeNodes } from './reports.ts';
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
 
 /** The answers of three nodes, some of which this machine does not get. */
-function answersWith(silences: Readonly<Record<string, ProbeFailure>>): readonly AddressAnswer[] {
+function answersWith(silences: Readonly<Record<string, ProbeFailure>>): readonly ProbeResult[] {
   return threeNodes().map((each, i) => ({ ...each, answer: silences[String(i + 1)] ?? each.answer }));
 }
 
-function problems(answers: readonly AddressAnswer[], context: Partial<ObservationContext> = {}) {
-  const found = diagnose(observe(answers, { known: KNOWN, ...context }, 0), { isLocal: false });
+function problems(answers: readonly ProbeResult[], context: Partial<ObservationContext> = {}) {
+  const found = diagnose(buildObservation(answers, { known: KNOWN, ...context }, 0), { isLocal: false });
   return found.map(({ code, message }) => [code, message]);
 }
 
@@ -37,7 +37,7 @@ const [, , third] = threeNodes();
 describe('a node that this machine does not reach', () => {
   it('is shown with the report that another node passes on', () => {
     const report = third?.answer ?? UNRESOLVED;
-    const observation = observe(
+    const observation = buildObservation(
       answersWith({ 3: UNRESOLVED }),
       { known: KNOWN, peerProbes: [seen('3', report)] },
       0,
@@ -52,8 +52,8 @@ describe('a node that this machine does not reach', () => {
   });
 
   it('is asked for through the leader and one more node; without a leader, all are asked about all', () => {
-    const asked = (answers: readonly AddressAnswer[]) =>
-      peerProbesFor(observe(answers, { known: KNOWN }, 0)).map(({ from, to }) => `${from} ${to}`);
+    const asked = (answers: readonly ProbeResult[]) =>
+      planPeerProbes(buildObservation(answers, { known: KNOWN }, 0)).map(({ from, to }) => `${from} ${to}`);
     const alone = { status: { role: 'candidate', leaderId: null } } as const;
 
     expect(asked(threeNodes())).toEqual([]);
@@ -63,11 +63,11 @@ describe('a node that this machine does not reach', () => {
 
   it('can be any of the followers: a leader that answers knows whom it hears', () => {
     const silent: ProbeFailure = { type: 'silent', reason: 'it does not answer' };
-    const { leader } = observe(answersWith({ 2: silent, 3: silent }), { known: KNOWN }, 0);
+    const { leader } = buildObservation(answersWith({ 2: silent, 3: silent }), { known: KNOWN }, 0);
     expect(leader?.status.id).toBe('1');
     // What the leader said before is outdated if it cannot ask them now, either.
     const peerProbes = [seen('2', silent), seen('3', silent)];
-    const gone = observe(answersWith({ 2: silent, 3: silent }), { known: KNOWN, peerProbes }, 0);
+    const gone = buildObservation(answersWith({ 2: silent, 3: silent }), { known: KNOWN, peerProbes }, 0);
     expect(gone.leader).toBeNull();
   });
 
@@ -97,7 +97,7 @@ describe('a node that this machine does not reach', () => {
       answer: refusal,
     });
     const peerProbes = [seen('3', refusal)];
-    const found = diagnose(observe(answers, { known: KNOWN, peerProbes }, 0), { isLocal: false });
+    const found = diagnose(buildObservation(answers, { known: KNOWN, peerProbes }, 0), { isLocal: false });
 
     expect(found.find(({ code }) => code === 'certificate-refused')).toMatchObject({
       message: expect.stringMatching(/^node3 runs, but node1 cannot connect to it: /),
@@ -111,7 +111,9 @@ it('two names that lead to the same node do not hide the other one', () => {
   const [first, second, third] = threeNodes();
   const answers = [first, second, first && { ...first, url: 'http://node-3' }].flatMap((each) => each ?? []);
   const peerProbes = third === undefined ? [] : [{ ...seen('3', third.answer), from: '2' }];
-  const overview = buildOverview(observe(answers, { known: KNOWN, peerProbes }, 0), { isLocal: false });
+  const overview = buildOverview(buildObservation(answers, { known: KNOWN, peerProbes }, 0), {
+    isLocal: false,
+  });
 
   expect(overview).toMatchObject({ writes: 'accepted', toleratedFailures: 1, leader: '1' });
   expect(overview.nodes.map(({ id, role }) => [id, role])).toEqual([
@@ -128,7 +130,7 @@ describe('a node of another cluster at its own address', () => {
   const other = { 3: { status: { clusterId: 'b' } } } as const;
 
   it('copies the data of the others, if they have a leader', () => {
-    const found = diagnose(observe(threeNodes(other), { known: KNOWN }, 0), { isLocal: false });
+    const found = diagnose(buildObservation(threeNodes(other), { known: KNOWN }, 0), { isLocal: false });
     expect(found[0]).toMatchObject({
       code: 'other-cluster',
       nodes: ['node3'],
@@ -193,8 +195,8 @@ describe('an address at which somebody else answers', () => {
       1: { status: { members } },
       3: { status: { id: nodeId('9'), name: 'new' } },
     });
-    const overviewOf = (all: readonly AddressAnswer[]) =>
-      buildOverview(observe(all, { known: KNOWN }, 0), { isLocal: false });
+    const overviewOf = (all: readonly ProbeResult[]) =>
+      buildOverview(buildObservation(all, { known: KNOWN }, 0), { isLocal: false });
     expect(overviewOf(answers).problems[0]).toMatchObject({
       code: 'other-program',
       suggestions: ['raft config remove 3   # if new has replaced it', expect.stringContaining('ss -ltnp')],
@@ -210,7 +212,7 @@ describe('an address at which somebody else answers', () => {
       2: { status: { role: 'leader', leaderId: '2' } },
       3: { status: { leaderId: '2' } },
     });
-    const { writes, problems: found } = buildOverview(observe(answers, { known: KNOWN }, 0), {
+    const { writes, problems: found } = buildOverview(buildObservation(answers, { known: KNOWN }, 0), {
       isLocal: false,
     });
     expect(writes).toBe('accepted');
@@ -219,7 +221,7 @@ describe('an address at which somebody else answers', () => {
 
   it('does not make its cluster the one that was asked for: that one knows more of the addresses', () => {
     const [foreign, ...own] = threeNodes({ 1: { status: { id: nodeId('9'), clusterId: 'b', members: [] } } });
-    const { nodes } = observe(
+    const { nodes } = buildObservation(
       [foreign, ...own].flatMap((each) => each ?? []),
       { known: [] },
       0,
@@ -259,7 +261,7 @@ it('a member that runs elsewhere and follows the leader, which does not hear it,
     each.url === 'http://node-2' ? { ...each, url: 'http://new-2' } : each,
   );
   const peerProbes = [seen('2', { type: 'refused', reason: 'nothing listens at node-2' })];
-  const observation = observe(answers, { known: KNOWN, peerProbes }, 0);
+  const observation = buildObservation(answers, { known: KNOWN, peerProbes }, 0);
 
   expect(problems(answers, { peerProbes })).toEqual([
     ['node-moved', 'node2 runs at http://new-2, but the others look for it at http://node-2.'],
@@ -301,11 +303,11 @@ it('whether writes are possible is not known if only a node that is down was ask
   const place = { isLocal: false };
   const writes = (probeFailure: ProbeFailure) => {
     const answers = [{ url: 'http://node-3', answer: probeFailure }];
-    return buildOverview(observe(answers, { known: KNOWN }, 0), place).writes;
+    return buildOverview(buildObservation(answers, { known: KNOWN }, 0), place).writes;
   };
   expect(writes({ type: 'refused', reason: 'nothing listens at node-3' })).toBe('unknown');
   expect(writes({ type: 'stopped', reason: '' })).toBe('refused');
-  expect(buildOverview(observe(threeNodes(), { known: KNOWN }, 0), place).writes).toBe('accepted');
+  expect(buildOverview(buildObservation(threeNodes(), { known: KNOWN }, 0), place).writes).toBe('accepted');
 });
 
 it('a member that was just paused is not called cut off', () => {
@@ -376,7 +378,7 @@ describe('two processes with one id', () => {
     const answers = [first, second, copy, third && { ...third, url: 'http://new-3' }].flatMap(
       (each) => each ?? [],
     );
-    const overview = buildOverview(observe(answers, { known: KNOWN }, 0), { isLocal: false });
+    const overview = buildOverview(buildObservation(answers, { known: KNOWN }, 0), { isLocal: false });
     expect(overview).toMatchObject({
       writes: 'accepted',
       toleratedFailures: 1,
@@ -400,7 +402,9 @@ it.each([
   ],
 ])('a node that alone has or lacks TLS needs a flag, not a new certificate', (reason, suggestion) => {
   const answer: ProbeFailure = { type: 'forbidden', reason };
-  const [problem] = diagnose(observe(answersWith({ 3: answer }), { known: KNOWN }, 0), { isLocal: false });
+  const [problem] = diagnose(buildObservation(answersWith({ 3: answer }), { known: KNOWN }, 0), {
+    isLocal: false,
+  });
   expect(problem).toMatchObject({
     code: 'certificate-refused',
     suggestions: [suggestion],
@@ -410,6 +414,8 @@ it.each([
 it('the code of a rejection decides the suggestion, whatever the message says', () => {
   const denial = { cause: 'server-without-tls' } as const;
   const answer: ProbeFailure = { type: 'forbidden', reason: 'it requires TLS', denial };
-  const [problem] = diagnose(observe(answersWith({ 3: answer }), { known: KNOWN }, 0), { isLocal: false });
+  const [problem] = diagnose(buildObservation(answersWith({ 3: answer }), { known: KNOWN }, 0), {
+    isLocal: false,
+  });
   expect(problem?.suggestions).toEqual(['Restart it with --tls FILE, on the machine of node3.']);
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
-import { observe } from '../../../src/operate/health/observation.ts';
+import { buildObservation } from '../../../src/operate/health/observation.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
 import { nodeId, term } from '../../../src/raft/model/brands.ts';
 import { latency, statsWith, threeNodes } from './reports.ts';
@@ -8,7 +8,7 @@ import { latency, statsWith, threeNodes } from './reports.ts';
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
 
 function overviewOf(...changes: Parameters<typeof threeNodes>): ClusterOverview {
-  return buildOverview(observe(threeNodes(...changes), { known: KNOWN }, 0), { isLocal: true });
+  return buildOverview(buildObservation(threeNodes(...changes), { known: KNOWN }, 0), { isLocal: true });
 }
 
 describe('the overview of a cluster', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose } from '../../../src/operate/health/diagnose.ts';
-import { observe } from '../../../src/operate/health/observation.ts';
+import { buildObservation } from '../../../src/operate/health/observation.ts';
 import type { SuggestionContext } from '../../../src/operate/health/rules/run-rules.ts';
 import { statsWith, threeNodes } from './reports.ts';
 
@@ -16,7 +16,7 @@ function problems(days: number, left: readonly (number | null)[], place: Partial
     const certificate = { startsMs: endsMs - days * DAY_MS, endsMs };
     return { url, answer: { ...answer, report: { ...answer.report, certificate } } };
   });
-  return diagnose(observe(answers, { known: [] }, 0), { isLocal: false, ...place });
+  return diagnose(buildObservation(answers, { known: [] }, 0), { isLocal: false, ...place });
 }
 
 describe('a certificate', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { clockReading } from '../../../src/operate/health/clock-reading.ts';
+import { estimateClockOffset } from '../../../src/operate/health/clock-reading.ts';
 import { diagnose } from '../../../src/operate/health/diagnose.ts';
-import { observe } from '../../../src/operate/health/observation.ts';
+import { buildObservation } from '../../../src/operate/health/observation.ts';
 import { threeNodes } from './reports.ts';
 
 interface Read {
@@ -16,10 +16,10 @@ function problems(...read: readonly Read[]) {
     const { aheadMs = 0, roundTripMs = 10 } = read[at] ?? {};
     if (aheadMs === null) return { url, answer: { type: 'stopped', reason: '' } as const };
     // The node reads its clock when the request arrives, which is not always in the middle of the round trip.
-    return { url, answer, clock: clockReading(5_000 + aheadMs, 5_000, 5_000 + roundTripMs) };
+    return { url, answer, clock: estimateClockOffset(5_000 + aheadMs, 5_000, 5_000 + roundTripMs) };
   });
   const known = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
-  return diagnose(observe(answers, { known }, 0), { isLocal: false }).filter(
+  return diagnose(buildObservation(answers, { known }, 0), { isLocal: false }).filter(
     ({ code }) => code === 'clock-differs',
   );
 }
@@ -66,7 +66,7 @@ it('a clock that is years ahead is named, not the certificate that it takes for 
       i === 1 ? { url: each.url, answer: { type: 'forbidden', reason } as const } : each,
     );
     const known = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
-    return diagnose(observe(answers, { known }, atMs), { isLocal: false });
+    return diagnose(buildObservation(answers, { known }, atMs), { isLocal: false });
   };
 
   expect(problemsAt(Date.UTC(2026, 11, 24))).toMatchObject([
@@ -85,7 +85,9 @@ it('a clock that is years behind is named, not the certificate that it takes for
     const reason =
       'The certificate of 3 is not valid before 2026-12-24 12:01 UTC, and GET /raft/stats needs the role read';
     const answers = threeNodes().with(1, { url: 'http://node-2', answer: { type: 'forbidden', reason } });
-    return diagnose(observe(answers, { known: [] }, atMs), { isLocal: false }).map(({ message }) => message);
+    return diagnose(buildObservation(answers, { known: [] }, atMs), { isLocal: false }).map(
+      ({ message }) => message,
+    );
   };
   expect(problemsAt(issuedMs + 60_000)).toEqual([
     'The clock of node-2 is far behind: it refuses a certificate that is valid since 2026-12-24.',
@@ -98,7 +100,8 @@ it('a clock that is far off is found by the code of the rejection, without its m
   const denial = { cause: 'client-expired', limitMs: Date.UTC(2036, 11, 21, 15, 30) } as const;
   const answer = { type: 'forbidden', reason: 'it says no', denial } as const;
   const answers = threeNodes().with(1, { url: 'http://node-2', answer });
-  const diagnoseAt = (atMs: number) => diagnose(observe(answers, { known: [] }, atMs), { isLocal: false });
+  const diagnoseAt = (atMs: number) =>
+    diagnose(buildObservation(answers, { known: [] }, atMs), { isLocal: false });
 
   expect(diagnoseAt(Date.UTC(2036, 11, 20))).toMatchObject([
     { message: 'The clock of node-2 is far ahead: it refuses a certificate that is valid until 2036-12-21.' },

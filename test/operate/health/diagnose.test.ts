@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose } from '../../../src/operate/health/diagnose.ts';
-import { type AddressAnswer, observe } from '../../../src/operate/health/observation.ts';
+import { buildObservation, type ProbeResult } from '../../../src/operate/health/observation.ts';
 import type { Problem } from '../../../src/operate/health/overview.ts';
 import type { SuggestionContext } from '../../../src/operate/health/rules/run-rules.ts';
 import { nodeId, term } from '../../../src/raft/model/brands.ts';
@@ -12,8 +12,8 @@ const HERE: SuggestionContext = { isLocal: true };
 const { latencies, queues } = statsWith();
 const contact = { roundTrip: latency(1).recent, lagMs: 0, snapshotBytes: null };
 
-function problems(answers: readonly AddressAnswer[], place = HERE): readonly Problem[] {
-  return diagnose(observe(answers, { known: KNOWN }, 0), place);
+function problems(answers: readonly ProbeResult[], place = HERE): readonly Problem[] {
+  return diagnose(buildObservation(answers, { known: KNOWN }, 0), place);
 }
 
 describe('a healthy cluster', () => {

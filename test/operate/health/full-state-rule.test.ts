@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose } from '../../../src/operate/health/diagnose.ts';
-import { observe } from '../../../src/operate/health/observation.ts';
+import { buildObservation } from '../../../src/operate/health/observation.ts';
 import type { StateSize } from '../../../src/raft/stats.ts';
 import { threeNodes } from './reports.ts';
 
@@ -10,7 +10,7 @@ const MIB = 2 ** 20;
 /** The problems if the leader has a state of this size. */
 function problems(state: StateSize, isLocal = true) {
   const answers = threeNodes({ 1: { stats: { state } } });
-  return diagnose(observe(answers, { known: KNOWN }, 0), { isLocal });
+  return diagnose(buildObservation(answers, { known: KNOWN }, 0), { isLocal });
 }
 
 describe('a state', () => {

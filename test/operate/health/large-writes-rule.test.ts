@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose } from '../../../src/operate/health/diagnose.ts';
-import { observe } from '../../../src/operate/health/observation.ts';
+import { buildObservation } from '../../../src/operate/health/observation.ts';
 import type { RecentWrites } from '../../../src/raft/stats.ts';
 import { latency, statsWith, threeNodes } from './reports.ts';
 
@@ -12,7 +12,7 @@ function problems(tookMs: number, writes: RecentWrites | undefined) {
   const size = writes === undefined ? {} : { writes };
   const stats = { ...size, latencies: { ...latencies, disk: latency(tookMs) } };
   const answers = threeNodes({ 1: { stats }, 2: { stats } });
-  return diagnose(observe(answers, { known: KNOWN }, 0), { isLocal: true });
+  return diagnose(buildObservation(answers, { known: KNOWN }, 0), { isLocal: true });
 }
 
 describe('slow writes', () => {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { BlockedLink } from '../../../src/lib/link-faults.ts';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
-import { HealingLinks } from '../../../src/operate/health/healing-links.ts';
+import { HealedLinkFilter } from '../../../src/operate/health/healing-links.ts';
 import {
-  type AddressAnswer,
+  buildObservation,
   type ObservationContext,
-  observe,
+  type ProbeResult,
 } from '../../../src/operate/health/observation.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
@@ -34,7 +34,7 @@ function linksOf(id: string, broken: Broken = {}): { readonly links: readonly Li
 function overviewOf(
   broken: Readonly<Record<string, Broken>>,
   context: Partial<ObservationContext> = {},
-  isLate: (answer: AddressAnswer) => boolean = () => false,
+  isLate: (answer: ProbeResult) => boolean = () => false,
 ): ClusterOverview {
   const stats = (id: string) => ({ stats: linksOf(id, broken[id]) });
   const answers = threeNodes({ 1: stats('1'), 2: stats('2'), 3: stats('3') }).map((answer) => ({
@@ -42,7 +42,7 @@ function overviewOf(
     url: `${answer.url}:7600`,
     isLate: isLate(answer),
   }));
-  return buildOverview(observe(answers, { known: KNOWN, ...context }, 0), { isLocal: true });
+  return buildOverview(buildObservation(answers, { known: KNOWN, ...context }, 0), { isLocal: true });
 }
 
 const CUT = { reachedMs: 60_000, acceptedMs: 60_000 };
@@ -103,11 +103,11 @@ it('a link that is broken in one direction is named with it, and the other one i
 
 describe('a link is not called broken', () => {
   it('just after the user has healed it, until the node has greeted the other one again', () => {
-    const healing = new HealingLinks();
+    const healing = new HealedLinkFilter();
     const cut = { from: 'http://node-2', to: 'http://node-3' };
     const answers = threeNodes({ 1: { stats: linksOf('1') }, 2: { stats: linksOf('2', { 3: CUT }) } });
     const problems = (userCuts: readonly BlockedLink[], nowMs: number) =>
-      buildOverview(observe(healing.without(answers, userCuts, nowMs), { known: KNOWN }, 0), {
+      buildOverview(buildObservation(healing.dropStaleLinks(answers, userCuts, nowMs), { known: KNOWN }, 0), {
         isLocal: true,
       }).problems;
 
@@ -128,7 +128,7 @@ describe('a link is not called broken', () => {
   });
 
   it('if one of its nodes was paused a moment ago, and has not taken back its last report', () => {
-    const isLate = ({ url }: AddressAnswer) => url === 'http://node-3';
+    const isLate = ({ url }: ProbeResult) => url === 'http://node-3';
     expect(overviewOf({ 2: { 3: silent } }, {}, isLate).problems).toEqual([]);
   });
 });
@@ -140,7 +140,7 @@ it('without a leader, voters that do not reach each other are too few', () => {
     2: { status: alone, stats: linksOf('2', { 3: CUT }) },
     3: { status: alone, stats: linksOf('3', { 2: CUT }) },
   });
-  const overview = buildOverview(observe(answers, { known: KNOWN }, 0), { isLocal: true });
+  const overview = buildOverview(buildObservation(answers, { known: KNOWN }, 0), { isLocal: true });
 
   expect(overview.canElect).toBe(false);
   expect(overview.problems[0]?.message).toBe(
@@ -159,7 +159,7 @@ it('without a leader, nodes that are all apart are not called cut off from one o
     2: cutFrom('2', '1', '3'),
     3: cutFrom('3', '1', '2'),
   });
-  const overview = buildOverview(observe(answers, { known: KNOWN }, 0), { isLocal: true });
+  const overview = buildOverview(buildObservation(answers, { known: KNOWN }, 0), { isLocal: true });
 
   expect(overview.problems[0]?.message).toBe(
     'Writes are not possible: node1, node2 and node3 cannot reach each other, and 2 of 3 voters are needed.',
@@ -171,7 +171,7 @@ it('a slow leader is to hand over only if another node would be heard', () => {
   const slow = { stats: { latencies: { ...latencies, disk: latency(100) }, ...linksOf('1') } };
   const suggestionsWith = (broken: Broken) => {
     const answers = threeNodes({ 1: slow, 2: { stats: linksOf('2', broken) }, 3: null });
-    const { problems } = buildOverview(observe(answers, { known: KNOWN }, 0), { isLocal: true });
+    const { problems } = buildOverview(buildObservation(answers, { known: KNOWN }, 0), { isLocal: true });
     return problems.find(({ code }) => code === 'slow-disk')?.suggestions;
   };
 

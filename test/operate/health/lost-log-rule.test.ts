@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
-import { observe } from '../../../src/operate/health/observation.ts';
+import { buildObservation } from '../../../src/operate/health/observation.ts';
 import { statsWith, threeNodes } from './reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
@@ -13,7 +13,7 @@ function overviewWithout(...ids: readonly string[]) {
 }
 
 function overviewWith(changes: Parameters<typeof threeNodes>[0]) {
-  return buildOverview(observe(threeNodes(changes), { known: KNOWN }, 0), { isLocal: true });
+  return buildOverview(buildObservation(threeNodes(changes), { known: KNOWN }, 0), { isLocal: true });
 }
 
 describe('a node whose log was deleted', () => {

@@ -1,5 +1,5 @@
 import type { MemberStatus, NodeReport, NodeStatus } from '../../../src/client/protocol/schema.ts';
-import type { AddressAnswer } from '../../../src/operate/health/observation.ts';
+import type { ProbeResult } from '../../../src/operate/health/observation.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import type { Latency, RecentLatency, ServiceStats } from '../../../src/raft/stats.ts';
 import { member, statusOf } from '../../commands/statuses.ts';
@@ -37,7 +37,7 @@ interface Changes {
 }
 
 /** The answers of nodes 1 to 3; node 1 leads. `changes` are by id, `null` for a node that is down. */
-export function threeNodes(changes: Readonly<Record<string, Changes | null>> = {}): readonly AddressAnswer[] {
+export function threeNodes(changes: Readonly<Record<string, Changes | null>> = {}): readonly ProbeResult[] {
   const ids = ['1', '2', '3'];
   const isDown = (id: string): boolean => changes[id] === null;
   const members: readonly MemberStatus[] = ids.map((id) => member(id, { isHeard: !isDown(id) }));
@@ -48,7 +48,7 @@ export function threeNodes(changes: Readonly<Record<string, Changes | null>> = {
     lagMs: 0,
     snapshotBytes: null,
   }));
-  return ids.map((id): AddressAnswer => {
+  return ids.map((id): ProbeResult => {
     const change = changes[id];
     const url = `http://node-${id}`;
     if (change === null) return { url, answer: { type: 'stopped', reason: '' } };

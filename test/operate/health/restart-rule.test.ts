@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { diagnose } from '../../../src/operate/health/diagnose.ts';
-import { observe } from '../../../src/operate/health/observation.ts';
+import { buildObservation } from '../../../src/operate/health/observation.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import type { PeerStats, Restarts } from '../../../src/raft/stats.ts';
 import { threeNodes } from './reports.ts';
@@ -23,7 +23,7 @@ function observed(restarts: Restarts, { isUp = true, lastError = '' } = {}) {
     3: isUp ? { stats: { uptimeMs: restarts.lastMs ?? 0 } } : null,
   });
   const lastErrors = new Map(lastError === '' ? [] : [['3', lastError]]);
-  return observe(answers, { known: KNOWN, lastErrors }, 0);
+  return buildObservation(answers, { known: KNOWN, lastErrors }, 0);
 }
 
 function problems(...args: Parameters<typeof observed>) {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
-import { observe, type ProbeFailure } from '../../../src/operate/health/observation.ts';
+import { buildObservation, type ProbeFailure } from '../../../src/operate/health/observation.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
-import { peerProbesFor } from '../../../src/operate/health/peer-probes.ts';
+import { planPeerProbes } from '../../../src/operate/health/peer-probes.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { threeNodes } from './reports.ts';
 
@@ -18,7 +18,7 @@ function answersWith(probeFailure: ProbeFailure, changes: Parameters<typeof thre
 }
 
 function overviewOf(...args: Parameters<typeof answersWith>): ClusterOverview {
-  return buildOverview(observe(answersWith(...args), { known: KNOWN }, 0), { isLocal: true });
+  return buildOverview(buildObservation(answersWith(...args), { known: KNOWN }, 0), { isLocal: true });
 }
 
 describe('a leader that does not answer', () => {
@@ -80,7 +80,7 @@ describe('a leader that does not answer', () => {
   });
 
   it('is the only node that the others are asked about', () => {
-    const asked = peerProbesFor(observe(answersWith(SILENT), { known: KNOWN }, 0));
+    const asked = planPeerProbes(buildObservation(answersWith(SILENT), { known: KNOWN }, 0));
     expect(asked.map(({ from, to }) => `${from} ${to}`)).toEqual(['2 1', '3 1']);
   });
 });

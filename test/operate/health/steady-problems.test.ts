@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Problem, ProblemCode } from '../../../src/operate/health/overview.ts';
-import { SteadyProblems } from '../../../src/operate/health/steady-problems.ts';
+import { ProblemDebouncer } from '../../../src/operate/health/steady-problems.ts';
 
 const problem = (code: ProblemCode, message = ''): Problem => ({
   code,
@@ -10,7 +10,7 @@ const problem = (code: ProblemCode, message = ''): Problem => ({
 });
 
 it('a measured problem stays for some seconds, another one goes at once', () => {
-  const steady = new SteadyProblems();
+  const steady = new ProblemDebouncer();
   const slow = problem('slow-disk', 'first');
   steady.update([slow, problem('node-down')], 0);
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { getVoterSets } from '../../../src/client/protocol/leadership.ts';
 import type { MemberStatus } from '../../../src/client/protocol/schema.ts';
-import { type Candidate, mostFailures } from '../../../src/operate/health/tolerance.ts';
+import { computeFaultTolerance, type PotentialLeader } from '../../../src/operate/health/tolerance.ts';
 import { getQuorumSize } from '../../../src/raft/model/configuration.ts';
 import { member } from '../../commands/statuses.ts';
 import { Dice } from '../../support/fuzz-dice.ts';
@@ -13,7 +13,10 @@ function membersOf(parts: readonly Part[]): readonly MemberStatus[] {
 }
 
 /** Each voter can lead; a link works if `works` says so. */
-function candidatesOf(count: number, works: (from: number, to: number) => boolean): readonly Candidate[] {
+function candidatesOf(
+  count: number,
+  works: (from: number, to: number) => boolean,
+): readonly PotentialLeader[] {
   const all = Array.from({ length: count }, (_, i) => i);
   return all.map((from) => ({
     id: String(from),
@@ -22,11 +25,11 @@ function candidatesOf(count: number, works: (from: number, to: number) => boolea
 }
 
 /** The same by trying every set of failed nodes. */
-function byTrial(candidates: readonly Candidate[], members: readonly MemberStatus[]): number {
+function byTrial(candidates: readonly PotentialLeader[], members: readonly MemberStatus[]): number {
   let fewest = members.length;
   for (let bits = 0; bits < 2 ** members.length; bits++) {
     const runs = (id: string): boolean => ((bits >> Number(id)) & 1) === 0;
-    const leads = ({ id, followers }: Candidate): boolean =>
+    const leads = ({ id, followers }: PotentialLeader): boolean =>
       runs(id) &&
       getVoterSets(members).every(
         (voters) =>
@@ -41,7 +44,7 @@ function byTrial(candidates: readonly Candidate[], members: readonly MemberStatu
 describe('how many voters may fail', () => {
   it.each([1, 2, 3, 5, 9, 99])('is a minority of %d that reach each other', (count) => {
     const members = membersOf(Array.from({ length: count }, () => 'voter'));
-    const found = mostFailures(
+    const found = computeFaultTolerance(
       candidatesOf(count, () => true),
       getVoterSets(members),
     );
@@ -51,7 +54,7 @@ describe('how many voters may fail', () => {
   it('is none if only one of them reaches the others', () => {
     const members = membersOf(['voter', 'voter', 'voter']);
     const candidates = candidatesOf(3, (from, to) => from === 0 || to === 0);
-    expect(mostFailures(candidates, getVoterSets(members))).toBe(0);
+    expect(computeFaultTolerance(candidates, getVoterSets(members))).toBe(0);
   });
 
   it('is what trying every set of failed nodes finds, also while members change', () => {
@@ -66,7 +69,7 @@ describe('how many voters may fail', () => {
       );
       const candidates = candidatesOf(parts.length, (from, to) => !broken.has(`${from} ${to}`));
       expect(
-        mostFailures(candidates, getVoterSets(members)),
+        computeFaultTolerance(candidates, getVoterSets(members)),
         JSON.stringify({ parts, broken: [...broken] }),
       ).toBe(byTrial(candidates, members));
     }
@@ -76,7 +79,7 @@ describe('how many voters may fail', () => {
     const dice = new Dice('links');
     const members = membersOf(Array.from({ length: 99 }, () => 'voter'));
     const candidates = candidatesOf(99, () => dice.chance(0.9));
-    const found = mostFailures(candidates, getVoterSets(members));
+    const found = computeFaultTolerance(candidates, getVoterSets(members));
     expect(found).toBeGreaterThan(20);
     expect(found).toBeLessThan(50);
   });

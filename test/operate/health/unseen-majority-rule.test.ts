@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
-import { observe, type ProbeFailure } from '../../../src/operate/health/observation.ts';
+import { buildObservation, type ProbeFailure } from '../../../src/operate/health/observation.ts';
 import { member } from '../../commands/statuses.ts';
 import { threeNodes } from './reports.ts';
 
@@ -14,7 +14,9 @@ function overviewOf(first: ProbeFailure['type'], second = first) {
     answer: { type, reason: `there is no connection to node-${id}` },
   });
   const answers = threeNodes({ 1: null, 2: null, 3: alone }).with(0, silent(1, first));
-  return buildOverview(observe(answers.with(1, silent(2, second)), { known: KNOWN }, 0), { isLocal: false });
+  return buildOverview(buildObservation(answers.with(1, silent(2, second)), { known: KNOWN }, 0), {
+    isLocal: false,
+  });
 }
 
 describe('a majority that nobody who answers can see', () => {
@@ -43,7 +45,7 @@ describe('a majority that nobody who answers can see', () => {
       return { url: `http://node-${id}`, answer: { type, reason: type } };
     });
     const answers = [...away, ...(third === undefined ? [] : [third])];
-    const { problems } = buildOverview(observe(answers, { known: KNOWN }, 0), { isLocal: false });
+    const { problems } = buildOverview(buildObservation(answers, { known: KNOWN }, 0), { isLocal: false });
     const messages = problems.map(({ message }) => message).join(' ');
     expect(messages).toContain('they accept writes without');
     expect(messages).not.toContain('There is no leader yet');

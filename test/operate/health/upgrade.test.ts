@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
-import { observe } from '../../../src/operate/health/observation.ts';
-import { upgradeWords } from '../../../src/operate/health/upgrade.ts';
+import { buildObservation } from '../../../src/operate/health/observation.ts';
+import { describeUpgrade } from '../../../src/operate/health/upgrade.ts';
 import { threeNodes } from './reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
@@ -10,7 +10,9 @@ it('names the nodes that keep new features off: old ones, and those that do not 
   const upgraded = { status: { version: '2.0.0', level: 0, levelMax: 1 } };
   const old = { status: { version: '1.0.0', level: 0, levelMax: 0 } };
   const wordsOf = (changes: Parameters<typeof threeNodes>[0]) =>
-    upgradeWords(buildOverview(observe(threeNodes(changes), { known: KNOWN }, 0), { isLocal: true }));
+    describeUpgrade(
+      buildOverview(buildObservation(threeNodes(changes), { known: KNOWN }, 0), { isLocal: true }),
+    );
 
   expect(wordsOf({ 1: upgraded, 2: upgraded, 3: null })).toEqual([
     'Version 2.0.0; unknown on node3. New features stay off until node3 answers.',
@@ -23,13 +25,13 @@ it('names the nodes that keep new features off: old ones, and those that do not 
 it('a node that has not been added says nothing about an upgrade', () => {
   const added = { status: { members: [], level: 0, levelMax: 1, role: 'follower', leaderId: null } } as const;
   const answers = threeNodes({ 1: added }).slice(0, 1);
-  const overview = buildOverview(observe(answers, { known: KNOWN }, 0), { isLocal: false });
-  expect(upgradeWords(overview).join(' ')).not.toContain('upgrade');
+  const overview = buildOverview(buildObservation(answers, { known: KNOWN }, 0), { isLocal: false });
+  expect(describeUpgrade(overview).join(' ')).not.toContain('upgrade');
 });
 
 it('a new cluster that has not had a leader yet is not being upgraded', () => {
   const alone = { status: { level: 0, levelMax: 1, role: 'candidate', leaderId: null } } as const;
   const answers = threeNodes({ 1: alone, 2: alone, 3: alone });
-  const overview = buildOverview(observe(answers, { known: KNOWN }, 0), { isLocal: false });
-  expect(upgradeWords(overview)).toEqual(['Version 0.']);
+  const overview = buildOverview(buildObservation(answers, { known: KNOWN }, 0), { isLocal: false });
+  expect(describeUpgrade(overview)).toEqual(['Version 0.']);
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose } from '../../../src/operate/health/diagnose.ts';
-import { observe } from '../../../src/operate/health/observation.ts';
+import { buildObservation } from '../../../src/operate/health/observation.ts';
 import type { ServiceStats } from '../../../src/raft/stats.ts';
 import { latency, statsWith, threeNodes } from './reports.ts';
 
@@ -12,7 +12,7 @@ const LATE = { latencies: { ...latencies, loopDelay: latency(30, 110) } };
 function problems(cpu: number, stats: Partial<ServiceStats>) {
   const process = { cpu, cpuMs: 1_000, memoryBytes: 80_000_000 };
   const answers = threeNodes({ 1: { stats: { process, ...stats } } });
-  return diagnose(observe(answers, { known: KNOWN }, 0), { isLocal: true });
+  return diagnose(buildObservation(answers, { known: KNOWN }, 0), { isLocal: true });
 }
 
 describe('hundreds of watches', () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
-import { observe } from '../../../src/operate/health/observation.ts';
+import { buildObservation } from '../../../src/operate/health/observation.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { member } from '../../commands/statuses.ts';
 import { latency, statsWith, threeNodes } from './reports.ts';
@@ -9,7 +9,7 @@ const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http:/
 const FULL = { stats: { disk: { ...statsWith().disk, isAlmostFull: true } } };
 
 function overviewOf(answers: ReturnType<typeof threeNodes>) {
-  return buildOverview(observe(answers, { known: KNOWN }, 0), { isLocal: true });
+  return buildOverview(buildObservation(answers, { known: KNOWN }, 0), { isLocal: true });
 }
 
 /** The leader's stats if node 2 lacks entries of this age. */

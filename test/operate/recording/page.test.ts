@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
-import { observe } from '../../../src/operate/health/observation.ts';
+import { buildObservation } from '../../../src/operate/health/observation.ts';
 import { pageDataOf } from '../../../src/operate/recording/page/page-data.ts';
 import { threeNodes } from '../health/reports.ts';
 import { PAGE_MODULE, pageModuleText } from './page-module.ts';
@@ -17,7 +17,9 @@ it('marks when nobody could write, so that it differs from a time when nobody wr
   const overviews = Array.from({ length: 12 }, (_, second) => {
     const isLost = second >= 4 && second < 8;
     const answers = threeNodes(isLost ? { 2: null, 3: null } : {});
-    return buildOverview(observe(answers, { known: [] }, startMs + 1_000 * second), { isLocal: true });
+    return buildOverview(buildObservation(answers, { known: [] }, startMs + 1_000 * second), {
+      isLocal: true,
+    });
   });
 
   const data = pageDataOf({ version: '0.2.0', intervalMs: 1_000, utcOffsetMinutes: 0 }, overviews);

@@ -2,7 +2,7 @@ import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
-import { observe } from '../../../src/operate/health/observation.ts';
+import { buildObservation } from '../../../src/operate/health/observation.ts';
 import type { ClusterOverview, NodeOverview } from '../../../src/operate/health/overview.ts';
 import { headlineOf } from '../../../src/operate/recording/headline.ts';
 import { watched } from '../../../src/operate/recording/lanes.ts';
@@ -17,7 +17,7 @@ const HEADER = { version: '0.2.0', intervalMs: 1_000, utcOffsetMinutes: 60 };
 
 /** The overview of a second, in which node 1 leads. */
 function second(at: number, changes: Parameters<typeof threeNodes>[0] = {}): ClusterOverview {
-  const observation = observe(threeNodes(changes), { known: [] }, START_MS + 1_000 * at);
+  const observation = buildObservation(threeNodes(changes), { known: [] }, START_MS + 1_000 * at);
   return buildOverview(observation, { isLocal: true });
 }
 

@@ -2,14 +2,14 @@ import { formatRecentTime } from '../../../lib/sys/time-text.ts';
 import { pluralize, pluralizeNoun } from '../../../lib/text/counted.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
 import {
+  describeFaultTolerance,
+  describeWriteAvailability,
+  getNodeLabel,
+  getNodeLabelById,
   isVoter,
-  nameOf,
-  nameOfId,
-  toleranceWords,
-  writeWords,
 } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, Problem } from '../../../operate/health/overview.ts';
-import { isUpgrading, upgradeWords } from '../../../operate/health/upgrade.ts';
+import { describeUpgrade, isUpgrading } from '../../../operate/health/upgrade.ts';
 import { type Line, line, span, wrapPieces } from '../screen/line.ts';
 import { wrapCommand, wrapWords } from '../screen/width.ts';
 
@@ -35,15 +35,15 @@ export function healthLines(overview: ClusterOverview, { columns, isLow }: Heade
   if (canWrite) {
     const health = [
       span('Writes are accepted.', 'healthy'),
-      span(toleranceWords(overview), toleratedFailures === 0 ? 'note' : 'plain'),
+      span(describeFaultTolerance(overview), toleratedFailures === 0 ? 'note' : 'plain'),
     ];
     if (isLow) return wrapPieces([...health, span(leaderWords(overview, 'short'))], columns, ' ');
     return [...wrapPieces(health, columns, ' '), line(leaderWords(overview))];
   }
   const isUnknown = overview.writes === 'unknown';
-  const reason = leader === null ? 'no leader' : `${nameOfId(overview, leader)} refuses them`;
+  const reason = leader === null ? 'no leader' : `${getNodeLabelById(overview, leader)} refuses them`;
   const sentence = isUnknown
-    ? line(writeWords(overview), 'note')
+    ? line(describeWriteAvailability(overview), 'note')
     : line(`Writes are not possible: ${reason}.`, 'fatal');
   if (isLow) return [sentence];
   return [sentence, line(leader === null ? turnoutWords(overview) : leaderWords(overview))];
@@ -51,7 +51,7 @@ export function healthLines(overview: ClusterOverview, { columns, isLow }: Heade
 
 function leaderWords(overview: ClusterOverview, length: 'short' | 'long' = 'long'): string {
   const { leader, leaderForMs, atMs } = overview;
-  const name = leader === null ? 'none' : nameOfId(overview, leader);
+  const name = leader === null ? 'none' : getNodeLabelById(overview, leader);
   if (leaderForMs === null || length === 'short') return `Leader: ${name}`;
   return `Leader: ${name} for ${formatDuration(leaderForMs, 'compact')}, since ${formatRecentTime(atMs - leaderForMs, atMs)}`;
 }
@@ -118,10 +118,10 @@ export function changeLines(
   if (configuration === null || configuration.phase === 'stable') return [];
   if (isLow && problems.length > 0) return [];
   const who = nodes.flatMap((node) => {
-    if (node.part === 'joining') return [`${nameOf(node)} joins`];
-    return node.part === 'leaving' ? [`${nameOf(node)} leaves`] : [];
+    if (node.part === 'joining') return [`${getNodeLabel(node)} joins`];
+    return node.part === 'leaving' ? [`${getNodeLabel(node)} leaves`] : [];
   });
-  const names = configuration.waitsFor.map((id) => nameOfId(overview, id));
+  const names = configuration.waitsFor.map((id) => getNodeLabelById(overview, id));
   const waiting = names.length === 0 ? '' : ` Waiting for ${names.join(', ')}.`;
   const what = who.length === 0 ? '' : `: ${who.join(', ')}`;
   const text = `Changing members (${configuration.phase})${what}.${waiting}`;
@@ -134,7 +134,7 @@ export function upgradeLines(
   { columns, isLow }: Pick<HeaderLayout, 'columns' | 'isLow'>,
 ): readonly Line[] {
   if (isLow || !isUpgrading(overview)) return [];
-  return upgradeWords(overview).flatMap((text) =>
+  return describeUpgrade(overview).flatMap((text) =>
     wrapWords(text, columns).map((piece) => line(piece, 'note')),
   );
 }

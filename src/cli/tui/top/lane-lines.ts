@@ -1,6 +1,6 @@
 import { formatRecentTime } from '../../../lib/sys/time-text.ts';
 import { formatCount, formatDuration } from '../../../lib/text/format.ts';
-import { nameOf } from '../../../operate/health/describe-overview.ts';
+import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 import { type Grid, phaseCells, stepCells } from '../../../operate/monitor/timeline/cells.ts';
 import type { Phase } from '../../../operate/monitor/timeline/phase.ts';
@@ -77,7 +77,7 @@ export function laneLines(view: LanesView, { columns, rows, barRows }: LanesRoom
   return [
     ...lanes.map(({ node, phases }): Line => {
       const isSelected = node.url === view.selected;
-      const name = span(nameOf(node), 'bold');
+      const name = span(getNodeLabel(node), 'bold');
       const marker = (isSelected ? '>' : '').padEnd(MARKER_COLUMNS);
       return [...fittedLine([span(marker), isSelected ? selected(name) : name], headWidth), ...lane(phases)];
     }),
@@ -105,7 +105,7 @@ export function laneLines(view: LanesView, { columns, rows, barRows }: LanesRoom
 }
 
 function labelWidthOf({ nodes }: ClusterOverview): number {
-  return Math.max('commit p99'.length, ...nodes.map((node) => textWidth(nameOf(node))));
+  return Math.max('commit p99'.length, ...nodes.map((node) => textWidth(getNodeLabel(node))));
 }
 
 /** What is left of the lanes. */

@@ -1,6 +1,6 @@
 import { formatRecentTime } from '../../../lib/sys/time-text.ts';
 import { pluralize } from '../../../lib/text/counted.ts';
-import { nameOfId } from '../../../operate/health/describe-overview.ts';
+import { getNodeLabelById } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { formatLockHolders, type LockHolder } from '../../../raft/model/lock.ts';
 import { parseReservationName } from '../../../raft/model/reservation.ts';
@@ -13,7 +13,7 @@ export function lockLines({ locks, atMs, nodes }: ClusterOverview, rows: number)
     `${owner} since ${formatRecentTime(sinceMs, atMs)} (token ${token})`;
   const titleOf = (name: string) => {
     const reserved = parseReservationName(name);
-    return reserved === undefined ? name : `to stop ${nameOfId({ nodes }, reserved.id)}`;
+    return reserved === undefined ? name : `to stop ${getNodeLabelById({ nodes }, reserved.id)}`;
   };
   const lines = locks.first
     .slice(0, locks.count > rows ? rows - 1 : rows)

@@ -7,7 +7,7 @@ import {
   UNKNOWN_VALUE,
 } from '../../../lib/text/format.ts';
 import { parseStopReason } from '../../../lib/text/legacy-messages.ts';
-import { nameOf, roleWord } from '../../../operate/health/describe-overview.ts';
+import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 import { phaseSince } from '../../../operate/monitor/timeline/phase.ts';
 import { EMPTY_LINE, fittedLine, type Line, line, span } from '../screen/line.ts';
@@ -37,10 +37,10 @@ export function nodeDetailLines(
   overview: ClusterOverview,
   { columns, output = [] }: DetailOptions,
 ): readonly Line[] {
-  const name = nameOf(node);
+  const name = getNodeLabel(node);
   const problems = overview.problems.filter(({ nodes }) => nodes.includes(name));
   const events = overview.events.filter((event) => event.node === name);
-  const title: Line = [span(name, 'bold'), span(`  ${roleWord(node, overview.leader)}`)];
+  const title: Line = [span(name, 'bold'), span(`  ${formatNodeRole(node, overview.leader)}`)];
   const sections = [
     [title, ...goneLines(node, overview, { columns, output })],
     allProblemLines(problems, columns),

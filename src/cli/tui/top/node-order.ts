@@ -1,4 +1,4 @@
-import { nameOf, roleWord } from '../../../operate/health/describe-overview.ts';
+import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 
 /** What the table can be sorted by. */
@@ -37,7 +37,7 @@ export function shownNodes(
 ): readonly NodeOverview[] {
   const isAboutNodes = page?.type !== 'output';
   const fitting = all.filter(
-    (node) => !isAboutNodes || hasText(`${nameOf(node)} ${roleWord(node, leader)}`, filter),
+    (node) => !isAboutNodes || hasText(`${getNodeLabel(node)} ${formatNodeRole(node, leader)}`, filter),
   );
   const nodes = fitting.length === 0 ? all : fitting;
   const measure = VALUES[sort];

@@ -5,7 +5,7 @@ import {
   formatPercent,
   UNKNOWN_VALUE,
 } from '../../../lib/text/format.ts';
-import { nameOf, roleWord } from '../../../operate/health/describe-overview.ts';
+import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../../../operate/health/overview.ts';
 import { fittedLine, type Line, type Span, type Style, selected, span } from '../screen/line.ts';
 import { textWidth } from '../screen/width.ts';
@@ -86,14 +86,14 @@ export function tableLines(
   { columns, overview, selected: selectedUrl }: TableOptions,
 ): readonly Line[] {
   // As wide as the longest name of all, so that nothing moves while the nodes scroll.
-  const nameWidth = Math.max('node'.length, ...overview.nodes.map((node) => textWidth(nameOf(node))));
+  const nameWidth = Math.max('node'.length, ...overview.nodes.map((node) => textWidth(getNodeLabel(node))));
   const shown = columnsFor(columns - MARKER_COLUMNS - nameWidth - GAP.length - ROLE_WIDTH);
   const titles = ['node'.padEnd(nameWidth), GAP, 'role'.padEnd(ROLE_WIDTH), ...shown.map(titleOf)];
   const heading = [span(' '.repeat(MARKER_COLUMNS)), span(titles.join(''), 'heading')];
   const rows = nodes.map((node): Line => {
-    const role = roleWord(node, overview.leader);
+    const role = formatNodeRole(node, overview.leader);
     const cells = [
-      ...fittedLine([span(nameOf(node), 'bold')], nameWidth),
+      ...fittedLine([span(getNodeLabel(node), 'bold')], nameWidth),
       span(GAP),
       span(role.padEnd(ROLE_WIDTH), roleStyle(node, role)),
       ...shown.map((column) => cellOf(column, node, overview)),
@@ -125,7 +125,7 @@ function titleOf(column: Column): string {
 /** A value. One that a problem is about has a sign, which takes a column of the gap. */
 function cellOf(column: Column, node: NodeOverview, { problems }: ClusterOverview): Span {
   const isProblem = problems.some(
-    ({ code, nodes }) => column.shows?.includes(code) === true && nodes.includes(nameOf(node)),
+    ({ code, nodes }) => column.shows?.includes(code) === true && nodes.includes(getNodeLabel(node)),
   );
   const text = column.text(node);
   return span(`${isProblem ? '!' : ''}${text}`.padStart(widthOf(column)), isProblem ? 'note' : styleOf(text));

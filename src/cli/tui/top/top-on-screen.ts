@@ -1,5 +1,5 @@
 import { toRaftError } from '../../../lib/errors.ts';
-import { nameOf } from '../../../operate/health/describe-overview.ts';
+import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import type { TopActions } from '../../../operate/monitor/top-actions.ts';
@@ -151,7 +151,7 @@ class Top {
 
   #selected(): string {
     const node = selectedNode(this.#state, this.#overview ?? NOTHING_KNOWN);
-    return node === undefined ? '' : nameOf(node);
+    return node === undefined ? '' : getNodeLabel(node);
   }
 
   /** The output of the node whose page is open. */

@@ -1,5 +1,5 @@
 import { assertNever } from '../../../lib/assert.ts';
-import { nameOf } from '../../../operate/health/describe-overview.ts';
+import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 import { helpPage } from '../screen/help-view.ts';
 import type { KeyHelp } from '../screen/keys.ts';
@@ -59,7 +59,7 @@ export function openPage(state: TopState, overview: ClusterOverview): Page | und
         legend: [],
         keys: {
           scroll: 'j k move',
-          back: `/ filters, Esc goes back   ${node === undefined ? '' : nameOf(node)}`,
+          back: `/ filters, Esc goes back   ${node === undefined ? '' : getNodeLabel(node)}`,
         },
       };
     }
@@ -70,7 +70,7 @@ export function openPage(state: TopState, overview: ClusterOverview): Page | und
 
 /** What was read of its output; undefined if nothing was. */
 function outputOf(node: NodeOverview, { output }: TopState): readonly string[] | undefined {
-  return output?.node === nameOf(node) ? output.lines : undefined;
+  return output?.node === getNodeLabel(node) ? output.lines : undefined;
 }
 
 /** The keys of `raft top`, for its help. */

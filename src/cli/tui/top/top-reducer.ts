@@ -1,5 +1,5 @@
 import { assertNever } from '../../../lib/assert.ts';
-import { nameOf } from '../../../operate/health/describe-overview.ts';
+import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import type { Key } from '../screen/keys.ts';
@@ -155,7 +155,10 @@ function lookedUp(state: TopState, key: Key, overview: ClusterOverview): TopStat
       : { ...state, end: 'inspect' };
   const program = overview.system === undefined ? 'raft' : 'etcd';
   const command = isOutput ? `journalctl -u ${program} -n 100` : `raft log inspect /var/lib/${program}`;
-  return { ...state, message: { text: `On the machine of ${nameOf(node)}: ${command}`, isFailure: false } };
+  return {
+    ...state,
+    message: { text: `On the machine of ${getNodeLabel(node)}: ${command}`, isFailure: false },
+  };
 }
 
 /** New output moves the page up if it is at its end. */
@@ -178,7 +181,7 @@ function asked(state: TopState, character: string, overview: ClusterOverview): T
   const node = selectedNode(state, overview);
   // One action at a time: its result has one place on the screen.
   if (node === undefined || state.request !== undefined) return state;
-  return { ...state, request: { action, node: nameOf(node), phase: 'asked' } };
+  return { ...state, request: { action, node: getNodeLabel(node), phase: 'asked' } };
 }
 
 function stepOf(key: Key): -1 | 0 | 1 {

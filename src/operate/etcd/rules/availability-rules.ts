@@ -2,10 +2,10 @@
 // stale addresses.
 
 import {
-  describeFailure,
-  describeMissing,
+  describeMissingNodes,
+  describeProbeFailure,
   type Finding,
-  names,
+  formatNodeNames,
   type Suggestion,
 } from '../../health/finding.ts';
 import { classifyEtcdWrites, computeAvailability, isDown, isOutOfReach } from '../availability.ts';
@@ -42,9 +42,9 @@ export const findSplitBrain: EtcdRule = ({ splitOff, members }) => {
   if (splitOff.length === 0) return [];
   const running = members.filter(isMemberRunning);
   const nodes = running.filter(({ answer }) => splitOff.includes(answer));
-  const others = names(running.filter((member) => !nodes.includes(member)));
+  const others = formatNodeNames(running.filter((member) => !nodes.includes(member)));
   const splitOffNames =
-    nodes.length === splitOff.length ? names(nodes) : splitOff.map(({ url }) => url).join(', ');
+    nodes.length === splitOff.length ? formatNodeNames(nodes) : splitOff.map(({ url }) => url).join(', ');
   const message = `The cluster has split: writes to ${splitOffNames} do not reach ${others}. Each part has its own leader and member list, as after --force-new-cluster.`;
   const next = [
     'Send all clients to one part. Stop the other part, and keep its data directories: they may have writes that exist nowhere else.',
@@ -66,7 +66,7 @@ export const findLostEtcdQuorum: EtcdRule = (observation) => {
   if (running.length + members.filter(isOutOfReach).length >= quorum) return [];
   // No member has returned the member list.
   if (running.length === 0 && members.every(({ peerUrls }) => peerUrls.length === 0)) {
-    const message = `No member answers: ${describeMissing(missing)}.`;
+    const message = `No member answers: ${describeMissingNodes(missing)}.`;
     const waiting = missing.some(({ probeFailure }) => probeFailure?.type === 'silent')
       ? [STARTUP_WAIT_SUGGESTION]
       : [];
@@ -79,7 +79,7 @@ export const findLostEtcdQuorum: EtcdRule = (observation) => {
     return [{ code: 'no-quorum', nodes: missing, message, next }];
   }
   const isKnown = classifyEtcdWrites({ ...observation, alarms: [] }) === 'refused';
-  const why = `${describeMissing(missing)}, and ${quorum} of ${voters} voters are needed`;
+  const why = `${describeMissingNodes(missing)}, and ${quorum} of ${voters} voters are needed`;
   const message = isKnown
     ? `Writes are not possible: ${why}.`
     : `It is unknown whether writes are possible: ${why}.${describeLeaderless(running)}`;
@@ -100,7 +100,7 @@ export const findLostEtcdQuorum: EtcdRule = (observation) => {
  */
 function describeLeaderless(running: readonly EtcdMember[]): string {
   if (running.length === 0 || running.some(({ facts }) => facts?.hasLeader === true)) return '';
-  return ` ${names(running)} ${running.length === 1 ? 'has' : 'have'} no leader.`;
+  return ` ${formatNodeNames(running)} ${running.length === 1 ? 'has' : 'have'} no leader.`;
 }
 
 /**
@@ -124,7 +124,7 @@ export const findMissingMembers: EtcdRule = (observation, { explained }) => {
     .filter((member) => !isMemberRunning(member) && member.hasStarted && !explained.has(member))
     .map((member): Finding => {
       if (isOutOfReach(member)) return buildOutOfReachFinding(member, member === leader);
-      const reason = describeFailure([member]);
+      const reason = describeProbeFailure([member]);
       const isSilent = member.probeFailure?.type === 'silent';
       // The other members get no response either, so the fault is not on this host.
       const isLost = !isSilent && member.isConnected === false;
@@ -182,7 +182,7 @@ function suggestMemberRestarts(missing: readonly EtcdMember[]): readonly Suggest
     ({ name, probeFailure }) => suggestServerCertificateFix(probeFailure, name) ?? [],
   );
   const texts = kinds.flatMap(([members, buildTexts]) =>
-    members.length === 0 ? [] : buildTexts(names(members)),
+    members.length === 0 ? [] : buildTexts(formatNodeNames(members)),
   );
   return [...texts, ...certificates].map((text) => ({ text }));
 }
@@ -203,13 +203,13 @@ export const findPartitionedMembers: EtcdRule = (observation, { explained }) => 
   if (partitioned.length === 0 || isDown(leader)) return [];
   const [runs, does, it] = partitioned.length === 1 ? ['runs', 'does', 'it'] : ['run', 'do', 'them'];
   const disk = {
-    text: `iostat -x 1   # on the machine of ${names(partitioned)}: a disk that hangs looks the same`,
+    text: `iostat -x 1   # on the machine of ${formatNodeNames(partitioned)}: a disk that hangs looks the same`,
   };
   const isLost = partitioned.every(({ isConnected }) => isConnected === false);
   // The member may be following the leader, with only its responses being lost.
   const message = isLost
-    ? `${names(partitioned)} ${runs}, but ${leader.name}, the leader, gets no answers from ${it}.`
-    : `${names(partitioned)} ${runs}, but ${does} not follow ${leader.name}, the leader.`;
+    ? `${formatNodeNames(partitioned)} ${runs}, but ${leader.name}, the leader, gets no answers from ${it}.`
+    : `${formatNodeNames(partitioned)} ${runs}, but ${does} not follow ${leader.name}, the leader.`;
   return [
     {
       code: 'partition',
@@ -240,7 +240,7 @@ export const findDisconnectedFollowers: EtcdRule = (observation, { explained, et
   const message =
     second === undefined
       ? `${first.name} gets nothing from another follower. If the leader fails, there may be no new one.`
-      : `${names(disconnected)} get nothing from each other. If the leader fails, there may be no new one.`;
+      : `${formatNodeNames(disconnected)} get nothing from each other. If the leader fails, there may be no new one.`;
   return [{ code: 'partition', nodes: disconnected, message, next: suggestTwoWayPeerTest(first, second) }];
 };
 
@@ -270,7 +270,7 @@ export const findMissingEtcdLeader: EtcdRule = (observation) => {
     ({ isConnected, answer }) => isConnected === false || hasNoPeerTraffic(answer.readings),
   );
   if (running.length > 1 && areDisconnected) {
-    const message = `Writes are not possible: ${names(running)} run, but get nothing from each other.`;
+    const message = `Writes are not possible: ${formatNodeNames(running)} run, but get nothing from each other.`;
     return [{ code: 'partition', nodes: running, message, next: peers }];
   }
   // A member that is blocked on its disk does not notice that its leader has stepped down.
@@ -279,7 +279,7 @@ export const findMissingEtcdLeader: EtcdRule = (observation) => {
   const next = [
     { text: 'Look again in a few seconds: an election may be in progress. If there is still no leader:' },
     {
-      text: `iostat -x 1   # on the machine of ${names(stuck.length > 0 ? stuck : running)}: does the disk hang?`,
+      text: `iostat -x 1   # on the machine of ${formatNodeNames(stuck.length > 0 ? stuck : running)}: does the disk hang?`,
     },
     ...peers,
   ];

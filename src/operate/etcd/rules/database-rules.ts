@@ -1,6 +1,6 @@
 // Health rules for etcd's backend database: the space quota, fragmentation, and data that differs between members.
 
-import { type Finding, names } from '../../health/finding.ts';
+import { type Finding, formatNodeNames } from '../../health/finding.ts';
 import { getGauge } from '../metrics.ts';
 import {
   type EtcdMember,
@@ -28,13 +28,13 @@ export const findFullDatabases: EtcdRule = (observation, context) => {
     .filter((member) => getQuotaUsage(member) >= QUOTA_WARNING_RATIO);
   const isSizeKnown = affected.filter(isMemberRunning).some((member) => getQuotaUsage(member) > 0);
   if (full.length === 0 && isSizeKnown) {
-    const message = `Writes are still refused, although ${names(affected)} ${affected.length === 1 ? 'has' : 'have'} space again.`;
+    const message = `Writes are still refused, although ${formatNodeNames(affected)} ${affected.length === 1 ? 'has' : 'have'} space again.`;
     return [{ code: 'state-full', nodes: affected, message, next: [disarm] }];
   }
   const quota = affected.find(isMemberRunning)?.facts.quotaBytes;
   const limit = typeof quota === 'number' && quota > 0 ? ` of ${toMegabytes(quota)} MB` : '';
   // An alarm can outlive the member that raised it.
-  const owners = affected.length === 0 ? 'a member' : names(affected);
+  const owners = affected.length === 0 ? 'a member' : formatNodeNames(affected);
   const [database, reachedText] =
     affected.length > 1 ? ['databases', 'have reached their'] : ['database', 'has reached its'];
   const message = `Writes are refused: the ${database} of ${owners} ${reachedText} quota${limit}.`;
@@ -109,7 +109,7 @@ export const findFragmentedDatabases: EtcdRule = (observation, { explained, etcd
   const [first] = unused.toSorted((a, b) => getReclaimableBytes(b) - getReclaimableBytes(a));
   if (first === undefined) return [];
   const upTo = unused.length === 1 ? '' : 'up to ';
-  const message = `${names(observation.members.filter((member) => unused.some(({ id }) => id === member.id)))} could free ${upTo}${toMegabytes(getReclaimableBytes(first))} of ${toMegabytes(first.facts.dbBytes ?? 0)} MB.`;
+  const message = `${formatNodeNames(observation.members.filter((member) => unused.some(({ id }) => id === member.id)))} could free ${upTo}${toMegabytes(getReclaimableBytes(first))} of ${toMegabytes(first.facts.dbBytes ?? 0)} MB.`;
   const text = `${etcdctl(unused, 'defrag')}   # one after the other: each stops for a moment`;
   return [{ code: 'unused-space', nodes: unused, message, next: [{ text }] }];
 };

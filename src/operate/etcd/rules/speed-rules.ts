@@ -2,7 +2,7 @@
 // reports learners that are ready for promotion, and mixed versions.
 
 import { pluralize } from '../../../lib/text/counted.ts';
-import { type Finding, names } from '../../health/finding.ts';
+import { type Finding, formatNodeNames } from '../../health/finding.ts';
 import {
   computeCounterIncrease,
   computeHistogram,
@@ -217,12 +217,12 @@ export const findMixedVersions: EtcdRule = ({ members }) => {
   if (versions.length < 2) return [];
   const versionTexts = versions.map((version) => {
     const withVersion = running.filter(({ facts }) => facts.version === version);
-    return `${names(withVersion)} ${version}`;
+    return `${formatNodeNames(withVersion)} ${version}`;
   });
   const old = running.filter(({ facts }) => facts.version !== newest);
   const isDangerous = oldest.startsWith('3.4.') && !newest.startsWith('3.4.');
   const next = [
-    { text: `Upgrade ${names(old)} to ${newest}.` },
+    { text: `Upgrade ${formatNodeNames(old)} to ${newest}.` },
     ...(isDangerous
       ? [{ text: 'Until then, do not run etcdctl auth status: it can end the members of 3.4.' }]
       : []),

@@ -1,79 +1,91 @@
+// Health rules for addresses and certificates: another cluster or program at a node's address, nodes that moved or
+// were copied, rejected or expiring certificates, and nodes that only this host cannot reach.
+
 import type { NodeReport } from '../../../client/protocol/schema.ts';
 import type { DenialCause } from '../../../lib/denial.ts';
 import { withoutScheme } from '../../../lib/node-url.ts';
-import { type Finding, findDenial, names, type Suggestion } from '../finding.ts';
+import { type Finding, findDenial, formatNodeNames, type Suggestion } from '../finding.ts';
 import type { Observation, ObservedNode } from '../observation.ts';
-import { isCutOff } from './availability-rules.ts';
+import { isCutOffFromLeader } from './availability-rules.ts';
 
 /**
- * Another cluster uses the addresses of this one, or some nodes belong to a different cluster and refuse the others.
+ * Reports that another cluster uses this cluster's addresses, or that some nodes belong to another cluster and reject
+ * the rest.
  */
-export function otherClusters({ nodes, leader }: Observation): readonly Finding[] {
+export function findOtherClusters({ nodes, leader }: Observation): readonly Finding[] {
   const [first, ...others] = nodes.filter(({ probeFailure }) => probeFailure?.type === 'foreign');
   if (first === undefined) return [];
-  const own = nodes.filter(({ report }) => report !== null);
-  if (own.length === 0) {
+  const ownNodes = nodes.filter(({ report }) => report !== null);
+  if (ownNodes.length === 0) {
     const message = `No node of this cluster answers, and another cluster uses its addresses: ${first.probeFailure?.reason}.`;
     return [
       { code: 'other-cluster', nodes: [first, ...others], message, next: [{ raft: 'cluster status' }] },
     ];
   }
   const areNew = [first, ...others].every(({ probeFailure }) => probeFailure?.isNew === true);
-  if (leader === null && areNew && own.every(({ report }) => report?.status.commitIndex === 0)) {
-    const message = `${names([...own, first, ...others])} were started with different --peers, so they do not form a cluster.`;
+  if (leader === null && areNew && ownNodes.every(({ report }) => report?.status.commitIndex === 0)) {
+    const message = `${formatNodeNames([...ownNodes, first, ...others])} were started with different --peers, so they do not form a cluster.`;
     const next = { text: 'Start all nodes with the same --peers, and with new data directories.' };
     return [{ code: 'other-cluster', nodes, message, next: [next] }];
   }
-  // A node with another id only uses the address.
-  const foreign = [first, ...others].filter(({ id, probeFailure }) => probeFailure?.foreignId === id);
-  if (foreign.length === 0) return [];
-  const message = `${names(foreign)} ${foreign.length === 1 ? 'belongs' : 'belong'} to a different cluster than ${names(own)}, so they refuse each other.`;
+  // Skip nodes whose address is merely used by a node with another id: `findOtherPrograms` reports those.
+  const otherClusterNodes = [first, ...others].filter(
+    ({ id, probeFailure }) => probeFailure?.foreignId === id,
+  );
+  if (otherClusterNodes.length === 0) return [];
+  const message = `${formatNodeNames(otherClusterNodes)} ${otherClusterNodes.length === 1 ? 'belongs' : 'belong'} to a different cluster than ${formatNodeNames(ownNodes)}, so they refuse each other.`;
   const next: readonly Suggestion[] = [
-    { text: `${showProgram(foreign[0] ?? first)}. Does it use the right directory?` },
-    // To restore all would undo what the others have written since the backup.
+    { text: `${formatPortCheckCommand(otherClusterNodes[0] ?? first)}. Does it use the right directory?` },
+    // With a leader, suggest a rejoin: restoring all nodes would undo the writes since the backup.
     ...(leader === null
-      ? RESTORE_ONCE
-      : foreign.map((node) => copyFromOthers(node, addressOf(nodes, leader)))),
+      ? RESTORE_ONCE_SUGGESTIONS
+      : otherClusterNodes.map((node) => suggestRejoin(node, getLeaderUrl(nodes, leader)))),
   ];
-  return [{ code: 'other-cluster', nodes: foreign, message, next }];
+  return [{ code: 'other-cluster', nodes: otherClusterNodes, message, next }];
 }
 
-const RESTORE_ONCE: readonly Suggestion[] = [
+const RESTORE_ONCE_SUGGESTIONS: readonly Suggestion[] = [
   { text: 'Was a backup restored on each machine? Restore it once, and copy each node its directory:' },
   { text: 'raft snapshot restore --help' },
 ];
 
-function copyFromOthers({ name }: ObservedNode, server: string): Suggestion {
+function suggestRejoin({ name }: ObservedNode, server: string): Suggestion {
   return {
     local: `node rejoin ${name}   # if nobody uses the other cluster: sets its data aside, and copies that of the others`,
     else: `raft node rejoin --data-dir DIR --server ${server}   # on the machine of ${name}, if nobody uses the other cluster, once it is stopped: sets its data aside, and copies that of the others`,
   };
 }
 
-function addressOf(nodes: readonly ObservedNode[], leader: NodeReport): string {
+function getLeaderUrl(nodes: readonly ObservedNode[], leader: NodeReport): string {
   return nodes.find(({ report }) => report === leader)?.url ?? 'URL';
 }
 
 /**
- * Members that run at another address than the others know. Without a leader, nothing can tell them from a copy whose original
- * is cut off, so they get votes only if a person says that they have moved. A leader can be told their new address.
+ * Reports members that run at an address other than the configured one. With a leader, the fix is a configuration
+ * change. Without one, a moved node looks like a copy of a partitioned node, so it gets votes only after an operator
+ * confirms the move with `--moved`.
  */
-export function movedNodes({ leader, nodes, peerProbes }: Observation): readonly Finding[] {
-  const knownUrl = ({ id, report }: ObservedNode) =>
+export function findMovedNodes({ leader, nodes, peerProbes }: Observation): readonly Finding[] {
+  const getConfiguredUrl = ({ id, report }: ObservedNode) =>
     report?.status.members.find((member) => member.id === id)?.url;
   const moved = nodes.filter((node) => {
-    const known = knownUrl(node);
-    const isMissed = peerProbes.some(({ to, answer }) => to === node.id && answer.type !== 'report');
-    return known != null && isElsewhere(known, node.url) && node.probeFailure === undefined && isMissed;
+    const known = getConfiguredUrl(node);
+    const hasFailedProbe = peerProbes.some(({ to, answer }) => to === node.id && answer.type !== 'report');
+    return (
+      known != null &&
+      isDifferentAddress(known, node.url) &&
+      node.probeFailure === undefined &&
+      hasFailedProbe
+    );
   });
-  // Each needs the addresses of all.
+  // Each moved node needs the new addresses of all moved nodes.
   const addresses = moved.map(({ id, url }) => `${id}=${url}`).join();
   return moved.flatMap((node): readonly Finding[] => {
-    const known = knownUrl(node);
-    const where = `${node.name} runs at ${node.url}, but the others look for it at ${known}`;
+    const configuredUrl = getConfiguredUrl(node);
+    const where = `${node.name} runs at ${node.url}, but the others look for it at ${configuredUrl}`;
     if (leader !== null) {
       const correction = { raft: `config add ${node.id}=${node.url}` };
-      if (!isCutOff(node, leader)) return [];
+      if (!isCutOffFromLeader(node, leader)) return [];
       return [{ code: 'node-moved', nodes: [node], message: `${where}.`, next: [correction] }];
     }
     const message = `${where}, and do not vote for it.`;
@@ -84,15 +96,15 @@ export function movedNodes({ leader, nodes, peerProbes }: Observation): readonly
   });
 }
 
-/** Whether two addresses differ for certain: a name with the same port may lead to the other one. */
-function isElsewhere(known: string, url: string): boolean {
-  const [a, b] = [new URL(known), new URL(url)];
+/** Whether two URLs certainly differ. A hostname and an IP address with the same port may be the same endpoint. */
+function isDifferentAddress(configuredUrl: string, url: string): boolean {
+  const [a, b] = [new URL(configuredUrl), new URL(url)];
   const isNumeric = ({ hostname }: URL) => /^[\d.]+$|^\[/.test(hostname);
   return a.port !== b.port || (a.hostname !== b.hostname && isNumeric(a) === isNumeric(b));
 }
 
-/** A copy of a node that has moved: an old machine that came back. */
-export function copiedNodes({ copies }: Observation): readonly Finding[] {
+/** Reports a second process that runs as a member, such as on an old host that came back after the node moved. */
+export function findCopiedNodes({ copies }: Observation): readonly Finding[] {
   return copies.map(({ node, url }) => ({
     code: 'node-copied',
     nodes: [node],
@@ -101,8 +113,8 @@ export function copiedNodes({ copies }: Observation): readonly Finding[] {
   }));
 }
 
-/** Another program listens at the address of a node. */
-export function otherPrograms(
+/** Reports nodes whose address is taken by another program or node. */
+export function findOtherPrograms(
   { nodes }: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
@@ -110,7 +122,7 @@ export function otherPrograms(
     .filter(
       (node) =>
         !explained.has(node) &&
-        // Else the others reach it.
+        // If there is a report, other members reach the node and have relayed it.
         node.report === null &&
         (node.probeFailure?.type === 'stranger' || node.probeFailure?.type === 'foreign'),
     )
@@ -118,46 +130,47 @@ export function otherPrograms(
       code: 'other-program',
       nodes: [node],
       message: `${node.name} is not at its address: ${node.probeFailure?.reason}.`,
-      next: [...removeReplaced(node, nodes), { text: showProgram(node) }],
+      next: [...suggestIfReplaced(node, nodes), { text: formatPortCheckCommand(node) }],
     }));
 }
 
-/** A new node may have been started at the address of one that is gone for good. */
-function removeReplaced(node: ObservedNode, nodes: readonly ObservedNode[]): readonly Suggestion[] {
+/** Suggests what to do if another known node answers at the address of `node`. It may have replaced `node` for good. */
+function suggestIfReplaced(node: ObservedNode, nodes: readonly ObservedNode[]): readonly Suggestion[] {
   const other = nodes.find(({ id }) => id !== null && id === node.probeFailure?.foreignId);
   if (other === undefined || node.id === null) return [];
-  // The other one is also at its own address.
+  // The other node also answers at its own address, so the hostname may resolve to the wrong host.
   if (other.url !== node.url)
     return [{ text: `getent hosts ${new URL(node.url).hostname}   # is this the machine of ${node.name}?` }];
   return [{ raft: `config remove ${node.id}   # if ${other.name} has replaced it` }];
 }
 
-function showProgram({ url }: ObservedNode): string {
+function formatPortCheckCommand({ url }: ObservedNode): string {
   const { port, protocol } = new URL(url);
-  const usual = protocol === 'https:' ? '443' : '80';
-  return `ss -ltnp 'sport = :${port || usual}'   # on its machine: shows that program`;
+  const defaultPort = protocol === 'https:' ? '443' : '80';
+  return `ss -ltnp 'sport = :${port || defaultPort}'   # on its machine: shows that program`;
 }
 
-/** Nodes that have another address for the leader than the leader itself. They accept nothing from it. */
-export function wrongAddresses({ leader, nodes }: Observation): readonly Finding[] {
+/** Reports nodes whose configuration has the wrong address for the leader. They accept no messages from it. */
+export function findWrongLeaderAddresses({ leader, nodes }: Observation): readonly Finding[] {
   if (leader === null) return [];
-  const addressIn = ({ status }: NodeReport): string | null | undefined =>
+  const findLeaderAddress = ({ status }: NodeReport): string | null | undefined =>
     status.members.find(({ id }) => id === leader.status.id)?.url;
-  const [right, name] = [addressIn(leader), nodes.find(({ report }) => report === leader)?.name];
+  const [leaderUrl, name] = [findLeaderAddress(leader), nodes.find(({ report }) => report === leader)?.name];
   return nodes.flatMap((node): readonly Finding[] => {
-    const wrong = node.report === null ? right : addressIn(node.report);
-    if (wrong == null || right == null || wrong === right || !isCutOff(node, leader)) return [];
-    const message = `${node.name} does not follow ${name}, the leader: it uses the address ${wrong} for the leader, not ${right}.`;
+    const usedUrl = node.report === null ? leaderUrl : findLeaderAddress(node.report);
+    if (usedUrl == null || leaderUrl == null || usedUrl === leaderUrl || !isCutOffFromLeader(node, leader))
+      return [];
+    const message = `${node.name} does not follow ${name}, the leader: it uses the address ${usedUrl} for the leader, not ${leaderUrl}.`;
     const next = {
       local: `node rejoin ${node.name}`,
-      else: `raft node rejoin --data-dir DIR --server ${right}   # on the machine of ${node.name}, once it is stopped`,
+      else: `raft node rejoin --data-dir DIR --server ${leaderUrl}   # on the machine of ${node.name}, once it is stopped`,
     };
     return [{ code: 'wrong-address', nodes: [node], message, next: [next] }];
   });
 }
 
-/** Nodes that run, but whose certificate somebody does not accept. */
-export function refusedCertificates(
+/** Reports running nodes whose certificate is rejected by this host or by other members. */
+export function findRejectedCertificates(
   { nodes, peerProbes, leader, silentLeader }: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
@@ -169,29 +182,37 @@ export function refusedCertificates(
         to === node.id && answer.type === 'forbidden' ? [{ from, answer }] : [],
       );
       const refusing = nodes.filter(({ id }) => refusals.some(({ from }) => from === id));
-      // What a majority accepts is right. Without a leader, a single node can be the one that is wrong.
-      const isRight =
+      // Trust a rejection by the leader or by several nodes. Any other single node may itself be misconfigured.
+      const isConfirmed =
         refusing.length > 1 || refusing.some(({ report }) => report !== null && report === leader);
       const others = nodes.filter((other) => other !== node && other.report !== null);
-      const areAll = isRight && refusing.length >= others.length;
-      const who = refusing.length === 0 ? 'this machine' : areAll ? 'the other nodes' : names(refusing);
+      const isRejectedByAll = isConfirmed && refusing.length >= others.length;
+      const rejectedBy =
+        refusing.length === 0
+          ? 'this machine'
+          : isRejectedByAll
+            ? 'the other nodes'
+            : formatNodeNames(refusing);
       const failure = refusals[0]?.answer ?? node.probeFailure;
       const reason = (failure?.reason ?? '').replace(/\.$/, '');
       const name = `${node.name}${node === silentLeader ? ', the leader,' : ''}`;
       return {
         code: 'certificate-refused',
         nodes: [node],
-        message: `${name} runs, but ${who} cannot connect to it: ${reason}.`,
-        next: [certificateSuggestion(node, findDenial(failure)?.cause, isRight ? undefined : who)],
+        message: `${name} runs, but ${rejectedBy} cannot connect to it: ${reason}.`,
+        next: [suggestCertificateFix(node, findDenial(failure)?.cause, isConfirmed ? undefined : rejectedBy)],
       };
     });
 }
 
-/** `other` has refused the certificate, and may itself have the wrong one. */
-function certificateSuggestion(
+/**
+ * Suggests a fix for a TLS failure. `rejectedBy` is set if the rejecting side may be the one with the wrong
+ * certificate.
+ */
+function suggestCertificateFix(
   node: ObservedNode,
   cause: DenialCause | undefined,
-  other: string | undefined,
+  rejectedBy: string | undefined,
 ): Suggestion {
   if (cause === 'server-without-tls')
     return { text: `Restart it with --tls FILE, on the machine of ${node.name}.` };
@@ -199,9 +220,9 @@ function certificateSuggestion(
     return {
       text: `Restart ${node.name} with --accept-plain, until all nodes and clients use TLS.`,
     };
-  if (other !== undefined && (cause === 'server-untrusted' || cause === 'client-untrusted'))
+  if (rejectedBy !== undefined && (cause === 'server-untrusted' || cause === 'client-untrusted'))
     return {
-      text: `raft tls show FILE   # for the file of ${node.name} and that of ${other}: they need the same authority`,
+      text: `raft tls show FILE   # for the file of ${node.name} and that of ${rejectedBy}: they need the same authority`,
     };
   return {
     authority: 'tls renew',
@@ -209,9 +230,12 @@ function certificateSuggestion(
   };
 }
 
-/** Nodes that other nodes reach, but this machine does not. The cluster has no problem with them. */
-export function outOfReach({ nodes }: Observation, explained: ReadonlySet<ObservedNode>): readonly Finding[] {
-  // A node that has just stopped may have answered another one before.
+/** Reports nodes that other members reach but this host does not. The cluster itself is not affected. */
+export function findNodesOutOfReach(
+  { nodes }: Observation,
+  explained: ReadonlySet<ObservedNode>,
+): readonly Finding[] {
+  // Skip stopped and paused nodes: their relayed report may be from just before they stopped.
   const hidden = nodes.filter(
     (node) =>
       !explained.has(node) &&

@@ -1,66 +1,74 @@
+// Health rules for availability: lost quorum, nodes that are down or cut off from the leader, a missing or
+// unresponsive leader, frequent elections, and unfinished membership changes.
+
 import { getVoterSets } from '../../../client/protocol/leadership.ts';
 import type { MemberStatus, NodeReport } from '../../../client/protocol/schema.ts';
 import { MINUTE_MS } from '../../../lib/time.ts';
 import { getQuorumSize } from '../../../raft/model/configuration.ts';
 import {
-  describeFailure,
-  describeMissing,
+  describeMissingNodes,
+  describeProbeFailure,
   type Finding,
-  isDamaged,
-  names,
-  restartSuggestions,
+  formatNodeNames,
+  hasDamagedData,
   type Suggestion,
+  suggestRestarts,
 } from '../finding.ts';
-import { isSteady, reaches } from '../links.ts';
+import { canReach, isWarmedUp } from '../links.ts';
 import type { Observation, ObservedNode } from '../observation.ts';
-import { canVote, isMajority, largestGroup } from '../reach.ts';
-import { slowWrites } from '../slow-writes.ts';
-import { hasJustBegun } from '../write-quorum.ts';
-import { outdatedMajority } from './lost-data-rules.ts';
-import { unreachableMajority } from './unreachable-majority-rule.ts';
+import { canVote, findLargestVoterGroup, isMajority } from '../reach.ts';
+import { detectSlowWrites } from '../slow-writes.ts';
+import { isNewlyElected } from '../write-quorum.ts';
+import { findOutdatedMajority } from './lost-data-rules.ts';
+import { listUnreachableMajority } from './unreachable-majority-rule.ts';
 
-/** This many leaders in a minute are reported as a problem. */
-const ELECTIONS_A_MINUTE = 5;
+/** Number of elections in one minute at which they are reported as a problem. */
+const FREQUENT_ELECTIONS_PER_MINUTE = 5;
 
-/** A node that gets entries of a leader can confirm them within this time. */
-const UNHEARD_MS = 3_000;
+/** A node that receives entries from the leader acknowledges them within this time. */
+const CONTACT_TIMEOUT_MS = 3_000;
 
-const LAST_RESORT: Suggestion = {
+const LAST_RESORT_SUGGESTION: Suggestion = {
   local: 'recover plan   # if their data is permanently lost',
   else: 'raft recover plan DIR   # if their data is permanently lost',
 };
 
-/** The logs that are left may complete each other. */
-const REPAIR: Suggestion = {
+/** The remaining logs may each have entries that the others lack. */
+const REPAIR_SUGGESTION: Suggestion = {
   local: 'recover plan   # compares the data of all nodes, and shows what brings back a majority',
   else: 'raft recover plan DIR DIR   # with copies of all data directories: shows what brings back a majority',
 };
 
-/** Then the nodes may be well, and this machine cut off. */
-const TRY_ELSEWHERE: Suggestion = {
+/** For when the nodes may be healthy and only this host is cut off. */
+const OTHER_HOST_SUGGESTION: Suggestion = {
   text: 'Run this command on another machine: the network of this one may be down or slow.',
 };
 
-export const HEAL: Suggestion = { local: 'cluster heal', else: 'raft cluster heal' };
+export const HEAL_SUGGESTION: Suggestion = { local: 'cluster heal', else: 'raft cluster heal' };
 
-/** Nodes of the first release serve each other, but this program does not understand them. */
-export function firstRelease({ nodes }: Observation): readonly Finding[] {
+/**
+ * Reports nodes of the first release (data format 1). They work with each other, but this program cannot query them.
+ */
+export function findIncompatibleNodes({ nodes }: Observation): readonly Finding[] {
   const old = nodes.filter(({ state }) => state === 'incompatible');
   if (old.length === 0) return [];
   const message =
-    `${names(old)} ${describeFailure(old)}, which cannot work with later ones. ` +
+    `${formatNodeNames(old)} ${describeProbeFailure(old)}, which cannot work with later ones. ` +
     'This program cannot see whether the cluster accepts writes there.';
-  const them = old.map(({ name }) => name).join(' ');
+  const nodeArguments = old.map(({ name }) => name).join(' ');
   const next: readonly Suggestion[] = [
-    { local: `cluster stop ${them}`, else: `Stop ${names(old)}.` },
+    { local: `cluster stop ${nodeArguments}`, else: `Stop ${formatNodeNames(old)}.` },
     { text: 'Copy their data directories: the first release cannot open them after the next step.' },
-    { local: `cluster start ${them}   # with this release`, else: `Start ${names(old)} with this release.` },
+    {
+      local: `cluster start ${nodeArguments}   # with this release`,
+      else: `Start ${formatNodeNames(old)} with this release.`,
+    },
   ];
   return [{ code: 'first-release', nodes: old, message, next }];
 }
 
-/** Too few voters run and reach each other. */
-export function lostQuorum(
+/** Reports that too few voters are running and connected to form a quorum. */
+export function findLostQuorum(
   observation: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
@@ -68,56 +76,64 @@ export function lostQuorum(
   if (leader !== null || silentLeader !== null || nodes.some(({ state }) => state === 'incompatible'))
     return [];
   const missing = nodes.filter(({ report }) => report === null);
-  // Without an answer, the voters are not known.
+  // No member responded, so the set of voters is unknown.
   if (source === null) {
     if (missing.every((node) => explained.has(node))) return [];
-    // A node that has not been added yet answers, but cannot name the members.
-    const who = missing.length === nodes.length ? 'No node' : 'No other node';
-    const message = `${who} answers: ${describeMissing(missing)}.`;
-    const next = [...(missing.every(mayBeOutOfReach) ? [TRY_ELSEWHERE] : []), ...restartSuggestions(missing)];
+    // A node that has not been added yet responds, but does not know the members.
+    const subject = missing.length === nodes.length ? 'No node' : 'No other node';
+    const message = `${subject} answers: ${describeMissingNodes(missing)}.`;
+    const next = [
+      ...(missing.every(mayBeOutOfReach) ? [OTHER_HOST_SUGGESTION] : []),
+      ...suggestRestarts(missing),
+    ];
     return [{ code: 'no-quorum', nodes: missing, message, next }];
   }
-  const group = largestGroup(observation);
-  if (isMajority(group, source.members) || unreachableMajority(observation).length > 0) return [];
-  if (outdatedMajority(observation).length > 0) return [];
-  const voters = smallestSet(source.members, group);
+  const group = findLargestVoterGroup(observation);
+  if (isMajority(group, source.members) || listUnreachableMajority(observation).length > 0) return [];
+  if (findOutdatedMajority(observation).length > 0) return [];
+  const voters = findVoterSetWithoutQuorum(source.members, group);
   const members = nodes.filter((node) => voters.some(({ id }) => id === node.id));
   const absent = members.filter((node) => missing.includes(node));
   const outdated = members.filter((node) => node.report !== null && !canVote(node));
-  const apart = members.filter((node) => canVote(node) && !group.includes(node));
-  // A firewall may stop one direction only.
-  const isOneWay = apart.every((from) => group.every((to) => reaches(from, to) === true));
-  const [cutOff, others] = isOneWay ? [group, apart] : [apart, group];
-  // Otherwise, those who are apart would be a majority.
-  const areInGroups = apart.length >= getQuorumSize(voters.length);
-  const howApart =
+  const partitioned = members.filter((node) => canVote(node) && !group.includes(node));
+  // A firewall may block only one direction.
+  const isOneWay = partitioned.every((from) => group.every((to) => canReach(from, to) === true));
+  const [cutOff, others] = isOneWay ? [group, partitioned] : [partitioned, group];
+  // The partitioned nodes are enough for a quorum, so they must also be cut off from each other.
+  const areInGroups = partitioned.length >= getQuorumSize(voters.length);
+  const partitionText =
     group.length === 1 ? 'cannot reach each other' : `are cut into groups of at most ${group.length}`;
-  // Nodes that have moved run, but the others do not look for them there.
-  const hasReason = [...absent, ...apart].every((node) => explained.has(node));
-  if (hasReason && outdated.length === 0) return [];
+  // An earlier rule may explain them all, such as the one for nodes that have moved.
+  const areAllExplained = [...absent, ...partitioned].every((node) => explained.has(node));
+  if (areAllExplained && outdated.length === 0) return [];
   const reasons = [
-    ...(absent.length === 0 ? [] : [describeMissing(absent)]),
-    ...(outdated.length === 0 ? [] : [`${names(outdated)} lost data and cannot vote`]),
-    ...(apart.length === 0
+    ...(absent.length === 0 ? [] : [describeMissingNodes(absent)]),
+    ...(outdated.length === 0 ? [] : [`${formatNodeNames(outdated)} lost data and cannot vote`]),
+    ...(partitioned.length === 0
       ? []
       : [
           areInGroups
-            ? `${names([...group, ...apart])} ${howApart}`
-            : `${names(cutOff)} cannot reach ${names(others)}`,
+            ? `${formatNodeNames([...group, ...partitioned])} ${partitionText}`
+            : `${formatNodeNames(cutOff)} cannot reach ${formatNodeNames(others)}`,
         ]),
   ];
   const message = `Writes are not possible: ${reasons.join(', ')}, and ${getQuorumSize(voters.length)} of ${voters.length} voters are needed.`;
-  const isApart = absent.length === 0 && outdated.length === 0;
-  // Nodes that have just stopped may bring back a majority as they are.
-  const needsRepair = !isApart && absent.every(isDamaged);
+  const isOnlyPartitioned = absent.length === 0 && outdated.length === 0;
+  // Suggest a repair only if all absent nodes are damaged. Otherwise a restart may restore the quorum.
+  const needsRepair = !isOnlyPartitioned && absent.every(hasDamagedData);
   const next = [
-    ...(isCutByUser && apart.length > 0 ? [HEAL] : []),
-    ...(needsRepair ? [REPAIR] : restartSuggestions(absent.filter((node) => !explained.has(node)))),
-    ...(isApart && !isCutByUser ? [tryConnection(cutOff, others)] : []),
-    ...(isApart || needsRepair ? [] : [LAST_RESORT]),
+    ...(isCutByUser && partitioned.length > 0 ? [HEAL_SUGGESTION] : []),
+    ...(needsRepair ? [REPAIR_SUGGESTION] : suggestRestarts(absent.filter((node) => !explained.has(node)))),
+    ...(isOnlyPartitioned && !isCutByUser ? [suggestConnectionTest(cutOff, others)] : []),
+    ...(isOnlyPartitioned || needsRepair ? [] : [LAST_RESORT_SUGGESTION]),
   ];
   return [
-    { code: isApart ? 'partition' : 'no-quorum', nodes: [...absent, ...outdated, ...apart], message, next },
+    {
+      code: isOnlyPartitioned ? 'partition' : 'no-quorum',
+      nodes: [...absent, ...outdated, ...partitioned],
+      message,
+      next,
+    },
   ];
 }
 
@@ -125,18 +141,22 @@ function mayBeOutOfReach({ probeFailure }: ObservedNode): boolean {
   return ['unreachable', 'unresolved', 'silent'].includes(probeFailure?.type ?? '');
 }
 
-/** The voters of C_old or C_new of which this group has no majority. */
-function smallestSet(
+/** Returns the voter set (C_old or C_new) in which `group` has no majority, or an empty list. */
+function findVoterSetWithoutQuorum(
   members: readonly MemberStatus[],
   group: readonly ObservedNode[],
 ): readonly MemberStatus[] {
-  const lacks = (voters: readonly MemberStatus[]): boolean =>
+  const lacksQuorum = (voters: readonly MemberStatus[]): boolean =>
     voters.filter(({ id }) => group.some((node) => node.id === id)).length < getQuorumSize(voters.length);
-  return getVoterSets(members).find(lacks) ?? [];
+  return getVoterSets(members).find(lacksQuorum) ?? [];
 }
 
-export function tryConnection([from]: readonly ObservedNode[], [to]: readonly ObservedNode[]): Suggestion {
-  // That node connects to the address in its configuration, which can be a name that it does not resolve.
+/** Suggests a command that tests the connection from the first node of one list to the first node of the other. */
+export function suggestConnectionTest(
+  [from]: readonly ObservedNode[],
+  [to]: readonly ObservedNode[],
+): Suggestion {
+  // Test the address in the source node's own configuration: it may be a name that does not resolve there.
   const member = from?.report?.status.members.find(({ id }) => id === to?.id);
   const url = member?.url ?? to?.url ?? '';
   return {
@@ -144,89 +164,100 @@ export function tryConnection([from]: readonly ObservedNode[], [to]: readonly Ob
   };
 }
 
-/** A change of members (§6) waits for nodes that do not answer. */
-export function stuckChange({ leader, nodes }: Observation): readonly Finding[] {
+/** Reports a membership change (§6) that is waiting for unresponsive nodes. */
+export function findStuckMembershipChange({ leader, nodes }: Observation): readonly Finding[] {
   if (leader === null || leader.status.configuration.phase === 'stable') return [];
   const { waitsFor } = leader.status.configuration;
   const missing = nodes.filter(({ id, report }) => id !== null && waitsFor.includes(id) && report === null);
   if (missing.length === 0) return [];
-  const message = `The membership change cannot finish: it waits for ${names(missing)}, which ${describeFailure(missing)}.`;
-  return [{ code: 'change-stuck', nodes: missing, message, next: restartSuggestions(missing) }];
+  const message = `The membership change cannot finish: it waits for ${formatNodeNames(missing)}, which ${describeProbeFailure(missing)}.`;
+  return [{ code: 'change-stuck', nodes: missing, message, next: suggestRestarts(missing) }];
 }
 
-/** Members that do not answer, if the cluster has a majority without them. */
-export function missingNodes(
+/** Reports each unresponsive member that no earlier rule, such as the one for lost quorum, has explained. */
+export function findMissingNodes(
   observation: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
   const { leader, silentLeader, source, nodes } = observation;
-  const former = formerLeader(observation);
+  const formerLeaderId = findFormerLeaderId(observation);
   const mayHaveLeader =
-    leader !== null || silentLeader !== null || unreachableMajority(observation).length > 0;
+    leader !== null || silentLeader !== null || listUnreachableMajority(observation).length > 0;
   const missing = nodes.filter(
     (node) =>
       node.report === null &&
       !explained.has(node) &&
       isMember(node, source?.members ?? []) &&
-      !isHeard(node, leader),
+      !isHeardByLeader(node, leader),
   );
   return missing.map((node): Finding => {
     if (node.state === 'starting') {
-      const message = `${node.name} ${describeFailure([node])}.`;
+      const message = `${node.name} ${describeProbeFailure([node])}.`;
       const next = { text: 'Wait until it follows the leader.' };
       return { code: 'node-behind', nodes: [node], message, next: [next] };
     }
-    const led = node.id === former ? `${node.name}, the previous leader,` : node.name;
-    const then = mayHaveLeader ? '' : ' There is no leader yet.';
+    const subject = node.id === formerLeaderId ? `${node.name}, the previous leader,` : node.name;
+    const leaderNote = mayHaveLeader ? '' : ' There is no leader yet.';
     return {
       code: node.state === 'paused' || node.state === 'silent' ? 'node-paused' : 'node-down',
       nodes: [node],
-      message: `${led} ${describeFailure([node])}.${then}`,
-      next: restartSuggestions([node]),
+      message: `${subject} ${describeProbeFailure([node])}.${leaderNote}`,
+      next: suggestRestarts([node]),
     };
   });
 }
 
-/** Members that run, but do not follow the leader, because it does not hear from them. */
-export function partition(
+/** Reports running members that the leader does not hear from. */
+export function findPartitionedFollowers(
   { leader, nodes, peerProbes, isCutByUser }: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
   if (leader === null) return [];
-  const leading = nodes.filter(({ report }) => report === leader);
-  // A node that was just paused has not taken back what it reported before.
-  if (leading.some(({ isLate }) => isLate)) return [];
-  // A node whose disk hangs does not answer its leader.
-  const isStuck = ({ report }: ObservedNode) => report !== null && slowWrites(report) !== undefined;
+  const leaderNodes = nodes.filter(({ report }) => report === leader);
+  // The leader may have just been paused, in which case its report is stale.
+  if (leaderNodes.some(({ isLate }) => isLate)) return [];
+  // A node with a slow or hung disk does not respond to the leader either, but that is not a partition.
+  const isStuck = ({ report }: ObservedNode) => report !== null && detectSlowWrites(report) !== undefined;
   const cutOff = nodes.filter(
-    (node) => !explained.has(node) && !node.isLate && !isStuck(node) && isCutOff(node, leader),
+    (node) => !explained.has(node) && !node.isLate && !isStuck(node) && isCutOffFromLeader(node, leader),
   );
   if (cutOff.length === 0) return [];
-  const seen = peerProbes.find(({ from, to }) => from === leader.status.id && to === cutOff[0]?.id)?.answer;
-  const why = seen === undefined || seen.type === 'report' || cutOff.length > 1 ? '' : `: ${seen.reason}`;
-  const message = `${names(cutOff)} ${cutOff.length === 1 ? 'runs' : 'run'}, but ${names(leading)}, the leader, does not hear from ${cutOff.length === 1 ? 'it' : 'them'}${why}.`;
+  const leaderProbe = peerProbes.find(
+    ({ from, to }) => from === leader.status.id && to === cutOff[0]?.id,
+  )?.answer;
+  const why =
+    leaderProbe === undefined || leaderProbe.type === 'report' || cutOff.length > 1
+      ? ''
+      : `: ${leaderProbe.reason}`;
+  const message = `${formatNodeNames(cutOff)} ${cutOff.length === 1 ? 'runs' : 'run'}, but ${formatNodeNames(leaderNodes)}, the leader, does not hear from ${cutOff.length === 1 ? 'it' : 'them'}${why}.`;
   const host = cutOff.map(({ url }) => new URL(url).hostname)[0];
-  const lookUp = { text: `getent hosts ${host}   # on the machine of ${names(leading)}` };
-  const isUnknown = cutOff.length === 1 && seen?.type === 'unresolved';
-  // The leader may connect to a wrong address, while the node reaches it.
-  const isOutward = cutOff.every((node) => leading.every((leads) => reaches(node, leads) === true));
-  const [from, to] = isOutward ? [leading, cutOff] : [cutOff, leading];
-  const next = isCutByUser ? HEAL : isUnknown ? lookUp : tryConnection(from, to);
+  const lookUp = { text: `getent hosts ${host}   # on the machine of ${formatNodeNames(leaderNodes)}` };
+  const isUnresolved = cutOff.length === 1 && leaderProbe?.type === 'unresolved';
+  // If the nodes reach the leader, test the other direction: the leader may have a wrong address.
+  const isOutward = cutOff.every((node) =>
+    leaderNodes.every((leaderNode) => canReach(node, leaderNode) === true),
+  );
+  const [from, to] = isOutward ? [leaderNodes, cutOff] : [cutOff, leaderNodes];
+  const next = isCutByUser ? HEAL_SUGGESTION : isUnresolved ? lookUp : suggestConnectionTest(from, to);
   return [{ code: 'partition', nodes: cutOff, message, next: [next] }];
 }
 
-/** Whether a member runs, but the leader does not hear it: at once if it does not follow, else after a while. */
-export function isCutOff(node: ObservedNode, leader: NodeReport): boolean {
+/**
+ * Whether a member is running but the leader does not hear from it. True at once if the member does not follow the
+ * leader, otherwise after `CONTACT_TIMEOUT_MS`.
+ */
+export function isCutOffFromLeader(node: ObservedNode, leader: NodeReport): boolean {
   const { id, report } = node;
   const member = leader.status.members.find((each) => each.id === id);
-  if (report === null || id === leader.status.id || member?.isHeard !== false || hasJustBegun(leader))
+  if (report === null || id === leader.status.id || member?.isHeard !== false || isNewlyElected(leader))
     return false;
   const contact = leader.stats.peers.find((peer) => peer.id === id)?.lastContactMs;
-  const isLost = report.status.leaderId !== leader.status.id || (contact ?? 0) > UNHEARD_MS;
-  return isLost && isSteady(node);
+  const isLost = report.status.leaderId !== leader.status.id || (contact ?? 0) > CONTACT_TIMEOUT_MS;
+  return isLost && isWarmedUp(node);
 }
 
-export function noLeader(
+/** Reports an election in progress, if no earlier rule explains why there is no leader. */
+export function findMissingLeader(
   { leader, silentLeader, source }: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
@@ -235,8 +266,8 @@ export function noLeader(
   return [{ code: 'no-leader', nodes: [], message, next: [{ raft: 'top' }] }];
 }
 
-/** How many leaders there were in the last minute, if that is too many; else 0. */
-export function tooManyLeaders({ nodes }: Observation): number {
+/** Returns the number of leaders elected in the last minute, or 0 if it is below `FREQUENT_ELECTIONS_PER_MINUTE`. */
+export function countFrequentElections({ nodes }: Observation): number {
   const terms = new Set(
     nodes.flatMap(({ report }) =>
       (report?.stats.events ?? []).flatMap((event) =>
@@ -244,11 +275,11 @@ export function tooManyLeaders({ nodes }: Observation): number {
       ),
     ),
   );
-  return terms.size < ELECTIONS_A_MINUTE ? 0 : terms.size;
+  return terms.size < FREQUENT_ELECTIONS_PER_MINUTE ? 0 : terms.size;
 }
 
-export function frequentElections(observation: Observation): readonly Finding[] {
-  const leaders = tooManyLeaders(observation);
+export function findFrequentElections(observation: Observation): readonly Finding[] {
+  const leaders = countFrequentElections(observation);
   if (leaders === 0) return [];
   const message = `The leader changed ${leaders} times in the last minute.`;
   const next = {
@@ -258,10 +289,10 @@ export function frequentElections(observation: Observation): readonly Finding[] 
 }
 
 /**
- * The id of the leader that was lost, from the events of the nodes that answer. Undefined if the present one has heard from its
- * predecessor: that one was a follower when it fell silent.
+ * Returns the id of the leader that recently failed, based on the nodes' events. Undefined if the current leader has
+ * since heard from its predecessor, which was therefore a follower when it failed.
  */
-function formerLeader({ leader, nodes }: Observation): string | undefined {
+function findFormerLeaderId({ leader, nodes }: Observation): string | undefined {
   const leaderForMs = leader?.stats.leaderForMs ?? 0;
   if (leaderForMs > MINUTE_MS) return undefined;
   const leaders = nodes
@@ -274,8 +305,11 @@ function formerLeader({ leader, nodes }: Observation): string | undefined {
   return typeof contact === 'number' && contact < leaderForMs ? undefined : former;
 }
 
-/** A busy node may answer its leader, but not this command. One that has just stopped may still count as heard. */
-function isHeard({ id, probeFailure }: ObservedNode, leader: NodeReport | null): boolean {
+/**
+ * Whether the leader hears from a node: a busy node may respond to the leader but not to this command. False for a
+ * stopped or paused node, which the leader may not have noticed yet.
+ */
+function isHeardByLeader({ id, probeFailure }: ObservedNode, leader: NodeReport | null): boolean {
   if (probeFailure?.type === 'stopped' || probeFailure?.type === 'paused') return false;
   return leader?.status.members.find((member) => member.id === id)?.isHeard === true;
 }

@@ -1,29 +1,34 @@
+// Health rules for clock skew between hosts.
+
 import { formatDuration } from '../../../lib/text/format.ts';
 import { DAY_MS, MINUTE_MS } from '../../../lib/time.ts';
-import { type ClockReading, leastDifferenceMs } from '../clock-reading.ts';
-import { type Finding, findDenial, names, type Suggestion } from '../finding.ts';
+import { type ClockOffset, computeMinClockSkewMs } from '../clock-reading.ts';
+import { type Finding, findDenial, formatNodeNames, type Suggestion } from '../finding.ts';
 import type { Observation, ObservedNode } from '../observation.ts';
 
-/** Clocks that are synchronized differ by a few milliseconds. */
-const DIFFERENCE_MS = 1_000;
+/** Largest skew that is not reported. Synchronized clocks differ by a few milliseconds. */
+const CLOCK_SKEW_MS_MAX = 1_000;
 
-type Timed = ObservedNode & { readonly clock: ClockReading };
+type NodeWithClock = ObservedNode & { readonly clock: ClockOffset };
 
-/** Nodes whose clock differs from that of the others. With no majority, it is not known which clocks are right. */
-export function differentClocks({ nodes }: Pick<Observation, 'nodes'>): readonly Finding[] {
-  const timed = nodes.filter((node): node is Timed => node.clock !== undefined);
-  const groups = timed.map((one) => timed.filter((other) => agree(one, other)));
-  const most = groups.toSorted((a, b) => b.length - a.length)[0] ?? [];
-  const odd = timed.filter((node) => !most.includes(node));
-  if (odd.length === 0) return [];
-  const isClear = 2 * most.length > timed.length;
-  const affected = isClear ? odd : timed;
-  const message = `${isClear ? fromTheOthers(odd, most) : fromEachOther(timed)}. Certificates, tokens and the times in logs depend on it.`;
-  return [{ code: 'clock-differs', nodes: affected, message, next: [look(affected)] }];
+/**
+ * Reports nodes whose clock differs from the majority's. If no majority agrees, reports all nodes, since any clock
+ * may be wrong.
+ */
+export function findClockSkew({ nodes }: Pick<Observation, 'nodes'>): readonly Finding[] {
+  const measured = nodes.filter((node): node is NodeWithClock => node.clock !== undefined);
+  const groups = measured.map((one) => measured.filter((other) => areInSync(one, other)));
+  const largestGroup = groups.toSorted((a, b) => b.length - a.length)[0] ?? [];
+  const outliers = measured.filter((node) => !largestGroup.includes(node));
+  if (outliers.length === 0) return [];
+  const hasMajority = 2 * largestGroup.length > measured.length;
+  const affected = hasMajority ? outliers : measured;
+  const message = `${hasMajority ? describeSkewFromMajority(outliers, largestGroup) : describeMutualSkew(measured)}. Certificates, tokens and the times in logs depend on it.`;
+  return [{ code: 'clock-differs', nodes: affected, message, next: [suggestClockCheck(affected)] }];
 }
 
-/** Nodes that refuse a certificate by its dates, although it is valid by the clock of this machine. */
-export function clocksFarOff({ atMs, nodes }: Observation): readonly Finding[] {
+/** Reports nodes that reject a certificate as expired or not yet valid, although it is valid by this host's clock. */
+export function findClocksRejectingCertificates({ atMs, nodes }: Observation): readonly Finding[] {
   return nodes.flatMap((node): readonly Finding[] => {
     const { cause, limitMs } = findDenial(node.probeFailure) ?? {};
     const isAhead = cause === 'client-expired';
@@ -32,31 +37,35 @@ export function clocksFarOff({ atMs, nodes }: Observation): readonly Finding[] {
     const roundedMs = limitMs - (limitMs % (isAhead ? DAY_MS : MINUTE_MS));
     if (isAhead ? atMs > roundedMs - DAY_MS : atMs < roundedMs) return [];
     const day = new Date(limitMs).toISOString().slice(0, 10);
-    const [where, valid] = isAhead ? ['ahead', 'until'] : ['behind', 'since'];
-    const message = `The clock of ${node.name} is far ${where}: it refuses a certificate that is valid ${valid} ${day}.`;
-    return [{ code: 'clock-differs', nodes: [node], message, next: [look([node])] }];
+    const [direction, preposition] = isAhead ? ['ahead', 'until'] : ['behind', 'since'];
+    const message = `The clock of ${node.name} is far ${direction}: it refuses a certificate that is valid ${preposition} ${day}.`;
+    return [{ code: 'clock-differs', nodes: [node], message, next: [suggestClockCheck([node])] }];
   });
 }
 
-function agree(a: Timed, b: Timed): boolean {
-  return leastDifferenceMs(a.clock, b.clock) <= DIFFERENCE_MS;
+function areInSync(a: NodeWithClock, b: NodeWithClock): boolean {
+  return computeMinClockSkewMs(a.clock, b.clock) <= CLOCK_SKEW_MS_MAX;
 }
 
-function fromTheOthers(odd: readonly Timed[], [right]: readonly Timed[]): string {
-  const aheadMs = odd.map(({ clock }) => clock.aheadMs - (right?.clock.aheadMs ?? 0));
+function describeSkewFromMajority(
+  outliers: readonly NodeWithClock[],
+  [reference]: readonly NodeWithClock[],
+): string {
+  const aheadMs = outliers.map(({ clock }) => clock.aheadMs - (reference?.clock.aheadMs ?? 0));
   const [first = 0] = aheadMs;
-  if (aheadMs.length > 1) return `The clocks of ${names(odd)} differ from those of the other nodes`;
-  const where = first > 0 ? 'ahead of' : 'behind';
-  return `The clock of ${names(odd)} is ${formatDuration(Math.abs(first))} ${where} those of the other nodes`;
+  if (aheadMs.length > 1)
+    return `The clocks of ${formatNodeNames(outliers)} differ from those of the other nodes`;
+  const direction = first > 0 ? 'ahead of' : 'behind';
+  return `The clock of ${formatNodeNames(outliers)} is ${formatDuration(Math.abs(first))} ${direction} those of the other nodes`;
 }
 
-function fromEachOther(timed: readonly Timed[]): string {
-  const aheadMs = timed.map(({ clock }) => clock.aheadMs);
-  const upTo = timed.length > 2 ? 'up to ' : '';
-  return `The clocks of ${names(timed)} differ by ${upTo}${formatDuration(Math.max(...aheadMs) - Math.min(...aheadMs))}`;
+function describeMutualSkew(measured: readonly NodeWithClock[]): string {
+  const aheadMs = measured.map(({ clock }) => clock.aheadMs);
+  const upTo = measured.length > 2 ? 'up to ' : '';
+  return `The clocks of ${formatNodeNames(measured)} differ by ${upTo}${formatDuration(Math.max(...aheadMs) - Math.min(...aheadMs))}`;
 }
 
-function look(nodes: readonly ObservedNode[]): Suggestion {
+function suggestClockCheck(nodes: readonly ObservedNode[]): Suggestion {
   const where = nodes.length === 1 ? 'the machine' : 'the machines';
-  return { text: `timedatectl   # on ${where} of ${names(nodes)}: is the clock synchronized?` };
+  return { text: `timedatectl   # on ${where} of ${formatNodeNames(nodes)}: is the clock synchronized?` };
 }

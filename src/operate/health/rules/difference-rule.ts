@@ -1,34 +1,36 @@
-import { type Finding, names } from '../finding.ts';
+import { type Finding, formatNodeNames } from '../finding.ts';
 import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
 
-/** Nodes whose state differs, although they have applied the same commands. */
-export function differentStates({ nodes }: Observation): readonly Finding[] {
+/** Reports nodes whose state machines differ although they have applied the same commands. */
+export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
   const differences = nodes
     .filter(isRunning)
     .flatMap(({ id, report }) =>
       report.stats.differences.map((difference) => ({ ...difference, ids: [id, difference.id] })),
     );
   if (differences.length === 0) return [];
-  const countOf = ({ id }: ObservedNode): number =>
+  const countDisagreements = ({ id }: ObservedNode): number =>
     new Set(differences.filter(({ ids }) => ids.includes(id)).flatMap(({ ids }) => ids)).size;
-  // The odd one differs from all others, which are equal.
-  const most = Math.max(...nodes.map(countOf));
-  const odd = nodes.filter((node) => countOf(node) === most);
+  // An outlier differs from all other nodes, so it has the most disagreements.
+  const most = Math.max(...nodes.map(countDisagreements));
+  const outliers = nodes.filter((node) => countDisagreements(node) === most);
   const first = Math.max(...differences.map(({ after }) => after)) + 1;
   const last = Math.min(...differences.map(({ through }) => through));
-  const [node] = odd;
-  const isClear = node !== undefined && odd.length === 1;
-  const who = isClear
-    ? `The state of ${names(odd)} differs from that of the others`
-    : `The states of ${names(odd)} differ`;
-  const message = `${who}: a command between entries ${first} and ${last} had a different effect.`;
-  const look = {
+  const [node] = outliers;
+  const hasSingleOutlier = node !== undefined && outliers.length === 1;
+  const subject = hasSingleOutlier
+    ? `The state of ${formatNodeNames(outliers)} differs from that of the others`
+    : `The states of ${formatNodeNames(outliers)} differ`;
+  const message = `${subject}: a command between entries ${first} and ${last} had a different effect.`;
+  const dump = {
     local: `log dump ${node?.name} --from ${first} --to ${last}   # shows these commands`,
     else: `raft log dump DIR --from ${first} --to ${last}   # shows these commands`,
   };
-  const copy = {
+  const rejoin = {
     local: `node rejoin ${node?.name}   # copies the log again`,
     else: `raft node rejoin --data-dir DIR   # on the machine of ${node?.name}; copies the log again`,
   };
-  return [{ code: 'states-differ', nodes: odd, message, next: isClear ? [look, copy] : [look] }];
+  return [
+    { code: 'states-differ', nodes: outliers, message, next: hasSingleOutlier ? [dump, rejoin] : [dump] },
+  ];
 }

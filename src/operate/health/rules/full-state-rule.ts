@@ -3,25 +3,28 @@ import { suggestLargerHeap } from '../../../lib/state-limit.ts';
 import type { Finding, Suggestion } from '../finding.ts';
 import type { Observation } from '../observation.ts';
 
-/** Whether a leader refuses commands that add to its state. Earlier releases do not tell. */
+/**
+ * Whether a leader's state is over its size limit, so that it rejects commands that add data. False for earlier
+ * releases, which do not report the size.
+ */
 export function isStateFull({ stats: { state } }: NodeReport): boolean {
   return state !== undefined && state.bytes > state.bytesMax;
 }
 
-export function fullState({ leader, nodes }: Observation): readonly Finding[] {
+export function findFullState({ leader, nodes }: Observation): readonly Finding[] {
   if (leader === null || leader.stats.state === undefined || !isStateFull(leader)) return [];
   const { bytesMax } = leader.stats.state;
   const message = `The state has reached its limit of ${Math.round(bytesMax / 2 ** 20)} MiB, so only deletes are accepted.`;
-  const leading = nodes.filter(({ report }) => report === leader);
+  const leaderNodes = nodes.filter(({ report }) => report === leader);
   const next = [
     { text: 'Delete keys that are no longer needed: raft kv delete KEY' },
-    ...moreMemory(bytesMax),
+    ...suggestMoreMemory(bytesMax),
   ];
-  return [{ code: 'state-full', nodes: leading, message, next }];
+  return [{ code: 'state-full', nodes: leaderNodes, message, next }];
 }
 
-/** Each node has a limit of its own, and any of them may lead next. */
-function moreMemory(bytesMax: number): readonly Suggestion[] {
+/** Suggests a larger heap for all nodes: each has its own limit, and any of them may become leader. */
+function suggestMoreMemory(bytesMax: number): readonly Suggestion[] {
   const heap = suggestLargerHeap(bytesMax);
   if (heap === undefined) return [];
   return [

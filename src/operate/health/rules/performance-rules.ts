@@ -1,24 +1,27 @@
+// Health rules for performance and capacity: slow, full or failing disks, the state size limit, large writes, too
+// many watches, overload, CPU starvation, and lagging followers.
+
 import { pluralize } from '../../../lib/text/counted.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
-import { type Finding, names } from '../finding.ts';
+import { type Finding, formatNodeNames } from '../finding.ts';
 import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
-import { isBusy, isLate, MANY_PROPOSALS } from '../process-load.ts';
-import { STARTED_MS, STUCK_WRITE_MS, slowWrites } from '../slow-writes.ts';
-import { canHandOver } from '../tolerance.ts';
-import { hasWriteQuorum, takesNoEntries } from '../write-quorum.ts';
-import { tryConnection } from './availability-rules.ts';
+import { isBusy, isEventLoopDelayed, OVERLOAD_PROPOSALS } from '../process-load.ts';
+import { detectSlowWrites, STARTUP_GRACE_MS, STUCK_WRITE_MS } from '../slow-writes.ts';
+import { canTransferLeadership } from '../tolerance.ts';
+import { hasWriteQuorum, isReplicationStuck } from '../write-quorum.ts';
+import { suggestConnectionTest } from './availability-rules.ts';
 
-/** A node is behind if it lacks entries of this age, or has this many entries left to apply. */
+/** A node is behind if it lacks entries older than `BEHIND_MS`, or has `BEHIND_ENTRIES` left to apply. */
 const BEHIND_MS = 2_000;
 const BEHIND_ENTRIES = 10_000;
 
-/** With timers this late, a process does not always run when it could. */
-const LATE_MS = 50;
+/** An event loop delay (p99) this high suggests that the process is waiting for the CPU. */
+const LOOP_DELAY_MS = 50;
 
-export function fullDisks({ nodes }: Observation): readonly Finding[] {
+export function findFullDisks({ nodes }: Observation): readonly Finding[] {
   const full = nodes.filter(({ report }) => report?.stats.disk.isAlmostFull === true);
   if (full.length === 0) return [];
-  const message = `${names(full)} ${full.length === 1 ? 'is' : 'are'} low on disk space. If a majority are low on space or down, at most deletes are accepted.`;
+  const message = `${formatNodeNames(full)} ${full.length === 1 ? 'is' : 'are'} low on disk space. If a majority are low on space or down, at most deletes are accepted.`;
   const next = [
     {
       text: `Free disk space on ${full.length === 1 ? 'its machine' : 'their machines'}, or delete keys, while a disk is not completely full: raft kv delete KEY`,
@@ -27,8 +30,8 @@ export function fullDisks({ nodes }: Observation): readonly Finding[] {
   return [{ code: 'disk-full', nodes: full, message, next }];
 }
 
-/** Such a node still sends heartbeats. It ends when it next has to write. */
-export function failingDisks({ nodes }: Observation): readonly Finding[] {
+/** Reports nodes whose disk rejects writes. Such a node still sends heartbeats, and exits at its next write. */
+export function findFailingDisks({ nodes }: Observation): readonly Finding[] {
   return nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
     const { failure } = node.report.stats.disk;
     if (failure === undefined) return [];
@@ -38,60 +41,64 @@ export function failingDisks({ nodes }: Observation): readonly Finding[] {
   });
 }
 
-export function slowDisks(observation: Observation): readonly Finding[] {
+/** Reports nodes with a slow or hung disk. The thresholds are in `detectSlowWrites`. */
+export function findSlowDisks(observation: Observation): readonly Finding[] {
   const { nodes } = observation;
-  // Otherwise, another leader is no faster, or there is none.
-  const isOtherBetter =
-    nodes.some((node) => isRunning(node) && slowWrites(node.report) === undefined) &&
-    canHandOver(observation);
+  // Suggest a leadership transfer only if some node has a faster disk and another node can lead.
+  const wouldTransferHelp =
+    nodes.some((node) => isRunning(node) && detectSlowWrites(node.report) === undefined) &&
+    canTransferLeadership(observation);
   return nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
-    const slow = slowWrites(node.report);
+    const slow = detectSlowWrites(node.report);
     if (slow === undefined || slow.large !== undefined) return [];
     const { status, stats } = node.report;
-    const leads = status.role === 'leader';
-    const whose = `${node.name}${leads ? ', the leader,' : ''}`;
-    // Then a write may only have waited for the processor.
-    const isLate = (stats.latencies.loopDelay.recent.p99Ms ?? 0) >= LATE_MS;
-    const isWaiting = stats.writingForMs >= STUCK_WRITE_MS;
-    const how = isWaiting
+    const isLeader = status.role === 'leader';
+    const subject = `${node.name}${isLeader ? ', the leader,' : ''}`;
+    // With a delayed event loop, the write may only have been waiting for the CPU.
+    const mayLackCpu = (stats.latencies.loopDelay.recent.p99Ms ?? 0) >= LOOP_DELAY_MS;
+    const isStuck = stats.writingForMs >= STUCK_WRITE_MS;
+    const symptom = isStuck
       ? `has not finished a write for ${formatDuration(stats.writingForMs)}: it is very slow, or hangs`
       : `is slow: a write takes ${slow.tookMs} ms`;
-    const message = isLate
-      ? `A write of ${whose} takes ${slow.tookMs} ms: its disk is slow, or it gets too little processor time.`
-      : `The disk of ${whose} ${how}.`;
+    const message = mayLackCpu
+      ? `A write of ${subject} takes ${slow.tookMs} ms: its disk is slow, or it gets too little processor time.`
+      : `The disk of ${subject} ${symptom}.`;
     const next = [
-      ...(leads && isOtherBetter ? [{ raft: 'leader transfer' }] : []),
+      ...(isLeader && wouldTransferHelp ? [{ raft: 'leader transfer' }] : []),
       { text: `iostat -x 1   # on the machine of ${node.name}` },
-      ...(isLate ? [{ text: `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the same machine` }] : []),
+      ...(mayLackCpu
+        ? [{ text: `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the same machine` }]
+        : []),
     ];
     return [{ code: 'slow-disk', nodes: [node], message, next }];
   });
 }
 
-export function overload(
+export function findOverload(
   { leader, nodes }: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
   const node = nodes.find(({ report }) => report !== null && report === leader);
   if (leader === null || node === undefined || explained.has(node)) return [];
   const { proposals, refused } = leader.stats.queues;
-  if (proposals < MANY_PROPOSALS && refused === 0) return [];
+  if (proposals < OVERLOAD_PROPOSALS && refused === 0) return [];
   const rate = leader.stats.history.commandsPerSecond.at(-1) ?? 0;
-  const turnedAway = refused === 0 ? '' : `, and ${refused} were refused in the last five seconds`;
-  const message = `Clients send more than the cluster can handle: ${proposals} commands wait on ${node.name}, which commits ${rate} per second${turnedAway}.`;
+  const refusedNote = refused === 0 ? '' : `, and ${refused} were refused in the last five seconds`;
+  const message = `Clients send more than the cluster can handle: ${proposals} commands wait on ${node.name}, which commits ${rate} per second${refusedNote}.`;
   const next = { text: 'Send fewer commands at a time, or combine several changes in one.' };
   return [{ code: 'overload', nodes: [node], message, next: [next] }];
 }
 
-export function starvedProcesses(
+export function findCpuStarvation(
   { leader, nodes }: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
-  // Under load, every process of a machine waits for the processor.
+  // Skip if a busy leader was already reported: under load, every process on a host waits for the CPU.
   if ([...explained].some(({ report }) => report !== null && report === leader && isBusy(report))) return [];
   const starved = nodes.filter(isRunning).filter((node) => {
-    if (explained.has(node) || isBusy(node.report) || node.report.stats.uptimeMs < STARTED_MS) return false;
-    return isLate(node.report);
+    if (explained.has(node) || isBusy(node.report) || node.report.stats.uptimeMs < STARTUP_GRACE_MS)
+      return false;
+    return isEventLoopDelayed(node.report);
   });
   return starved.map((node) => {
     const { stats, status } = node.report;
@@ -103,7 +110,7 @@ export function starvedProcesses(
   });
 }
 
-export function nodesBehind(
+export function findLaggingNodes(
   observation: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
@@ -112,25 +119,27 @@ export function nodesBehind(
     if (explained.has(node)) return [];
     const { status, stats } = node.report;
     const { lagMs = null, snapshotBytes = null } = leader?.stats.peers.find(({ id }) => id === node.id) ?? {};
-    const lacks = (leader?.status.lastIndex ?? 0) - status.lastIndex;
+    const missingEntries = (leader?.status.lastIndex ?? 0) - status.lastIndex;
     const next = [{ text: 'Wait: it catches up by itself.' }];
     if (snapshotBytes !== null) {
       const message = `${node.name} is receiving a snapshot: ${Math.round(snapshotBytes / 1e6)} MB so far.`;
       return [{ code: 'node-behind', nodes: [node], message, next }];
     }
-    const hasHadTime = stats.uptimeMs >= STARTED_MS;
-    if (leader !== null && lacks > 0 && hasHadTime && takesNoEntries(status.id, leader)) {
-      const leading = nodes.filter(({ report }) => report === leader);
-      const message = `${node.name} gets no entries from ${names(leading)}, although it hears from it: new connections between them may fail, or the entries are too large for the link.`;
-      return [{ code: 'node-behind', nodes: [node], message, next: [tryConnection(leading, [node])] }];
+    const isPastStartup = stats.uptimeMs >= STARTUP_GRACE_MS;
+    if (leader !== null && missingEntries > 0 && isPastStartup && isReplicationStuck(status.id, leader)) {
+      const leaderNodes = nodes.filter(({ report }) => report === leader);
+      const message = `${node.name} gets no entries from ${formatNodeNames(leaderNodes)}, although it hears from it: new connections between them may fail, or the entries are too large for the link.`;
+      return [
+        { code: 'node-behind', nodes: [node], message, next: [suggestConnectionTest(leaderNodes, [node])] },
+      ];
     }
-    if (lagMs !== null && lagMs >= BEHIND_MS && lacks > 0) {
-      const waits = hasWriteQuorum(observation) ? '' : ' Writes wait for it.';
-      const message = `${node.name} is ${Math.round(lagMs / 1000)} s behind: it lacks ${pluralize(lacks, 'entry', 'entries')}.${waits}`;
-      const look = {
+    if (lagMs !== null && lagMs >= BEHIND_MS && missingEntries > 0) {
+      const writesNote = hasWriteQuorum(observation) ? '' : ' Writes wait for it.';
+      const message = `${node.name} is ${Math.round(lagMs / 1000)} s behind: it lacks ${pluralize(missingEntries, 'entry', 'entries')}.${writesNote}`;
+      const recheck = {
         text: 'Check again: if the gap has grown, its network or disk is too slow for the load.',
       };
-      return [{ code: 'node-behind', nodes: [node], message, next: [look] }];
+      return [{ code: 'node-behind', nodes: [node], message, next: [recheck] }];
     }
     if (stats.queues.applies < BEHIND_ENTRIES) return [];
     const message = `${node.name} is still applying its log: ${stats.queues.applies} entries are left.`;

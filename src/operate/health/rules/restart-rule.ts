@@ -1,16 +1,18 @@
+// Health rules for nodes in a restart loop.
+
 import { formatDuration } from '../../../lib/text/format.ts';
 import type { Restarts } from '../../../raft/stats.ts';
-import { describeFailure, type Finding, restartSuggestions, type Suggestion } from '../finding.ts';
+import { describeProbeFailure, type Finding, type Suggestion, suggestRestarts } from '../finding.ts';
 import type { Observation, ObservedNode } from '../observation.ts';
 
-/** An operator may restart a node twice. */
+/** Fewest restarts that count as a loop. An operator may well restart a node twice. */
 const RESTARTS_MIN = 3;
 
-/** A node that has run, or been down, for this long since its last start does not restart again and again. */
-const STEADY_MS = 60_000;
+/** A restart loop is over once the node has not restarted for this long. */
+const STABLE_AFTER_MS = 60_000;
 
-/** The same, in times of the usual interval between two starts: a person has restarted it, and is done. */
-const STEADY_INTERVALS = 2;
+/** A restart loop is also over after this many average restart intervals: the restarts were probably manual. */
+const STABLE_AFTER_INTERVALS = 2;
 
 interface RestartingNode {
   readonly node: ObservedNode;
@@ -18,19 +20,21 @@ interface RestartingNode {
   readonly withinMs: number;
 }
 
-/** Nodes that run now, start, or have just ended, and which the others have seen restart again and again. */
-export function nodesRestartingOften({ nodes }: Observation): readonly RestartingNode[] {
-  return nodes.filter(canRestart).flatMap((node) => {
-    // Each node counts only what it has seen since its own start.
+/**
+ * Lists the nodes that their peers have seen restart repeatedly, and that are running, starting or have just exited.
+ */
+export function listRestartingNodes({ nodes }: Observation): readonly RestartingNode[] {
+  return nodes.filter(mayBeRestarting).flatMap((node) => {
+    // Take the highest count: each peer counts only the restarts since its own start.
     const { count, withinMs, lastMs } =
-      restartsSeen(node, nodes).toSorted((a, b) => b.count - a.count)[0] ?? {};
+      collectObservedRestarts(node, nodes).toSorted((a, b) => b.count - a.count)[0] ?? {};
     if (count === undefined || withinMs == null || lastMs == null) return [];
-    const steadyMs = Math.min(STEADY_MS, (STEADY_INTERVALS * withinMs) / count);
-    return count < RESTARTS_MIN || lastMs > steadyMs ? [] : [{ node, count, withinMs }];
+    const stableAfterMs = Math.min(STABLE_AFTER_MS, (STABLE_AFTER_INTERVALS * withinMs) / count);
+    return count < RESTARTS_MIN || lastMs > stableAfterMs ? [] : [{ node, count, withinMs }];
   });
 }
 
-function canRestart({ state, probeFailure }: ObservedNode): boolean {
+function mayBeRestarting({ state, probeFailure }: ObservedNode): boolean {
   return (
     state === 'running' ||
     state === 'starting' ||
@@ -39,33 +43,33 @@ function canRestart({ state, probeFailure }: ObservedNode): boolean {
   );
 }
 
-function restartsSeen({ id }: ObservedNode, nodes: readonly ObservedNode[]): readonly Restarts[] {
+function collectObservedRestarts({ id }: ObservedNode, nodes: readonly ObservedNode[]): readonly Restarts[] {
   const peers = nodes.flatMap(({ report }) => report?.stats.peers ?? []);
   return peers.flatMap((peer) => (peer.id === id ? (peer.restarts ?? []) : []));
 }
 
-/** Nodes that restart again and again, and do not answer now. */
-export function restartingNodesDown(observation: Observation): readonly Finding[] {
-  return findingsFor(observation, ({ report }) => report === null);
+/** Reports nodes in a restart loop that are currently down. */
+export function findRestartLoopsWhileDown(observation: Observation): readonly Finding[] {
+  return findRestartLoops(observation, ({ report }) => report === null);
 }
 
-/** Nodes that restart again and again, and are just up. */
-export function restartingNodesUp(observation: Observation): readonly Finding[] {
-  return findingsFor(observation, ({ report }) => report !== null);
+/** Reports nodes in a restart loop that are currently up. */
+export function findRestartLoopsWhileUp(observation: Observation): readonly Finding[] {
+  return findRestartLoops(observation, ({ report }) => report !== null);
 }
 
-function findingsFor(
+function findRestartLoops(
   observation: Observation,
   isWanted: (node: ObservedNode) => boolean,
 ): readonly Finding[] {
-  const unsteady = nodesRestartingOften(observation).filter(({ node }) => isWanted(node));
-  return unsteady.map(({ node, count, withinMs }) => {
+  const restarting = listRestartingNodes(observation).filter(({ node }) => isWanted(node));
+  return restarting.map(({ node, count, withinMs }) => {
     const error = observation.lastErrors.get(node.id ?? '');
-    const often = `has restarted ${count} times in the last ${formatDuration(withinMs)}`;
+    const restartsText = `has restarted ${count} times in the last ${formatDuration(withinMs)}`;
     const message =
       node.report === null
-        ? `${node.name} ${describeFailure([node])}. It ${often}.`
-        : `${node.name} ${often}.${error === undefined ? '' : ` Its last error: ${error}.`}`;
+        ? `${node.name} ${describeProbeFailure([node])}. It ${restartsText}.`
+        : `${node.name} ${restartsText}.${error === undefined ? '' : ` Its last error: ${error}.`}`;
     const logs: Suggestion = {
       local: `cluster logs ${node.name}`,
       else: `journalctl -u raft -n 50   # on the machine of ${node.name}`,
@@ -74,7 +78,7 @@ function findingsFor(
       code: 'node-restarts',
       nodes: [node],
       message,
-      next: [logs, ...(node.probeFailure?.type === 'stopped' ? restartSuggestions([node]) : [])],
+      next: [logs, ...(node.probeFailure?.type === 'stopped' ? suggestRestarts([node]) : [])],
     };
   });
 }

@@ -4,9 +4,9 @@ import type { ObservedNode } from '../observation.ts';
 import type { Problem } from '../overview.ts';
 
 export interface SuggestionContext {
-  /** Whether `raft cluster` can start and stop its nodes. */
+  /** Whether `raft cluster` can start and stop the nodes. */
   readonly isLocal: boolean;
-  /** The directory with the certificates of a local cluster. */
+  /** The certificate directory of a local cluster. */
   readonly tlsDirectory?: string | undefined;
 }
 

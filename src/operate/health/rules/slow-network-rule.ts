@@ -1,34 +1,34 @@
 import { DEFAULT_TIMING } from '../../../raft/timing.ts';
 import type { Finding } from '../finding.ts';
 import { isRunning, type Observation, type ObservedNode, type RunningNode } from '../observation.ts';
-import { STARTED_MS } from '../slow-writes.ts';
+import { STARTUP_GRACE_MS } from '../slow-writes.ts';
 
-/** An election timeout should have time for this many round trips, and must have time for at least so many. */
-const ROUND_TRIPS = 10;
+/** How many round trips should fit in one election timeout. Fewer than `ROUND_TRIPS_MIN` is reported as a problem. */
+const ROUND_TRIPS_RECOMMENDED = 10;
 const ROUND_TRIPS_MIN = 5;
 
-/** Nothing has come over a link for so long, in milliseconds, and a few round trips. */
-const CUT_MS = 500;
+/** A link counts as blocked after this long without contact, plus three round trips. */
+const LINK_SILENCE_MS = 500;
 
 /**
- * `RecentLatency` covers this time, in milliseconds. In each election timeout of it, one message must have been answered: fewer
- * are what a cut has held back, and say nothing about the network.
+ * The window that `RecentLatency` covers. A link needs one sample per election timeout in this window: fewer samples
+ * are messages delayed by a partition, and do not measure the network.
  */
-const RECENT_MS = 5_000;
+const LATENCY_WINDOW_MS = 5_000;
 
 /**
- * Nodes so far apart that a few late messages cause an election. Without a leader, any two nodes count, and none is explained:
- * that there is no leader is a problem of its own.
+ * Reports latency so high that a few late messages cause an election. Without a leader, all pairs of nodes are
+ * checked and no node is marked as explained, so that the missing leader is still reported.
  */
-export function slowNetwork(
+export function findSlowNetwork(
   { leader, nodes }: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
   if (leader !== null && [...explained].some(({ id }) => id === leader.status.id)) return [];
-  const longest = longestWay({ leader, nodes }, explained);
-  if (longest === undefined) return [];
-  const { from, to, roundTripMs, timeoutMs } = longest;
-  const neededMs = 100 * Math.ceil((ROUND_TRIPS * roundTripMs) / 100);
+  const slowest = findSlowLink({ leader, nodes }, explained);
+  if (slowest === undefined) return [];
+  const { from, to, roundTripMs, timeoutMs } = slowest;
+  const neededMs = 100 * Math.ceil((ROUND_TRIPS_RECOMMENDED * roundTripMs) / 100);
   const message = `A round trip between ${from.name} and ${to.name} takes ${Math.round(roundTripMs)} ms, which is long for an election timeout of ${timeoutMs} ms: they are far apart, or packets are lost.`;
   const next = [
     {
@@ -41,33 +41,36 @@ export function slowNetwork(
   return [{ code: 'slow-network', nodes: leader === null ? [] : [to], message, next }];
 }
 
-/** The longest way between two nodes, if it is long for the election timeout. */
-export function longestWay(
+/** Returns the link with the longest round trip, if that is too long for the election timeout. */
+export function findSlowLink(
   { leader, nodes }: Pick<Observation, 'leader' | 'nodes'>,
   explained: ReadonlySet<ObservedNode> = new Set(),
 ) {
-  const running = nodes.filter(isRunning).filter(({ report }) => report.stats.uptimeMs >= STARTED_MS);
-  const ways = running
+  const running = nodes.filter(isRunning).filter(({ report }) => report.stats.uptimeMs >= STARTUP_GRACE_MS);
+  const links = running
     .filter(({ report }) => leader === null || report === leader)
-    .flatMap((from) => running.filter((to) => !explained.has(to)).flatMap((to) => longWay(from, to)))
-    .filter(({ from, count }) => count * electionTimeoutMs(from) >= RECENT_MS);
-  const timeoutMs = Math.min(...running.map(electionTimeoutMs));
-  const longest = ways.toSorted((a, b) => b.roundTripMs - a.roundTripMs)[0];
-  if (longest === undefined || longest.roundTripMs * ROUND_TRIPS_MIN < timeoutMs) return undefined;
-  return { ...longest, timeoutMs };
+    .flatMap((from) => running.filter((to) => !explained.has(to)).flatMap((to) => measureLink(from, to)))
+    .filter(({ from, count }) => count * getElectionTimeoutMs(from) >= LATENCY_WINDOW_MS);
+  const timeoutMs = Math.min(...running.map(getElectionTimeoutMs));
+  const slowest = links.toSorted((a, b) => b.roundTripMs - a.roundTripMs)[0];
+  if (slowest === undefined || slowest.roundTripMs * ROUND_TRIPS_MIN < timeoutMs) return undefined;
+  return { ...slowest, timeoutMs };
 }
 
-/** The median round trip from one node to another, unless the disk or the process of the other is what takes long. */
-function longWay(from: RunningNode, to: RunningNode) {
+/**
+ * Returns the median round trip between two nodes. Empty if the link is blocked, or if the receiver's disk or event
+ * loop explains the delay.
+ */
+function measureLink(from: RunningNode, to: RunningNode) {
   const { roundTrip, lastContactMs = 0 } = from.report.stats.peers.find(({ id }) => id === to.id) ?? {};
   const roundTripMs = roundTrip?.p50Ms ?? 0;
-  // When a link is cut, the last answers come late.
-  if (lastContactMs > 3 * roundTripMs + CUT_MS) return [];
+  // Skip a blocked link: its last responses arrived late.
+  if (lastContactMs > 3 * roundTripMs + LINK_SILENCE_MS) return [];
   const { disk, loopDelay } = to.report.stats.latencies;
-  const otherMs = (disk.recent.p99Ms ?? 0) + (loopDelay.recent.p99Ms ?? 0);
-  return roundTripMs > 3 * otherMs ? [{ from, to, roundTripMs, count: roundTrip?.count ?? 0 }] : [];
+  const processingMs = (disk.recent.p99Ms ?? 0) + (loopDelay.recent.p99Ms ?? 0);
+  return roundTripMs > 3 * processingMs ? [{ from, to, roundTripMs, count: roundTrip?.count ?? 0 }] : [];
 }
 
-function electionTimeoutMs({ report }: RunningNode): number {
+function getElectionTimeoutMs({ report }: RunningNode): number {
   return report.stats.electionTimeoutMs ?? DEFAULT_TIMING.electionTimeoutMsMin;
 }

@@ -1,37 +1,40 @@
-import { describeMissing, type Finding, names, type Suggestion } from '../finding.ts';
+import { describeMissingNodes, type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
 import type { Observation, ObservedNode, ProbeFailure } from '../observation.ts';
 import { isMajority } from '../reach.ts';
 
-/** A node may run and serve others although this is all that comes back from it. */
-const MAY_RUN: readonly ProbeFailure['type'][] = ['unreachable', 'unresolved', 'forbidden'];
+/** Probe failures despite which a node may be running and serving others. */
+const INCONCLUSIVE_FAILURES: readonly ProbeFailure['type'][] = ['unreachable', 'unresolved', 'forbidden'];
 
-/** Nodes that nobody who answers can see, if they have a majority: they may have a leader of their own. None otherwise. */
-export function unreachableMajority({
+/**
+ * Returns the nodes that neither this host nor any responding node can reach, if they form a majority and so may have
+ * their own leader. Otherwise returns an empty list.
+ */
+export function listUnreachableMajority({
   leader,
   silentLeader,
   source,
   nodes,
 }: Observation): readonly ObservedNode[] {
   if (leader !== null || silentLeader !== null || source === null) return [];
-  const unseen = nodes.filter(
+  const unreachable = nodes.filter(
     ({ report, probeFailure }) =>
-      report === null && probeFailure !== undefined && MAY_RUN.includes(probeFailure.type),
+      report === null && probeFailure !== undefined && INCONCLUSIVE_FAILURES.includes(probeFailure.type),
   );
-  return isMajority(unseen, source.members) ? unseen : [];
+  return isMajority(unreachable, source.members) ? unreachable : [];
 }
 
-/** This machine may be on the wrong side of a cut. */
-export function majorityOutOfReach(
+/** Reports that this host may be on the minority side of a partition. */
+export function findMajorityOutOfReach(
   observation: Observation,
   explained: ReadonlySet<ObservedNode>,
 ): readonly Finding[] {
-  const unseen = unreachableMajority(observation);
-  if (unseen.every((node) => explained.has(node))) return [];
-  const seen = names(observation.nodes.filter(({ report }) => report !== null));
-  const message = `${describeMissing(unseen)}. If they run and reach each other, they accept writes without ${seen}.`;
-  const [first] = unseen;
-  const look: Suggestion = {
+  const unreachable = listUnreachableMajority(observation);
+  if (unreachable.every((node) => explained.has(node))) return [];
+  const reachableNames = formatNodeNames(observation.nodes.filter(({ report }) => report !== null));
+  const message = `${describeMissingNodes(unreachable)}. If they run and reach each other, they accept writes without ${reachableNames}.`;
+  const [first] = unreachable;
+  const check: Suggestion = {
     text: `raft status --server ${first?.url}${first?.url.startsWith('https:') === true ? ' --tls FILE' : ''}   # on the machine of ${first?.name}: does it run?`,
   };
-  return [{ code: 'no-quorum', nodes: unseen, message, next: [look] }];
+  return [{ code: 'no-quorum', nodes: unreachable, message, next: [check] }];
 }

@@ -1,4 +1,4 @@
-import { nameOf } from '../../health/describe-overview.ts';
+import { getNodeLabel } from '../../health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../health/overview.ts';
 
 /**
@@ -53,7 +53,7 @@ export function phaseSince(node: NodeOverview, overview: ClusterOverview): numbe
   if (!isAnswering(phase)) return latest(heardMs, node.answeredAtMs);
   const ledSinceMs = leaderForMs === null ? null : atMs - leaderForMs;
   if (phase === 'leader') return ledSinceMs;
-  const last = overview.events.find((event) => event.node === nameOf(node) && isBreak(event));
+  const last = overview.events.find((event) => event.node === getNodeLabel(node) && isBreak(event));
   const hasLostContact = last?.type === 'role' && last.term === undefined;
   if (phase === 'no-contact') return hasLostContact ? last.atMs : heardMs;
   if (last === undefined) return ledSinceMs;

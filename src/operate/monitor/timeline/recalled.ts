@@ -1,5 +1,5 @@
-import { nameOf } from '../../health/describe-overview.ts';
-import { leaderships } from '../../health/leaderships.ts';
+import { getNodeLabel } from '../../health/describe-overview.ts';
+import { listLeaderships } from '../../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../../health/overview.ts';
 import { isAnswering, type Period, type Phase, phaseOf, phaseSince } from './phase.ts';
 
@@ -41,9 +41,9 @@ export function recalled(node: NodeOverview, overview: ClusterOverview, afterMs 
 /** They may overlap. */
 function* signsOf(node: NodeOverview, overview: ClusterOverview): Generator<Period> {
   const { atMs, leaderForMs, events } = overview;
-  const name = nameOf(node);
+  const name = getNodeLabel(node);
   const phase = phaseOf(node, overview);
-  const reigns = leaderships(overview);
+  const reigns = listLeaderships(overview);
   for (const { node: leader, ...reign } of reigns) if (leader === name) yield { ...reign, phase: 'leader' };
   if (phase !== 'follower')
     yield { fromMs: phaseSince(node, overview) ?? atMs, toMs: atMs, phase, term: node.term };
