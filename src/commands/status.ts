@@ -11,7 +11,7 @@ import { getExitCode } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/shell-word.ts';
 import type { FoundCluster } from '../operate/found-cluster.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
-import { removedLines } from '../operate/local/cluster-status.ts';
+import { renderRemovedNodes } from '../operate/local/cluster-status.ts';
 import { readLinkFaults } from '../operate/local/link-faults.ts';
 import { lookAtCluster } from '../operate/monitor/watch-cluster.ts';
 
@@ -70,7 +70,7 @@ async function textOf(overview: ClusterOverview, { cluster }: FoundCluster): Pro
   const text = statusText(overview);
   if (cluster === undefined) return text;
   const more = [
-    ...removedLines(removedNodes(overview), cluster.dir),
+    ...renderRemovedNodes(removedNodes(overview), cluster.dir),
     ...networkLines(cluster, await readLinkFaults(cluster)),
   ];
   return [text, ...(more.length === 0 ? [] : ['', ...more])].join('\n');

@@ -11,7 +11,7 @@ import { hasFullScreen } from '../cli/io/terminal.ts';
 import { lookUpIn } from '../cli/node/look-up.ts';
 import type { TopEnd } from '../cli/tui/top/top-on-screen.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
-import { topActions } from '../operate/local/node-actions.ts';
+import { createTopActions } from '../operate/local/node-actions.ts';
 import { type WatchClusterOptions, watchCluster } from '../operate/monitor/watch-cluster.ts';
 import { readRecording } from '../operate/recording/read-recording.ts';
 
@@ -74,7 +74,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
           // Ink takes long to load.
           const { topOnScreen } = await import('../cli/tui/top/top-on-screen.ts');
           const { cluster } = found;
-          const actions = cluster === undefined || flags['read-only'] ? undefined : topActions(cluster);
+          const actions = cluster === undefined || flags['read-only'] ? undefined : createTopActions(cluster);
           const tools = cluster && lookUpIn(cluster);
           end = await topOnScreen({ samples, intervalMs, actions, tools });
         } else if (isRecorded && !this.jsonEnabled()) {

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { portOf } from '../../src/operate/local/prepare.ts';
+import { getNodePort } from '../../src/operate/local/prepare.ts';
 import { eventually, TestCluster } from './cluster-runner.ts';
 
 it('nodes that were removed while they were down are shown as removed, and stop by themselves if started', async () => {
@@ -102,7 +102,7 @@ async function addWithoutPort(cluster: TestCluster): Promise<void> {
     let port = 0;
     await eventually('the new node is in the directory', async () => {
       const node = (await cluster.read()).nodes[length];
-      if (node !== undefined) port = portOf(node);
+      if (node !== undefined) port = getNodePort(node);
       return node !== undefined;
     });
     const thief = createServer().listen(port, '127.0.0.1');

@@ -5,7 +5,7 @@ import { parseNodeStatus } from '../../src/client/survey.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { readCluster } from '../../src/operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../src/operate/local/cluster-format.ts';
-import { findProcess, type NodeProcess } from '../../src/operate/local/node-process.ts';
+import { findNodeProcess, type NodeProcess } from '../../src/operate/local/node-process.ts';
 import { createSystemProcessTable } from '../../src/raft/processes.ts';
 import { type Ended, patient, type RunningCommand, raft, startRaft, temporaryDirectory } from './runner.ts';
 
@@ -71,7 +71,7 @@ export class TestCluster {
   }
 
   async process(name: string): Promise<NodeProcess> {
-    return findProcess(await this.node(name));
+    return findNodeProcess(await this.node(name));
   }
 
   /** What a node reports over HTTP; undefined if it does not answer. */
@@ -109,7 +109,7 @@ export class TestCluster {
   /** The pids of the nodes that run or are paused now. */
   async pids(): Promise<readonly number[]> {
     const cluster = await readCluster(this.dir);
-    const processes = await Promise.all((cluster?.nodes ?? []).map((node) => findProcess(node)));
+    const processes = await Promise.all((cluster?.nodes ?? []).map((node) => findNodeProcess(node)));
     return processes.flatMap((process) => (process.state === 'stopped' ? [] : [process.identity.pid]));
   }
 

@@ -2,7 +2,7 @@ import { cp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../src/lib/assert.ts';
-import { freePorts } from '../../src/operate/local/free-ports.ts';
+import { findFreePorts } from '../../src/operate/local/free-ports.ts';
 import { fixturePath } from '../logfmt/logs.ts';
 import { type Ended, type RunningCommand, raft, startRaft, temporaryDirectory } from './runner.ts';
 
@@ -30,7 +30,7 @@ let ports: readonly number[];
 let template: string;
 
 beforeAll(async () => {
-  ports = await freePorts(3);
+  ports = await findFreePorts(3);
   const directory = await temporaryDirectory();
   template = join(directory.path, 'node');
   const node = run(template);

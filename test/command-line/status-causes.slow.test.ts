@@ -4,7 +4,7 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { cutsWhere, setLinkFaults } from '../../src/operate/local/link-faults.ts';
+import { selectBlockedLinks, setLinkFaults } from '../../src/operate/local/link-faults.ts';
 import { eventually, TestCluster } from './cluster-runner.ts';
 import { raft } from './runner.ts';
 
@@ -43,7 +43,7 @@ it('raft status names two followers that do not reach each other, and promises n
   const leader = (await cluster.leader()).name;
   await printed(cluster, /^Writes are accepted\. 1 of 3 nodes can fail\.$/m);
   const { nodes } = await cluster.read();
-  const cuts = cutsWhere(nodes, (from, to) => from.name !== leader && to.name !== leader);
+  const cuts = selectBlockedLinks(nodes, (from, to) => from.name !== leader && to.name !== leader);
   await setLinkFaults(cluster, { cuts, delayMs: 0 });
 
   await printed(

@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
-import { freePorts, isPortFree } from '../../src/operate/local/free-ports.ts';
+import { findFreePorts, isPortFree } from '../../src/operate/local/free-ports.ts';
 import { areGone } from '../command-line/cluster-runner.ts';
 import { eventually } from '../support/eventually.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -166,7 +166,7 @@ function programOnPath(name: string): string | undefined {
 /** The first of `count` successive ports that are free. */
 function firstOfFreePorts(count: number): Promise<number> {
   return eventually('successive ports are free', async () => {
-    const [first = 0] = await freePorts(1);
+    const [first = 0] = await findFreePorts(1);
     const next = Array.from({ length: count - 1 }, (_, at) => first + 1 + at);
     return (await Promise.all(next.map(isPortFree))).every(Boolean) ? first : undefined;
   });

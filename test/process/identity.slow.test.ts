@@ -1,7 +1,7 @@
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { freePorts } from '../../src/operate/local/free-ports.ts';
+import { findFreePorts } from '../../src/operate/local/free-ports.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { raft, startRaft } from '../command-line/runner.ts';
 import { eventually } from '../support/eventually.ts';
@@ -52,7 +52,7 @@ it('a node that has lost its data gets no vote, at any address, until it has rej
   await isOutdated(cluster, lost);
   await cluster.kill(lost);
 
-  const [port] = await freePorts(1);
+  const [port] = await findFreePorts(1);
   const servers = [leader.url, other.url].join(',');
   const blank = startRaft([
     'node',
@@ -79,7 +79,7 @@ it('a copy that is started beside the living node stops, and the cluster goes on
   await put(cluster, 'before');
   const copy = `${node.dataDir}-copy`;
   copyData(node.dataDir, copy);
-  const [port] = await freePorts(1);
+  const [port] = await findFreePorts(1);
   const run = ['node', 'run', '--id', node.id, '--data-dir', copy, '--listen', `127.0.0.1:${port}`];
   const refused = await raft(run);
   expect(refused.code).toBe(73);
@@ -118,7 +118,7 @@ it('a process on old data at the old address of a member that has moved gets no 
   await remembered(cluster, [leader, other], old);
   await cluster.kill(old);
   copyData(old.dataDir, `${old.dataDir}-moved`);
-  const [port] = await freePorts(1);
+  const [port] = await findFreePorts(1);
   const url = `http://127.0.0.1:${port}`;
   const moved = startRaft([
     'node',

@@ -8,7 +8,7 @@ import { requirePresent } from '../../src/lib/assert.ts';
 import { concatBytes, decodeUtf8 } from '../../src/lib/bytes.ts';
 import { RaftError, toRaftError } from '../../src/lib/errors.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
-import { freePorts } from '../../src/operate/local/free-ports.ts';
+import { findFreePorts } from '../../src/operate/local/free-ports.ts';
 import { restoreNode } from '../../src/operate/recovery/restore-node.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SessionMachine } from '../../src/raft/machine/sessions.ts';
@@ -110,7 +110,7 @@ async function runOnce(
   flags: readonly string[],
   dataDir = join(temporaryDirectory(), 'node'),
 ) {
-  const [port] = await freePorts(1);
+  const [port] = await findFreePorts(1);
   const args = [program, 'node', 'run', '--data-dir', dataDir, '--listen', `127.0.0.1:${port}`, ...flags];
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe'], timeout: 60_000 });
   const [stderr, [code]] = await Promise.all([text(child.stderr), once(child, 'exit')]);

@@ -5,7 +5,7 @@ import type { WatchTarget } from '../../src/client/watch.ts';
 import { dumpLog } from '../../src/inspect/entry/rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { RaftError } from '../../src/lib/errors.ts';
-import { freePorts } from '../../src/operate/local/free-ports.ts';
+import { findFreePorts } from '../../src/operate/local/free-ports.ts';
 import { raft, startRaft } from '../command-line/runner.ts';
 import { eventually } from '../support/eventually.ts';
 import { RealCluster } from '../support/real-cluster.ts';
@@ -90,7 +90,7 @@ it('raft kv watch prints each change, waits while the majority is dead, and ends
 
 it('raft kv watch ends with 69 where nobody answers at the start', async () => {
   // A port that was free a moment ago: nobody listens there.
-  const nobody = ['--server', (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`).join(',')];
+  const nobody = ['--server', (await findFreePorts(2)).map((port) => `http://127.0.0.1:${port}`).join(',')];
   const { code, stdout } = await raft(['kv', 'watch', 'k', '--json', ...nobody]);
   expect(code).toBe(69);
   expect(JSON.parse(stdout)).toMatchObject({

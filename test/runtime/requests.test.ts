@@ -36,7 +36,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
     onEntryApplied: unused,
     onBatchApplied: unused,
     onSnapshotRestored: unused,
-    failed: unused,
+    onFailure: unused,
   };
   const pending = new PendingRequests(clock, recorder);
   const effects = {
@@ -45,7 +45,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
     onOutcome: (outcome: Outcome) => pending.settle(outcome),
     getBackpressure: () => ({ unapplied: 0, spareBytes: Number.POSITIVE_INFINITY }),
     onEvent: unused,
-    failed: unused,
+    onFailure: unused,
   };
   const asked: LeaderAnswer[] = [];
   const leaders: NodeId[] = [];

@@ -12,7 +12,7 @@ import { requirePresent } from '../../src/lib/assert.ts';
 import type { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
 import type { Caller } from '../../src/net/tls/roles.ts';
-import { freePorts } from '../../src/operate/local/free-ports.ts';
+import { findFreePorts } from '../../src/operate/local/free-ports.ts';
 import { eventually } from './eventually.ts';
 import { temporaryDirectory } from './temporary-directory.ts';
 
@@ -66,7 +66,7 @@ export class RealCluster {
     first: FirstStart = {},
   ): Promise<RealCluster> {
     const directory = temporaryDirectory();
-    const ports = await freePorts(size);
+    const ports = await findFreePorts(size);
     const members = ports.map((port, i) => ({
       id: String(FIRST_ID + BigInt(i)),
       url: `${authority === undefined ? 'http' : 'https'}://127.0.0.1:${port}`,
@@ -136,7 +136,7 @@ export class RealCluster {
 
   /** Starts a new node without TLS, and waits until it is a voter and all nodes have the same log. */
   async join(program = THIS_PROGRAM): Promise<RealNode> {
-    const [port] = await freePorts(1);
+    const [port] = await findFreePorts(1);
     const first = requirePresent(this.nodes[0], 'a node');
     const directory = dirname(first.dataDir);
     const name = `node${this.nodes.length + 1}`;

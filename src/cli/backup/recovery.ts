@@ -4,7 +4,7 @@ import { findNode } from '../../lib/find-node.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
-import { DEFAULT_CLUSTER_DIR, dirFlag } from '../../operate/local/names.ts';
+import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import type { Survivor } from '../../operate/recovery/read-survivor.ts';
 import { planRecovery, type RecoveryPlan } from '../../operate/recovery/survivors.ts';
 import { parseDirectory, usage } from '../flags/values.ts';
@@ -105,7 +105,7 @@ export function nextCommands({ plan, cluster }: FoundPlan, names: readonly strin
   const lost = survivors.filter((each) => !voting.includes(each) && !repairable.includes(each));
   const nameOf = ({ identity, name }: Survivor) => findNode(cluster.nodes, identity.id)?.name ?? name;
   const rejoins = lost.map(
-    (each) => `raft node rejoin ${quoteShellArg(nameOf(each))}${dirFlag(cluster.dir)}`,
+    (each) => `raft node rejoin ${quoteShellArg(nameOf(each))}${formatDirFlagIfNeeded(cluster.dir)}`,
   );
   return [...down, ...repairs, 'raft cluster start', ...rejoins];
 }

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { formatTlsFlag, quoteShellArg } from '../../lib/text/shell-word.ts';
-import { COMMAND_START, TLS_DIR, writtenDirFlag } from '../../operate/local/names.ts';
+import { COMMAND_START, formatDirFlag, TLS_DIR } from '../../operate/local/names.ts';
 import { parseTlsFiles } from '../flags/values.ts';
 
 /** The values of `serverFlags`. */
@@ -80,7 +80,7 @@ export function repeatClusterFlags(text: string, place: ServerFlags): string {
 
 /** ` --server URL`, ` --dir DIR` or nothing, and ` --tls FILE` if it was given. */
 function flagsText({ dir, server, tls }: ServerFlags): string {
-  const directory = dir === undefined ? '' : writtenDirFlag(resolve(dir));
+  const directory = dir === undefined ? '' : formatDirFlag(resolve(dir));
   return `${server === undefined ? directory : ` --server ${quoteShellArg(server.join(','))}`}${formatTlsFlag(tls)}`;
 }
 

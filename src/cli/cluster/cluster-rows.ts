@@ -1,4 +1,4 @@
-import { type ClusterDocument, removedLines } from '../../operate/local/cluster-status.ts';
+import { type ClusterDocument, renderRemovedNodes } from '../../operate/local/cluster-status.ts';
 import { type Column, renderTable } from '../io/table.ts';
 
 /** The document as text. `roles`, by node id, replace the states; `title` is the title of that column. */
@@ -20,5 +20,5 @@ export function clusterTable(
     url,
   ]);
   const removed = document.nodes.filter((node) => node.removed).map(({ name }) => name);
-  return [renderTable(columns, rows), ...removedLines(removed, document.dir)].join('\n');
+  return [renderTable(columns, rows), ...renderRemovedNodes(removed, document.dir)].join('\n');
 }

@@ -4,13 +4,13 @@ import type { OtherClusterError } from '../../client/other-cluster-error.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
-import { findProcess } from '../../operate/local/node-process.ts';
+import { findNodeProcess } from '../../operate/local/node-process.ts';
 
 /** The same error, with what is known about the cluster of a directory: usually it is stopped, and its ports are reused. */
 export async function withDirectory(error: OtherClusterError, dir = DEFAULT_CLUSTER_DIR): Promise<RaftError> {
   const cluster = await readCluster(dir).catch(() => undefined);
   if (cluster === undefined) return error;
-  const processes = await Promise.all(cluster.nodes.map((node) => findProcess(node)));
+  const processes = await Promise.all(cluster.nodes.map((node) => findNodeProcess(node)));
   if (processes.some(({ state }) => state !== 'stopped')) return error;
   const [other] = await fetchNodeStatuses([error.server], { credentials: cluster.credentials });
   const who = other === undefined ? 'a node' : `${other.name || `node ${other.id}`}, process ${other.pid},`;

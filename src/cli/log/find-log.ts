@@ -10,7 +10,7 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
-import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR, dirFlag } from '../../operate/local/names.ts';
+import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import { LOCK_FILE } from '../../raft/storage/layout.ts';
 import { STREAM } from '../flags/values.ts';
 import { copyOfInput, requireRedirected } from '../io/standard-streams.ts';
@@ -89,7 +89,7 @@ async function locate(path: string, dir: string | undefined): Promise<LogLocatio
     const names = (await clusterAround(isCluster ? path : dir))?.nodes.map((node) => node.name) ?? [];
     const [first] = names;
     if (first === undefined) throw error;
-    const example = `Use one of its nodes, for example: raft log inspect ${first}${dirFlag(resolve(path))}`;
+    const example = `Use one of its nodes, for example: raft log inspect ${first}${formatDirFlagIfNeeded(resolve(path))}`;
     throw new RaftError(code, isCluster ? `${path} is the directory of a cluster, not a log.` : message, {
       suggestions: [
         isCluster ? example : `Use a log file, a data directory, or a node: ${names.join(', ')}.`,

@@ -1,7 +1,7 @@
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { NodeNames } from '../../operate/local/node-names.ts';
-import { recentLines } from '../../operate/local/output.ts';
+import { readRecentLines } from '../../operate/local/output.ts';
 import { timeNear } from '../flags/time-flag.ts';
 import { type FoundLog, findLog } from '../log/find-log.ts';
 import { withLocalTime } from './output-line.ts';
@@ -14,7 +14,7 @@ export function lookUpIn({ dir }: Cluster) {
   return {
     async output(name: string): Promise<readonly string[]> {
       const nodes = await find(name);
-      const lines = await Promise.all(nodes.map(({ output }) => recentLines(output)));
+      const lines = await Promise.all(nodes.map(({ output }) => readRecentLines(output)));
       return Promise.all(lines.flat().map(async (line) => withLocalTime(await names.replaceIds(line))));
     },
     async log(name: string): Promise<FoundLog & { readonly timeNear: typeof timeNear }> {

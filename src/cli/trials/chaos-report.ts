@@ -2,16 +2,16 @@ import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 import { markEstablished } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
-import { launchNodes, thisProgram } from '../../operate/local/launch.ts';
+import { getCurrentProgramArgs, launchNodes } from '../../operate/local/launch.ts';
 import { setLinkFaults } from '../../operate/local/link-faults.ts';
 import {
-  findProcess,
+  findNodeProcess,
   type NodeState,
-  programOf,
+  readProgramArgs,
   signalNode,
   waitForState,
 } from '../../operate/local/node-process.ts';
-import { waitForAnswers } from '../../operate/local/readiness.ts';
+import { waitForResponses } from '../../operate/local/readiness.ts';
 import { type ChaosReport, FINAL_CHECK } from '../../testing/chaos/chaos.ts';
 import type { ChaosActions } from '../../testing/chaos/faults.ts';
 import type { Operation } from '../../testing/check/history.ts';
@@ -83,9 +83,10 @@ const STATE_WAIT_MS = 5_000;
 /** Carries out the faults of `raft chaos`. Each node restarts with the program that it runs now. */
 export async function chaosActions(cluster: Cluster): Promise<ChaosActions> {
   const programs = new Map<string, readonly string[]>();
-  for (const node of cluster.nodes) programs.set(node.id, (await programOf(node)) ?? thisProgram(cluster));
+  for (const node of cluster.nodes)
+    programs.set(node.id, (await readProgramArgs(node)) ?? getCurrentProgramArgs(cluster));
   const inState = async (nodes: readonly ClusterNode[], state: NodeState) => {
-    const processes = await Promise.all(nodes.map((node) => findProcess(node)));
+    const processes = await Promise.all(nodes.map((node) => findNodeProcess(node)));
     return nodes.filter((_, i) => processes[i]?.state === state);
   };
   const signal = async (nodes: readonly ClusterNode[], name: keyof typeof STATE_AFTER): Promise<void> => {
@@ -103,9 +104,9 @@ export async function chaosActions(cluster: Cluster): Promise<ChaosActions> {
       const stopped = await inState(nodes, 'stopped');
       const established = await markEstablished(cluster);
       const toStart = established.nodes.filter(({ id }) => stopped.some((node) => node.id === id));
-      const program = ({ id }: ClusterNode) => programs.get(id) ?? thisProgram(cluster);
+      const program = ({ id }: ClusterNode) => programs.get(id) ?? getCurrentProgramArgs(cluster);
       const children = await launchNodes(established, toStart, 'detached', program);
-      if (children.length > 0) await waitForAnswers(children);
+      if (children.length > 0) await waitForResponses(children);
     },
     setNetwork: (faults) => setLinkFaults(cluster, faults),
   };

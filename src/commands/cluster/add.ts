@@ -8,7 +8,7 @@ import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { CHANGE_TIMEOUT_MS, MEMBERS_MAX } from '../../lib/limits.ts';
 import { markEstablished, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { ClusterNode } from '../../operate/local/cluster-format.ts';
-import { clusterDocument } from '../../operate/local/cluster-status.ts';
+import { readClusterDocument } from '../../operate/local/cluster-status.ts';
 import { joinNode } from '../../operate/local/join-node.ts';
 
 export class ClusterAdd extends MembershipCommand {
@@ -60,7 +60,7 @@ another terminal, it shows their output and stops them with the others.`;
       } as const;
       added.push(await joinNode(present, options));
     }
-    const document = await clusterDocument(cluster, added);
+    const document = await readClusterDocument(cluster, added);
     this.printResult(document, () =>
       clusterTable(document, new Map(added.map(({ id }) => [id, joins])), 'part'),
     );

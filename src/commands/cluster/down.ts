@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
-import { clusterDocument } from '../../operate/local/cluster-status.ts';
+import { readClusterDocument } from '../../operate/local/cluster-status.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 
 export class ClusterDown extends BaseCommand {
@@ -19,7 +19,7 @@ export class ClusterDown extends BaseCommand {
     const { flags } = await this.parse(ClusterDown);
     const cluster = await requireCluster(flags.dir);
     await stopNodes(cluster.nodes);
-    const document = await clusterDocument(cluster, cluster.nodes);
+    const document = await readClusterDocument(cluster, cluster.nodes);
     this.printResult(document, () =>
       this.pasteable('All nodes have stopped. To continue with their data: raft cluster up'),
     );

@@ -6,7 +6,7 @@ import { toFoundCluster } from '../../operate/found-cluster.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { setLinkFaults } from '../../operate/local/link-faults.ts';
-import { until } from '../../operate/local/until.ts';
+import { pollUntil } from '../../operate/local/until.ts';
 import { lookAtCluster } from '../../operate/monitor/watch-cluster.ts';
 
 /** The longest time that this may take, in milliseconds. */
@@ -27,7 +27,7 @@ export class ClusterHeal extends BaseCommand {
     const cluster = await requireCluster(flags.dir);
     await setLinkFaults(cluster, NO_LINK_FAULTS);
     // Until the nodes have greeted each other again, raft status would call their links broken.
-    await until(async () => (await hasCutLinks(cluster)) === false || undefined, GREETING_MS);
+    await pollUntil(async () => (await hasCutLinks(cluster)) === false || undefined, GREETING_MS);
     this.printResult(
       { dir: cluster.dir, network: NO_LINK_FAULTS },
       () => 'All nodes reach each other again.',

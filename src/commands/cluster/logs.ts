@@ -6,7 +6,12 @@ import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
 import { outputLine } from '../../cli/node/output-line.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { NodeNames } from '../../operate/local/node-names.ts';
-import { byTime, followOutputs, type OutputLine, OutputReader } from '../../operate/local/output.ts';
+import {
+  followOutputs,
+  type OutputLine,
+  OutputReader,
+  sortOutputByTime,
+} from '../../operate/local/output.ts';
 
 const LINES_DEFAULT = 20;
 const LINES_MAX = 100_000;
@@ -54,7 +59,7 @@ export class ClusterLogs extends BaseCommand {
       for (const line of await reader.skipToLast(flags.lines ?? LINES_DEFAULT))
         last.push({ node: node.name, line });
     }
-    for (const line of byTime(last)) await this.#show(line, names);
+    for (const line of sortOutputByTime(last)) await this.#show(line, names);
     if (!flags.follow) return;
     const { signal } = new AbortController();
     for await (const line of followOutputs(readers, signal)) await this.#show(line, names);

@@ -5,7 +5,7 @@ import { usage } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { namesFrom, someNodes } from '../../cli/node/arguments.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
-import { cutsWhere, setLinkFaults } from '../../operate/local/link-faults.ts';
+import { selectBlockedLinks, setLinkFaults } from '../../operate/local/link-faults.ts';
 
 export class ClusterPartition extends BaseCommand {
   static override summary = 'Isolate nodes of a local cluster from the others.';
@@ -29,7 +29,7 @@ until raft cluster heal, or until the cluster is started again with raft cluster
     const group = selectNodes(cluster, namesFrom(argv));
     if (group.length === cluster.nodes.length)
       throw usage('These are all nodes of the cluster. Name only those on one side of the partition.');
-    const cuts = cutsWhere(cluster.nodes, (from, to) => group.includes(from) !== group.includes(to));
+    const cuts = selectBlockedLinks(cluster.nodes, (from, to) => group.includes(from) !== group.includes(to));
     const faults = { cuts, delayMs: 0 };
     await setLinkFaults(cluster, faults);
     this.printResult({ dir: cluster.dir, network: faults }, () =>

@@ -10,8 +10,8 @@ import { CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { toFoundCluster } from '../../operate/found-cluster.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
-import { removeFiles } from '../../operate/local/join-node.ts';
-import { dropNodes } from '../../operate/local/node-list.ts';
+import { removeNodeFiles } from '../../operate/local/join-node.ts';
+import { dropNodesFromCluster } from '../../operate/local/node-list.ts';
 import { waitForState } from '../../operate/local/node-process.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 import { nodeId } from '../../raft/model/brands.ts';
@@ -49,8 +49,8 @@ you add --purge, but the cluster cannot use it again.`;
     // A node without contact to the others does not learn of its removal.
     await stopNodes(nodes);
     const ids = nodes.map(({ id }) => id);
-    await dropNodes(cluster, ids);
-    if (flags.purge) for (const node of nodes) await removeFiles(node);
+    await dropNodesFromCluster(cluster, ids);
+    if (flags.purge) for (const node of nodes) await removeNodeFiles(node);
     const removed = nodes.map(({ id, name, dataDir }) => ({
       id,
       name,

@@ -5,8 +5,8 @@ import { prose } from '../../cli/io/prose.ts';
 import { signalExitCode } from '../../cli/io/signals.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
-import { clusterDocument } from '../../operate/local/cluster-status.ts';
-import { restartInTurn } from '../../operate/local/rolling-restart.ts';
+import { readClusterDocument } from '../../operate/local/cluster-status.ts';
+import { runRollingRestart } from '../../operate/local/rolling-restart.ts';
 
 const WAIT_MS = 30_000;
 
@@ -43,13 +43,13 @@ last. The nodes start with this program, so this also upgrades them.`;
     this.continueWithoutOutput();
     const signal = this.#interruption();
     try {
-      for await (const { name } of restartInTurn(cluster, nodes, flags.timeout ?? WAIT_MS, signal))
+      for await (const { name } of runRollingRestart(cluster, nodes, flags.timeout ?? WAIT_MS, signal))
         this.print(`${name} was restarted and has caught up.`);
     } catch (error) {
       if (!(error instanceof Error && error.name === 'AbortError')) throw error;
     }
     if (signal.aborted) this.exit(this.#signalCode);
-    const document = await clusterDocument(cluster, nodes);
+    const document = await readClusterDocument(cluster, nodes);
     this.printResult(document, () => clusterTable(document));
   }
 

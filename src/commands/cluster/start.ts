@@ -3,7 +3,7 @@ import { clusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
-import { startStopped } from '../../operate/local/node-actions.ts';
+import { startStoppedNodes } from '../../operate/local/node-actions.ts';
 
 export class ClusterStart extends BaseCommand {
   static override summary = 'Start nodes of a local cluster that are not running.';
@@ -23,7 +23,7 @@ are already running, and nodes that were removed from the cluster.`;
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterStart);
-    const document = await startStopped(flags.dir, namesFrom(argv));
+    const document = await startStoppedNodes(flags.dir, namesFrom(argv));
     this.printResult(document, () => clusterTable(document));
   }
 }

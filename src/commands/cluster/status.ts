@@ -4,7 +4,7 @@ import { networkLines } from '../../cli/cluster/network-lines.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
-import { clusterDocument } from '../../operate/local/cluster-status.ts';
+import { readClusterDocument } from '../../operate/local/cluster-status.ts';
 import { readLinkFaults } from '../../operate/local/link-faults.ts';
 
 export class ClusterStatus extends BaseCommand {
@@ -20,7 +20,7 @@ export class ClusterStatus extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(ClusterStatus);
     const cluster = await requireCluster(flags.dir);
-    const document = await clusterDocument(cluster, cluster.nodes);
+    const document = await readClusterDocument(cluster, cluster.nodes);
     const network = await readLinkFaults(cluster);
     this.printResult({ ...document, network }, () =>
       [clusterTable(document), ...networkLines(cluster, network).map((line) => this.pasteable(line))].join(

@@ -4,7 +4,7 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
-import { clusterDocument } from '../../operate/local/cluster-status.ts';
+import { readClusterDocument } from '../../operate/local/cluster-status.ts';
 import { STOP_GRACE_MS, stopNodes } from '../../operate/local/stop-nodes.ts';
 
 export class ClusterStop extends BaseCommand {
@@ -27,7 +27,7 @@ export class ClusterStop extends BaseCommand {
     const cluster = await requireCluster(flags.dir);
     const nodes = selectNodes(cluster, namesFrom(argv));
     await stopNodes(nodes);
-    const document = await clusterDocument(cluster, nodes);
+    const document = await readClusterDocument(cluster, nodes);
     this.printResult(document, () => clusterTable(document));
   }
 }

@@ -13,21 +13,21 @@ import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { markEstablished, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
-import { clusterDocument } from '../../operate/local/cluster-status.ts';
+import { readClusterDocument } from '../../operate/local/cluster-status.ts';
 import {
-  type Attachment,
-  type Child,
   describeExit,
-  type Exit,
+  type LaunchedNode,
+  type LaunchMode,
   launchNodes,
+  type ProcessExit,
   stopChildren,
 } from '../../operate/local/launch.ts';
-import { forgetLinkFaults } from '../../operate/local/link-faults.ts';
-import { DEFAULT_CLUSTER_DIR, dirFlag, withProgramName } from '../../operate/local/names.ts';
+import { clearLinkFaults } from '../../operate/local/link-faults.ts';
+import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded, withProgramName } from '../../operate/local/names.ts';
 import { NodeNames } from '../../operate/local/node-names.ts';
 import { CLUSTER_DEFAULTS, prepareCluster } from '../../operate/local/prepare.ts';
-import { type Ready, waitForLeader } from '../../operate/local/readiness.ts';
-import { supervise } from '../../operate/local/supervise.ts';
+import { type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
+import { superviseCluster } from '../../operate/local/supervise.ts';
 import { MACHINE_NAMES } from '../../raft/create-machine.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
@@ -107,13 +107,13 @@ nodes keep running.`;
       this.#source = `the state of ${flags.restore === STREAM ? 'the snapshot' : flags.restore} after ${momentWords(snapshot)}`;
     }
     const cluster = await markEstablished(prepared);
-    await forgetLinkFaults(cluster);
+    await clearLinkFaults(cluster);
     const children = await this.#start(cluster, flags.detach ? 'detached' : 'supervised');
     if (!flags.detach) await this.#stayInForeground(cluster, children);
   }
 
   /** Starts all nodes and waits for a leader. If that fails, it stops them. */
-  async #start(cluster: Cluster, attachment: Attachment): Promise<readonly Child[]> {
+  async #start(cluster: Cluster, attachment: LaunchMode): Promise<readonly LaunchedNode[]> {
     let exitCode = 1;
     this.takeSignals((signal) => {
       exitCode = signalExitCode(signal);
@@ -140,8 +140,12 @@ nodes keep running.`;
     }
   }
 
-  async #printReady(cluster: Cluster, { leader, absent }: Ready, attachment: Attachment): Promise<void> {
-    const document = await clusterDocument(cluster, cluster.nodes);
+  async #printReady(
+    cluster: Cluster,
+    { leader, absent }: ReadyCluster,
+    attachment: LaunchMode,
+  ): Promise<void> {
+    const document = await readClusterDocument(cluster, cluster.nodes);
     const running = document.nodes.filter(({ state }) => state !== 'stopped');
     const isAbsent = ({ id }: Pick<ClusterNode, 'id'>) => absent.some((node) => node.id === id);
     const roles = new Map(
@@ -159,15 +163,15 @@ nodes keep running.`;
     );
   }
 
-  async #stayInForeground(cluster: Cluster, children: readonly Child[]): Promise<void> {
+  async #stayInForeground(cluster: Cluster, children: readonly LaunchedNode[]): Promise<void> {
     const names = new NodeNames(cluster.dir);
-    const areStopped = await supervise(cluster, children, {
+    const areStopped = await superviseCluster(cluster, children, {
       stop: this.#stop.signal,
       onLine: async (line) => {
         const text = await names.replaceIds(line.line);
         this.printResult(line, () => outputLine(line.node, text));
       },
-      onEnd: (node, exit) => void this.#reportEnd(cluster, node, exit),
+      onExit: (node, exit) => void this.#reportEnd(cluster, node, exit),
     });
     if (!areStopped) {
       throw new RaftError('unexpected', `All nodes of the cluster in ${cluster.dir} have died.`, {
@@ -178,10 +182,10 @@ nodes keep running.`;
   }
 
   /** A removed node stops by itself, with exit code 0. */
-  async #reportEnd({ dir }: Cluster, node: ClusterNode, exit: Exit): Promise<void> {
+  async #reportEnd({ dir }: Cluster, node: ClusterNode, exit: ProcessExit): Promise<void> {
     if (exit.code === 0) {
       const ran = { ...node, established: true };
-      const [row] = (await clusterDocument(await requireCluster(dir), [ran])).nodes;
+      const [row] = (await readClusterDocument(await requireCluster(dir), [ran])).nodes;
       if (row?.removed === true) {
         this.note(`${node.name} was removed from the cluster, and has stopped.`);
         return;
@@ -208,8 +212,8 @@ function roleOf({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): string {
 }
 
 /** What to type once a cluster is ready. */
-function nextSteps({ dir, nodes, machine }: Cluster, attachment: Attachment): string {
-  const flag = dirFlag(dir);
+function nextSteps({ dir, nodes, machine }: Cluster, attachment: LaunchMode): string {
+  const flag = formatDirFlagIfNeeded(dir);
   const isDetached = attachment === 'detached';
   const commands = [
     `raft command 'put greeting hello'${flag}`,

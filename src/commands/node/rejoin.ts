@@ -17,8 +17,8 @@ import { moveDataAside } from '../../node/recovery/set-aside.ts';
 import { readStartupSettings } from '../../node/startup.ts';
 import { toFoundCluster } from '../../operate/found-cluster.ts';
 import { editCluster, readCluster, requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
-import { clusterDocument } from '../../operate/local/cluster-status.ts';
-import { certificateOf, isSecure } from '../../operate/local/cluster-tls.ts';
+import { readClusterDocument } from '../../operate/local/cluster-status.ts';
+import { getLocalCertificatePath, isTlsNode } from '../../operate/local/cluster-tls.ts';
 import { startMember } from '../../operate/local/join-node.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
@@ -62,7 +62,9 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     const [node] = selectNodes(cluster, [name]);
     if (node === undefined) return;
     const found = toFoundCluster(cluster);
-    const certificate = await credentialsIn(isSecure(node) ? [certificateOf(cluster, node)] : undefined);
+    const certificate = await credentialsIn(
+      isTlsNode(node) ? [getLocalCertificatePath(cluster, node)] : undefined,
+    );
     await requireCanRejoin(found, { id: node.id, machine: cluster.machine, certificate });
     await stopNodes([node]);
     const part = (await removeStoppedMember(found, node.id, this.withProgress)) ?? node.joins ?? 'voter';
@@ -77,7 +79,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
       timeoutMs: CHANGE_TIMEOUT_MS,
       withProgress: this.withProgress,
     });
-    const document = await clusterDocument(after, [blank]);
+    const document = await readClusterDocument(after, [blank]);
     this.printResult(document, () => clusterTable(document, new Map([[node.id, part]]), 'part'));
   }
 

@@ -26,7 +26,7 @@ import { readNodeIdentity } from '../../node/data-directory.ts';
 import type { JoinOptions } from '../../node/join-cluster.ts';
 import type { NodeOptions } from '../../node/start-node.ts';
 import { readStartupSettings } from '../../node/startup.ts';
-import { limitOutput } from '../../operate/local/output.ts';
+import { rotateOutputIfFull } from '../../operate/local/output.ts';
 import { MACHINE_NAMES } from '../../raft/create-machine.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
@@ -248,7 +248,7 @@ if the configuration is inconsistent.`;
         process.stdout.write(line);
         return;
       }
-      limitOutput(outputFile, STANDARD_OUTPUT);
+      rotateOutputIfFull(outputFile, STANDARD_OUTPUT);
       writeSync(STANDARD_OUTPUT, line);
     });
   }

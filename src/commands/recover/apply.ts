@@ -12,7 +12,7 @@ import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { moveDataAside } from '../../node/recovery/set-aside.ts';
 import { editCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
-import { findProcess } from '../../operate/local/node-process.ts';
+import { findNodeProcess } from '../../operate/local/node-process.ts';
 import type { Survivor } from '../../operate/recovery/read-survivor.ts';
 import { recoverNode } from '../../operate/recovery/recover-node.ts';
 import { isContradictory, type RecoveryPlan } from '../../operate/recovery/survivors.ts';
@@ -112,7 +112,7 @@ function lossOf(plan: RecoveryPlan): string | undefined {
 
 async function requireStopped({ nodes }: Cluster): Promise<void> {
   for (const node of nodes) {
-    if ((await findProcess(node)).state === 'stopped') continue;
+    if ((await findNodeProcess(node)).state === 'stopped') continue;
     throw new RaftError('already-running', `${node.name} is running. Nothing was changed.`, {
       suggestions: ['Stop all nodes: raft cluster down'],
     });

@@ -1,3 +1,5 @@
+// Reads, creates and edits `cluster.json`, the file that describes a local cluster.
+
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
@@ -10,18 +12,24 @@ import { makeDirectories } from '../../lib/sys/owner.ts';
 import { writeFileAtomic } from '../../lib/sys/whole-file.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
-import { type Cluster, type ClusterNode, decodeCluster, encodeCluster, pathsOf } from './cluster-format.ts';
-import { withCredentials } from './cluster-tls.ts';
+import {
+  type Cluster,
+  type ClusterNode,
+  decodeClusterFile,
+  encodeClusterFile,
+  getNodePaths,
+} from './cluster-format.ts';
+import { withClusterCredentials } from './cluster-tls.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR } from './names.ts';
 
-/** How long to wait for another command that edits `cluster.json`, in milliseconds. */
-const EDIT_WAIT_MS = 5_000;
+/** How long to wait for another command that is editing `cluster.json`. */
+const EDIT_LOCK_TIMEOUT_MS = 5_000;
 const EDIT_POLL_MS = 20;
 
-/** A `cluster.json` under construction. A process that is killed leaves one behind, which does no harm. */
+/** Matches the temporary file of a `cluster.json` write. A killed process can leave one behind, which is harmless. */
 const TEMPORARY_NAME = /^cluster\.json\..+\.new$/;
 
-/** A new cluster: one node for each port, on the loopback address. */
+/** Settings for a new cluster: one node for each port, on the loopback address. */
 export interface ClusterPlan {
   readonly machine: string;
   readonly ports: readonly number[];
@@ -29,14 +37,14 @@ export interface ClusterPlan {
 }
 
 /**
- * The cluster in a directory, or undefined if the directory is missing or empty. Throws `configuration` if it contains
- * other files, so that a cluster never mixes with them.
+ * Reads the cluster in a directory. Returns undefined if the directory is missing or empty. Throws `configuration` if
+ * it contains only unrelated files, so that a cluster is never created among them.
  */
 export async function readCluster(directory: string): Promise<Cluster | undefined> {
   const dir = resolve(directory);
-  const bytes = await readFile(join(dir, CLUSTER_FILE)).catch(undefinedIfMissing);
-  if (bytes !== undefined) return withCredentials(decodeCluster(bytes, dir));
-  const names = await readdir(dir).catch(undefinedIfMissing);
+  const bytes = await readFile(join(dir, CLUSTER_FILE)).catch(ignoreIfMissing);
+  if (bytes !== undefined) return withClusterCredentials(decodeClusterFile(bytes, dir));
+  const names = await readdir(dir).catch(ignoreIfMissing);
   const other = names?.find((name) => !TEMPORARY_NAME.test(name));
   if (other === undefined) return undefined;
   throw new RaftError(
@@ -47,14 +55,14 @@ export async function readCluster(directory: string): Promise<Cluster | undefine
 }
 
 /**
- * Creates a cluster's directory and `cluster.json`. Throws `already-running` if another command creates it at the same
- * time; also `not-permitted`, `cannot-create`.
+ * Creates a cluster's directory and `cluster.json`. Throws `already-running` if another command creates it
+ * concurrently, `not-permitted` or `cannot-create`.
  */
 export async function createCluster(directory: string, plan: ClusterPlan): Promise<Cluster> {
-  const cluster = plannedCluster(resolve(directory), plan);
+  const cluster = buildCluster(resolve(directory), plan);
   try {
     await makeDirectories(cluster.dir);
-    await writeFileAtomic(join(cluster.dir, CLUSTER_FILE), [encodeCluster(cluster)]);
+    await writeFileAtomic(join(cluster.dir, CLUSTER_FILE), [encodeClusterFile(cluster)]);
   } catch (cause) {
     if (existsSync(join(cluster.dir, CLUSTER_FILE)))
       throw new RaftError(
@@ -70,12 +78,12 @@ export async function createCluster(directory: string, plan: ClusterPlan): Promi
       { suggestions: ['Choose a directory that you can write to: --dir DIR'], cause },
     );
   }
-  return withCredentials(cluster);
+  return withClusterCredentials(cluster);
 }
 
 /**
- * Replaces `cluster.json` by what `edit` returns. Concurrent edits run one after the other. An `edit` that returns its
- * argument changes nothing. Errors: `already-running` if another command keeps the file locked, and those of `edit`.
+ * Replaces `cluster.json` with the result of `edit`, under a lock. Writes nothing if `edit` returns its argument.
+ * Throws `already-running` if another command holds the lock for too long, and any error from `edit`.
  */
 export async function editCluster(
   { dir }: Pick<Cluster, 'dir'>,
@@ -83,18 +91,21 @@ export async function editCluster(
 ): Promise<Cluster> {
   const lock = await lockForEdit(dir);
   try {
-    const before = await withCredentials(decodeCluster(await readFile(join(dir, CLUSTER_FILE)), dir));
+    const before = await withClusterCredentials(
+      decodeClusterFile(await readFile(join(dir, CLUSTER_FILE)), dir),
+    );
     const after = await edit(before);
     if (after !== before)
-      await writeFileAtomic(join(dir, CLUSTER_FILE), [encodeCluster(after)], { replaces: true });
-    return after === before ? before : await withCredentials(after);
+      await writeFileAtomic(join(dir, CLUSTER_FILE), [encodeClusterFile(after)], { replaces: true });
+    return after === before ? before : await withClusterCredentials(after);
   } finally {
     await lock.release();
   }
 }
 
 /**
- * Records which nodes have created their data. From then on, an empty data directory means that a node lost its data.
+ * Records which nodes have initialized their data directories. From then on, an empty data directory means that the
+ * node lost its data.
  */
 export function markEstablished(cluster: Pick<Cluster, 'dir'>): Promise<Cluster> {
   return editCluster(cluster, async (before) => {
@@ -105,12 +116,12 @@ export function markEstablished(cluster: Pick<Cluster, 'dir'>): Promise<Cluster>
   });
 }
 
-/** A node writes `node.json` last when it creates its data directory. */
+/** Whether the data directory is initialized. A node writes `node.json` as the last step of that. */
 function hasData(node: ClusterNode): boolean {
   return existsSync(join(node.dataDir, 'node.json'));
 }
 
-/** The named nodes, each once, or all nodes if none is named. Throws `usage` for an unknown name. */
+/** Returns the named nodes without duplicates, or all nodes if `names` is empty. Throws `usage` for an unknown name. */
 export function selectNodes(cluster: Cluster, names: readonly string[]): readonly ClusterNode[] {
   if (names.length === 0) return cluster.nodes;
   const selected = names.map((name) => {
@@ -123,13 +134,13 @@ export function selectNodes(cluster: Cluster, names: readonly string[]): readonl
   return [...new Set(selected)];
 }
 
-/** A random id above 2^63, so that a tool that rounds ids to doubles fails at once. */
-export function randomNodeId(): string {
+/** Returns a random id above 2^63, so that a tool that rounds ids to doubles fails at once. */
+export function generateNodeId(): string {
   return (randomBytes(8).readBigUInt64LE() | (1n << 63n)).toString();
 }
 
 async function lockForEdit(dir: string): Promise<HeldLock> {
-  const deadlineMs = performance.now() + EDIT_WAIT_MS;
+  const deadlineMs = performance.now() + EDIT_LOCK_TIMEOUT_MS;
   for (;;) {
     try {
       return await acquireLock(dir, createSystemProcessTable(), { id: CLUSTER_FILE });
@@ -141,17 +152,17 @@ async function lockForEdit(dir: string): Promise<HeldLock> {
   }
 }
 
-function plannedCluster(dir: string, { machine, ports, tls = false }: ClusterPlan): Cluster {
+function buildCluster(dir: string, { machine, ports, tls = false }: ClusterPlan): Cluster {
   const nodes = ports.map((port, position): ClusterNode => {
     const name = `node${position + 1}`;
     const url = `${tls ? 'https' : 'http'}://127.0.0.1:${port}`;
-    return { id: randomNodeId(), name, url, ...pathsOf(dir, name), established: false, joins: null };
+    return { id: generateNodeId(), name, url, ...getNodePaths(dir, name), established: false, joins: null };
   });
   const initialPeers = nodes.map(({ id, url }) => ({ id, url }));
   return { dir, clusterId: randomUUID(), machine, initialPeers, nodes, removed: [] };
 }
 
-function undefinedIfMissing(error: unknown): undefined {
+function ignoreIfMissing(error: unknown): undefined {
   if (getSystemErrorCode(error) === 'ENOENT') return undefined;
   const code = isPermissionError(error) ? 'not-permitted' : 'configuration';
   throw new RaftError(code, `Could not read the cluster directory: ${describeSystemError(error)}.`, {
@@ -160,7 +171,7 @@ function undefinedIfMissing(error: unknown): undefined {
   });
 }
 
-/** The cluster of a directory. Throws `no-such-file` if there is none. */
+/** Reads the local cluster in `dir`, or in the default directory. Throws `no-such-file` if there is none. */
 export async function requireCluster(
   dir: string | undefined,
   alternative = 'Or choose another directory: --dir DIR',

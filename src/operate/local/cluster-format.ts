@@ -16,15 +16,15 @@ export interface Cluster {
   readonly clusterId: string;
   readonly machine: string;
   /**
-   * The members at creation, including those removed since. Initial nodes are always started with these `--peers`:
-   * their data directories refuse any others.
+   * The members at creation, including any removed since. Initial nodes are always started with these `--peers`,
+   * because their data directories reject any others.
    */
   readonly initialPeers: readonly ClusterPeer[];
   /** The current nodes: initial ones, and those that joined later. */
   readonly nodes: readonly ClusterNode[];
-  /** Nodes that are no longer in the directory. The output of the others still has their ids. */
+  /** Nodes that were removed. Their names are retained because their ids still appear in the output of other nodes. */
   readonly removed: readonly Pick<ClusterNode, 'id' | 'name'>[];
-  /** The admin certificate of the commands; undefined for a cluster without TLS. Not stored. */
+  /** The admin certificate that CLI commands use. Undefined for a cluster without TLS. Not stored in the file. */
   readonly credentials?: Credentials | undefined;
 }
 
@@ -40,15 +40,15 @@ export interface ClusterNode extends ClusterPeer {
   /** `node1`, `node2` and so on. */
   readonly name: string;
   readonly dataDir: string;
-  /** Whether the node has had data: then an empty data directory means that the data was lost. */
+  /** Whether the node has ever had data. If so, an empty data directory means that the data was lost. */
   readonly established: boolean;
-  /** How the node joined the running cluster; null for an initial node. */
+  /** The role in which the node joined the running cluster. Null for an initial node. */
   readonly joins: 'voter' | 'learner' | null;
   /** The file that receives the node's output. */
   readonly output: string;
 }
 
-/** A node in `cluster.json`. Paths are relative, so that the directory can be moved. */
+/** A node as stored in `cluster.json`. Paths are relative, so that the directory can be moved. */
 interface StoredNode extends Omit<ClusterNode, 'output' | 'joins'> {
   readonly joins?: ClusterNode['joins'];
 }
@@ -58,8 +58,7 @@ interface StoredCluster extends Omit<Cluster, 'dir' | 'nodes' | 'removed' | 'cre
   readonly removed?: Cluster['removed'];
 }
 
-/** The text of `cluster.json`. */
-export function encodeCluster({ dir, nodes, credentials: _, ...cluster }: Cluster): string {
+export function encodeClusterFile({ dir, nodes, credentials: _, ...cluster }: Cluster): string {
   const stored: StoredCluster = {
     ...cluster,
     nodes: nodes.map(({ output: _, ...node }) => ({ ...node, dataDir: relative(dir, node.dataDir) })),
@@ -67,15 +66,15 @@ export function encodeCluster({ dir, nodes, credentials: _, ...cluster }: Cluste
   return `${JSON.stringify({ formatVersion: FORMAT_VERSION, ...stored }, null, 2)}\n`;
 }
 
-/** Reads the content of the `cluster.json` in `dir`, which people may have edited. Throws `configuration`. */
-export function decodeCluster(bytes: Uint8Array, dir: string): Cluster {
+/** Decodes and validates the `cluster.json` of `dir`, which users may have edited by hand. Throws `configuration`. */
+export function decodeClusterFile(bytes: Uint8Array, dir: string): Cluster {
   const {
     clusterId,
     machine,
     initialPeers,
     nodes,
     removed = [],
-  } = parseCluster(decodeTextFile(bytes) ?? '', dir);
+  } = parseStoredCluster(decodeTextFile(bytes) ?? '', dir);
   return {
     dir,
     clusterId,
@@ -84,13 +83,13 @@ export function decodeCluster(bytes: Uint8Array, dir: string): Cluster {
     nodes: nodes.map(({ joins = null, ...node }) => ({
       ...node,
       joins,
-      ...pathsOf(dir, node.name, node.dataDir),
+      ...getNodePaths(dir, node.name, node.dataDir),
     })),
     removed,
   };
 }
 
-export function pathsOf(
+export function getNodePaths(
   dir: string,
   name: string,
   dataDir: string = name,
@@ -98,19 +97,19 @@ export function pathsOf(
   return { dataDir: resolve(dir, dataDir), output: join(dir, `${name}.out`) };
 }
 
-/** Whether a text can be the name of a node, and so of a file. */
+/** Whether `text` is a valid node name. Node names are also used as file names. */
 export function isNodeName(text: string): boolean {
   return /^[\w.-]+$/.test(text);
 }
 
-function parseCluster(text: string, dir: string): StoredCluster {
+function parseStoredCluster(text: string, dir: string): StoredCluster {
   let reason = 'it is not JSON';
   try {
     const value: unknown = JSON.parse(text);
     if (isStoredCluster(value)) return value;
     reason = 'it is damaged, or from another version of raft';
   } catch {
-    // Reported below.
+    // The error thrown below reports invalid JSON.
   }
   throw new RaftError('configuration', `Could not use ${join(dir, CLUSTER_FILE)}: ${reason}.`, {
     suggestions: ['Restore the file from a copy, or choose another directory: --dir DIR'],

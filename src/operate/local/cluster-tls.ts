@@ -5,31 +5,33 @@ import { TLS_DIR } from './names.ts';
 
 const CERTIFICATE_DAYS = 3_650;
 
-/** The certificate of the commands that work on a local cluster. */
-const ADMIN = 'admin';
+/** Name of the certificate that CLI commands use for a local cluster. */
+const ADMIN_NAME = 'admin';
 
-/** Whether a node of a local cluster uses TLS. */
-export function isSecure({ url }: Pick<ClusterNode, 'url'>): boolean {
+export function isTlsNode({ url }: Pick<ClusterNode, 'url'>): boolean {
   return url.startsWith('https:');
 }
 
-/** The file with the certificate of a node. Its name may be used again for another node, but not its id. */
-export function certificateOf({ dir }: Pick<Cluster, 'dir'>, { id }: Pick<ClusterNode, 'id'>): string {
+/** Returns the path of a node's certificate. The file is named by id, because a name can be reused for another node. */
+export function getLocalCertificatePath(
+  { dir }: Pick<Cluster, 'dir'>,
+  { id }: Pick<ClusterNode, 'id'>,
+): string {
   return join(dir, TLS_DIR, `node-${id}.pem`);
 }
 
-/** Adds the credentials of a cluster with TLS. Creates the certificates that are missing. */
-export async function withCredentials(cluster: Cluster): Promise<Cluster> {
-  if (!cluster.nodes.some(isSecure)) return cluster;
-  await createMissing(cluster);
+/** Adds the admin credentials if the cluster uses TLS, after issuing any missing certificates. */
+export async function withClusterCredentials(cluster: Cluster): Promise<Cluster> {
+  if (!cluster.nodes.some(isTlsNode)) return cluster;
+  await issueMissingCertificates(cluster);
   const { Credentials } = await import('../../net/tls/credentials.ts');
-  return { ...cluster, credentials: new Credentials([join(cluster.dir, TLS_DIR, `${ADMIN}.pem`)]) };
+  return { ...cluster, credentials: new Credentials([join(cluster.dir, TLS_DIR, `${ADMIN_NAME}.pem`)]) };
 }
 
-async function createMissing(cluster: Cluster): Promise<void> {
+async function issueMissingCertificates(cluster: Cluster): Promise<void> {
   const directory = join(cluster.dir, TLS_DIR);
   const wanted = [
-    { file: ADMIN, name: ADMIN, role: 'admin' } as const,
+    { file: ADMIN_NAME, name: ADMIN_NAME, role: 'admin' } as const,
     ...cluster.nodes.map(({ id }) => ({ file: `node-${id}`, name: id, role: 'peer' }) as const),
   ];
   const missing = wanted.filter(({ file }) => !existsSync(join(directory, `${file}.pem`)));

@@ -5,12 +5,15 @@ import { createListenError } from '../../net/http/listen-error.ts';
 const HOST = '127.0.0.1';
 
 /**
- * Below the ports that systems use for outgoing connections (32768 and above). Otherwise a connection could take the
- * port of a stopped node.
+ * Stays below the ephemeral ports (32768 and above). Otherwise an outgoing connection could take the port of a
+ * stopped node.
  */
 const PORT_RANGE = { from: 10_240, before: 32_768 } as const;
 
-/** Whether a loopback port is free now. Errors: those of `listenError`. */
+/**
+ * Whether a loopback port is currently free. Throws if listening fails for any other reason than that the port is in
+ * use.
+ */
 export function isPortFree(port: number): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const server = createServer();
@@ -22,8 +25,8 @@ export function isPortFree(port: number): Promise<boolean> {
   });
 }
 
-/** `count` different ports that are free now. */
-export async function freePorts(count: number): Promise<readonly number[]> {
+/** Returns `count` distinct ports that are currently free. */
+export async function findFreePorts(count: number): Promise<readonly number[]> {
   const ports = new Set<number>();
   while (ports.size < count) {
     const port = randomInt(PORT_RANGE.from, PORT_RANGE.before);

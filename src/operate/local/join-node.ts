@@ -6,13 +6,12 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { toFoundCluster } from '../found-cluster.ts';
 import { markEstablished } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
-import { type Child, launchNodes } from './launch.ts';
-import { addNode, dropNodes, type NewNode } from './node-list.ts';
-import { olderOutput } from './output.ts';
+import { type LaunchedNode, launchNodes } from './launch.ts';
+import { addNodeToCluster, dropNodesFromCluster, type NewNode } from './node-list.ts';
+import { getRotatedOutputPath } from './output.ts';
 import { waitForJoin } from './readiness.ts';
 import { stopNodes } from './stop-nodes.ts';
 
-/** How long to wait for a leader, in milliseconds. */
 const LEADER_WAIT_MS = 5_000;
 
 interface JoinOptions extends Pick<NewNode, 'joins'> {
@@ -21,18 +20,18 @@ interface JoinOptions extends Pick<NewNode, 'joins'> {
 }
 
 /**
- * Creates a node for a local cluster, starts it, and waits until it is a member. If that fails, the node is deleted,
- * unless it may still become a member. Errors: `no-leader`, those of `addNode` and `launchNodes`, and why the cluster
- * refuses it.
+ * Creates a node in a local cluster, starts it, and waits until it is a member. On failure the node is deleted,
+ * unless it may still become a member. Errors: `no-leader`, those of `addNodeToCluster` and `launchNodes`, and the cluster's
+ * rejection of the node.
  */
 export async function joinNode(cluster: Cluster, options: NewNode & JoinOptions): Promise<ClusterNode> {
   requireLeader(await fetchClusterView(toFoundCluster(cluster), LEADER_WAIT_MS));
-  const { cluster: after, node } = await addNode(cluster, options);
+  const { cluster: after, node } = await addNodeToCluster(cluster, options);
   try {
     await startMember(after, node, options);
     return node;
   } catch (thrown) {
-    throw await undo(after, node, toRaftError(thrown));
+    throw await rollBackJoin(after, node, toRaftError(thrown));
   }
 }
 
@@ -40,15 +39,15 @@ export async function joinNode(cluster: Cluster, options: NewNode & JoinOptions)
 export async function startMember(cluster: Cluster, node: ClusterNode, options: JoinOptions): Promise<void> {
   try {
     const [child] = await launchNodes(cluster, [node], 'detached');
-    if (child !== undefined) await untilMember(cluster, child, options);
+    if (child !== undefined) await waitForMembership(cluster, child, options);
   } finally {
     await markEstablished(cluster);
   }
 }
 
-async function untilMember(
+async function waitForMembership(
   cluster: Cluster,
-  child: Child,
+  child: LaunchedNode,
   { joins, timeoutMs, withProgress }: JoinOptions,
 ): Promise<void> {
   const isMember = async (): Promise<boolean> => {
@@ -65,12 +64,16 @@ async function untilMember(
   }
 }
 
-/** Deletes a node that did not become a member, if that is certain. Returns the error for the user. */
-async function undo(cluster: Cluster, node: ClusterNode, error: RaftError): Promise<RaftError> {
+/**
+ * Deletes a node after a failed join, but only if it is certain that the node did not become a member. Returns the
+ * error to report.
+ */
+async function rollBackJoin(cluster: Cluster, node: ClusterNode, error: RaftError): Promise<RaftError> {
   const { code, message } = error;
   const { leader } = await fetchClusterView(toFoundCluster(cluster), LEADER_WAIT_MS);
-  const isOut = leader?.configuration.phase === 'stable' && !leader.members.some(({ id }) => id === node.id);
-  if (!isOut || code === 'outcome-unknown') {
+  const isKnownNonMember =
+    leader?.configuration.phase === 'stable' && !leader.members.some(({ id }) => id === node.id);
+  if (!isKnownNonMember || code === 'outcome-unknown') {
     const suggestions = [
       ...error.suggestions,
       `raft cluster start ${node.name}   # tries again`,
@@ -79,15 +82,16 @@ async function undo(cluster: Cluster, node: ClusterNode, error: RaftError): Prom
     return new RaftError(code, message, { suggestions, cause: error });
   }
   await stopNodes([node]);
-  await dropNodes(cluster, [node.id]);
-  await removeFiles(node);
+  await dropNodesFromCluster(cluster, [node.id]);
+  await removeNodeFiles(node);
   return new RaftError(code, `${message}\n${node.name} was deleted again. The members are unchanged.`, {
     suggestions: ['raft config get'],
     cause: error,
   });
 }
 
-/** Deletes a node's data and output. */
-export async function removeFiles({ dataDir, output }: ClusterNode): Promise<void> {
-  for (const path of [dataDir, output, olderOutput(output)]) await rm(path, { recursive: true, force: true });
+/** Deletes a node's data directory and output files. */
+export async function removeNodeFiles({ dataDir, output }: ClusterNode): Promise<void> {
+  for (const path of [dataDir, output, getRotatedOutputPath(output)])
+    await rm(path, { recursive: true, force: true });
 }

@@ -8,93 +8,93 @@ import { describeSystemError, isPermissionError } from '../../lib/fs-errors.ts';
 import { createFileForOwner } from '../../lib/sys/owner.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
-import { certificateOf, isSecure } from './cluster-tls.ts';
+import { getLocalCertificatePath, isTlsNode } from './cluster-tls.ts';
 import { JOB_VARIABLE, NETWORK_FILE, NO_JOB } from './names.ts';
 import { STOP_GRACE_MS } from './stop-nodes.ts';
 
 /** How a node's process relates to the command that starts it. */
-export type Attachment =
-  /** It ignores Ctrl-C, and stops when that command ends, even by SIGKILL. */
+export type LaunchMode =
+  /** The node ignores Ctrl-C, and stops when the command exits, even by SIGKILL. */
   | 'supervised'
-  /** It keeps running when that command ends, and when `raft lock` stops that command. */
+  /** The node keeps running when the command exits, and when `raft lock` stops the command. */
   | 'detached';
 
-/** Either the exit code or the signal is defined. */
-export interface Exit {
+/** How a process exited. Either `code` or `signal` is defined. */
+export interface ProcessExit {
   readonly code: number | undefined;
   readonly signal: string | undefined;
 }
 
-/** A node's process that this command started. */
-export interface Child {
+/** A node process that this command started. */
+export interface LaunchedNode {
   readonly node: ClusterNode;
   readonly pid: number | undefined;
   readonly credentials: Cluster['credentials'];
-  /** Where its output begins in the node's output file, in bytes. Output of earlier runs comes before that. */
+  /** Byte offset at which this process starts writing to the node's output file, after the output of earlier runs. */
   readonly outputStart: number;
-  readonly exited: Promise<Exit>;
-  /** Sends a signal, unless the process has ended. */
+  readonly exited: Promise<ProcessExit>;
+  /** Sends a signal, unless the process has exited. */
   kill(signal: 'SIGTERM' | 'SIGKILL'): void;
 }
 
 /**
- * Starts nodes of a cluster, each in a process of its own. It opens all output files first, so that it starts either
- * all nodes or none. Errors: `not-permitted`, `cannot-create`.
+ * Starts each node in its own process. Opens all output files first, so that either all nodes start or none does.
+ * Throws `not-permitted` or `cannot-create`.
  */
 export async function launchNodes(
   cluster: Cluster,
   nodes: readonly ClusterNode[],
-  attachment: Attachment,
-  programOf: (node: ClusterNode) => readonly string[] = () => thisProgram(cluster),
-): Promise<readonly Child[]> {
-  // Loading it takes longer than most commands run.
+  mode: LaunchMode,
+  getProgram: (node: ClusterNode) => readonly string[] = () => getCurrentProgramArgs(cluster),
+): Promise<readonly LaunchedNode[]> {
+  // Imported lazily: loading execa takes longer than most commands run.
   const { execa } = await import('execa');
-  const outputs: Output[] = [];
+  const outputs: OutputFile[] = [];
   try {
     for (const node of nodes) outputs.push(await openOutput(node));
     return outputs.map((output) => {
-      const args = [...programOf(output.node), ...nodeArguments(cluster, output.node, attachment)];
-      return launch(execa, output, { args, attachment, credentials: cluster.credentials });
+      const args = [...getProgram(output.node), ...buildNodeArgs(cluster, output.node, mode)];
+      return spawnNode(execa, output, { args, attachment: mode, credentials: cluster.credentials });
     });
   } finally {
-    // The children have their own descriptors.
+    // The child processes have their own copies of the descriptors.
     await Promise.all(outputs.map(({ file }) => file.close()));
   }
 }
 
 /** A node's output file, open for appending. */
-interface Output {
+interface OutputFile {
   readonly node: ClusterNode;
   readonly file: FileHandle;
-  /** Its length in bytes. */
+  /** The file's size in bytes when it was opened. */
   readonly start: number;
 }
 
-interface LaunchOptions extends Pick<Child, 'credentials'> {
+interface LaunchOptions extends Pick<LaunchedNode, 'credentials'> {
   readonly args: readonly string[];
-  readonly attachment: Attachment;
+  readonly attachment: LaunchMode;
 }
 
-function launch(
+function spawnNode(
   execa: typeof Execa,
-  { node, file, start }: Output,
-  { args, attachment, credentials }: LaunchOptions,
-): Child {
-  // execa passes the descriptor of such a stream to the process, which then writes to the file itself.
+  { node, file, start }: OutputFile,
+  { args, attachment: mode, credentials }: LaunchOptions,
+): LaunchedNode {
+  // execa passes a file stream's descriptor to the child, which then writes directly to the file.
   const stream = file.createWriteStream();
   const subprocess = execa(process.execPath, args, {
-    // Nobody writes to this pipe. It closes when this process ends, however it ends. To ignore it would need /dev/null, which a
-    // bare root directory does not have.
+    // Nothing is written to this pipe. It closes when this process exits, even if killed. `'ignore'` would need
+    // /dev/null, which a bare root directory does not have.
     stdin: 'pipe',
     stdout: stream,
     stderr: stream,
     buffer: false,
     reject: false,
     cleanup: false,
-    detached: attachment === 'detached',
-    env: attachment === 'detached' ? { [JOB_VARIABLE]: NO_JOB } : {},
+    detached: mode === 'detached',
+    env: mode === 'detached' ? { [JOB_VARIABLE]: NO_JOB } : {},
   });
-  if (attachment === 'detached') {
+  if (mode === 'detached') {
     subprocess.stdin.destroy();
     subprocess.unref();
   }
@@ -109,7 +109,7 @@ function launch(
   };
 }
 
-async function openOutput(node: ClusterNode): Promise<Output> {
+async function openOutput(node: ClusterNode): Promise<OutputFile> {
   try {
     await createFileForOwner(node.output);
     const file = await open(node.output, 'a');
@@ -123,8 +123,8 @@ async function openOutput(node: ClusterNode): Promise<Output> {
   }
 }
 
-/** Stops processes that this command started, even before they hold their locks. */
-export async function stopChildren(children: readonly Child[]): Promise<void> {
+/** Stops processes that this command started, even if they do not hold their data directory locks yet. */
+export async function stopChildren(children: readonly LaunchedNode[]): Promise<void> {
   for (const child of children) child.kill('SIGTERM');
   const timer = setTimeout(() => {
     for (const child of children) child.kill('SIGKILL');
@@ -133,31 +133,31 @@ export async function stopChildren(children: readonly Child[]): Promise<void> {
   clearTimeout(timer);
 }
 
-/** `ended with exit code 65` or `was killed by SIGKILL`. */
-export function describeExit(exit: Exit): string {
+/** Returns a phrase such as `ended with exit code 65` or `was killed by SIGKILL`. */
+export function describeExit(exit: ProcessExit): string {
   if (exit.signal !== undefined) return `was killed by ${exit.signal}`;
   return `ended with exit code ${exit.code ?? 'unknown'}`;
 }
 
-/** The arguments with which Node runs this program for a node of the cluster. */
-export function thisProgram({ nodes }: Cluster): readonly string[] {
+/** Returns the Node.js arguments that run this same program for a node of the cluster. */
+export function getCurrentProgramArgs({ nodes }: Cluster): readonly string[] {
   const script = requirePresent(process.argv[1], 'the file that Node was started with');
-  return [...process.execArgv, threadsOption(nodes.length), script];
+  return [...process.execArgv, formatV8PoolOption(nodes.length), script];
 }
 
-/** The default of Node. */
-const V8_THREADS = 4;
+/** Node's default size of the V8 thread pool. */
+const V8_THREADS_MAX = 4;
 
 /**
- * The option for the number of threads that compile code and collect garbage. Nodes on one machine share its processors, and
- * with too many threads, those of one node delay the requests of another.
+ * Returns the option that sizes V8's pool of compiler and garbage collector threads. Local nodes share the CPUs, so
+ * with too many threads, one node delays the requests of another.
  */
-function threadsOption(nodes: number): string {
-  const threads = Math.floor(availableParallelism() / nodes);
-  return `--v8-pool-size=${Math.min(Math.max(threads, 1), V8_THREADS)}`;
+function formatV8PoolOption(nodeCount: number): string {
+  const threads = Math.floor(availableParallelism() / nodeCount);
+  return `--v8-pool-size=${Math.min(Math.max(threads, 1), V8_THREADS_MAX)}`;
 }
 
-function nodeArguments(cluster: Cluster, node: ClusterNode, attachment: Attachment): readonly string[] {
+function buildNodeArgs(cluster: Cluster, node: ClusterNode, mode: LaunchMode): readonly string[] {
   return [
     'node',
     'run',
@@ -168,15 +168,18 @@ function nodeArguments(cluster: Cluster, node: ClusterNode, attachment: Attachme
     `--machine=${cluster.machine}`,
     `--output-file=${node.output}`,
     `--network-file=${join(cluster.dir, NETWORK_FILE)}`,
-    ...(isSecure(node) ? ['--tls', certificateOf(cluster, node)] : []),
-    ...membershipArguments(cluster, node),
+    ...(isTlsNode(node) ? ['--tls', getLocalCertificatePath(cluster, node)] : []),
+    ...buildMembershipArgs(cluster, node),
     ...(node.established ? ['--established'] : []),
-    ...(attachment === 'supervised' ? ['--supervised'] : []),
+    ...(mode === 'supervised' ? ['--supervised'] : []),
   ];
 }
 
-/** An initial node always gets the initial members. A node that joined reads its members from its log. */
-function membershipArguments({ initialPeers, nodes }: Cluster, node: ClusterNode): readonly string[] {
+/**
+ * Returns `--peers` with the initial members for an initial node, or `--join` for a later one, which reads its
+ * members from its log.
+ */
+function buildMembershipArgs({ initialPeers, nodes }: Cluster, node: ClusterNode): readonly string[] {
   const listen = ['--listen', new URL(node.url).host];
   if (node.joins === null) {
     return ['--peers', initialPeers.map(({ id, url }) => `${id}=${url}`).join(','), ...listen];

@@ -12,16 +12,16 @@ import { writeFileAtomic } from '../../lib/sys/whole-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { NETWORK_FILE } from './names.ts';
 
-/** Sets the network faults, and returns when all running nodes apply them. */
+/** Writes the network faults, and waits long enough for all running nodes to apply them. */
 export async function setLinkFaults({ dir }: Pick<Cluster, 'dir'>, faults: LinkFaults): Promise<void> {
   const file = join(dir, NETWORK_FILE);
-  if (faults.cuts.length === 0 && faults.delayMs === 0) await forgetLinkFaults({ dir });
+  if (faults.cuts.length === 0 && faults.delayMs === 0) await clearLinkFaults({ dir });
   else await writeFileAtomic(file, [`${JSON.stringify(faults, null, 2)}\n`], { replaces: true });
   await delay(2 * LINK_FAULTS_POLL_MS);
 }
 
-/** Repairs the network while no node runs. */
-export async function forgetLinkFaults({ dir }: Pick<Cluster, 'dir'>): Promise<void> {
+/** Removes all network faults without waiting for the nodes to notice, for use while no node is running. */
+export async function clearLinkFaults({ dir }: Pick<Cluster, 'dir'>): Promise<void> {
   await rm(join(dir, NETWORK_FILE), { force: true });
 }
 
@@ -30,12 +30,12 @@ export async function readLinkFaults({ dir }: Pick<Cluster, 'dir'>): Promise<Lin
   return parseLinkFaults(text) ?? NO_LINK_FAULTS;
 }
 
-/** The cuts between nodes for which `isCut` returns true. */
-export function cutsWhere(
+/** Returns the directed links between `nodes` for which `isBlocked` is true. */
+export function selectBlockedLinks(
   nodes: readonly ClusterNode[],
-  isCut: (from: ClusterNode, to: ClusterNode) => boolean,
+  isBlocked: (from: ClusterNode, to: ClusterNode) => boolean,
 ): readonly BlockedLink[] {
   return nodes.flatMap((from) =>
-    nodes.filter((to) => from !== to && isCut(from, to)).map((to) => ({ from: from.url, to: to.url })),
+    nodes.filter((to) => from !== to && isBlocked(from, to)).map((to) => ({ from: from.url, to: to.url })),
   );
 }

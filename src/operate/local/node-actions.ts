@@ -1,3 +1,5 @@
+// Starts and signals the node processes of a local cluster.
+
 import { appendFileSync } from 'node:fs';
 import { RaftError } from '../../lib/errors.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
@@ -6,75 +8,75 @@ import type { TopActions } from '../monitor/top-actions.ts';
 import { transferLeadership } from '../transfer-leadership.ts';
 import { markEstablished, requireCluster, selectNodes } from './cluster-file.ts';
 import type { Cluster } from './cluster-format.ts';
-import { type ClusterDocument, clusterDocument, removedLines } from './cluster-status.ts';
+import { type ClusterDocument, readClusterDocument, renderRemovedNodes } from './cluster-status.ts';
 import { isPortFree } from './free-ports.ts';
 import { launchNodes } from './launch.ts';
-import { findProcess, signalNode, waitForState } from './node-process.ts';
-import { portInUse, portOf } from './prepare.ts';
-import { waitForAnswers } from './readiness.ts';
+import { findNodeProcess, signalNode, waitForState } from './node-process.ts';
+import { createPortInUseError, getNodePort } from './prepare.ts';
+import { waitForResponses } from './readiness.ts';
 import { stopNodes } from './stop-nodes.ts';
 
-/** How long a signal may take to have its effect, in milliseconds. */
+/** How long to wait for a signal to take effect. */
 const STATE_WAIT_MS = 5_000;
 
 /**
- * Starts the named nodes that are stopped, or all if none is named, and returns once they answer. Skips nodes that were
- * removed from the cluster, but throws `configuration` if one of them is named.
+ * Starts the named nodes that are stopped, or all stopped nodes if none is named, and waits until they respond. Skips
+ * nodes that were removed from the cluster, but throws `configuration` if one of them is named.
  */
-export async function startStopped(
+export async function startStoppedNodes(
   dir: string | undefined,
   names: readonly string[],
 ): Promise<ClusterDocument> {
   const cluster = await markEstablished(await requireCluster(dir));
   const nodes = selectNodes(cluster, names);
-  const rows = (await clusterDocument(cluster, nodes)).nodes;
+  const rows = (await readClusterDocument(cluster, nodes)).nodes;
   const removed = rows.filter((row) => row.removed).map(({ name }) => name);
   if (names.length > 0 && removed.length > 0) {
-    const [message = '', ...suggestions] = removedLines(removed, cluster.dir);
+    const [message = '', ...suggestions] = renderRemovedNodes(removed, cluster.dir);
     throw new RaftError('configuration', message, { suggestions });
   }
   const toStart = nodes.filter(
     (_, position) => rows[position]?.state === 'stopped' && !rows[position].removed,
   );
   // A port that is in use must not keep the other nodes from starting.
-  const free = await Promise.all(toStart.map((node) => isPortFree(portOf(node))));
+  const free = await Promise.all(toStart.map((node) => isPortFree(getNodePort(node))));
   const children = await launchNodes(
     cluster,
     toStart.filter((_, position) => free[position]),
     'detached',
   );
   try {
-    if (children.length > 0) await waitForAnswers(children);
+    if (children.length > 0) await waitForResponses(children);
   } finally {
     await markEstablished(cluster);
   }
   const [blocked] = toStart.filter((_, position) => free[position] === false);
-  if (blocked !== undefined) throw portInUse(portOf(blocked), `${blocked.name} was not started`);
-  return await clusterDocument(cluster, nodes);
+  if (blocked !== undefined)
+    throw createPortInUseError(getNodePort(blocked), `${blocked.name} was not started`);
+  return await readClusterDocument(cluster, nodes);
 }
 
-/** The state of a node after a signal. */
-const STATE_AFTER = { SIGKILL: 'stopped', SIGSTOP: 'paused', SIGCONT: 'running' } as const;
+const STATE_AFTER_SIGNAL = { SIGKILL: 'stopped', SIGSTOP: 'paused', SIGCONT: 'running' } as const;
 
 /** Sends a signal to the named nodes, and waits for its effect. Throws `unreachable` if one of them is not running. */
 export async function signalNodes(
   dir: string | undefined,
   names: readonly string[],
-  signal: keyof typeof STATE_AFTER,
+  signal: keyof typeof STATE_AFTER_SIGNAL,
 ): Promise<ClusterDocument> {
   const cluster = await requireCluster(dir);
   const nodes = selectNodes(cluster, names);
   for (const node of nodes) {
-    if ((await findProcess(node)).state !== 'stopped') continue;
+    if ((await findNodeProcess(node)).state !== 'stopped') continue;
     throw new RaftError('unreachable', `${node.name} is not running.`, {
       suggestions: [`Start it: raft cluster start ${node.name}`],
     });
   }
-  const state = STATE_AFTER[signal];
+  const state = STATE_AFTER_SIGNAL[signal];
   for (const node of nodes) {
     await signalNode(node, signal);
     if (await waitForState(node, state, STATE_WAIT_MS)) {
-      // A killed process cannot print that itself.
+      // A killed process cannot log its own death, so append the line on its behalf.
       const logger = createLineLogger('text', (line) => appendFileSync(node.output, line));
       if (signal === 'SIGKILL') logger.info(`${node.name} was killed by ${signal}`);
       continue;
@@ -85,11 +87,11 @@ export async function signalNodes(
       { suggestions: ['raft cluster status   # shows its state'] },
     );
   }
-  return await clusterDocument(cluster, nodes);
+  return await readClusterDocument(cluster, nodes);
 }
 
-/** The actions of `raft top` on the nodes of a local cluster. */
-export function topActions({ dir }: Cluster): TopActions {
+/** Creates the actions that `raft top` can perform on the nodes of a local cluster. */
+export function createTopActions({ dir }: Cluster): TopActions {
   // Each action reads the directory again, because nodes may have been added.
   return {
     async stop(name) {
@@ -97,7 +99,7 @@ export function topActions({ dir }: Cluster): TopActions {
       return `${name} was stopped.`;
     },
     async start(name) {
-      await startStopped(dir, [name]);
+      await startStoppedNodes(dir, [name]);
       return `${name} is running.`;
     },
     async kill(name) {

@@ -2,15 +2,15 @@ import { readdir } from 'node:fs/promises';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
-import { editCluster, randomNodeId } from './cluster-file.ts';
-import { type Cluster, type ClusterNode, isNodeName, pathsOf } from './cluster-format.ts';
-import { isSecure } from './cluster-tls.ts';
-import { freePorts, isPortFree } from './free-ports.ts';
-import { portOf } from './prepare.ts';
+import { editCluster, generateNodeId } from './cluster-file.ts';
+import { type Cluster, type ClusterNode, getNodePaths, isNodeName } from './cluster-format.ts';
+import { isTlsNode } from './cluster-tls.ts';
+import { findFreePorts, isPortFree } from './free-ports.ts';
+import { getNodePort } from './prepare.ts';
 
 /** A node to add to a cluster. */
 export interface NewNode {
-  /** By default `nodeN` with the next number. */
+  /** The node's name. Defaults to `nodeN` with the next unused number. */
   readonly name: string | undefined;
   readonly joins: 'voter' | 'learner';
 }
@@ -19,30 +19,33 @@ const PORT_MAX = 65_535;
 
 /**
  * Adds a node to `cluster.json`, with an id, name, port and data directory that no node of this directory has had.
- * Errors: `usage` for an invalid or used name, or if the cluster is full; `cannot-create` if there are files of that
- * name.
+ * Throws `usage` if the name is invalid or taken or the cluster is full, and `cannot-create` if files with that name
+ * exist.
  */
-export async function addNode(
+export async function addNodeToCluster(
   cluster: Cluster,
   { name, joins }: NewNode,
 ): Promise<{ readonly cluster: Cluster; readonly node: ClusterNode }> {
-  const id = randomNodeId();
+  const id = generateNodeId();
   const after = await editCluster(cluster, async (before) => {
     if (before.nodes.length >= MEMBERS_MAX)
       throw new RaftError('usage', `A cluster has at most ${MEMBERS_MAX} members.`);
-    const names = await namesIn(before);
-    const chosen = name ?? nextName(names);
+    const names = await listUsedNames(before);
+    const chosen = name ?? chooseNextName(names);
     assertNameFree(before, chosen, names);
-    const scheme = before.nodes.some(isSecure) ? 'https' : 'http';
-    const url = `${scheme}://127.0.0.1:${await nextPort(before)}`;
-    const node = { id, name: chosen, url, ...pathsOf(before.dir, chosen), established: false, joins };
+    const scheme = before.nodes.some(isTlsNode) ? 'https' : 'http';
+    const url = `${scheme}://127.0.0.1:${await chooseNextPort(before)}`;
+    const node = { id, name: chosen, url, ...getNodePaths(before.dir, chosen), established: false, joins };
     return { ...before, nodes: [...before.nodes, node] };
   });
   return { cluster: after, node: requirePresent(after.nodes.at(-1), 'the new node') };
 }
 
-/** Removes nodes from `cluster.json`, by their ids. The last node stays, because a cluster directory needs one. */
-export function dropNodes(cluster: Cluster, ids: readonly string[]): Promise<Cluster> {
+/**
+ * Removes the nodes with these ids from `cluster.json`. Does nothing if no node would remain, because a cluster
+ * directory needs one.
+ */
+export function dropNodesFromCluster(cluster: Cluster, ids: readonly string[]): Promise<Cluster> {
   return editCluster(cluster, async (before) => {
     const nodes = before.nodes.filter(({ id }) => !ids.includes(id));
     if (nodes.length === 0) return before;
@@ -53,19 +56,19 @@ export function dropNodes(cluster: Cluster, ids: readonly string[]): Promise<Clu
   });
 }
 
-/** Names in use: by nodes, and by files of removed nodes. */
-async function namesIn({ dir, nodes }: Cluster): Promise<readonly string[]> {
-  const left = (await readdir(dir)).map((name) => name.replace(/\.out(\.old)?$/, ''));
-  return [...nodes.map(({ name }) => name), ...left];
+/** Returns the names taken by current nodes, and by files that removed nodes left behind. */
+async function listUsedNames({ dir, nodes }: Cluster): Promise<readonly string[]> {
+  const fileNames = (await readdir(dir)).map((name) => name.replace(/\.out(\.old)?$/, ''));
+  return [...nodes.map(({ name }) => name), ...fileNames];
 }
 
-function nextName(names: readonly string[]): string {
+function chooseNextName(names: readonly string[]): string {
   const numbers = names.map((name) => Number(/^node(\d{1,9})$/.exec(name)?.[1] ?? 0));
   return `node${Math.max(0, ...numbers) + 1}`;
 }
 
 function assertNameFree(cluster: Cluster, name: string, taken: readonly string[]): void {
-  // A number would be an id, and `NAME.log` is the log of a node.
+  // A number would be mistaken for an id, and `NAME.log` for a node's log.
   if (!isNodeName(name) || /^[\d.]+$/.test(name) || name.endsWith('.log')) {
     throw new RaftError('usage', `"${name}" is not a valid node name.`, {
       suggestions: ['Use letters, digits, "-", "_" and ".", such as node6.'],
@@ -82,9 +85,9 @@ function assertNameFree(cluster: Cluster, name: string, taken: readonly string[]
   });
 }
 
-/** The next port after those of the cluster, or any free port if that one is in use. */
-async function nextPort({ initialPeers, nodes }: Cluster): Promise<number> {
-  const next = Math.max(...[...initialPeers, ...nodes].map(portOf)) + 1;
+/** Returns the port after the cluster's highest one, or any free port if that one is in use. */
+async function chooseNextPort({ initialPeers, nodes }: Cluster): Promise<number> {
+  const next = Math.max(...[...initialPeers, ...nodes].map(getNodePort)) + 1;
   if (next <= PORT_MAX && (await isPortFree(next))) return next;
-  return requirePresent((await freePorts(1))[0], 'a free port');
+  return requirePresent((await findFreePorts(1))[0], 'a free port');
 }

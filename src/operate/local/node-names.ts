@@ -1,12 +1,12 @@
 import { readCluster } from './cluster-file.ts';
 
-/** `node ID`, or `ID, ID`, unless it is part of a path or of a command to paste. */
-const NODES = /(?<![\w/.=-]|--[\w-]+ )(?:node )?(\d{19,20}(?:, \d{19,20})*)(?![\w=-]|\.\w)/gi;
+/** Matches `node ID` or `ID, ID`, unless it is part of a path or of a command to paste. */
+const NODE_IDS_PATTERN = /(?<![\w/.=-]|--[\w-]+ )(?:node )?(\d{19,20}(?:, \d{19,20})*)(?![\w=-]|\.\w)/gi;
 
-/** Replaces the ids in the output of nodes by names, for people. Programs get the output as it is. */
+/** Replaces node ids with names in the output of nodes, for human readers. Programs get the output unchanged. */
 export class NodeNames {
   readonly #dir: string;
-  /** By id. Undefined for an id that no node of the directory has had. */
+  /** Node names by id. The value is undefined for an id that never belonged to this cluster directory. */
   readonly #names = new Map<string, string | undefined>();
 
   constructor(dir: string) {
@@ -14,22 +14,25 @@ export class NodeNames {
   }
 
   async replaceIds(line: string): Promise<string> {
-    const ids = [...line.matchAll(NODES)].flatMap(([, list = '']) => list.split(', '));
+    const ids = [...line.matchAll(NODE_IDS_PATTERN)].flatMap(([, list = '']) => list.split(', '));
     if (ids.length === 0) return line;
-    // A node is in the cluster directory before any output has its id.
-    if (ids.some((id) => !this.#names.has(id))) await this.#read(ids);
-    const named = line.replaceAll(NODES, (text, list: string) => this.#namesOf(list.split(', ')) ?? text);
+    // Reload on an unknown id. A node is always in `cluster.json` before its id appears in any output.
+    if (ids.some((id) => !this.#names.has(id))) await this.#loadNames(ids);
+    const named = line.replaceAll(
+      NODE_IDS_PATTERN,
+      (text, list: string) => this.#formatNames(list.split(', ')) ?? text,
+    );
     return named.replaceAll(/(\S+) \(\1\)/g, '$1');
   }
 
-  /** Undefined if none of them is known. */
-  #namesOf(ids: readonly string[]): string | undefined {
+  /** Returns the sorted names of `ids` as a list, or undefined if none of them is known. */
+  #formatNames(ids: readonly string[]): string | undefined {
     if (ids.every((id) => this.#names.get(id) === undefined)) return undefined;
     const names = ids.map((id) => this.#names.get(id) ?? id);
     return names.sort((a, b) => a.localeCompare(b, 'en', { numeric: true })).join(', ');
   }
 
-  async #read(ids: readonly string[]): Promise<void> {
+  async #loadNames(ids: readonly string[]): Promise<void> {
     const cluster = await readCluster(this.#dir).catch(() => undefined);
     for (const id of ids) this.#names.set(id, undefined);
     for (const { id, name } of [...(cluster?.removed ?? []), ...(cluster?.nodes ?? [])])

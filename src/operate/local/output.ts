@@ -1,52 +1,60 @@
+// Reads, follows and rotates the output files of local nodes.
+
 import { copyFileSync, fstatSync, truncateSync } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { sleep } from '../../lib/sys/sleep.ts';
 
-/** The size limit of a node's output file. One older file of the same size is kept beside it. */
+/** Size limit of a node's output file. One rotated file of the same size is kept beside it. */
 const OUTPUT_BYTES_MAX = 4 * 1024 * 1024;
 
 const NEWLINE = 0x0a;
 const FOLLOW_POLL_MS = 100;
 
-/** The file with the older half of a node's output. */
-export function olderOutput(path: string): string {
+export function getRotatedOutputPath(path: string): string {
   return `${path}.old`;
 }
 
 /**
- * Keeps this process's own output file below `bytesMax`: moves its content to the older file and empties it. It is not
+ * Keeps this process's output file below `bytesMax` by copying it to the rotated file and truncating it. It is not
  * renamed, because this process and its readers have it open.
  */
-export function limitOutput(path: string, descriptor: number, bytesMax: number = OUTPUT_BYTES_MAX): void {
+export function rotateOutputIfFull(
+  path: string,
+  descriptor: number,
+  bytesMax: number = OUTPUT_BYTES_MAX,
+): void {
   if (fstatSync(descriptor).size < bytesMax) return;
-  copyFileSync(path, olderOutput(path));
+  copyFileSync(path, getRotatedOutputPath(path));
   truncateSync(path, 0);
 }
 
-/** The last `count` lines of a file after byte `start`. A missing file has none. */
-export async function lastLines(path: string, count: number, start = 0): Promise<readonly string[]> {
-  return lastOf((await readFrom(path, start)).bytes, count);
+/** Returns the last `count` lines of a file after byte `start`, or none if the file is missing. */
+export async function readLastLines(path: string, count: number, start = 0): Promise<readonly string[]> {
+  return takeLastLines((await readFrom(path, start)).bytes, count);
 }
 
 const RECENT_BYTES = 64 * 1024;
 
-/** The whole lines in the last 64 KiB of a file. A missing file has none. */
-export async function recentLines(path: string): Promise<readonly string[]> {
+/** Returns the complete lines in the last 64 KiB of a file, or none if the file is missing. */
+export async function readRecentLines(path: string): Promise<readonly string[]> {
   const size = await stat(path).then(
     (file) => file.size,
     () => 0,
   );
   const start = Math.max(0, size - RECENT_BYTES);
-  return (await lastLines(path, Number.POSITIVE_INFINITY, start)).slice(start === 0 ? 0 : 1);
+  return (await readLastLines(path, Number.POSITIVE_INFINITY, start)).slice(start === 0 ? 0 : 1);
 }
 
-function lastOf(bytes: Buffer, count: number): readonly string[] {
+function takeLastLines(bytes: Buffer, count: number): readonly string[] {
   const lines = bytes.toString().split('\n');
   if (lines.at(-1) === '') lines.pop();
   return count === 0 ? [] : lines.slice(-count);
 }
 
-/** Reads a file from a position to its end; all of it if it has become shorter, because then its writer emptied it. */
+/**
+ * Reads a file from `position` to its end. Starts from 0 if the file is shorter than that, because its writer has
+ * then truncated it.
+ */
 async function readFrom(
   path: string,
   position: number,
@@ -66,7 +74,7 @@ async function readFrom(
   }
 }
 
-/** Reads a file as it grows. */
+/** Reads lines from a file as it grows, like `tail -f`. */
 export class OutputReader {
   readonly #path: string;
   #position = 0;
@@ -75,19 +83,19 @@ export class OutputReader {
     this.#path = path;
   }
 
-  /** Returns the last `count` lines and continues after them. */
+  /** Returns the last `count` lines, and continues reading after them. */
   async skipToLast(count: number): Promise<readonly string[]> {
     const { bytes } = await readFrom(this.#path, 0);
     this.#position = bytes.length;
-    return lastOf(bytes, count);
+    return takeLastLines(bytes, count);
   }
 
-  /** The complete lines that were added since the last call. */
+  /** Returns the complete lines added since the last call. */
   async read(): Promise<readonly string[]> {
     const { start, bytes } = await readFrom(this.#path, this.#position);
     const complete = bytes.subarray(0, bytes.lastIndexOf(NEWLINE) + 1);
     this.#position = start + complete.length;
-    return lastOf(complete, Number.POSITIVE_INFINITY);
+    return takeLastLines(complete, Number.POSITIVE_INFINITY);
   }
 }
 
@@ -97,35 +105,37 @@ export interface OutputLine {
   readonly line: string;
 }
 
-/** Each line of a node's output begins with its time, as text or JSON, unless it continues another one. */
-const TIME = /^(?:\{"time":")?(\d{4}-\d\d-\d\dT[\d:.]+Z)/;
+/** Matches the timestamp that starts each text or JSON line of a node's output. Continuation lines have none. */
+const TIMESTAMP_PATTERN = /^(?:\{"time":")?(\d{4}-\d\d-\d\dT[\d:.]+Z)/;
 
-/** The lines of several nodes in the order of their times. Those of each node stay in their order. */
-export function byTime(lines: readonly OutputLine[]): readonly OutputLine[] {
+/** Sorts the lines of several nodes by timestamp, preserving the order of each node's own lines. */
+export function sortOutputByTime(lines: readonly OutputLine[]): readonly OutputLine[] {
   const latest = new Map<string, string>();
   const dated = lines.map((line) => {
     const before = latest.get(line.node) ?? '';
-    const [, time = before] = TIME.exec(line.line) ?? [];
-    // A clock may have been set back.
-    const place = time > before ? time : before;
-    latest.set(line.node, place);
-    return { line, place };
+    const [, time = before] = TIMESTAMP_PATTERN.exec(line.line) ?? [];
+    // Never let a node's sort key decrease: its clock may have been set back.
+    const sortKey = time > before ? time : before;
+    latest.set(line.node, sortKey);
+    return { line, place: sortKey };
   });
   return dated.sort((a, b) => (a.place === b.place ? 0 : a.place < b.place ? -1 : 1)).map(({ line }) => line);
 }
 
-/** The output of several nodes as it comes. After `signal`, yields what is left and ends. */
+/**
+ * Yields the output of several nodes as it is written. After `signal` aborts, yields the remaining lines and returns.
+ */
 export async function* followOutputs(
   readers: ReadonlyMap<string, OutputReader>,
   signal: AbortSignal,
 ): AsyncGenerator<OutputLine> {
-  for (let ended = false; !ended; ) {
-    ended = signal.aborted;
-    const news: OutputLine[] = [];
+  for (let isLastPoll = false; !isLastPoll; ) {
+    isLastPoll = signal.aborted;
+    const newLines: OutputLine[] = [];
     for (const [node, reader] of readers) {
-      for (const line of await reader.read()) news.push({ node, line });
+      for (const line of await reader.read()) newLines.push({ node, line });
     }
-    yield* byTime(news);
-    if (!ended) await sleep(FOLLOW_POLL_MS, signal);
+    yield* sortOutputByTime(newLines);
+    if (!isLastPoll) await sleep(FOLLOW_POLL_MS, signal);
   }
 }

@@ -1,11 +1,11 @@
 import { RaftError } from '../../lib/errors.ts';
 import { createCluster, readCluster } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
-import { isSecure } from './cluster-tls.ts';
-import { freePorts, isPortFree } from './free-ports.ts';
-import { findProcess, type ProcessSource } from './node-process.ts';
+import { isTlsNode } from './cluster-tls.ts';
+import { findFreePorts, isPortFree } from './free-ports.ts';
+import { findNodeProcess, type ProcessSource } from './node-process.ts';
 
-/** The flags of `raft cluster up`. An existing cluster keeps its nodes and ports whatever they say. */
+/** The flags of `raft cluster up`. An existing cluster keeps its nodes and ports regardless of them. */
 export interface ClusterRequest {
   readonly dir: string;
   /** Number of nodes, 1 to `MEMBERS_MAX`. */
@@ -13,9 +13,9 @@ export interface ClusterRequest {
   /** The first node's port; the others follow. 0 chooses free ports. */
   readonly basePort: number | undefined;
   readonly machine: string | undefined;
-  /** Encrypt all connections, and require certificates. */
+  /** Whether to encrypt all connections and require certificates. */
   readonly tls?: boolean;
-  /** The directory must not have a cluster yet. */
+  /** Whether to fail if the directory already has a cluster. */
   readonly isNew?: boolean;
 }
 
@@ -24,23 +24,23 @@ export const CLUSTER_DEFAULTS = { count: 5, basePort: 7600, machine: 'kv' } as c
 const PORT_MAX = 65_535;
 
 /**
- * Reads or creates a cluster, and checks that its nodes can start. Errors: `already-running`, `address-in-use`;
- * `configuration` if the directory contains other files or a different cluster.
+ * Reads or creates a cluster, and checks that its nodes can start. Throws `already-running`, `address-in-use`, or
+ * `configuration` if the directory contains unrelated files or a different cluster.
  */
 export async function prepareCluster(request: ClusterRequest, source?: ProcessSource): Promise<Cluster> {
   const existing = await readCluster(request.dir);
-  if (existing === undefined) return newCluster(request);
+  if (existing === undefined) return createNewCluster(request);
   if (request.isNew === true)
     throw new RaftError('configuration', `${existing.dir} already has a cluster.`, {
       suggestions: ['Choose a new directory: --dir DIR --base-port 0'],
     });
   assertSameCluster(existing, request);
-  await assertNothingRuns(existing, source);
-  await assertPortsFree(existing.nodes.map(portOf), 'Start the other nodes: raft cluster start');
+  await assertNoNodeRunning(existing, source);
+  await assertPortsFree(existing.nodes.map(getNodePort), 'Start the other nodes: raft cluster start');
   return existing;
 }
 
-async function newCluster(request: ClusterRequest): Promise<Cluster> {
+async function createNewCluster(request: ClusterRequest): Promise<Cluster> {
   const {
     dir,
     count = CLUSTER_DEFAULTS.count,
@@ -52,7 +52,7 @@ async function newCluster(request: ClusterRequest): Promise<Cluster> {
 }
 
 async function choosePorts(count: number, basePort: number): Promise<readonly number[]> {
-  if (basePort === 0) return freePorts(count);
+  if (basePort === 0) return findFreePorts(count);
   if (basePort + count - 1 > PORT_MAX) {
     throw new RaftError('usage', `${count} nodes from port ${basePort} would need ports above ${PORT_MAX}.`, {
       suggestions: ['Choose free ports: --base-port 0'],
@@ -63,9 +63,12 @@ async function choosePorts(count: number, basePort: number): Promise<readonly nu
   return ports;
 }
 
-/** Refuses what would mislead if it were ignored: another state machine, and connections that are not encrypted. */
+/**
+ * Throws `configuration` for flags that would be misleading to ignore: a different state machine, or `--tls` for a
+ * cluster without TLS.
+ */
 function assertSameCluster(cluster: Cluster, { machine, tls }: ClusterRequest): void {
-  const different = (what: string): RaftError =>
+  const createMismatchError = (what: string): RaftError =>
     new RaftError('configuration', `The cluster in ${cluster.dir} ${what}.`, {
       suggestions: [
         'Continue with it: raft cluster up',
@@ -73,13 +76,13 @@ function assertSameCluster(cluster: Cluster, { machine, tls }: ClusterRequest): 
       ],
     });
   if (machine !== undefined && machine !== cluster.machine) {
-    throw different(`runs the state machine "${cluster.machine}", not "${machine}"`);
+    throw createMismatchError(`runs the state machine "${cluster.machine}", not "${machine}"`);
   }
-  if (tls === true && !cluster.nodes.some(isSecure)) throw different('does not use TLS');
+  if (tls === true && !cluster.nodes.some(isTlsNode)) throw createMismatchError('does not use TLS');
 }
 
-async function assertNothingRuns(cluster: Cluster, source: ProcessSource | undefined): Promise<void> {
-  const processes = await Promise.all(cluster.nodes.map((node) => findProcess(node, source)));
+async function assertNoNodeRunning(cluster: Cluster, source: ProcessSource | undefined): Promise<void> {
+  const processes = await Promise.all(cluster.nodes.map((node) => findNodeProcess(node, source)));
   const running = cluster.nodes.filter((_, position) => processes[position]?.state !== 'stopped');
   if (running.length === 0) return;
   const names = running.map((node) => node.name).join(', ');
@@ -95,16 +98,22 @@ async function assertNothingRuns(cluster: Cluster, source: ProcessSource | undef
 async function assertPortsFree(ports: readonly number[], ...suggestions: readonly string[]): Promise<void> {
   const free = await Promise.all(ports.map(isPortFree));
   const taken = ports.find((_, position) => free[position] === false);
-  if (taken !== undefined) throw portInUse(taken, 'no node was started', ...suggestions);
+  if (taken !== undefined) throw createPortInUseError(taken, 'no node was started', ...suggestions);
 }
 
-/** `effect` is a clause. */
-export function portInUse(port: number, effect: string, ...suggestions: readonly string[]): RaftError {
+/**
+ * Creates an `address-in-use` error. `effect` is a clause that states the consequence, such as `no node was started`.
+ */
+export function createPortInUseError(
+  port: number,
+  effect: string,
+  ...suggestions: readonly string[]
+): RaftError {
   return new RaftError('address-in-use', `Port ${port} on 127.0.0.1 is in use: ${effect}.`, {
     suggestions: [`ss -ltnp 'sport = :${port}'   # shows the process that uses it`, ...suggestions],
   });
 }
 
-export function portOf(node: Pick<ClusterNode, 'url'>): number {
+export function getNodePort(node: Pick<ClusterNode, 'url'>): number {
   return Number(new URL(node.url).port);
 }

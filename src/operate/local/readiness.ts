@@ -1,3 +1,5 @@
+// Waits until newly launched nodes respond, elect a leader or join the cluster, and explains why if they do not.
+
 import { dirname } from 'node:path';
 import { fetchServerReports } from '../../client/ask-statuses.ts';
 import { findNewestLeader, findUnanimousLeader } from '../../client/protocol/leadership.ts';
@@ -5,150 +7,166 @@ import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { ClusterNode } from './cluster-format.ts';
-import { type Child, describeExit, type Exit } from './launch.ts';
+import { describeExit, type LaunchedNode, type ProcessExit } from './launch.ts';
 import { NodeNames } from './node-names.ts';
-import { lastLines } from './output.ts';
-import { until } from './until.ts';
+import { readLastLines } from './output.ts';
+import { pollUntil } from './until.ts';
 
 interface StartOptions {
   readonly timeoutMs: number;
-  readonly lateCode: RaftErrorCode;
-  /** This many processes may fail; `failed` gets the reasons. None unless given. */
+  readonly timeoutCode: RaftErrorCode;
+  /** How many processes may fail. `onFailure` is called for each. Default: 0. */
   readonly failuresMax?: number;
-  readonly failed?: (reason: RaftError) => void;
+  readonly onFailure?: (reason: RaftError) => void;
 }
 
 interface WaitOptions<T> extends StartOptions {
-  /** The result that is accepted when the time is up. */
-  readonly late?: () => T | undefined;
+  /** Returns a result that is still acceptable after the timeout, if there is one. */
+  readonly getFallback?: () => T | undefined;
 }
 
-const READY: StartOptions = { timeoutMs: 30_000, lateCode: 'unreachable' };
+const DEFAULT_START_OPTIONS: StartOptions = { timeoutMs: 30_000, timeoutCode: 'unreachable' };
 const POLL_MS = 50;
 const OUTPUT_LINES_SHOWN = 5;
 
-/** A cluster that can be used. */
-export interface Ready {
+/** A started cluster that has a leader. */
+export interface ReadyCluster {
   readonly leader: NodeStatus;
-  /** The nodes that run, but do not follow it. */
+  /** Nodes that are running, but do not follow the leader. */
   readonly absent: readonly ClusterNode[];
 }
 
 /**
- * Waits until new processes agree on a leader. If all of them ran before, a minority may fail: `failed` is told why.
- * Errors: those of `whileStarting`, and the reason of `signal`.
+ * Waits until newly launched nodes agree on a leader. If all of them have run before, a minority may fail, and
+ * `onFailure` gets each reason. Throws the errors of `pollStartup`, or the reason of `signal`.
  */
 export async function waitForLeader(
-  children: readonly Child[],
+  children: readonly LaunchedNode[],
   signal: AbortSignal,
-  failed: (reason: RaftError) => void,
-): Promise<Ready> {
+  onFailure: (reason: RaftError) => void,
+): Promise<ReadyCluster> {
   const failuresMax = children.every(({ node }) => node.established)
     ? Math.floor((children.length - 1) / 2)
     : 0;
   let latest: LeaderAgreement | undefined;
-  const enough = () => (latest !== undefined && latest.absent.length <= failuresMax ? latest : undefined);
-  const check = async (running: readonly Child[]) => {
+  const getAcceptableAgreement = () =>
+    latest !== undefined && latest.absent.length <= failuresMax ? latest : undefined;
+  const check = async (running: readonly LaunchedNode[]) => {
     signal.throwIfAborted();
-    const answers = await ask(running);
-    // Certificates that are refused now are refused later, too.
-    const refused = answers.filter(({ refusal }) => refusal !== undefined);
-    if (refused.length > failuresMax && refused[0] !== undefined) throw await notFollowing(refused[0]);
-    latest = agreementIn(answers);
-    // The others may only need more time.
-    return latest?.absent.every(({ refusal }) => refusal !== undefined) ? enough() : undefined;
+    const statuses = await fetchChildStatuses(running);
+    // Fail at once: waiting does not fix a rejected certificate.
+    const refused = statuses.filter(({ refusal }) => refusal !== undefined);
+    if (refused.length > failuresMax && refused[0] !== undefined)
+      throw await createNotFollowingError(refused[0]);
+    latest = findLeaderAgreement(statuses);
+    // Keep waiting for absent nodes whose certificates were not rejected: they may only need more time.
+    return latest?.absent.every(({ refusal }) => refusal !== undefined)
+      ? getAcceptableAgreement()
+      : undefined;
   };
-  const { leader, absent } = await whileStarting(children, check, {
-    ...READY,
+  const { leader, absent } = await pollStartup(children, check, {
+    ...DEFAULT_START_OPTIONS,
     failuresMax,
-    failed,
-    late: enough,
+    onFailure,
+    getFallback: getAcceptableAgreement,
   });
-  for (const answer of absent) failed(await notFollowing(answer));
+  for (const answer of absent) onFailure(await createNotFollowingError(answer));
   return { leader, absent: absent.map(({ child }) => child.node) };
 }
 
-/** The answers of new processes, if one of them leads. */
+/** The leader among newly launched nodes, and the nodes that do not follow it. */
 interface LeaderAgreement {
   readonly leader: NodeStatus;
   readonly absent: readonly ChildStatus[];
 }
 
-function agreementIn(answers: readonly ChildStatus[]): LeaderAgreement | undefined {
-  const leader = findNewestLeader(answers.flatMap(({ status }) => status ?? []));
+function findLeaderAgreement(statuses: readonly ChildStatus[]): LeaderAgreement | undefined {
+  const leader = findNewestLeader(statuses.flatMap(({ status }) => status ?? []));
   if (leader === undefined) return undefined;
   return {
     leader,
-    absent: answers.filter(({ status }) => findUnanimousLeader([leader, status]) === undefined),
+    absent: statuses.filter(({ status }) => findUnanimousLeader([leader, status]) === undefined),
   };
 }
 
-/** Waits until each new process answers, which needs no leader. Errors: those of `whileStarting`. */
-export async function waitForAnswers(children: readonly Child[]): Promise<void> {
-  await whileStarting(children, async (running) => {
-    const answers = await ask(running);
-    if (answers.some(({ status, refusal }) => status === undefined && refusal === undefined))
+/** Waits until every newly launched node responds, with or without a leader. Throws the errors of `pollStartup`. */
+export async function waitForResponses(children: readonly LaunchedNode[]): Promise<void> {
+  await pollStartup(children, async (running) => {
+    const statuses = await fetchChildStatuses(running);
+    if (statuses.some(({ status, refusal }) => status === undefined && refusal === undefined))
       return undefined;
-    const refused = answers.find(({ refusal }) => refusal !== undefined);
-    if (refused !== undefined) throw await notFollowing(refused);
+    const refused = statuses.find(({ refusal }) => refusal !== undefined);
+    if (refused !== undefined) throw await createNotFollowingError(refused);
     return true;
   });
 }
 
-/** Waits until `isMember` is true for a node that was started to join. Errors: those of `whileStarting`. */
+/**
+ * Waits until `isMember` is true for a node that was launched to join the cluster. Throws the errors of
+ * `pollStartup`.
+ */
 export async function waitForJoin(
-  child: Child,
+  child: LaunchedNode,
   isMember: () => Promise<boolean>,
   timeoutMs: number,
 ): Promise<void> {
   const check = async () => (await isMember()) || undefined;
-  await whileStarting([child], check, { timeoutMs, lateCode: 'outcome-unknown' });
+  await pollStartup([child], check, { timeoutMs, timeoutCode: 'outcome-unknown' });
 }
 
 /**
- * Calls `check` with the processes that still run until it returns a value. Throws if a process ends early, with its
- * exit code and last output, or if `timeoutMs` is over.
+ * Polls `check` with the processes that are still running until it returns a value. Throws on timeout, or if too many
+ * processes exit early. The error includes their last output.
  */
-async function whileStarting<T>(
-  children: readonly Child[],
-  check: (running: readonly Child[]) => Promise<T | undefined>,
-  { timeoutMs, lateCode, failuresMax = 0, failed = () => {}, late = () => undefined }: WaitOptions<T> = READY,
+async function pollStartup<T>(
+  children: readonly LaunchedNode[],
+  check: (running: readonly LaunchedNode[]) => Promise<T | undefined>,
+  {
+    timeoutMs,
+    timeoutCode,
+    failuresMax = 0,
+    onFailure = () => {},
+    getFallback = () => undefined,
+  }: WaitOptions<T> = DEFAULT_START_OPTIONS,
 ): Promise<T> {
-  const exits = new Map<Child, Exit>();
-  const reported = new Set<Child>();
+  const exits = new Map<LaunchedNode, ProcessExit>();
+  const reported = new Set<LaunchedNode>();
   for (const child of children) void child.exited.then((exit) => exits.set(child, exit));
   const checkAll = async (): Promise<T | undefined> => {
-    // A node that was removed from the cluster stops with exit code 0, and the others continue.
+    // Exit code 0 is not a failure while other nodes run: a node that was removed from the cluster exits with it.
     const failures = [...exits].filter(([, exit]) => exit.code !== 0 || exits.size === children.length);
     for (const [child, exit] of failures) {
       if (reported.has(child)) continue;
       reported.add(child);
-      const reason = await endedEarly(child, exit);
-      const isFatal = failures.length > failuresMax || FAILS_EVERYWHERE.includes(exit.code);
+      const reason = await createEarlyExitError(child, exit);
+      const isFatal = failures.length > failuresMax || FATAL_EXIT_CODES.includes(exit.code);
       if (isFatal) throw reason;
-      failed(reason);
+      onFailure(reason);
     }
     return check(children.filter((child) => !exits.has(child)));
   };
-  const result = (await until(checkAll, timeoutMs, POLL_MS)) ?? late();
+  const result = (await pollUntil(checkAll, timeoutMs, POLL_MS)) ?? getFallback();
   if (result !== undefined) return result;
   const names = children.map(({ node }) => node.name).join(', ');
-  const output = await Promise.all(children.map(lastOutput));
-  throw new RaftError(lateCode, `Not ready after ${timeoutMs / 1000} s: ${names}.${output.join('')}`, {
+  const output = await Promise.all(children.map(formatLastOutput));
+  throw new RaftError(timeoutCode, `Not ready after ${timeoutMs / 1000} s: ${names}.${output.join('')}`, {
     suggestions: ['raft status   # shows what is wrong'],
   });
 }
 
-/** The status of a new process. */
+/** The result of querying a newly launched node. */
 interface ChildStatus {
-  readonly child: Child;
-  /** Undefined if it comes from another process, which another command may have started just before. */
+  readonly child: LaunchedNode;
+  /**
+   * Undefined if there is no response, or if it came from another process, which another command may have just
+   * started.
+   */
   readonly status: NodeStatus | undefined;
-  /** Why the process and this one do not accept each other's certificates. */
+  /** The error if the node and this command do not accept each other's certificates. */
   readonly refusal: RaftError | undefined;
 }
 
-async function ask(children: readonly Child[]): Promise<readonly ChildStatus[]> {
+async function fetchChildStatuses(children: readonly LaunchedNode[]): Promise<readonly ChildStatus[]> {
   const urls = children.map(({ node }) => node.url);
   const reports = await fetchServerReports(urls, { credentials: children[0]?.credentials });
   return children.map((child, position) => {
@@ -159,40 +177,42 @@ async function ask(children: readonly Child[]): Promise<readonly ChildStatus[]> 
   });
 }
 
-/** The error for a process that runs, but does not follow the leader. */
-async function notFollowing({ child, refusal }: ChildStatus): Promise<RaftError> {
+async function createNotFollowingError({ child, refusal }: ChildStatus): Promise<RaftError> {
   const { name } = child.node;
   const what =
     refusal === undefined
-      ? `${name} runs, but does not follow the leader.${await lastOutput(child)}`
+      ? `${name} runs, but does not follow the leader.${await formatLastOutput(child)}`
       : `${name} runs, but cannot take part. ${refusal.message}`;
   return new RaftError('unreachable', what, {
     suggestions: refusal?.suggestions ?? ['raft status   # shows what is wrong'],
   });
 }
 
-/** The command is wrong, or the nodes are running already: all processes end with this. */
-const FAILS_EVERYWHERE: readonly Exit['code'][] = [2, 73];
+/** Exit codes that would affect every node: a usage error (2), or the nodes are already running (73). */
+const FATAL_EXIT_CODES: readonly ProcessExit['code'][] = [2, 73];
 
-async function endedEarly(child: Child, exit: Exit): Promise<RaftError> {
+async function createEarlyExitError(child: LaunchedNode, exit: ProcessExit): Promise<RaftError> {
   const { node } = child;
   return new RaftError(
-    (exit.code !== undefined && CODES[exit.code]) || 'unexpected',
-    `${node.name} ${describeExit(exit)} while it was starting.${await lastOutput(child)}`,
+    (exit.code !== undefined && ERROR_CODE_BY_EXIT_CODE[exit.code]) || 'unexpected',
+    `${node.name} ${describeExit(exit)} while it was starting.${await formatLastOutput(child)}`,
     { suggestions: [`cat ${quoteShellArg(node.output)}   # shows its full output`] },
   );
 }
 
-/** The last lines that this process printed, without those of earlier runs. */
-async function lastOutput({ node, outputStart }: Child): Promise<string> {
-  const lines = await lastLines(node.output, OUTPUT_LINES_SHOWN, outputStart);
+/** Formats the last lines that a launched node printed, excluding earlier runs, for an error message. */
+async function formatLastOutput({ node, outputStart }: LaunchedNode): Promise<string> {
+  const lines = await readLastLines(node.output, OUTPUT_LINES_SHOWN, outputStart);
   const names = new NodeNames(dirname(node.output));
   const named = await Promise.all(lines.map((line) => names.replaceIds(line)));
   return named.map((line) => `\n  ${node.name} | ${line}`).join('');
 }
 
-/** Error codes by the exit code of `raft node run`. A command that starts a node ends with the same exit code. */
-const CODES: Readonly<Record<number, RaftErrorCode>> = {
+/**
+ * Maps the exit code of `raft node run` to an error code, so that the command that started the node exits with the
+ * same code.
+ */
+const ERROR_CODE_BY_EXIT_CODE: Readonly<Record<number, RaftErrorCode>> = {
   2: 'usage',
   3: 'answered-no',
   65: 'damaged',

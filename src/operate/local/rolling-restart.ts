@@ -6,24 +6,25 @@ import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { toFoundCluster } from '../found-cluster.ts';
 import { releaseStopPermit, requestStopPermit, type StopOptions, type StopPermit } from '../may-stop.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
-import { startStopped } from './node-actions.ts';
+import { startStoppedNodes } from './node-actions.ts';
 import { stopNodes } from './stop-nodes.ts';
-import { until } from './until.ts';
+import { pollUntil } from './until.ts';
 
-/** A majority of two is two, so that none may stop. */
+/** With fewer voters, stopping any one of them loses the quorum. */
 const VOTERS_MIN = 3;
 
-/** If this command dies, its reservation ends after this time, in milliseconds. */
-const RESERVE_MS = 120_000;
+/** If this command dies, its reservation to stop a node expires after this time. */
+const RESERVATION_TTL_MS = 120_000;
 
 const OWNER_PREFIX = 'restart:';
 
 /**
- * Restarts members with this program, and yields each when it has caught up. Those that do not answer come first, and the
- * leader last. Errors: `quorum-at-risk` if one may not stop within `waitMs`, `unreachable` if one does not catch up.
- * After `signal`, it stops no further node, but starts the one that it has stopped.
+ * Restarts members one at a time with this program's version, and yields each once it has caught up. Unresponsive
+ * members go first, and the leader last. After `signal` aborts, no further node is stopped, but one that is already
+ * stopped is started again. Errors: `quorum-at-risk` if a member cannot be stopped safely within `waitMs`,
+ * `unreachable` if one does not catch up.
  */
-export async function* restartInTurn(
+export async function* runRollingRestart(
   cluster: Cluster,
   nodes: readonly ClusterNode[],
   waitMs: number,
@@ -42,50 +43,50 @@ export async function* restartInTurn(
     );
   const rank = (id: string) =>
     Number(view.answers.some(({ status }) => status?.id === id)) + Number(id === leaderId);
-  const turns = members.toSorted((a, b) => rank(a.id) - rank(b.id));
-  for (const node of turns.flatMap((member) => nodes.filter(({ id }) => id === member.id))) {
+  const restartOrder = members.toSorted((a, b) => rank(a.id) - rank(b.id));
+  for (const node of restartOrder.flatMap((member) => nodes.filter(({ id }) => id === member.id))) {
     signal.throwIfAborted();
-    const permit = await reserve(cluster, node, { waitMs, signal });
+    const permit = await acquireStopPermit(cluster, node, { waitMs, signal });
     try {
       signal.throwIfAborted();
       await stopNodes([node]);
-      await startStopped(cluster.dir, [node.name]);
+      await startStoppedNodes(cluster.dir, [node.name]);
       signal.throwIfAborted();
     } catch (error) {
-      // If this fails too, the reservation expires.
+      // If returning the permit fails too, the reservation expires on its own.
       await releaseStopPermit(toFoundCluster(cluster), permit).catch(() => {});
       throw error;
     }
-    await caughtUp(cluster, node, waitMs);
+    await waitForCatchUp(cluster, node, waitMs);
     yield node;
   }
 }
 
-function reserve(cluster: Cluster, { id }: ClusterNode, options: StopOptions): Promise<StopPermit> {
+function acquireStopPermit(cluster: Cluster, { id }: ClusterNode, options: StopOptions): Promise<StopPermit> {
   const found = toFoundCluster(cluster);
   return requestStopPermit(found, id, {
     ...options,
-    reserveMs: RESERVE_MS,
+    reserveMs: RESERVATION_TTL_MS,
     ownerPrefix: OWNER_PREFIX,
-    // Of two restarts, one would stop the process that the other is starting.
+    // Never share with another restart: one would stop the process that the other is starting.
     sharesWith: (owner) => !owner.startsWith(OWNER_PREFIX),
   }).catch((error: unknown) => {
-    // During an upgrade, or with another state machine.
+    // Reservations are unsupported during an upgrade and with other state machines, so check without one.
     if (toRaftError(error).code === 'unsupported') return requestStopPermit(found, id, options);
     throw error;
   });
 }
 
-async function caughtUp(cluster: Cluster, { name, url }: ClusterNode, waitMs: number): Promise<void> {
-  let wanted: number | undefined;
+async function waitForCatchUp(cluster: Cluster, { name, url }: ClusterNode, waitMs: number): Promise<void> {
+  let targetIndex: number | undefined;
   const check = async () => {
-    wanted ??= (await fetchClusterView(toFoundCluster(cluster), 0)).leader?.commitIndex;
+    targetIndex ??= (await fetchClusterView(toFoundCluster(cluster), 0)).leader?.commitIndex;
     const [status] = await fetchNodeStatuses([url], cluster);
-    return wanted !== undefined && status?.leaderId != null && status.lastApplied >= wanted
+    return targetIndex !== undefined && status?.leaderId != null && status.lastApplied >= targetIndex
       ? status
       : undefined;
   };
-  if ((await until(check, waitMs)) !== undefined) return;
+  if ((await pollUntil(check, waitMs)) !== undefined) return;
   throw new RaftError(
     'unreachable',
     `${name} has not caught up within ${waitMs / 1_000} s. No further node was restarted.`,

@@ -1,25 +1,28 @@
 import { RaftError } from '../../lib/errors.ts';
 import type { ClusterNode } from './cluster-format.ts';
-import { findProcess, type ProcessSource, signalNode, waitForEnd } from './node-process.ts';
+import { findNodeProcess, type ProcessSource, signalNode, waitForProcessExit } from './node-process.ts';
 
 export type StopResult =
   | 'was-stopped'
   | 'stopped'
-  /** It did not stop in time and was killed by SIGKILL. */
+  /** The node did not stop in time and was killed with SIGKILL. */
   | 'killed';
 
 export interface StopOptions {
-  /** How long to wait before SIGKILL, in milliseconds. */
+  /** How long to wait after SIGTERM before sending SIGKILL. */
   readonly graceMs?: number;
   readonly source?: ProcessSource;
 }
 
-/** How long a node may take to stop before SIGKILL, in milliseconds. */
+/** Default time that a node gets to stop before it is sent SIGKILL. */
 export const STOP_GRACE_MS = 8_000;
 
 const KILL_WAIT_MS = 5_000;
 
-/** Stops nodes in parallel, whichever command started them. If one cannot be stopped, it still waits for the others. */
+/**
+ * Stops nodes in parallel, no matter which command started them. If one cannot be stopped, waits for the others
+ * before throwing.
+ */
 export async function stopNodes(
   nodes: readonly ClusterNode[],
   options: StopOptions = {},
@@ -35,14 +38,14 @@ async function stopNode(
   node: ClusterNode,
   { graceMs = STOP_GRACE_MS, source }: StopOptions,
 ): Promise<StopResult> {
-  const { state } = await findProcess(node, source);
+  const { state } = await findNodeProcess(node, source);
   const identity = await signalNode(node, 'SIGTERM', source);
   if (identity === undefined) return 'was-stopped';
   // A paused process handles SIGTERM only after SIGCONT.
   if (state === 'paused') await signalNode(node, 'SIGCONT', source);
-  if (await waitForEnd(identity, graceMs, source)) return 'stopped';
+  if (await waitForProcessExit(identity, graceMs, source)) return 'stopped';
   await signalNode(node, 'SIGKILL', source);
-  if (await waitForEnd(identity, KILL_WAIT_MS, source)) return 'killed';
+  if (await waitForProcessExit(identity, KILL_WAIT_MS, source)) return 'killed';
   throw new RaftError(
     'unexpected',
     `${node.name} (pid ${identity.pid}) is still running ${KILL_WAIT_MS / 1000} s after SIGKILL.`,

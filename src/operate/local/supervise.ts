@@ -2,48 +2,48 @@ import { sleep } from '../../lib/sys/sleep.ts';
 import { readLock } from '../../raft/storage/lock.ts';
 import { readCluster } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
-import { type Child, type Exit, stopChildren } from './launch.ts';
-import { findProcess } from './node-process.ts';
+import { type LaunchedNode, type ProcessExit, stopChildren } from './launch.ts';
+import { findNodeProcess } from './node-process.ts';
 import { followOutputs, type OutputLine, OutputReader } from './output.ts';
 import { stopNodes } from './stop-nodes.ts';
 
 export interface SuperviseOptions {
   readonly onLine: (line: OutputLine) => Promise<void>;
-  /** Called if a node's process ends before `stop`. It is not started again. */
-  readonly onEnd: (node: ClusterNode, exit: Exit) => void;
-  /** Asks to stop every node of the directory. */
+  /** Called if a node's process exits before `stop` is aborted. The node is not restarted. */
+  readonly onExit: (node: ClusterNode, exit: ProcessExit) => void;
+  /** Aborting this signal stops every node of the cluster directory. */
   readonly stop: AbortSignal;
 }
 
 const POLL_MS = 250;
 
 /**
- * Shows the output of every node in the directory, including nodes that are added later, until `stop` or until no node
- * runs. Then it stops the remaining nodes. Returns true if the nodes were stopped cleanly, here or by another command,
- * and false if they failed or were killed.
+ * Forwards the output of every node in the directory, including nodes added later, until `stop` is aborted or no node
+ * is running. Then stops the remaining nodes. Returns true if the nodes were stopped cleanly, by this or another
+ * command, and false if they failed or were killed.
  */
-export async function supervise(
+export async function superviseCluster(
   cluster: Cluster,
-  children: readonly Child[],
+  children: readonly LaunchedNode[],
   options: SuperviseOptions,
 ): Promise<boolean> {
   const { stop } = options;
-  const ended = new AbortController();
+  const outputDone = new AbortController();
   const readers = new Map(cluster.nodes.map((node) => [node.name, new OutputReader(node.output)]));
   await Promise.all([...readers.values()].map((reader) => reader.skipToLast(0)));
-  const showing = show(followOutputs(readers, ended.signal), options);
+  const forwarding = forwardLines(followOutputs(readers, outputDone.signal), options);
   for (const { node, exited } of children)
-    void exited.then((exit) => (stop.aborted ? undefined : options.onEnd(node, exit)));
-  let last: readonly ClusterNode[] = cluster.nodes;
+    void exited.then((exit) => (stop.aborted ? undefined : options.onExit(node, exit)));
+  let lastRunning: readonly ClusterNode[] = cluster.nodes;
   try {
     while (!stop.aborted) {
       const { nodes } = (await readCluster(cluster.dir)) ?? cluster;
       for (const { name, output } of nodes)
         if (!readers.has(name)) readers.set(name, new OutputReader(output));
-      const processes = await Promise.all(nodes.map((node) => findProcess(node)));
+      const processes = await Promise.all(nodes.map((node) => findNodeProcess(node)));
       const running = nodes.filter((_, position) => processes[position]?.state !== 'stopped');
-      if (running.length === 0) return await wereStopped(last, children);
-      last = running;
+      if (running.length === 0) return await wereStoppedCleanly(lastRunning, children);
+      lastRunning = running;
       await sleep(POLL_MS, stop);
     }
     return true;
@@ -51,21 +51,25 @@ export async function supervise(
     await stopNodes((await readCluster(cluster.dir))?.nodes ?? []);
     // New processes may not hold their locks yet, so `stopNodes` does not find them.
     await stopChildren(children);
-    ended.abort();
-    await showing;
+    outputDone.abort();
+    await forwarding;
   }
 }
 
-async function show(lines: AsyncIterable<OutputLine>, { onLine }: SuperviseOptions): Promise<void> {
+async function forwardLines(lines: AsyncIterable<OutputLine>, { onLine }: SuperviseOptions): Promise<void> {
   for await (const line of lines) await onLine(line);
 }
 
 /**
- * Whether the last nodes were stopped cleanly: then at least one has released its lock, and none reported a failure.
+ * Whether the last running nodes were stopped cleanly: at least one has released its lock, and none exited with an
+ * error code.
  */
-async function wereStopped(last: readonly ClusterNode[], children: readonly Child[]): Promise<boolean> {
-  const own = children.filter(({ node }) => last.some(({ id }) => id === node.id));
-  const exits = await Promise.all(own.map((child) => child.exited));
-  const locks = await Promise.all(last.map(({ dataDir }) => readLock(dataDir)));
+async function wereStoppedCleanly(
+  lastRunning: readonly ClusterNode[],
+  children: readonly LaunchedNode[],
+): Promise<boolean> {
+  const ownChildren = children.filter(({ node }) => lastRunning.some(({ id }) => id === node.id));
+  const exits = await Promise.all(ownChildren.map((child) => child.exited));
+  const locks = await Promise.all(lastRunning.map(({ dataDir }) => readLock(dataDir)));
   return locks.includes(undefined) && exits.every(({ code }) => code === undefined || code === 0);
 }

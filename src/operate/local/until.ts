@@ -2,8 +2,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 const POLL_MS = 20;
 
-/** Calls `check` until it returns a value, and returns that; undefined after `timeoutMs`. Rejects when `check` does. */
-export async function until<T>(
+/** Polls `check` until it returns a value, and returns that value, or undefined on timeout. Rejects if `check` does. */
+export async function pollUntil<T>(
   check: () => Promise<T | undefined>,
   timeoutMs: number,
   pollMs: number = POLL_MS,

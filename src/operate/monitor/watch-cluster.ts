@@ -21,10 +21,10 @@ import type { ClusterOverview } from '../health/overview.ts';
 import { type PeerProbeRequest, planPeerProbes } from '../health/peer-probes.ts';
 import { listRestartingNodes } from '../health/rules/restart-rule.ts';
 import { ProblemDebouncer } from '../health/steady-problems.ts';
-import { lastErrorOf } from '../local/last-error.ts';
+import { readLastError } from '../local/last-error.ts';
 import { readLinkFaults } from '../local/link-faults.ts';
 import { TLS_DIR } from '../local/names.ts';
-import { findProcess } from '../local/node-process.ts';
+import { findNodeProcess } from '../local/node-process.ts';
 import { SeenEvents } from './seen-events.ts';
 import { lastMinuteOf } from './timeline/cells.ts';
 import { Timeline } from './timeline/timeline.ts';
@@ -213,7 +213,7 @@ class ClusterWatcher implements ClusterPoller {
     const node = this.#options.cluster?.nodes.find((each) => each.url === url);
     // Some tools limit processor time by pausing a process again and again. It still answers, so only a missing answer
     // confirms the pause.
-    const process = node && (await findProcess(node).catch(toRaftError));
+    const process = node && (await findNodeProcess(node).catch(toRaftError));
     const isPaused = process !== undefined && 'state' in process && process.state === 'paused';
     const askedMs = performance.now();
     const answer = await this.#probe.fetchReport(url, { timeoutMs: ANSWER_TIMEOUT_MS });
@@ -223,14 +223,14 @@ class ClusterWatcher implements ClusterPoller {
     }
     if (isPaused) return { url, answer: { type: 'paused', reason: 'its process is paused' } };
     if (answer.type !== 'refused' || node === undefined) return { url, answer };
-    const found = await findProcess(node).catch(toRaftError);
+    const found = await findNodeProcess(node).catch(toRaftError);
     if (found instanceof RaftError) {
       // Its disk may be gone, which does not keep the others from serving.
       const { message, suggestions } = found;
       return { url, answer: { type: 'stopped', reason: message.replace(/\.$/, ''), suggestions } };
     }
     if (found.state === 'stopped')
-      return { url, answer: { type: 'stopped', ...((await lastErrorOf(node)) ?? { reason: '' }) } };
+      return { url, answer: { type: 'stopped', ...((await readLastError(node)) ?? { reason: '' }) } };
     if (found.waits !== undefined) {
       const suggestions = [`raft log repair ${quoteShellArg(node.name)}   # shows what can be done`];
       return { url, answer: { type: 'starting', reason: found.waits, suggestions, isDamaged: true } };
@@ -264,7 +264,7 @@ class ClusterWatcher implements ClusterPoller {
     const errors = new Map<string, string>();
     for (const unsteady of listRestartingNodes(observation)) {
       const node = nodes.find(({ id }) => id === unsteady.node.id);
-      const error = node && (await lastErrorOf(node));
+      const error = node && (await readLastError(node));
       if (node !== undefined && error !== undefined) errors.set(node.id, error.reason);
     }
     return errors;

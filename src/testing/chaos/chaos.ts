@@ -12,7 +12,7 @@ import { createPrng, nextInteger } from '../../lib/prng.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { toFoundCluster } from '../../operate/found-cluster.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
-import { until } from '../../operate/local/until.ts';
+import { pollUntil } from '../../operate/local/until.ts';
 import { systemClock } from '../../raft/clock.ts';
 import { type Action, History, type Operation } from '../check/history.ts';
 import { checkLinearizability, type Linearizability } from '../check/linearizability.ts';
@@ -209,7 +209,7 @@ export class Chaos {
     }
     if (problems.length > 0) return problems[0];
     const urls = cluster.nodes.map(({ url }) => url);
-    const leader = await until(
+    const leader = await pollUntil(
       async () => findUnanimousLeader(await fetchNodeStatuses(urls, cluster)),
       RECOVERY_MS_MAX,
     );

@@ -5,7 +5,7 @@ import { type LinkFaults, NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { nextInteger, type Prng } from '../../lib/prng.ts';
 import { toFoundCluster } from '../../operate/found-cluster.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
-import { cutsWhere } from '../../operate/local/link-faults.ts';
+import { selectBlockedLinks } from '../../operate/local/link-faults.ts';
 import { transferLeadership } from '../../operate/transfer-leadership.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 
@@ -81,7 +81,7 @@ function networkFault(
   areCutOff: string,
 ): readonly [string, LinkFaults] {
   const cut = (isLost: (from: ClusterNode, to: ClusterNode) => boolean): LinkFaults => ({
-    cuts: cutsWhere(nodes, isLost),
+    cuts: selectBlockedLinks(nodes, isLost),
     delayMs: 0,
   });
   const isBetween = (from: ClusterNode, to: ClusterNode): boolean =>

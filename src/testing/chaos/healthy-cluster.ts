@@ -5,7 +5,7 @@ import { getStableMembership } from '../../client/protocol/membership-plan.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { toFoundCluster } from '../../operate/found-cluster.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
-import { until } from '../../operate/local/until.ts';
+import { pollUntil } from '../../operate/local/until.ts';
 
 /** A majority of two is two, so that none may fail. */
 const VOTERS_MIN = 3;
@@ -35,7 +35,7 @@ export async function healthyCluster(cluster: Cluster): Promise<Cluster> {
         cluster,
       ),
     );
-  if ((await until(isHealthy, TIMEOUT_MS)) !== undefined) return { ...cluster, nodes };
+  if ((await pollUntil(isHealthy, TIMEOUT_MS)) !== undefined) return { ...cluster, nodes };
   throw new RaftError('configuration', 'Chaos begins with a healthy cluster, and this one has a problem.', {
     suggestions: [
       'raft status   # shows it',

@@ -7,7 +7,7 @@ import { addOpenApiRoute, renderOpenApiDocument } from '../../../src/node/routes
 import { OPERATIONS } from '../../../src/node/routes/openapi/operations.ts';
 import { createClientRoutes } from '../../../src/node/routes/routes.ts';
 import { type RunningNode, startNode } from '../../../src/node/start-node.ts';
-import { freePorts } from '../../../src/operate/local/free-ports.ts';
+import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { DEFAULT_TIMING } from '../../../src/raft/timing.ts';
 import { createPeerRoutes } from '../../../src/raft/transport/http-wire.ts';
@@ -47,7 +47,7 @@ it('the description has each request that a node serves, but for those between n
 
 /** Starts a node with a store: the only voter of a cluster, or a learner in that of another node. */
 async function startStore(id: string, leader?: RunningNode): Promise<RunningNode> {
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = await findFreePorts(1);
   const node = await startNode({
     id: nodeId(id),
     name: `node${id}`,

@@ -9,8 +9,8 @@ import {
   readCluster,
   selectNodes,
 } from '../../../src/operate/local/cluster-file.ts';
-import { CLUSTER_FILE, dirFlag } from '../../../src/operate/local/names.ts';
-import { addNode, dropNodes } from '../../../src/operate/local/node-list.ts';
+import { CLUSTER_FILE, formatDirFlagIfNeeded } from '../../../src/operate/local/names.ts';
+import { addNodeToCluster, dropNodesFromCluster } from '../../../src/operate/local/node-list.ts';
 import { parseNodeId } from '../../../src/raft/model/brands.ts';
 
 const PLAN = { machine: 'kv', ports: [7600, 7601, 7602] };
@@ -86,8 +86,8 @@ describe('a cluster directory', () => {
     const made = await createCluster(dir, PLAN);
     const initial = made.nodes.map(({ id, url }) => ({ id, url }));
 
-    const { node } = await addNode(made, { name: undefined, joins: 'learner' });
-    await dropNodes(made, [requirePresent(made.nodes[0], 'node1').id]);
+    const { node } = await addNodeToCluster(made, { name: undefined, joins: 'learner' });
+    await dropNodesFromCluster(made, [requirePresent(made.nodes[0], 'node1').id]);
 
     const found = requirePresent(await readCluster(dir), 'the cluster');
     expect(found.initialPeers).toEqual(initial);
@@ -105,8 +105,8 @@ describe('a cluster directory', () => {
     await mkdir(join(dir, 'node7'));
     await writeFile(join(dir, 'node8.out.old'), '');
 
-    expect((await addNode(made, { name: undefined, joins: 'voter' })).node.name).toBe('node9');
-    expect((await addNode(made, { name: 'reader', joins: 'voter' })).node.name).toBe('reader');
+    expect((await addNodeToCluster(made, { name: undefined, joins: 'voter' })).node.name).toBe('node9');
+    expect((await addNodeToCluster(made, { name: 'reader', joins: 'voter' })).node.name).toBe('reader');
     const refused: readonly (readonly [string, string])[] = [
       ['node7', 'cannot-create'],
       ['reader', 'usage'],
@@ -115,13 +115,15 @@ describe('a cluster directory', () => {
       ['node10.log', 'usage'],
     ];
     for (const [name, code] of refused)
-      await expect(addNode(made, { name, joins: 'voter' }), name).rejects.toMatchObject({ code });
+      await expect(addNodeToCluster(made, { name, joins: 'voter' }), name).rejects.toMatchObject({ code });
   });
 
   it('loses no concurrent edit', async () => {
     const made = await createCluster(dir, PLAN);
 
-    await Promise.all(Array.from({ length: 5 }, () => addNode(made, { name: undefined, joins: 'voter' })));
+    await Promise.all(
+      Array.from({ length: 5 }, () => addNodeToCluster(made, { name: undefined, joins: 'voter' })),
+    );
 
     const { nodes } = requirePresent(await readCluster(dir), 'the cluster');
     expect(new Set(nodes.map(({ name }) => name)).size).toBe(8);
@@ -132,7 +134,7 @@ describe('a cluster directory', () => {
   it('keeps its last node', async () => {
     const made = await createCluster(dir, PLAN);
 
-    await dropNodes(
+    await dropNodesFromCluster(
       made,
       made.nodes.map(({ id }) => id),
     );
@@ -218,18 +220,18 @@ describe('a node of a cluster', () => {
 
 describe('the --dir of a suggested command', () => {
   it('is omitted for the default directory, and quoted if necessary', () => {
-    expect(dirFlag(join(process.cwd(), 'raft-data'))).toBe('');
-    expect(dirFlag('/srv/raft-data')).toBe(' --dir /srv/raft-data');
-    expect(dirFlag('/srv/my data')).toBe(" --dir '/srv/my data'");
-    expect(dirFlag("/srv/it's")).toBe(" --dir '/srv/it'\\''s'");
+    expect(formatDirFlagIfNeeded(join(process.cwd(), 'raft-data'))).toBe('');
+    expect(formatDirFlagIfNeeded('/srv/raft-data')).toBe(' --dir /srv/raft-data');
+    expect(formatDirFlagIfNeeded('/srv/my data')).toBe(" --dir '/srv/my data'");
+    expect(formatDirFlagIfNeeded("/srv/it's")).toBe(" --dir '/srv/it'\\''s'");
   });
 
   it('is written for the default directory if RAFT_SERVER is set', () => {
     const dir = join(process.cwd(), 'raft-data');
     vi.stubEnv('RAFT_SERVER', 'http://127.0.0.1:7600');
     onTestFinished(() => void vi.unstubAllEnvs());
-    expect(dirFlag(dir)).toBe(` --dir ${dir}`);
+    expect(formatDirFlagIfNeeded(dir)).toBe(` --dir ${dir}`);
     vi.stubEnv('RAFT_SERVER', '');
-    expect(dirFlag(dir)).toBe('');
+    expect(formatDirFlagIfNeeded(dir)).toBe('');
   });
 });

@@ -1,23 +1,23 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { lastErrorOf } from '../../../src/operate/local/last-error.ts';
+import { readLastError } from '../../../src/operate/local/last-error.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 it('the last error of a node is that of its last run, with what the node suggests', async () => {
   const output = join(temporaryDirectory(), 'node1.out');
-  expect(await lastErrorOf({ output })).toBeUndefined();
+  expect(await readLastError({ output })).toBeUndefined();
 
   writeFileSync(output, 'Error: The port is in use.\nError: The disk is full. It stopped.\n  df -h\n');
-  expect(await lastErrorOf({ output })).toEqual({
+  expect(await readLastError({ output })).toEqual({
     reason: 'The disk is full',
     suggestions: ['df -h'],
     isDamaged: false,
   });
 
   writeFileSync(output, 'Error: a.log is damaged.\n  raft log repair node1\n', { flag: 'a' });
-  expect(await lastErrorOf({ output })).toMatchObject({ reason: 'a.log is damaged', isDamaged: true });
+  expect(await readLastError({ output })).toMatchObject({ reason: 'a.log is damaged', isDamaged: true });
 
   writeFileSync(output, '2026-12-24T08:01:00Z info node1 listens\n', { flag: 'a' });
-  expect(await lastErrorOf({ output })).toBeUndefined();
+  expect(await readLastError({ output })).toBeUndefined();
 });

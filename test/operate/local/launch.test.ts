@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { thisProgram } from '../../../src/operate/local/launch.ts';
+import { getCurrentProgramArgs } from '../../../src/operate/local/launch.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 
 it('more nodes than processors get one thread each for the work of V8', () => {
@@ -14,5 +14,5 @@ it('more nodes than processors get one thread each for the work of V8', () => {
   }));
   const cluster = { dir: '', clusterId: '', machine: 'kv', initialPeers: [], nodes, removed: [] };
 
-  expect(thisProgram(cluster)).toContain('--v8-pool-size=1');
+  expect(getCurrentProgramArgs(cluster)).toContain('--v8-pool-size=1');
 });

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
-import { addNode, dropNodes } from '../../../src/operate/local/node-list.ts';
+import { addNodeToCluster, dropNodesFromCluster } from '../../../src/operate/local/node-list.ts';
 import { NodeNames } from '../../../src/operate/local/node-names.ts';
 
 it('the output of nodes names them, also those that came later or have left', async () => {
@@ -20,8 +20,8 @@ it('the output of nodes names them, also those that came later or have left', as
   ] as const;
   for (const [line, named] of replaced) expect(await names.replaceIds(line)).toBe(named);
 
-  const { node } = await addNode(made, { name: 'reader', joins: 'learner' });
-  await dropNodes(made, [one]);
+  const { node } = await addNodeToCluster(made, { name: 'reader', joins: 'learner' });
+  await dropNodesFromCluster(made, [one]);
   expect(await names.replaceIds(`learners ${node.id}`)).toBe('learners reader');
   expect(await new NodeNames(made.dir).replaceIds(`voters ${one}, ${two}`)).toBe('voters node1, node2');
 

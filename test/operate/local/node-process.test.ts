@@ -8,9 +8,9 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../../src/operate/local/cluster-format.ts';
-import { freePorts } from '../../../src/operate/local/free-ports.ts';
+import { findFreePorts } from '../../../src/operate/local/free-ports.ts';
 import {
-  findProcess,
+  findNodeProcess,
   type ProcessSource,
   signalNode,
   waitForState,
@@ -47,7 +47,7 @@ async function lockFor(pid: number, change: object = {}): Promise<void> {
 
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'raft-node-process-'));
-  cluster = await createCluster(join(directory, 'cluster'), { machine: 'kv', ports: await freePorts(1) });
+  cluster = await createCluster(join(directory, 'cluster'), { machine: 'kv', ports: await findFreePorts(1) });
   node = requirePresent(cluster.nodes[0], 'node1');
   child = await startChild('');
 });
@@ -60,11 +60,11 @@ afterEach(async () => {
 describe('the process of a node', () => {
   it('is the one that holds its lock', async () => {
     const pid = requirePresent(child.pid, 'pid');
-    expect(await findProcess(node, source)).toEqual({ state: 'stopped' });
+    expect(await findNodeProcess(node, source)).toEqual({ state: 'stopped' });
 
     await lockFor(pid);
 
-    expect(await findProcess(node, source)).toMatchObject({ state: 'running', identity: { pid } });
+    expect(await findNodeProcess(node, source)).toMatchObject({ state: 'running', identity: { pid } });
   });
 
   it.each([
@@ -74,7 +74,7 @@ describe('the process of a node', () => {
   ])('is never one whose %s is not that of the lock, and gets no signal', async (_what, change) => {
     await lockFor(requirePresent(child.pid, 'pid'), change);
 
-    expect(await findProcess(node, source)).toEqual({ state: 'stopped' });
+    expect(await findNodeProcess(node, source)).toEqual({ state: 'stopped' });
     expect(await signalNode(node, 'SIGKILL', source)).toBeUndefined();
     expect(child.exitCode ?? child.signalCode).toBeNull();
   });
@@ -90,7 +90,7 @@ describe('the process of a node', () => {
   });
 
   it('is asked at its current address, even if another node has its old one', async () => {
-    const [port = 0] = await freePorts(1);
+    const [port = 0] = await findFreePorts(1);
     const own = await listen(port, node.id);
     const stranger = await listen(Number(new URL(node.url).port), '4711');
     await lockFor(requirePresent(child.pid, 'pid'), { url: `http://127.0.0.1:${port}` });
@@ -133,7 +133,7 @@ describe('stopping nodes', () => {
     await lockFor(requirePresent(deaf.pid, 'pid'));
 
     expect(await stopNodes([node], { graceMs: 50, source })).toEqual(['killed']);
-    expect(await findProcess(node, source)).toEqual({ state: 'stopped' });
+    expect(await findNodeProcess(node, source)).toEqual({ state: 'stopped' });
   });
 });
 

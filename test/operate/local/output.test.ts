@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
-  byTime,
   followOutputs,
-  lastLines,
-  limitOutput,
+  getRotatedOutputPath,
   OutputReader,
-  olderOutput,
-  recentLines,
+  readLastLines,
+  readRecentLines,
+  rotateOutputIfFull,
+  sortOutputByTime,
 } from '../../../src/operate/local/output.ts';
 
 let directory: string;
@@ -30,24 +30,24 @@ describe('the last lines of an output', () => {
   it('are found in a long file', async () => {
     await writeFile(path, text(lines(0, 100_000)));
 
-    expect(await lastLines(path, 3)).toEqual(lines(99_997, 100_000));
-    expect(await lastLines(path, 20_000)).toEqual(lines(80_000, 100_000));
+    expect(await readLastLines(path, 3)).toEqual(lines(99_997, 100_000));
+    expect(await readLastLines(path, 20_000)).toEqual(lines(80_000, 100_000));
   });
 
   it('are whole if only the end of the file is read', async () => {
     await writeFile(path, text(lines(0, 100_000)));
-    const recent = await recentLines(path);
+    const recent = await readRecentLines(path);
     expect(recent).toEqual(lines(100_000 - recent.length, 100_000));
     expect(recent.length).toBeGreaterThan(1_000);
-    expect(await recentLines(join(directory, 'missing'))).toEqual([]);
+    expect(await readRecentLines(join(directory, 'missing'))).toEqual([]);
   });
 
   it('include an unfinished one, and are none in a missing file', async () => {
     await writeFile(path, 'first\nsecond');
 
-    expect(await lastLines(path, 10)).toEqual(['first', 'second']);
-    expect(await lastLines(path, 0)).toEqual([]);
-    expect(await lastLines(join(directory, 'missing'), 10)).toEqual([]);
+    expect(await readLastLines(path, 10)).toEqual(['first', 'second']);
+    expect(await readLastLines(path, 0)).toEqual([]);
+    expect(await readLastLines(join(directory, 'missing'), 10)).toEqual([]);
   });
 });
 
@@ -55,17 +55,17 @@ describe('the last lines after a position', () => {
   it('do not include earlier ones', async () => {
     const before = text(lines(0, 50_000));
     await writeFile(path, before);
-    expect(await lastLines(path, 3, before.length)).toEqual([]);
+    expect(await readLastLines(path, 3, before.length)).toEqual([]);
     await appendFile(path, text(lines(50_000, 50_002)));
 
-    expect(await lastLines(path, 3, before.length)).toEqual(lines(50_000, 50_002));
-    expect(await lastLines(path, 1, before.length)).toEqual(lines(50_001, 50_002));
+    expect(await readLastLines(path, 3, before.length)).toEqual(lines(50_000, 50_002));
+    expect(await readLastLines(path, 1, before.length)).toEqual(lines(50_001, 50_002));
   });
 
   it('are those of the whole file if it was emptied meanwhile', async () => {
     await writeFile(path, text(lines(0, 2)));
 
-    expect(await lastLines(path, 3, 4 * 1024 * 1024)).toEqual(lines(0, 2));
+    expect(await readLastLines(path, 3, 4 * 1024 * 1024)).toEqual(lines(0, 2));
   });
 });
 
@@ -131,12 +131,12 @@ describe('an output file that is full', () => {
     const bytesMax = 1_000;
     const file = await open(path, 'a');
     for (const line of lines(0, 500)) {
-      limitOutput(path, file.fd, bytesMax);
+      rotateOutputIfFull(path, file.fd, bytesMax);
       await file.write(`${line}\n`);
     }
     await file.close();
 
-    const [older, newer] = [await readFile(olderOutput(path), 'utf8'), await readFile(path, 'utf8')];
+    const [older, newer] = [await readFile(getRotatedOutputPath(path), 'utf8'), await readFile(path, 'utf8')];
     const kept = `${older}${newer}`.trimEnd().split('\n');
 
     expect(Math.max(older.length, newer.length)).toBeLessThan(bytesMax + 10);
@@ -147,7 +147,7 @@ describe('an output file that is full', () => {
 
 it('merges the output of several nodes by time, and keeps together what has none', () => {
   const of = (node: string, ...all: readonly string[]) => all.map((line) => ({ node, line }));
-  const merged = byTime([
+  const merged = sortOutputByTime([
     ...of(
       'node1',
       '2026-12-24T22:00:01.000Z info a',

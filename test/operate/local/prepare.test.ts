@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { findUnanimousLeader } from '../../../src/client/protocol/leadership.ts';
 import type { NodeStatus } from '../../../src/client/protocol/schema.ts';
 import { readCluster } from '../../../src/operate/local/cluster-file.ts';
-import { freePorts, isPortFree } from '../../../src/operate/local/free-ports.ts';
+import { findFreePorts, isPortFree } from '../../../src/operate/local/free-ports.ts';
 import type { ProcessSource } from '../../../src/operate/local/node-process.ts';
 import { type ClusterRequest, prepareCluster } from '../../../src/operate/local/prepare.ts';
 
@@ -75,7 +75,7 @@ describe('preparing a cluster', () => {
 
 describe('free ports', () => {
   it('are all different, and not used for outgoing connections', async () => {
-    const ports = await freePorts(20);
+    const ports = await findFreePorts(20);
 
     expect(new Set(ports).size).toBe(20);
     expect(Math.max(...ports)).toBeLessThan(32_768);
