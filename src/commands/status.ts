@@ -13,7 +13,7 @@ import type { FoundCluster } from '../operate/found-cluster.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { renderRemovedNodes } from '../operate/local/cluster-status.ts';
 import { readLinkFaults } from '../operate/local/link-faults.ts';
-import { lookAtCluster } from '../operate/monitor/watch-cluster.ts';
+import { fetchClusterOverview } from '../operate/monitor/watch-cluster.ts';
 
 export class Status extends BaseCommand {
   static override summary = 'Show the state of every node, and the problems of the cluster.';
@@ -49,7 +49,7 @@ If all members are down, give their data directories, or copies of them: it says
     const { argv, flags } = await this.parse(Status);
     if (argv.length > 0) return this.#compare(argv.map(String));
     const found = await findAnyCluster(flags);
-    const overview = withCommands(await lookAtCluster(found), (text) => this.pasteable(text));
+    const overview = withCommands(await fetchClusterOverview(found), (text) => this.pasteable(text));
     const text = this.pasteable(await textOf(overview, found));
     this.printResult(overview, () => linesFor(text));
     this.exit(overview.leader === null ? getExitCode('no-leader') : 0);

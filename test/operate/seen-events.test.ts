@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../../src/operate/health/overview.ts';
-import { SeenEvents } from '../../src/operate/monitor/seen-events.ts';
+import { ClusterEventHistory } from '../../src/operate/monitor/seen-events.ts';
 import { HEALTHY } from '../tui/overviews.ts';
 
 const START_MS = HEALTHY.atMs;
@@ -25,23 +25,23 @@ function told(events: readonly ClusterEvent[]): readonly string[] {
 }
 
 it('an election keeps its first time when the nodes that saw it have restarted, and is not forgotten', () => {
-  const seen = new SeenEvents();
-  seen.after(at(0, [elected(-20, 3)]));
+  const seen = new ClusterEventHistory();
+  seen.update(at(0, [elected(-20, 3)]));
 
-  expect(told(seen.after(at(1, [elected(0, 3)])))).toEqual(['-20 node1 became leader in term 3']);
-  expect(told(seen.after(at(2, [])))).toEqual(['-20 node1 became leader in term 3']);
+  expect(told(seen.update(at(1, [elected(0, 3)])))).toEqual(['-20 node1 became leader in term 3']);
+  expect(told(seen.update(at(2, [])))).toEqual(['-20 node1 became leader in term 3']);
 });
 
 it('tells when a node stopped to answer, and why as soon as that is known', () => {
-  const seen = new SeenEvents();
+  const seen = new ClusterEventHistory();
   const last = { lastContactMs: null, answeredAtMs: START_MS + 500 };
-  seen.after(at(0, []));
+  seen.update(at(0, []));
 
-  expect(told(seen.after(at(1, [], { ...last, state: 'silent' })))).toEqual(['0.5 node3 does not answer']);
-  expect(told(seen.after(at(2, [], { ...last, state: 'stopped' })))).toEqual(['0.5 node3 went down']);
-  expect(told(seen.after(at(9, [])))).toEqual(['0.5 node3 went down']);
-  seen.after(at(20, [], { ...last, answeredAtMs: START_MS + 19_000, state: 'unreachable' }));
-  expect(told(seen.after(at(30, [])))).toEqual([
+  expect(told(seen.update(at(1, [], { ...last, state: 'silent' })))).toEqual(['0.5 node3 does not answer']);
+  expect(told(seen.update(at(2, [], { ...last, state: 'stopped' })))).toEqual(['0.5 node3 went down']);
+  expect(told(seen.update(at(9, [])))).toEqual(['0.5 node3 went down']);
+  seen.update(at(20, [], { ...last, answeredAtMs: START_MS + 19_000, state: 'unreachable' }));
+  expect(told(seen.update(at(30, [])))).toEqual([
     '30 node3 answers again',
     '19 node3 does not answer',
     '0.5 node3 went down',

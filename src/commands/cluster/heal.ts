@@ -7,7 +7,7 @@ import { requireCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { setLinkFaults } from '../../operate/local/link-faults.ts';
 import { pollUntil } from '../../operate/local/until.ts';
-import { lookAtCluster } from '../../operate/monitor/watch-cluster.ts';
+import { fetchClusterOverview } from '../../operate/monitor/watch-cluster.ts';
 
 /** The longest time that this may take, in milliseconds. */
 const GREETING_MS = 2_500;
@@ -37,6 +37,6 @@ export class ClusterHeal extends BaseCommand {
 
 /** Undefined if no node tells. */
 async function hasCutLinks(cluster: Cluster): Promise<boolean | undefined> {
-  const overview = await lookAtCluster(toFoundCluster(cluster)).catch(() => undefined);
+  const overview = await fetchClusterOverview(toFoundCluster(cluster)).catch(() => undefined);
   return overview?.cutLinks && overview.cutLinks.length > 0;
 }

@@ -1,4 +1,4 @@
-/** What `raft top` can do to a node. Each action resolves with a sentence about the result. */
+/** The actions that `raft top` can perform on a node. Each resolves with a sentence that describes the result. */
 export interface TopActions {
   stop(name: string): Promise<string>;
   start(name: string): Promise<string>;

@@ -1,3 +1,5 @@
+// Polls the nodes of a cluster, has them probe each other where needed, and turns the responses into health overviews.
+
 import { join } from 'node:path';
 import { NodeProbe } from '../../client/node-probe.ts';
 import { Poller } from '../../client/repeated-request.ts';
@@ -25,25 +27,25 @@ import { readLastError } from '../local/last-error.ts';
 import { readLinkFaults } from '../local/link-faults.ts';
 import { TLS_DIR } from '../local/names.ts';
 import { findNodeProcess } from '../local/node-process.ts';
-import { SeenEvents } from './seen-events.ts';
-import { lastMinuteOf } from './timeline/cells.ts';
+import { ClusterEventHistory } from './seen-events.ts';
+import { computeLastMinuteHistory } from './timeline/cells.ts';
 import { Timeline } from './timeline/timeline.ts';
 
-/** A node that takes longer than this to answer is silent. Until then its last answer counts. */
-const ANSWER_TIMEOUT_MS = 2_500;
+/** A node that takes longer than this to respond counts as unresponsive. Until then, its previous response is used. */
+const RESPONSE_TIMEOUT_MS = 2_500;
 
-/** The first overview waits for every answer. */
-const FIRST_WAIT_MS = ANSWER_TIMEOUT_MS + 500;
+/** The first poll waits for every response. */
+const FIRST_POLL_WAIT_MS = RESPONSE_TIMEOUT_MS + 500;
 
-/** Later overviews wait this long, and then use the last answers. */
-const WAIT_MS = 400;
+/** Later polls wait only this long, and use the previous response of slower nodes. */
+const POLL_WAIT_MS = 400;
 
 export interface WatchClusterOptions extends FoundCluster {
   readonly intervalMs: number;
   readonly signal?: AbortSignal;
 }
 
-/** The answers that this machine got directly, without the probes between nodes. */
+/** The responses that this process received directly, without the probes between nodes. */
 interface DirectView {
   readonly answers: readonly ProbeResult[];
   readonly context: ObservationContext;
@@ -51,66 +53,70 @@ interface DirectView {
 }
 
 /**
- * Asks all nodes directly. Throws `not-permitted` if none answers because of its certificate or that of this command.
+ * Polls the cluster once and returns its overview. Throws `not-permitted` if no node returns a report and a
+ * certificate was rejected, the node's or this client's.
  */
-export async function lookAtCluster(options: FoundCluster): Promise<ClusterOverview> {
-  const watcher = options.watcher ?? new ClusterWatcher(options);
+export async function fetchClusterOverview(options: FoundCluster): Promise<ClusterOverview> {
+  const watcher = options.watcher ?? new NativeClusterPoller(options);
   try {
-    return await watcher.poll(FIRST_WAIT_MS);
+    return await watcher.poll(FIRST_POLL_WAIT_MS);
   } finally {
     watcher.close();
   }
 }
 
-/** What `lookAtCluster` judges by. */
+/** Polls the cluster once and returns the raw observation from which an overview is built. */
 export function observeCluster(options: FoundCluster): Promise<Observation> {
-  const watcher = new ClusterWatcher(options);
-  return watcher.observe(FIRST_WAIT_MS).finally(() => watcher.close());
+  const watcher = new NativeClusterPoller(options);
+  return watcher.observe(FIRST_POLL_WAIT_MS).finally(() => watcher.close());
 }
 
-/** The same as `lookAtCluster`, at once and then every `intervalMs`, until `signal`. */
+/** Yields an overview immediately, and then every `intervalMs` until `signal` is aborted. */
 export async function* watchCluster(options: WatchClusterOptions): AsyncGenerator<ClusterOverview> {
-  const watcher = options.watcher ?? new ClusterWatcher(options);
+  const watcher = options.watcher ?? new NativeClusterPoller(options);
   const { signal, intervalMs } = options;
-  const steady = new ProblemDebouncer();
-  const events = new SeenEvents();
+  const stableProblems = new ProblemDebouncer();
+  const events = new ClusterEventHistory();
   const timeline = new Timeline({ intervalMs });
   try {
-    for (let waitMs = FIRST_WAIT_MS; signal?.aborted !== true; waitMs = WAIT_MS) {
-      const seen = await watcher.poll(waitMs);
-      const overview = { ...seen, events: events.after(seen) };
+    for (let waitMs = FIRST_POLL_WAIT_MS; signal?.aborted !== true; waitMs = POLL_WAIT_MS) {
+      const polled = await watcher.poll(waitMs);
+      const overview = { ...polled, events: events.update(polled) };
       timeline.add(overview);
-      const beganMs = performance.now();
-      const problems = steady.update(overview.problems, beganMs);
-      // Nodes take what they remember with them when they die.
-      yield { ...overview, problems, history: lastMinuteOf(timeline, overview) };
-      const restMs = Math.max(0, intervalMs - (performance.now() - beganMs));
-      await sleep(restMs, signal);
+      const startedMs = performance.now();
+      const problems = stableProblems.update(overview.problems, startedMs);
+      // Use our own timeline: a node loses its history when it exits.
+      yield { ...overview, problems, history: computeLastMinuteHistory(timeline, overview) };
+      const sleepMs = Math.max(0, intervalMs - (performance.now() - startedMs));
+      await sleep(sleepMs, signal);
     }
   } finally {
     watcher.close();
   }
 }
 
-class ClusterWatcher implements ClusterPoller {
+class NativeClusterPoller implements ClusterPoller {
   readonly #options: FoundCluster;
   readonly #probe: NodeProbe;
-  /** By address. */
-  readonly #answers = new Poller<ProbeResult>();
-  /** Results of probes between nodes, by their ids. Undefined if a node does not support them. */
+  /** The last response from each URL. */
+  readonly #responses = new Poller<ProbeResult>();
+  /**
+   * Results of probes between nodes, keyed by both ids. The value is undefined if a node does not support such
+   * probes.
+   */
   readonly #peerProbes = new Poller<PeerProbe | undefined>();
   readonly #healing = new HealedLinkFilter();
-  /** When the current look began. */
-  #lookMs = 0;
+  /** When the current poll started, on the monotonic clock. */
+  #pollStartedMs = 0;
   /** When each address last answered with a report, in milliseconds since 1970. */
   readonly #answeredAtMs = new Map<string, number>();
-  /** Names and addresses, also of nodes that no longer answer. */
-  readonly #known = new Map<string, KnownNode>();
+  /** The name and address of each node by id, including nodes that no longer respond. */
+  readonly #knownNodes = new Map<string, KnownNode>();
 
   constructor(options: FoundCluster) {
     this.#options = options;
     this.#probe = new NodeProbe(options.credentials);
-    for (const { id, name, url } of options.cluster?.nodes ?? []) this.#known.set(id, { id, name, url });
+    for (const { id, name, url } of options.cluster?.nodes ?? []) this.#knownNodes.set(id, { id, name, url });
   }
 
   async poll(waitMs: number): Promise<ClusterOverview> {
@@ -122,62 +128,63 @@ class ClusterWatcher implements ClusterPoller {
   }
 
   async observe(waitMs: number): Promise<Observation> {
-    this.#lookMs = performance.now();
-    if (waitMs > WAIT_MS) {
-      // Nodes that answer early can probe the others while those still have time to answer.
-      const early = await this.#observeDirectly(WAIT_MS);
+    this.#pollStartedMs = performance.now();
+    if (waitMs > POLL_WAIT_MS) {
+      // Start the peer probes early, so that they overlap with the wait for slow nodes.
+      const early = await this.#observeDirectly(POLL_WAIT_MS);
       void this.#probePeers(planPeerProbes(early.observation), waitMs);
     }
     const first = await this.#observeDirectly(waitMs);
     const hasLeader = first.observation.leader !== null;
-    const { answers, context, observation: direct } = hasLeader ? first : await this.#refreshAnswers(first);
+    const { answers, context, observation: direct } = hasLeader ? first : await this.#refreshResponses(first);
     this.#throwIfForbidden(answers);
     const peerProbes = await this.#probePeers(planPeerProbes(direct), waitMs);
-    const lastErrors = await this.#lastErrors(direct);
+    const lastErrors = await this.#readLastErrors(direct);
     return buildObservation(answers, { ...context, peerProbes, lastErrors }, direct.atMs);
   }
 
-  /** Asks the nodes directly. */
+  /** Probes the configured servers, and then the other members that they report. */
   async #observeDirectly(waitMs: number): Promise<DirectView> {
     const { servers } = this.#options;
-    await this.#askAll(servers, waitMs);
-    const members = this.#members();
-    await this.#askAll(
+    await this.#probeAll(servers, waitMs);
+    const members = this.#listMemberUrls();
+    await this.#probeAll(
       members.filter((url) => !servers.includes(url)),
       waitMs,
     );
     // If no node lists an address any more, its node was removed.
-    this.#answers.retain([...servers, ...members]);
-    return this.#combine();
+    this.#responses.retain([...servers, ...members]);
+    return this.#buildDirectView();
   }
 
   /**
-   * Nodes that answered at once may have named a leader that was just lost, or none. Until that one is known to be silent, they
-   * have another one.
+   * Probes the responsive nodes again. Their first responses may name a leader that was just lost, or none. By the
+   * time the old leader has timed out, they may have elected a new one.
    */
-  async #refreshAnswers({ observation }: DirectView): Promise<DirectView> {
+  async #refreshResponses({ observation }: DirectView): Promise<DirectView> {
     const answering = observation.nodes.filter(({ probeFailure }) => probeFailure === undefined);
-    await this.#askAll(
+    await this.#probeAll(
       answering.map(({ url }) => url),
-      WAIT_MS,
+      POLL_WAIT_MS,
       performance.now(),
     );
-    return this.#combine();
+    return this.#buildDirectView();
   }
 
-  async #combine(): Promise<DirectView> {
+  async #buildDirectView(): Promise<DirectView> {
     const { cluster, clusterId } = this.#options;
-    // A node that has just been paused or cut off has not taken back what it reported before.
-    const late = this.#answers.listWithLateness();
+    // Mark responses whose refresh is still pending: the node may have just been paused or partitioned, so its last
+    // report may be stale.
+    const responses = this.#responses.listWithLateness();
     const userCuts = cluster === undefined ? [] : (await readLinkFaults(cluster)).cuts;
-    const answers = this.#healing.dropStaleLinks(late, userCuts, performance.now());
-    // A node that has moved has left its address in the directory.
-    const known = [...this.#known.values(), ...(cluster?.nodes ?? [])];
+    const answers = this.#healing.dropStaleLinks(responses, userCuts, performance.now());
+    // Include the cluster directory: for a node that has moved, it still lists the old address.
+    const known = [...this.#knownNodes.values(), ...(cluster?.nodes ?? [])];
     const context = { known, clusterId, isCutByUser: userCuts.length > 0, userCuts };
     const observation = buildObservation(answers, context, Date.now());
     for (const { id, name, url, report } of observation.nodes)
       if (id !== null && report !== null)
-        this.#known.set(id, { id, name: report.status.name ? name : null, url });
+        this.#knownNodes.set(id, { id, name: report.status.name ? name : null, url });
     return { answers, context, observation };
   }
 
@@ -185,47 +192,48 @@ class ClusterWatcher implements ClusterPoller {
     this.#probe.close();
   }
 
-  /** If no node accepts this client, the state of the cluster is unknown. */
+  /** Throws if no node accepts this client, because the state of the cluster is then unknown. */
   #throwIfForbidden(answers: readonly ProbeResult[]): void {
     const forbidden = answers.find(({ answer }) => answer.type === 'forbidden')?.answer;
-    const isBlind = !answers.some(({ answer }) => answer.type === 'report');
-    if (forbidden !== undefined && 'error' in forbidden && isBlind) throw forbidden.error;
+    const hasNoReports = !answers.some(({ answer }) => answer.type === 'report');
+    if (forbidden !== undefined && 'error' in forbidden && hasNoReports) throw forbidden.error;
   }
 
-  /** Asks nodes that have not answered since then. */
-  #askAll(urls: readonly string[], waitMs: number, sinceMs = this.#lookMs): Promise<void> {
+  /** Probes the nodes that have not responded since `sinceMs`, and waits for them for up to `waitMs`. */
+  #probeAll(urls: readonly string[], waitMs: number, sinceMs = this.#pollStartedMs): Promise<void> {
     const answer = { type: 'silent', reason: 'there was no answer yet' } as const;
     const requests = urls.map((url) => ({
       key: url,
       initial: { url, answer },
-      send: () => this.#askAndDate(url),
+      send: () => this.#probeAndTimestamp(url),
     }));
-    return this.#answers.poll(requests, { waitMs, sinceMs });
+    return this.#responses.poll(requests, { waitMs, sinceMs });
   }
 
-  async #askAndDate(url: string): Promise<ProbeResult> {
-    const answer = await this.#askOne(url);
+  async #probeAndTimestamp(url: string): Promise<ProbeResult> {
+    const answer = await this.#probeNode(url);
     if (answer.answer.type === 'report') this.#answeredAtMs.set(url, Date.now());
     return { ...answer, answeredAtMs: this.#answeredAtMs.get(url) };
   }
 
-  async #askOne(url: string): Promise<ProbeResult> {
+  /** Probes one address. If that fails for a node of a local cluster, inspects its process to find the reason. */
+  async #probeNode(url: string): Promise<ProbeResult> {
     const node = this.#options.cluster?.nodes.find((each) => each.url === url);
-    // Some tools limit processor time by pausing a process again and again. It still answers, so only a missing answer
-    // confirms the pause.
+    // Some tools limit CPU time by pausing a process repeatedly. Such a process still responds, so report a pause
+    // only if the probe fails too.
     const process = node && (await findNodeProcess(node).catch(toRaftError));
     const isPaused = process !== undefined && 'state' in process && process.state === 'paused';
-    const askedMs = performance.now();
-    const answer = await this.#probe.fetchReport(url, { timeoutMs: ANSWER_TIMEOUT_MS });
+    const sentMs = performance.now();
+    const answer = await this.#probe.fetchReport(url, { timeoutMs: RESPONSE_TIMEOUT_MS });
     if (answer.type === 'report') {
-      const clock = estimateClockOffset(answer.report.stats.atMs, askedMs, performance.now());
+      const clock = estimateClockOffset(answer.report.stats.atMs, sentMs, performance.now());
       return { url, answer, clock };
     }
     if (isPaused) return { url, answer: { type: 'paused', reason: 'its process is paused' } };
     if (answer.type !== 'refused' || node === undefined) return { url, answer };
     const found = await findNodeProcess(node).catch(toRaftError);
     if (found instanceof RaftError) {
-      // Its disk may be gone, which does not keep the others from serving.
+      // The node's disk may be gone. Report it as stopped instead of failing: the other nodes can still serve.
       const { message, suggestions } = found;
       return { url, answer: { type: 'stopped', reason: message.replace(/\.$/, ''), suggestions } };
     }
@@ -236,42 +244,42 @@ class ClusterWatcher implements ClusterPoller {
       return { url, answer: { type: 'starting', reason: found.waits, suggestions, isDamaged: true } };
     }
     if (found.url === url) return { url, answer: { type: 'starting', reason: 'it does not listen yet' } };
-    // It has moved. The node itself reports which members know its new address.
-    const there = await this.#probe.fetchReport(found.url, { timeoutMs: ANSWER_TIMEOUT_MS });
-    if (there.type === 'report') return { url: found.url, answer: there };
+    // The node listens at a new address. Its own report shows which members know that address.
+    const resultAtNewUrl = await this.#probe.fetchReport(found.url, { timeoutMs: RESPONSE_TIMEOUT_MS });
+    if (resultAtNewUrl.type === 'report') return { url: found.url, answer: resultAtNewUrl };
     const moved: ProbeFailure = { type: 'refused', reason: `it listens at ${found.url} now` };
     return { url, answer: moved };
   }
 
-  /** Lets nodes probe each other, and drops the results of earlier probes that are no longer needed. */
-  async #probePeers(questions: readonly PeerProbeRequest[], waitMs: number): Promise<readonly PeerProbe[]> {
-    const requests = questions.map(({ url, from, to }) => ({
+  /** Has nodes probe each other, and drops the results of earlier probes that are no longer needed. */
+  async #probePeers(probes: readonly PeerProbeRequest[], waitMs: number): Promise<readonly PeerProbe[]> {
+    const requests = probes.map(({ url, from, to }) => ({
       key: `${from} ${to}`,
       initial: undefined,
       send: async () => {
-        const answer = await this.#probe.fetchReportVia(url, to, { timeoutMs: ANSWER_TIMEOUT_MS });
+        const answer = await this.#probe.fetchReportVia(url, to, { timeoutMs: RESPONSE_TIMEOUT_MS });
         return answer === undefined ? undefined : { from, to, answer };
       },
     }));
     this.#peerProbes.retain(requests.map(({ key }) => key));
-    await this.#peerProbes.poll(requests, { waitMs, sinceMs: this.#lookMs });
+    await this.#peerProbes.poll(requests, { waitMs, sinceMs: this.#pollStartedMs });
     return this.#peerProbes.listLast().filter((probe) => probe !== undefined);
   }
 
-  /** Why nodes of a local cluster restart again and again. */
-  async #lastErrors(observation: Observation): Promise<ReadonlyMap<string, string>> {
+  /** Reads the last error of each local node that restarts repeatedly, by node id. */
+  async #readLastErrors(observation: Observation): Promise<ReadonlyMap<string, string>> {
     const nodes = this.#options.cluster?.nodes ?? [];
     const errors = new Map<string, string>();
-    for (const unsteady of listRestartingNodes(observation)) {
-      const node = nodes.find(({ id }) => id === unsteady.node.id);
+    for (const restarting of listRestartingNodes(observation)) {
+      const node = nodes.find(({ id }) => id === restarting.node.id);
       const error = node && (await readLastError(node));
       if (node !== undefined && error !== undefined) errors.set(node.id, error.reason);
     }
     return errors;
   }
 
-  #members(): readonly string[] {
-    const reports = this.#answers
+  #listMemberUrls(): readonly string[] {
+    const reports = this.#responses
       .listLast()
       .flatMap(({ answer }) => (answer.type === 'report' ? answer.report : []));
     const members = reports.flatMap(({ status }) => status.members);

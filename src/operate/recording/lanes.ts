@@ -1,17 +1,17 @@
 import type { ClusterOverview } from '../health/overview.ts';
 import type { Phase } from '../monitor/timeline/phase.ts';
-import type { Step } from '../monitor/timeline/steps.ts';
-import { type Lane, type Period, SILENT_END_MS, Timeline } from '../monitor/timeline/timeline.ts';
+import type { ThroughputStep } from '../monitor/timeline/steps.ts';
+import { type Lane, type Period, SILENCE_BEFORE_DOWN_MS, Timeline } from '../monitor/timeline/timeline.ts';
 
 /** What the nodes did from the first overview on, with what was known only later. */
 export function watched(
   intervalMs: number,
   overviews: readonly ClusterOverview[],
-): { readonly lanes: readonly Lane[]; readonly steps: readonly Step[] } {
+): { readonly lanes: readonly Lane[]; readonly steps: readonly ThroughputStep[] } {
   const timeline = new Timeline({ intervalMs });
   for (const overview of overviews) timeline.add(overview);
   const firstMs = overviews[0]?.atMs ?? 0;
-  const isWatched = ({ toMs }: Period | Step) => toMs > firstMs;
+  const isWatched = ({ toMs }: Period | ThroughputStep) => toMs > firstMs;
   const lanes = timeline.lanes.map((lane) => {
     const periods = lane.periods
       .filter(isWatched)
@@ -24,7 +24,8 @@ export function watched(
 function explained(periods: readonly Period[]): readonly Period[] {
   return periods.flatMap((period, i) => {
     const [before, next] = [periods[i - 1], periods[i + 1]];
-    const isBrief = ({ fromMs, toMs, phase }: Period) => phase === 'silent' && toMs - fromMs < SILENT_END_MS;
+    const isBrief = ({ fromMs, toMs, phase }: Period) =>
+      phase === 'silent' && toMs - fromMs < SILENCE_BEFORE_DOWN_MS;
     if (next !== undefined && isBrief(period) && isEnd(next.phase)) return [];
     return before !== undefined && isBrief(before) && isEnd(period.phase)
       ? [{ ...period, fromMs: before.fromMs }]

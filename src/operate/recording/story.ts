@@ -1,7 +1,7 @@
 import { pluralize } from '../../lib/text/counted.ts';
 import { describeWriteAvailability, getNodeLabel } from '../health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../health/overview.ts';
-import { phaseOf } from '../monitor/timeline/phase.ts';
+import { classifyPhase } from '../monitor/timeline/phase.ts';
 import type { Lane } from '../monitor/timeline/timeline.ts';
 import { type Change, changeWords, exactWords, failureWords, listed } from './failure-words.ts';
 import { type Away, type Failure, failuresIn, isAway } from './failures.ts';
@@ -93,7 +93,7 @@ function beginning(first: ClusterOverview): Moment {
 function ending(last: ClusterOverview): Moment {
   const { atMs, nodes } = last;
   const away = stateWords(last);
-  const behind = nodes.filter((node) => !isAway(phaseOf(node, last)) && isBehind(node));
+  const behind = nodes.filter((node) => !isAway(classifyPhase(node, last)) && isBehind(node));
   const run = `All ${pluralize(nodes.length, 'node')} run`;
   const state =
     behind.length > 0
@@ -129,7 +129,7 @@ function stateWords(overview: ClusterOverview): readonly string[] {
   return Object.entries(STATES).flatMap(([phase, [one, several]]) => {
     // Without a leader, no node has contact with one.
     if (phase === 'no-contact' && overview.leader === null) return [];
-    const names = overview.nodes.filter((node) => phaseOf(node, overview) === phase).map(getNodeLabel);
+    const names = overview.nodes.filter((node) => classifyPhase(node, overview) === phase).map(getNodeLabel);
     return names.length === 0 ? [] : [`${listed(names)} ${names.length === 1 ? one : several}.`];
   });
 }

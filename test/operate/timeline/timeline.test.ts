@@ -1,6 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../../../src/operate/health/overview.ts';
-import { lastMinuteOf, phaseCells, stepCells } from '../../../src/operate/monitor/timeline/cells.ts';
+import {
+  computeLastMinuteHistory,
+  computePhaseCells,
+  computeThroughputCells,
+} from '../../../src/operate/monitor/timeline/cells.ts';
 import type { Phase } from '../../../src/operate/monitor/timeline/phase.ts';
 import { Timeline } from '../../../src/operate/monitor/timeline/timeline.ts';
 import { HEALTHY } from '../../tui/overviews.ts';
@@ -162,7 +166,7 @@ describe('the writes', () => {
       at(3, { commits: 230, leader: '2', nodes }),
     );
     expect(timeline.steps.map(({ writesPerSecond }) => writesPerSecond)).toEqual([50, 0, 80]);
-    expect(lastMinuteOf(timeline, at(3)).writesPerSecond.slice(-4)).toEqual([null, 50, 0, 80]);
+    expect(computeLastMinuteHistory(timeline, at(3)).writesPerSecond.slice(-4)).toEqual([null, 50, 0, 80]);
   });
 
   it('begin with the minute that the nodes remember', () => {
@@ -181,8 +185,8 @@ it('shows the phase that matters most in each column, and the average of the wri
     at(4, { commits: 160, nodes: { node3: gone('stopped', 3) } }),
   );
   const grid = { toMs: START_MS + 4000, cellMs: 2000, count: 3 };
-  expect(phaseCells(timeline.lanes[2]?.periods ?? [], grid)).toEqual([undefined, 'follower', 'down']);
-  expect(stepCells(timeline.steps, grid).map(({ writesPerSecond }) => writesPerSecond)).toEqual([
+  expect(computePhaseCells(timeline.lanes[2]?.periods ?? [], grid)).toEqual([undefined, 'follower', 'down']);
+  expect(computeThroughputCells(timeline.steps, grid).map(({ writesPerSecond }) => writesPerSecond)).toEqual([
     null,
     20,
     60,

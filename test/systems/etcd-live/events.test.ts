@@ -3,7 +3,7 @@ import { collectEtcdEvents } from '../../../src/operate/etcd/events.ts';
 import { parsePrometheusText } from '../../../src/operate/etcd/metrics.ts';
 import { buildEtcdObservation } from '../../../src/operate/etcd/observation.ts';
 import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
-import { recalled } from '../../../src/operate/monitor/timeline/recalled.ts';
+import { reconstructPeriods } from '../../../src/operate/monitor/timeline/recalled.ts';
 
 /** One member that started at 1 s, and leads or does not. */
 function seenAt(atMs: number, leaderId: string | null) {
@@ -24,6 +24,6 @@ it('a new leader has its term, and no member has lost one because it started', (
     { atMs: 1_000, node: 'm1', type: 'started' },
   ]);
   const overview = buildEtcdOverview(now, { leaderForMs: 0, events }, () => 'etcdctl');
-  const periods = overview.nodes.flatMap((node) => recalled(node, overview));
+  const periods = overview.nodes.flatMap((node) => reconstructPeriods(node, overview));
   expect(periods.map(({ phase }) => phase)).not.toContain('no-contact');
 });

@@ -2,7 +2,11 @@ import { formatRecentTime } from '../../../lib/sys/time-text.ts';
 import { formatCount, formatDuration } from '../../../lib/text/format.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
-import { type Grid, phaseCells, stepCells } from '../../../operate/monitor/timeline/cells.ts';
+import {
+  computePhaseCells,
+  computeThroughputCells,
+  type TimeGrid,
+} from '../../../operate/monitor/timeline/cells.ts';
 import type { Phase } from '../../../operate/monitor/timeline/phase.ts';
 import type { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import { cutLine, fittedLine, type Line, type Span, type Style, selected, span } from '../screen/line.ts';
@@ -62,10 +66,10 @@ export function laneLines(view: LanesView, { columns, rows, barRows }: LanesRoom
     const periods = timeline.lanes.find(({ url, id }) =>
       node.id === null ? url === node.url : id === node.id,
     )?.periods;
-    return { node, phases: phaseCells(periods ?? [], grid) };
+    return { node, phases: computePhaseCells(periods ?? [], grid) };
   });
   const left = rows - 1 - lanes.length;
-  const steps = stepCells(timeline.steps, grid);
+  const steps = computeThroughputCells(timeline.steps, grid);
   const { writesPerSecond, commitP99Ms } = overview.history;
   const chart = (label: string, value: string, values: readonly (number | null)[]) =>
     sparkline(values, { columns: cells, rows: barRows }).map((bars, i): Line => {
@@ -155,7 +159,7 @@ function gridOf(
   overview: ClusterOverview,
   timeline: Watched,
   { count: cells, zoom }: { readonly count: number; readonly zoom: number },
-): Grid {
+): TimeGrid {
   const { atMs } = overview;
   const at = withinLengths(fittingLength(overview, timeline, cells) + zoom);
   const cellMs = (COLUMN_SECONDS[at] ?? 1) * 1000;
@@ -178,7 +182,7 @@ function lane(phases: readonly (Phase | undefined)[]): readonly Span[] {
 
 /** How long a column is, or `head`, and the times of the first and the last one. */
 function axis(
-  { toMs, cellMs, count: cells }: Grid,
+  { toMs, cellMs, count: cells }: TimeGrid,
   { atMs }: ClusterOverview,
   { headWidth, head }: { readonly headWidth: number; readonly head: string | undefined },
 ): Line {

@@ -9,7 +9,7 @@ import {
 import { parseStopReason } from '../../../lib/text/legacy-messages.ts';
 import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
-import { phaseSince } from '../../../operate/monitor/timeline/phase.ts';
+import { findPhaseStart } from '../../../operate/monitor/timeline/phase.ts';
 import { EMPTY_LINE, fittedLine, type Line, line, span } from '../screen/line.ts';
 import { wrapWords } from '../screen/width.ts';
 import { eventLines } from './event-lines.ts';
@@ -63,7 +63,7 @@ function goneLines(
 ): readonly Line[] {
   if (node.state === 'running') return [];
   const { atMs } = overview;
-  const sinceMs = phaseSince(node, overview);
+  const sinceMs = findPhaseStart(node, overview);
   const time =
     sinceMs === null
       ? 'It has not answered since this command began.'

@@ -1,27 +1,32 @@
+// Resamples a timeline onto a grid of equally long cells, such as the columns of a chart.
+
 import { SECOND_MS } from '../../../lib/time.ts';
 import type { ClusterOverview } from '../../health/overview.ts';
 import type { Phase } from './phase.ts';
-import type { Step } from './steps.ts';
+import type { ThroughputStep } from './steps.ts';
 import type { Period, Timeline } from './timeline.ts';
 
-/** A time until `toMs`, in `count` equal parts. */
-export interface Grid {
+/** `count` consecutive cells of `cellMs` each, ending at `toMs`. */
+export interface TimeGrid {
   readonly toMs: number;
   readonly cellMs: number;
   readonly count: number;
 }
 
-/** The writes and their latency in one part of a grid; null if unknown. */
-export type StepCell = Pick<Step, 'writesPerSecond' | 'commitP99Ms'>;
+/** The write rate and commit latency in one cell. Each is null if unknown. */
+export type ThroughputCell = Pick<ThroughputStep, 'writesPerSecond' | 'commitP99Ms'>;
 
-/** The average of the writes and the highest latency in each part. */
-export function stepCells(steps: readonly Step[], grid: Grid): readonly StepCell[] {
+/** Returns the average write rate and the highest latency in each cell. */
+export function computeThroughputCells(
+  steps: readonly ThroughputStep[],
+  grid: TimeGrid,
+): readonly ThroughputCell[] {
   const writes = Array.from({ length: grid.count }, () => 0);
   const knownMs = Array.from({ length: grid.count }, () => 0);
   const latencies = Array.from({ length: grid.count }, (): number | null => null);
-  for (const step of since(steps, grid)) {
+  for (const step of dropBeforeGrid(steps, grid)) {
     const { writesPerSecond, commitP99Ms } = step;
-    for (const { cell, ms } of shares(step, grid)) {
+    for (const { cell, ms } of splitAcrossCells(step, grid)) {
       if (commitP99Ms !== null) latencies[cell] = Math.max(commitP99Ms, latencies[cell] ?? 0);
       if (writesPerSecond === null) continue;
       writes[cell] = (writes[cell] ?? 0) + writesPerSecond * ms;
@@ -34,8 +39,8 @@ export function stepCells(steps: readonly Step[], grid: Grid): readonly StepCell
   }));
 }
 
-/** From the one that matters most to the one that matters least. */
-const BY_WEIGHT: readonly Phase[] = [
+/** The phases, from most to least important to show. */
+const PHASES_BY_SEVERITY: readonly Phase[] = [
   'down',
   'paused',
   'silent',
@@ -46,34 +51,37 @@ const BY_WEIGHT: readonly Phase[] = [
 ];
 
 /**
- * What a node did in each part. Periods begin and end at the nearest border, but each has a part: of several, the one that
- * matters most gets it, so that a short failure is not lost in a long time.
+ * Returns a node's phase in each cell. Periods are rounded to cell boundaries, but each covers at least one cell. If
+ * several share a cell, the most severe wins, so that a short failure stays visible on a long timeline.
  */
-export function phaseCells(periods: readonly Period[], grid: Grid): readonly (Phase | undefined)[] {
+export function computePhaseCells(
+  periods: readonly Period[],
+  grid: TimeGrid,
+): readonly (Phase | undefined)[] {
   const { toMs, cellMs, count } = grid;
   const cells = Array.from({ length: count }, (): Phase | undefined => undefined);
-  const weight = (phase: Phase | undefined) =>
-    phase === undefined ? BY_WEIGHT.length : BY_WEIGHT.indexOf(phase);
-  const place = (ms: number) => count - (toMs - ms) / cellMs;
-  for (const { phase, ...period } of since(periods, grid)) {
-    const [from, to] = [place(period.fromMs), place(period.toMs)];
+  const getRank = (phase: Phase | undefined) =>
+    phase === undefined ? PHASES_BY_SEVERITY.length : PHASES_BY_SEVERITY.indexOf(phase);
+  const toCellPosition = (ms: number) => count - (toMs - ms) / cellMs;
+  for (const { phase, ...period } of dropBeforeGrid(periods, grid)) {
+    const [from, to] = [toCellPosition(period.fromMs), toCellPosition(period.toMs)];
     const isShort = Math.round(from) === Math.round(to);
     const first = isShort ? Math.floor((from + to) / 2) : Math.round(from);
     const end = isShort ? first + 1 : Math.round(to);
     for (let cell = Math.max(0, first); cell < Math.min(end, count); cell++)
-      if (weight(phase) < weight(cells[cell])) cells[cell] = phase;
+      if (getRank(phase) < getRank(cells[cell])) cells[cell] = phase;
   }
   return cells;
 }
 
-const SECONDS = 60;
+const HISTORY_SECONDS = 60;
 
-/** One value for each of the last 60 seconds. */
-export function lastMinuteOf(
+/** Returns the write rate and latency for each of the last 60 seconds. */
+export function computeLastMinuteHistory(
   { steps }: Timeline,
   { atMs }: Pick<ClusterOverview, 'atMs'>,
 ): ClusterOverview['history'] {
-  const cells = stepCells(steps, { toMs: atMs, cellMs: SECOND_MS, count: SECONDS });
+  const cells = computeThroughputCells(steps, { toMs: atMs, cellMs: SECOND_MS, count: HISTORY_SECONDS });
   return {
     writesPerSecond: cells.map(({ writesPerSecond }) =>
       writesPerSecond === null ? null : Math.round(writesPerSecond),
@@ -87,16 +95,19 @@ interface Span {
   readonly toMs: number;
 }
 
-/** The last ones, which reach into the grid. */
-function since<S extends Span>(spans: readonly S[], { toMs, cellMs, count }: Grid): readonly S[] {
+/** Drops the spans that end before the grid starts. */
+function dropBeforeGrid<S extends Span>(
+  spans: readonly S[],
+  { toMs, cellMs, count }: TimeGrid,
+): readonly S[] {
   const beginMs = toMs - cellMs * count;
   return spans.slice(spans.findLastIndex((span) => span.toMs <= beginMs) + 1);
 }
 
-/** The parts that a time touches, and for how long. */
-function* shares(
+/** Yields each cell that a span overlaps, with the length of the overlap. */
+function* splitAcrossCells(
   { fromMs, toMs }: Span,
-  { toMs: endMs, cellMs, count }: Grid,
+  { toMs: endMs, cellMs, count }: TimeGrid,
 ): Generator<{ readonly cell: number; readonly ms: number }> {
   const beginMs = endMs - cellMs * count;
   const last = Math.min(count, Math.ceil((toMs - beginMs) / cellMs));

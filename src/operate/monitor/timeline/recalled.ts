@@ -1,10 +1,13 @@
 import { getNodeLabel } from '../../health/describe-overview.ts';
 import { listLeaderships } from '../../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../../health/overview.ts';
-import { isAnswering, type Period, type Phase, phaseOf, phaseSince } from './phase.ts';
+import { classifyPhase, findPhaseStart, isResponsivePhase, type Phase, type PhasePeriod } from './phase.ts';
 
-/** What counts first at a time about which there are several signs: a leader whose process was paused did not lead. */
-const BY_WEIGHT: readonly Phase[] = [
+/**
+ * Decides which phase wins if candidate periods overlap. For example, a leader whose process was paused was not
+ * leading.
+ */
+const PHASES_BY_PRECEDENCE: readonly Phase[] = [
   'down',
   'starting',
   'paused',
@@ -14,55 +17,69 @@ const BY_WEIGHT: readonly Phase[] = [
   'follower',
 ];
 
-/** What the nodes tell about the past of one, after `afterMs`, the oldest first. Times of which they tell nothing are left out. */
-export function recalled(node: NodeOverview, overview: ClusterOverview, afterMs = 0): readonly Period[] {
+/**
+ * Reconstructs a node's periods after `afterMs` from the events in one overview, oldest first. Times without any
+ * evidence are left out.
+ */
+export function reconstructPeriods(
+  node: NodeOverview,
+  overview: ClusterOverview,
+  afterMs = 0,
+): readonly PhasePeriod[] {
   const { atMs } = overview;
-  const phase = phaseOf(node, overview);
-  const signs = [...signsOf(node, overview)]
-    .map((sign) => ({ ...sign, fromMs: Math.max(sign.fromMs, afterMs), toMs: Math.min(sign.toMs, atMs) }))
+  const phase = classifyPhase(node, overview);
+  const candidates = [...listCandidatePeriods(node, overview)]
+    .map((candidate) => ({
+      ...candidate,
+      fromMs: Math.max(candidate.fromMs, afterMs),
+      toMs: Math.min(candidate.toMs, atMs),
+    }))
     .filter(({ fromMs, toMs }) => fromMs < toMs)
-    .sort((a, b) => BY_WEIGHT.indexOf(a.phase) - BY_WEIGHT.indexOf(b.phase));
-  const borders = [...new Set(signs.flatMap(({ fromMs, toMs }) => [fromMs, toMs]))].sort((a, b) => a - b);
-  const periods: Period[] = [];
-  for (const [i, toMs] of borders.entries()) {
-    const fromMs = borders[i - 1] ?? toMs;
-    const sign = signs.find((each) => each.fromMs <= fromMs && each.toMs >= toMs);
-    if (sign === undefined || fromMs === toMs) continue;
+    .sort((a, b) => PHASES_BY_PRECEDENCE.indexOf(a.phase) - PHASES_BY_PRECEDENCE.indexOf(b.phase));
+  const boundaries = [...new Set(candidates.flatMap(({ fromMs, toMs }) => [fromMs, toMs]))].sort(
+    (a, b) => a - b,
+  );
+  const periods: PhasePeriod[] = [];
+  for (const [i, toMs] of boundaries.entries()) {
+    const fromMs = boundaries[i - 1] ?? toMs;
+    const candidate = candidates.find((each) => each.fromMs <= fromMs && each.toMs >= toMs);
+    if (candidate === undefined || fromMs === toMs) continue;
     const last = periods.at(-1);
-    if (last?.toMs === fromMs && last.phase === sign.phase && last.term === sign.term)
+    if (last?.toMs === fromMs && last.phase === candidate.phase && last.term === candidate.term)
       periods[periods.length - 1] = { ...last, toMs };
-    else periods.push({ ...sign, fromMs, toMs });
+    else periods.push({ ...candidate, fromMs, toMs });
   }
   const last = periods.at(-1);
   if (last?.toMs === atMs && last.phase === phase) return periods;
   return [...periods, { fromMs: atMs, toMs: atMs, phase, term: node.term }];
 }
 
-/** They may overlap. */
-function* signsOf(node: NodeOverview, overview: ClusterOverview): Generator<Period> {
+/** Yields every period that the overview implies for a node. The periods may overlap. */
+function* listCandidatePeriods(node: NodeOverview, overview: ClusterOverview): Generator<PhasePeriod> {
   const { atMs, leaderForMs, events } = overview;
   const name = getNodeLabel(node);
-  const phase = phaseOf(node, overview);
-  const reigns = listLeaderships(overview);
-  for (const { node: leader, ...reign } of reigns) if (leader === name) yield { ...reign, phase: 'leader' };
+  const phase = classifyPhase(node, overview);
+  const leaderPeriods = listLeaderships(overview);
+  for (const { node: leader, ...leaderPeriod } of leaderPeriods)
+    if (leader === name) yield { ...leaderPeriod, phase: 'leader' };
   if (phase !== 'follower')
-    yield { fromMs: phaseSince(node, overview) ?? atMs, toMs: atMs, phase, term: node.term };
-  // What a node has seen itself is known only while it answers.
-  if (!isAnswering(phase)) return;
-  const own = events.filter((event) => event.node === name);
-  const startedMs = own.find(({ type }) => type === 'started')?.atMs ?? 0;
+    yield { fromMs: findPhaseStart(node, overview) ?? atMs, toMs: atMs, phase, term: node.term };
+  // A node's own events are available only while it responds.
+  if (!isResponsivePhase(phase)) return;
+  const nodeEvents = events.filter((event) => event.node === name);
+  const startedMs = nodeEvents.find(({ type }) => type === 'started')?.atMs ?? 0;
   const ledSinceMs = leaderForMs === null ? atMs : atMs - leaderForMs;
-  for (const { fromMs, toMs } of [...reigns, { fromMs: ledSinceMs, toMs: atMs }])
+  for (const { fromMs, toMs } of [...leaderPeriods, { fromMs: ledSinceMs, toMs: atMs }])
     yield { fromMs: Math.max(fromMs, startedMs), toMs, phase: 'follower', term: null };
-  for (const event of own) {
-    // Recordings of earlier releases do not tell when a node found the next leader.
-    const foundMs = reigns.find(({ fromMs }) => fromMs >= event.atMs)?.fromMs ?? atMs;
-    yield* absencesBy({ leaderlessMs: foundMs - event.atMs, ...event });
+  for (const event of nodeEvents) {
+    // Recordings from earlier releases lack `leaderlessMs`, so estimate it from the next election.
+    const leaderFoundMs = leaderPeriods.find(({ fromMs }) => fromMs >= event.atMs)?.fromMs ?? atMs;
+    yield* inferAbsences({ leaderlessMs: leaderFoundMs - event.atMs, ...event });
   }
 }
 
-/** When a node did not take part, by one of its events. */
-function* absencesBy(event: ClusterEvent): Generator<Period> {
+/** Yields the periods in which a node was out of service, according to one of its events. */
+function* inferAbsences(event: ClusterEvent): Generator<PhasePeriod> {
   const { atMs, type, term, awayMs = 0, pausedMs = 0, leaderlessMs = 0 } = event;
   if (awayMs > 0) yield { fromMs: atMs - awayMs, toMs: atMs, phase: 'silent', term: null };
   if (pausedMs > 0) yield { fromMs: atMs - pausedMs, toMs: atMs, phase: 'paused', term: null };

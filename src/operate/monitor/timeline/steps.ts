@@ -1,25 +1,25 @@
-/** What the cluster did between two overviews. */
-export interface Step {
+/** The cluster's write rate and commit latency between two overviews. */
+export interface ThroughputStep {
   readonly fromMs: number;
   readonly toMs: number;
-  /** From the commit index, which outlives each leader; null if no node told it. */
+  /** Derived from the commit index, which survives leader changes. Null if no node reported it. */
   readonly writesPerSecond: number | null;
   readonly commitP99Ms: number | null;
 }
 
-/** The steps with the older half in half as many: the older the time, the longer its steps. */
-export function coarser(steps: readonly Step[]): Step[] {
+/** Merges the older half of the steps in pairs, so that resolution decreases with age. */
+export function downsampleSteps(steps: readonly ThroughputStep[]): ThroughputStep[] {
   const half = Math.floor(steps.length / 2);
-  const older: Step[] = [];
+  const older: ThroughputStep[] = [];
   for (let i = 0; i < half; i += 2) {
     const [a, b] = [steps[i], steps[i + 1]];
-    if (a !== undefined) older.push(b === undefined ? a : joined(a, b));
+    if (a !== undefined) older.push(b === undefined ? a : mergeSteps(a, b));
   }
   return [...older, ...steps.slice(2 * Math.ceil(half / 2))];
 }
 
-/** A time between them that nobody watched is so long ago that it does not matter. */
-function joined(a: Step, b: Step): Step {
+/** Merges two consecutive steps. Any unobserved gap between them is ignored, because it is too old to matter. */
+function mergeSteps(a: ThroughputStep, b: ThroughputStep): ThroughputStep {
   const [aMs, bMs] = [a.toMs - a.fromMs, b.toMs - b.fromMs];
   return {
     fromMs: a.fromMs,

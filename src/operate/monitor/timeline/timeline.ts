@@ -1,50 +1,53 @@
 import { SECOND_MS } from '../../../lib/time.ts';
 import type { ClusterOverview, NodeOverview } from '../../health/overview.ts';
-import { isAnswering, type Period, phaseOf, phaseSince } from './phase.ts';
-import { recalled } from './recalled.ts';
-import { coarser, type Step } from './steps.ts';
+import { classifyPhase, findPhaseStart, isResponsivePhase, type PhasePeriod } from './phase.ts';
+import { reconstructPeriods } from './recalled.ts';
+import { downsampleSteps, type ThroughputStep } from './steps.ts';
 
-export type { Period } from './phase.ts';
+export type { PhasePeriod as Period } from './phase.ts';
 
-/** The past of one node, the oldest period first. Nothing is known about times without a period. */
+/** One node's row in the timeline: its periods, oldest first. Nothing is known about times without a period. */
 export interface Lane {
   readonly url: string;
   readonly id: string | null;
   readonly name: string;
-  readonly periods: readonly Period[];
+  readonly periods: readonly PhasePeriod[];
 }
 
-/** Longer pauses between two overviews, in times of the usual one, were not watched. */
-const MISSED_INTERVALS = 5;
+/** A gap between two overviews counts as unobserved if it is longer than this many polling intervals. */
+const MISSED_INTERVALS_MAX = 5;
 
-/** These limits keep a few megabytes, however long one watches. */
+/** These limits keep a timeline within a few megabytes, however long the cluster is watched. */
 const STEPS_MAX = 10_000;
 const PERIODS_MAX = 5_000;
 
-/** A node that is down after a shorter silence was down from its beginning. */
-export const SILENT_END_MS = 3_000;
+/** If a node is found down after being unresponsive for less than this, it counts as down for that entire time. */
+export const SILENCE_BEFORE_DOWN_MS = 3_000;
 
-const RESTORED_MS = 10_000;
+const COMMIT_REGRESSION_MS_MAX = 10_000;
 
-/** A commit index, and when a node told it. */
-interface Commit {
+/** A commit index, and the time at which a node reported it. */
+interface CommitSample {
   readonly index: number;
   readonly atMs: number;
 }
 
-/** What was seen of a cluster, from one overview to the next, and what the nodes tell about the time before. */
+/**
+ * The history of a cluster: a lane of phases for each node, and the write throughput. It is built from successive
+ * overviews, and from what the nodes report about the time before.
+ */
 export class Timeline {
   readonly #intervalMs: number;
-  #lanes: readonly (Lane & { readonly periods: Period[] })[] = [];
-  #steps: Step[] = [];
+  #lanes: readonly (Lane & { readonly periods: PhasePeriod[] })[] = [];
+  #steps: ThroughputStep[] = [];
   #firstMs: number | undefined;
   #lastMs = Number.NEGATIVE_INFINITY;
-  /** The highest that any node has told, and when it was last as high. */
-  #commit: Commit | undefined;
-  #highestMs = 0;
+  /** The highest commit index that any node has reported, with the time of the latest report. */
+  #commit: CommitSample | undefined;
+  #highestCommitSeenMs = 0;
 
   constructor({ intervalMs }: { readonly intervalMs: number }) {
-    // A node that is slow to answer delays an overview by more than a short interval.
+    // Allow at least a second: a slow node can delay an overview by more than a short interval.
     this.#intervalMs = Math.max(intervalMs, SECOND_MS);
   }
 
@@ -52,11 +55,11 @@ export class Timeline {
     return this.#lanes;
   }
 
-  get steps(): readonly Step[] {
+  get steps(): readonly ThroughputStep[] {
     return this.#steps;
   }
 
-  /** The time of the first overview. What was before is known from the nodes. */
+  /** The time of the first overview. Anything earlier is reconstructed from the nodes' reports. */
   get firstMs(): number | undefined {
     return this.#firstMs;
   }
@@ -64,36 +67,43 @@ export class Timeline {
   add(overview: ClusterOverview): void {
     const { atMs, nodes } = overview;
     const lastMs = this.#lastMs;
-    // The clock of this machine may have been set back.
-    const isWatched = atMs >= lastMs && atMs - lastMs <= MISSED_INTERVALS * this.#intervalMs;
+    // `atMs` can be earlier than `lastMs` if this host's clock was set back.
+    const isContinuous = atMs >= lastMs && atMs - lastMs <= MISSED_INTERVALS_MAX * this.#intervalMs;
     for (const node of nodes) {
-      const { periods } = this.#laneOf(node);
-      if (isWatched) extend(periods, node, overview, lastMs);
-      else periods.push(...recalled(node, overview, periods.at(-1)?.toMs));
+      const { periods } = this.#upsertLane(node);
+      if (isContinuous) extendPeriods(periods, node, overview, lastMs);
+      else periods.push(...reconstructPeriods(node, overview, periods.at(-1)?.toMs));
       if (periods.length > PERIODS_MAX) periods.splice(0, PERIODS_MAX / 10);
     }
-    const commit = highestCommit(overview);
-    if (!isWatched) this.#steps.push(...recalledSteps(overview, lastMs));
-    else if (atMs > lastMs) this.#steps.push(this.#stepTo(overview, commit));
-    if (this.#steps.length > STEPS_MAX) this.#steps = coarser(this.#steps);
-    if (commit !== undefined) this.#keep(commit);
+    const commit = findHighestCommitSample(overview);
+    if (!isContinuous) this.#steps.push(...reconstructSteps(overview, lastMs));
+    else if (atMs > lastMs) this.#steps.push(this.#buildStep(overview, commit));
+    if (this.#steps.length > STEPS_MAX) this.#steps = downsampleSteps(this.#steps);
+    if (commit !== undefined) this.#recordCommit(commit);
     this.#firstMs ??= atMs;
     this.#lastMs = atMs;
   }
 
-  /** The next leader may know of a commit a moment later. After a longer time, a backup was restored. */
-  #keep(commit: Commit): void {
+  /**
+   * Records a commit index. A lower one is ignored at first, because a new leader may learn of a commit a little
+   * late. If it stays lower, a backup was restored.
+   */
+  #recordCommit(commit: CommitSample): void {
     const highest = this.#commit?.index ?? 0;
-    const isHighest = commit.index >= highest || commit.atMs - this.#highestMs > RESTORED_MS;
-    if (isHighest) this.#highestMs = commit.atMs;
+    const isHighest =
+      commit.index >= highest || commit.atMs - this.#highestCommitSeenMs > COMMIT_REGRESSION_MS_MAX;
+    if (isHighest) this.#highestCommitSeenMs = commit.atMs;
     this.#commit = isHighest ? commit : { ...commit, index: highest };
   }
 
-  /** A node keeps its lane when it moves to another address. */
-  #laneOf(node: NodeOverview): { readonly periods: Period[] } {
+  /**
+   * Finds or creates a node's lane. Matches by id if possible, so that a node keeps its lane when its address
+   * changes.
+   */
+  #upsertLane(node: NodeOverview): { readonly periods: PhasePeriod[] } {
     const { url, id } = node;
-    const isIts = (lane: Lane) => (id === null || lane.id === null ? lane.url === url : lane.id === id);
-    const before = this.#lanes.find(isIts);
+    const isNodeLane = (lane: Lane) => (id === null || lane.id === null ? lane.url === url : lane.id === id);
+    const before = this.#lanes.find(isNodeLane);
     const periods = before?.periods ?? [];
     const lane = { url, id: id ?? before?.id ?? null, name: node.name ?? before?.name ?? url, periods };
     this.#lanes =
@@ -103,10 +113,10 @@ export class Timeline {
     return lane;
   }
 
-  #stepTo({ atMs, history }: ClusterOverview, commit: Commit | undefined): Step {
+  #buildStep({ atMs, history }: ClusterOverview, commit: CommitSample | undefined): ThroughputStep {
     const fromMs = this.#lastMs;
     const before = this.#commit;
-    // The answers are older than the overview, by a time that changes when a node is slow to answer.
+    // Use the times of the responses, not of the overviews: the delay between them varies when a node is slow.
     const seconds = ((commit?.atMs ?? 0) - (before?.atMs ?? 0)) / SECOND_MS;
     const isKnown = commit !== undefined && before !== undefined && seconds > 0;
     const latencies = history.commitP99Ms
@@ -121,26 +131,38 @@ export class Timeline {
   }
 }
 
-/** Adds what a node does now. It has begun after the overview at `lastMs`. */
-function extend(periods: Period[], node: NodeOverview, overview: ClusterOverview, lastMs: number): void {
+/**
+ * Records a node's current phase, by extending its last period or starting a new one. `lastMs` is the time of the
+ * previous overview.
+ */
+function extendPeriods(
+  periods: PhasePeriod[],
+  node: NodeOverview,
+  overview: ClusterOverview,
+  lastMs: number,
+): void {
   const { atMs } = overview;
   const { term } = node;
-  const phase = phaseOf(node, overview);
+  const phase = classifyPhase(node, overview);
   const last = periods.at(-1);
   if (last?.toMs === lastMs && last.phase === phase && (phase !== 'leader' || last.term === term)) {
     periods[periods.length - 1] = { ...last, term: term ?? last.term, toMs: atMs };
     return;
   }
-  const sinceMs = Math.min(phaseSince(node, overview) ?? lastMs, atMs);
-  // Silence is noticed late. Until then, the last answers counted.
-  const earliestMs = isAnswering(phase)
+  const sinceMs = Math.min(findPhaseStart(node, overview) ?? lastMs, atMs);
+  // Unresponsiveness is detected late, so it may replace periods that were based on the node's last responses.
+  const earliestMs = isResponsivePhase(phase)
     ? lastMs
-    : (periods.findLast((period) => !isAnswering(period.phase))?.toMs ?? 0);
+    : (periods.findLast((period) => !isResponsivePhase(period.phase))?.toMs ?? 0);
   const fromMs = Math.max(sinceMs, earliestMs);
   while ((periods.at(-1)?.fromMs ?? Number.NEGATIVE_INFINITY) >= fromMs) periods.pop();
   const before = periods.at(-1);
-  // A connection of a process that ends is silent at first.
-  if (before?.phase === 'silent' && phase === 'down' && before.toMs - before.fromMs < SILENT_END_MS) {
+  // A process that exits first looks unresponsive, so count a brief silence as part of the downtime.
+  if (
+    before?.phase === 'silent' &&
+    phase === 'down' &&
+    before.toMs - before.fromMs < SILENCE_BEFORE_DOWN_MS
+  ) {
     periods[periods.length - 1] = { ...before, phase, toMs: atMs };
     return;
   }
@@ -149,8 +171,8 @@ function extend(periods: Period[], node: NodeOverview, overview: ClusterOverview
   periods.push({ fromMs, toMs: atMs, phase, term });
 }
 
-/** The seconds that the nodes remember, after `afterMs`. */
-function recalledSteps({ atMs, history }: ClusterOverview, afterMs: number): readonly Step[] {
+/** Builds one step for each second of history that the nodes report after `afterMs`. */
+function reconstructSteps({ atMs, history }: ClusterOverview, afterMs: number): readonly ThroughputStep[] {
   const { writesPerSecond, commitP99Ms } = history;
   return writesPerSecond.flatMap((writes, i) => {
     const toMs = atMs - (writesPerSecond.length - 1 - i) * SECOND_MS;
@@ -160,7 +182,7 @@ function recalledSteps({ atMs, history }: ClusterOverview, afterMs: number): rea
   });
 }
 
-function highestCommit({ nodes, atMs }: ClusterOverview): Commit | undefined {
+function findHighestCommitSample({ nodes, atMs }: ClusterOverview): CommitSample | undefined {
   const known = nodes.flatMap(({ commitIndex, answeredAtMs }) =>
     commitIndex === null ? [] : [{ index: commitIndex, atMs: answeredAtMs ?? atMs }],
   );

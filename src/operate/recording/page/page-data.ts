@@ -1,7 +1,7 @@
 import { SECOND_MS } from '../../../lib/time.ts';
 import type { ClusterOverview } from '../../health/overview.ts';
 import type { Phase } from '../../monitor/timeline/phase.ts';
-import type { Step } from '../../monitor/timeline/steps.ts';
+import type { ThroughputStep } from '../../monitor/timeline/steps.ts';
 import type { RecordingHeader } from '../format.ts';
 import { headlineOf } from '../headline.ts';
 import { interruptionsIn, type Span } from '../interruptions.ts';
@@ -103,7 +103,7 @@ function remarkOn({ problems }: ClusterOverview): string {
 }
 
 /** If no node answered in a step, the next one has the average of both. */
-function writesIn(steps: readonly Step[]): PageData['writes'] {
+function writesIn(steps: readonly ThroughputStep[]): PageData['writes'] {
   let next: number | null = null;
   return steps
     .toReversed()
