@@ -14,7 +14,7 @@ import { formatJsonLine } from '../lib/text/json-line.ts';
 import { toFoundCluster } from '../operate/found-cluster.ts';
 import { requireCluster } from '../operate/local/cluster-file.ts';
 import { watchCluster } from '../operate/monitor/watch-cluster.ts';
-import { type Fault, withFaults } from '../operate/recording/with-faults.ts';
+import { type InjectedFault, withFaultEvents } from '../operate/recording/with-faults.ts';
 import { Chaos, type ChaosReport } from '../testing/chaos/chaos.ts';
 import { healthyCluster } from '../testing/chaos/healthy-cluster.ts';
 
@@ -67,7 +67,7 @@ Ctrl-C ends the faults early.`;
     const durationMs = flags.duration ?? DURATION_MS;
     const stop = new AbortController();
     const recorder = new Recorder({ record: flags.record }, headerNow(RECORDED_MS));
-    const faults: Fault[] = [];
+    const faults: InjectedFault[] = [];
     const area = process.stderr.isTTY && !this.jsonEnabled() ? new LiveArea(process.stderr) : undefined;
     const chaos = new Chaos({
       cluster,
@@ -101,7 +101,7 @@ Ctrl-C ends the faults early.`;
     const over = new AbortController();
     const watch = async () => {
       const seen = watchCluster({ ...toFoundCluster(cluster), intervalMs: RECORDED_MS, signal: over.signal });
-      for await (const overview of seen) recorder.add(withFaults(overview, faults));
+      for await (const overview of seen) recorder.add(withFaultEvents(overview, faults));
     };
     const watching = flags.record === undefined ? undefined : recorder.during(watch);
     // The nodes are repaired first, whatever happens to the recording.

@@ -5,8 +5,8 @@ import { chromium } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
 import { buildOverview } from '../../src/operate/health/build-overview.ts';
 import { buildObservation } from '../../src/operate/health/observation.ts';
-import { pageOf } from '../../src/operate/recording/page/page.ts';
-import { pageDataOf } from '../../src/operate/recording/page/page-data.ts';
+import { renderRecordingPage } from '../../src/operate/recording/page/page.ts';
+import { buildPageData } from '../../src/operate/recording/page/page-data.ts';
 import { threeNodes } from '../operate/health/reports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -31,7 +31,7 @@ it('the page of a recording explains itself in a browser, with names as text and
   const executablePath = folders.map((folder) => join(folder, 'chromium')).find(existsSync);
   if (executablePath === undefined) return skip('there is no chromium on the PATH');
   const file = join(temporaryDirectory(), 'page.html');
-  writeFileSync(file, pageOf(pageDataOf(HEADER, overviews())));
+  writeFileSync(file, renderRecordingPage(buildPageData(HEADER, overviews())));
   const browser = await chromium.launch({ executablePath, args: ['--disable-gpu', '--no-first-run'] });
   onTestFinished(() => browser.close());
   const page = await browser.newPage({ viewport: { width: 360, height: 740 } });

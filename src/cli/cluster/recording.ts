@@ -9,8 +9,8 @@ import { VERSION } from '../../node/version.ts';
 import type { ClusterOverview } from '../../operate/health/overview.ts';
 import type { RecordingHeader } from '../../operate/recording/format.ts';
 import { OverviewDecoder, OverviewEncoder } from '../../operate/recording/format.ts';
-import { pageOf } from '../../operate/recording/page/page.ts';
-import { pageDataOf } from '../../operate/recording/page/page-data.ts';
+import { renderRecordingPage } from '../../operate/recording/page/page.ts';
+import { buildPageData } from '../../operate/recording/page/page-data.ts';
 import { RecordingWriter } from '../../operate/recording/write-recording.ts';
 import { STREAM, usage } from '../flags/values.ts';
 import { writeNewFile } from '../io/new-file.ts';
@@ -39,7 +39,7 @@ export async function writePage(
   header: RecordingHeader,
   overviews: readonly ClusterOverview[],
 ): Promise<void> {
-  await writeNewFile(file, [pageOf(pageDataOf(header, overviews))]);
+  await writeNewFile(file, [renderRecordingPage(buildPageData(header, overviews))]);
 }
 
 /** Writes what a command sees to the files that the user has named, if any. */
@@ -86,7 +86,7 @@ export class Recorder {
   add(overview: ClusterOverview): void {
     if (this.#isOver) return;
     this.#writer?.add(overview);
-    if (this.#files.html !== undefined) this.#lines.push(Buffer.from(this.#encoder.line(overview)));
+    if (this.#files.html !== undefined) this.#lines.push(Buffer.from(this.#encoder.encode(overview)));
     this.#firstMs ??= overview.atMs;
     this.#lastMs = overview.atMs;
     this.#count++;
@@ -104,9 +104,9 @@ export class Recorder {
 
   #page(): string {
     const decoder = new OverviewDecoder();
-    const overviews = this.#lines.flatMap((line) => decoder.overview(tryParseJsonBytes(line)) ?? []);
+    const overviews = this.#lines.flatMap((line) => decoder.decode(tryParseJsonBytes(line)) ?? []);
     if (overviews.length === 0)
       throw new RaftError('unreachable', 'There is no page: no node has answered yet.');
-    return pageOf(pageDataOf(this.#header, overviews));
+    return renderRecordingPage(buildPageData(this.#header, overviews));
   }
 }

@@ -3,7 +3,7 @@ import { VERSION } from '../../node/version.ts';
 import { buildOverview } from '../../operate/health/build-overview.ts';
 import { buildObservation, type ProbeResult } from '../../operate/health/observation.ts';
 import type { ClusterOverview } from '../../operate/health/overview.ts';
-import { withFaults } from '../../operate/recording/with-faults.ts';
+import { withFaultEvents } from '../../operate/recording/with-faults.ts';
 import { RecordingWriter } from '../../operate/recording/write-recording.ts';
 import { type SimNode, statusOf } from '../../testing/sim/node.ts';
 import { type SimulationOptions, type SimView, simulate, WATCH_MS } from '../../testing/sim/simulation.ts';
@@ -26,7 +26,7 @@ function overviewOf({ cluster: { isCut }, nodes, atMs, faults }: SimView): Clust
   );
   const known = nodes.map(({ id, address }) => ({ id, name: `node${id}`, url: address }));
   const answers = nodes.map((node) => answerOf(node, atMs));
-  return withFaults(
+  return withFaultEvents(
     buildOverview(buildObservation(answers, { known, userCuts }, atMs), { isLocal: false }),
     faults,
   );

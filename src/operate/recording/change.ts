@@ -1,35 +1,36 @@
-/** JSON as it is parsed. */
+/** A parsed JSON value. */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
 /**
- * What turns one document into another: for objects the keys that differ, for arrays of objects of the same length the
- * elements that differ by their places, else the new value. Undefined if that cannot say it, because a key is gone.
+ * Computes the delta that turns `before` into `after`. For objects, it holds the keys that differ. For equally long
+ * arrays of objects, it holds the elements that differ, keyed by index. Otherwise it is the new value. Returns
+ * undefined if no delta can express the change, as when a key was removed.
  */
-export function changeOf(before: Json, after: Json): Json | undefined {
+export function computeJsonDelta(before: Json, after: Json): Json | undefined {
   if (!isContainer(before) || !isContainer(after)) return after;
   const isList = Array.isArray(after);
   if (isList !== Array.isArray(before)) return undefined;
-  if (isList && !haveSamePlaces(before, after)) return after;
+  if (isList && !canDiffByIndex(before, after)) return after;
   const [old, entries] = [new Map(Object.entries(before)), Object.entries(after)];
-  const change: [string, Json][] = [];
+  const delta: [string, Json][] = [];
   for (const [key, value] of entries) {
     const earlier = old.get(key);
     old.delete(key);
-    if (earlier !== undefined && isSame(earlier, value)) continue;
-    const part = earlier === undefined ? value : changeOf(earlier, value);
+    if (earlier !== undefined && areJsonEqual(earlier, value)) continue;
+    const part = earlier === undefined ? value : computeJsonDelta(earlier, value);
     if (part === undefined) return isList ? after : undefined;
-    change.push([key, part]);
+    delta.push([key, part]);
   }
-  return old.size > 0 ? undefined : Object.fromEntries(change);
+  return old.size > 0 ? undefined : Object.fromEntries(delta);
 }
 
-/** The document after a change. It shares what has not changed. */
-export function changed(before: Json, change: Json): Json {
-  if (!isContainer(before) || !isContainer(change) || Array.isArray(change)) return change;
+/** Applies a delta from `computeJsonDelta`. The result shares its unchanged parts with `before`. */
+export function applyJsonDelta(before: Json, delta: Json): Json {
+  if (!isContainer(before) || !isContainer(delta) || Array.isArray(delta)) return delta;
   const old = new Map(Object.entries(before));
-  for (const [key, part] of Object.entries(change)) {
+  for (const [key, part] of Object.entries(delta)) {
     const earlier = old.get(key);
-    old.set(key, earlier === undefined ? part : changed(earlier, part));
+    old.set(key, earlier === undefined ? part : applyJsonDelta(earlier, part));
   }
   return Array.isArray(before) ? [...old.values()] : Object.fromEntries(old);
 }
@@ -38,8 +39,11 @@ function isContainer(value: Json): value is Exclude<Json, null | boolean | numbe
   return typeof value === 'object' && value !== null;
 }
 
-/** Lists of texts and numbers are short, and are repeated as a whole. */
-function haveSamePlaces(before: Json, after: Json): boolean {
+/**
+ * Whether both values are equally long arrays of objects. Arrays of strings and numbers are short, so they are
+ * replaced entirely.
+ */
+function canDiffByIndex(before: Json, after: Json): boolean {
   return (
     Array.isArray(before) &&
     Array.isArray(after) &&
@@ -48,6 +52,6 @@ function haveSamePlaces(before: Json, after: Json): boolean {
   );
 }
 
-function isSame(a: Json, b: Json): boolean {
+function areJsonEqual(a: Json, b: Json): boolean {
   return a === b || (isContainer(a) && isContainer(b) && JSON.stringify(a) === JSON.stringify(b));
 }

@@ -1,18 +1,24 @@
 import { formatDuration } from '../../lib/text/format.ts';
-import type { Failure } from './failures.ts';
-import { type Interruptions, overlaps, type Span } from './interruptions.ts';
-import { type Reign, SHORT_MS } from './reigns.ts';
+import type { NodeFailure } from './failures.ts';
+import { overlaps, type TimeSpan, type WriteInterruptions } from './interruptions.ts';
+import { type LeadershipPeriod, NOTICEABLE_GAP_MS } from './reigns.ts';
 
-/** How a leader was lost, and who followed it. Without both, only writes were interrupted. */
-export interface Change extends Span {
-  /** Undefined if no node led before. */
-  readonly lost: Reign | undefined;
-  /** Undefined if no node has led since then. */
-  readonly successor: Reign | undefined;
+/**
+ * The interval between one leader and the next. If both are undefined, writes were interrupted without a change of
+ * leader.
+ */
+export interface LeaderChange extends TimeSpan {
+  /** The previous leader. Undefined if there was none. */
+  readonly lost: LeadershipPeriod | undefined;
+  /** The next leader. Undefined if none has been elected since. */
+  readonly successor: LeadershipPeriod | undefined;
 }
 
-/** What nodes did for a time, and what they did if they were not back in the end. */
-const REASONS: Readonly<Record<Failure['reason'], readonly [during: string, since: string]>> = {
+/**
+ * Two phrases for each reason: one for a failure that ended, and one for a failure that lasted until the end of the
+ * recording.
+ */
+const FAILURE_PHRASES: Readonly<Record<NodeFailure['reason'], readonly [during: string, since: string]>> = {
   down: ['was down', 'went down'],
   paused: ['was paused', 'was paused'],
   silent: ['did not answer', 'stopped answering'],
@@ -21,62 +27,62 @@ const REASONS: Readonly<Record<Failure['reason'], readonly [during: string, sinc
   'cut-off': ['was cut off', 'was cut off'],
 };
 
-/** One failure from its beginning to its end, with what it meant for those who write. */
-export function failureWords(
-  failure: Failure,
-  change: Change | undefined,
-  interruptions: Interruptions,
+/** Describes one failure: which nodes failed, for how long, and the effect on writes. */
+export function describeNodeFailure(
+  failure: NodeFailure,
+  change: LeaderChange | undefined,
+  interruptions: WriteInterruptions,
   endMs: number,
 ): string {
   const { names, reason, others, fromMs, toMs } = failure;
   const leader = change?.lost?.name;
-  const [during, since] = REASONS[reason];
-  const does = toMs === undefined ? since : during;
-  const who = listed(names.map((name) => (name === leader ? `${name} (the leader)` : name)));
+  const [during, since] = FAILURE_PHRASES[reason];
+  const verb = toMs === undefined ? since : during;
+  const subject = joinWithAnd(names.map((name) => (name === leader ? `${name} (the leader)` : name)));
   const from = reason === 'cut-off' ? ` from the other ${others === 1 ? 'node' : `${others} nodes`}` : '';
-  const length = toMs === undefined ? '' : ` for ${exactWords(toMs - fromMs)}`;
-  const what = `${who} ${names.length > 1 ? does.replace(/^was /, 'were ') : does}${from}${length}.`;
-  if (change !== undefined) return `${what} ${successionWords(change, interruptions)}`;
+  const length = toMs === undefined ? '' : ` for ${formatPreciseDuration(toMs - fromMs)}`;
+  const sentence = `${subject} ${names.length > 1 ? verb.replace(/^was /, 'were ') : verb}${from}${length}.`;
+  if (change !== undefined) return `${sentence} ${describeSuccession(change, interruptions)}`;
   const span = { fromMs, toMs: toMs ?? endMs };
-  // An overview may tell of the end of a failure and of its effect at the same moment.
+  // Compare inclusively: one overview may report both the end of a failure and its effect.
   const isInterrupted = [...interruptions.refused, ...interruptions.unknown].some(
     (each) => each.fromMs <= span.toMs && each.toMs >= span.fromMs,
   );
-  if (isInterrupted) return what;
-  const isApart = reason === 'cut-off' || reason === 'no-contact';
-  return `${what} ${isApart ? 'The others still accepted writes.' : 'Writes were still possible.'}`;
+  if (isInterrupted) return sentence;
+  const isPartitioned = reason === 'cut-off' || reason === 'no-contact';
+  return `${sentence} ${isPartitioned ? 'The others still accepted writes.' : 'Writes were still possible.'}`;
 }
 
-/** A change of leaders that no failure explains. */
-export function changeWords(change: Change, interruptions: Interruptions): string {
+/** Describes a leader change that no failure explains. */
+export function describeLeaderChange(change: LeaderChange, interruptions: WriteInterruptions): string {
   const { lost, successor, fromMs, toMs } = change;
-  const succession = successionWords(change, interruptions);
+  const succession = describeSuccession(change, interruptions);
   if (lost === undefined) return succession;
-  if (successor !== undefined && successor.name !== lost.name && toMs - fromMs < SHORT_MS)
+  if (successor !== undefined && successor.name !== lost.name && toMs - fromMs < NOTICEABLE_GAP_MS)
     return `${successor.name} took over from ${lost.name}. Writes were still possible.`;
   const how = lost.next === 'no-contact' ? 'lost its majority' : 'was not the leader any more';
   return `${lost.name} ${how}. ${succession}`;
 }
 
-function successionWords(change: Change, { refused }: Interruptions): string {
+function describeSuccession(change: LeaderChange, { refused }: WriteInterruptions): string {
   const { lost, successor, fromMs, toMs } = change;
   const interruption = refused.find((each) => overlaps(each, change));
   if (lost === undefined && successor === undefined)
-    return `Nobody could write for ${exactWords(toMs - fromMs)}.`;
+    return `Nobody could write for ${formatPreciseDuration(toMs - fromMs)}.`;
   if (successor === undefined)
     return interruption === undefined ? 'No node has led since then.' : 'Since then, nobody could write.';
   const { name } = successor;
-  const does = lost === undefined ? 'was elected' : lost.name === name ? 'led again' : 'took over';
+  const verb = lost === undefined ? 'was elected' : lost.name === name ? 'led again' : 'took over';
   if (interruption !== undefined)
-    return `Nobody could write for ${exactWords(interruption.toMs - interruption.fromMs)}, until ${name} ${does}.`;
-  return `${name} ${does} ${toMs - fromMs < SHORT_MS ? 'at once' : `after ${exactWords(toMs - fromMs)}`}.`;
+    return `Nobody could write for ${formatPreciseDuration(interruption.toMs - interruption.fromMs)}, until ${name} ${verb}.`;
+  return `${name} ${verb} ${toMs - fromMs < NOTICEABLE_GAP_MS ? 'at once' : `after ${formatPreciseDuration(toMs - fromMs)}`}.`;
 }
 
-export function listed(names: readonly string[]): string {
+export function joinWithAnd(names: readonly string[]): string {
   return [names.slice(0, -1).join(', '), names.at(-1)].filter((part) => part !== '').join(' and ');
 }
 
-/** A time in a sentence, with one decimal below ten seconds. */
-export function exactWords(ms: number): string {
+/** Formats a duration for a sentence, with one decimal below ten seconds. */
+export function formatPreciseDuration(ms: number): string {
   return ms < 9_950 ? `${(ms / 1_000).toFixed(1)} s` : formatDuration(ms);
 }

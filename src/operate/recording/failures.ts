@@ -1,56 +1,65 @@
+// Derives node failures and network partitions from the timeline of a recording.
+
 import type { ClusterOverview } from '../health/overview.ts';
 import type { Phase } from '../monitor/timeline/phase.ts';
 import type { Lane, Period } from '../monitor/timeline/timeline.ts';
-import { partitionsIn } from './partitions.ts';
-import { ELECTION_MS_MAX, type Reign } from './reigns.ts';
+import { findPartitions } from './partitions.ts';
+import { ELECTION_MS_MAX, type LeadershipPeriod } from './reigns.ts';
 
-export type Away = Exclude<Phase, 'leader' | 'follower'>;
+export type AbsentPhase = Exclude<Phase, 'leader' | 'follower'>;
 
-/** A time during which nodes did not take part, for the same reason. Times are in milliseconds since 1970. */
-export interface Failure {
+/** An interval during which some nodes were out of service for the same reason. Times are Unix times. */
+export interface NodeFailure {
   readonly fromMs: number;
-  /** When all of them were back; undefined if one was not. */
+  /** When the last of the nodes recovered. Undefined if one never did. */
   readonly toMs: number | undefined;
   readonly names: readonly string[];
-  readonly reason: Away | 'cut-off';
-  /** How many nodes they did not reach, if they were cut off. */
+  readonly reason: AbsentPhase | 'cut-off';
+  /** For a partition, the number of nodes on the other side. */
   readonly others: number;
 }
 
-export function isAway(phase: Phase): phase is Away {
+export function isAbsentPhase(phase: Phase): phase is AbsentPhase {
   return phase !== 'leader' && phase !== 'follower';
 }
 
-/** The earliest first. Nodes that failed together are one failure. */
-export function failuresIn(
+/** Returns all failures in chronological order. Nodes that failed at the same time form one failure. */
+export function findNodeFailures(
   lanes: readonly Lane[],
   overviews: readonly ClusterOverview[],
-  reigns: readonly Reign[],
-): readonly Failure[] {
+  leaderships: readonly LeadershipPeriod[],
+): readonly NodeFailure[] {
   const absences = lanes.flatMap((lane) =>
-    absencesOf(
+    findAbsences(
       lane,
-      reigns.filter(({ name }) => name !== lane.name),
+      leaderships.filter(({ name }) => name !== lane.name),
     ),
   );
   const lostContact = absences.filter(({ reason }) => reason === 'no-contact');
   const endMs = overviews.at(-1)?.atMs ?? 0;
-  const partitions = partitionsIn(overviews).map(({ fromMs, toMs, names, others }): Failure => {
-    // The nodes notice it one after the other, and the links are known to be cut a little later.
-    const isIts = (name: string, atMs: number) =>
+  const partitions = findPartitions(overviews).map(({ fromMs, toMs, names, others }): NodeFailure => {
+    // Include slightly earlier events: nodes notice a partition one by one, and the broken links are reported a
+    // little later.
+    const isAffected = (name: string, atMs: number) =>
       names.includes(name) && atMs > fromMs - ELECTION_MS_MAX && atMs <= toMs;
-    const own = lostContact.filter((absence) => isIts(absence.names[0] ?? '', absence.fromMs));
-    const lost = reigns.filter((reign) => reign.next !== undefined && isIts(reign.name, reign.toMs));
-    const ends = own.map((absence) => absence.toMs ?? endMs);
+    const contactLosses = lostContact.filter((absence) => isAffected(absence.names[0] ?? '', absence.fromMs));
+    const lostLeaderships = leaderships.filter(
+      (leadership) => leadership.next !== undefined && isAffected(leadership.name, leadership.toMs),
+    );
+    const ends = contactLosses.map((absence) => absence.toMs ?? endMs);
     return {
-      fromMs: Math.min(fromMs, ...own.map((absence) => absence.fromMs), ...lost.map((reign) => reign.toMs)),
+      fromMs: Math.min(
+        fromMs,
+        ...contactLosses.map((absence) => absence.fromMs),
+        ...lostLeaderships.map((leadership) => leadership.toMs),
+      ),
       toMs: toMs === endMs ? undefined : Math.max(...(ends.length === 0 ? [toMs] : ends)),
       names,
       reason: 'cut-off',
       others,
     };
   });
-  const isExplained = ({ reason, names, fromMs }: Failure) =>
+  const isExplained = ({ reason, names, fromMs }: NodeFailure) =>
     reason === 'no-contact' &&
     partitions.some(
       (partition) =>
@@ -58,21 +67,24 @@ export function failuresIn(
         fromMs >= partition.fromMs &&
         fromMs <= (partition.toMs ?? endMs),
     );
-  return [...partitions, ...together(absences.filter((absence) => !isExplained(absence)))].toSorted(
+  return [...partitions, ...groupSimultaneous(absences.filter((absence) => !isExplained(absence)))].toSorted(
     (a, b) => a.fromMs - b.fromMs,
   );
 }
 
-/** `reigns` are those of the other nodes. */
-function absencesOf({ name, periods }: Lane, reigns: readonly Reign[]): readonly Failure[] {
-  const runs: (Period & { readonly phase: Away })[][] = [];
+/** Returns the intervals in which one node was out of service. `leaderships` are those of the other nodes. */
+function findAbsences(
+  { name, periods }: Lane,
+  leaderships: readonly LeadershipPeriod[],
+): readonly NodeFailure[] {
+  const runs: (Period & { readonly phase: AbsentPhase })[][] = [];
   for (const [i, period] of periods.entries()) {
     const { phase } = period;
-    if (!isAway(phase)) continue;
+    if (!isAbsentPhase(phase)) continue;
     const [run, before] = [runs.at(-1), periods[i - 1]?.phase];
-    const isSame =
-      before !== undefined && isAway(before) && (before === 'no-contact') === (phase === 'no-contact');
-    if (isSame && run !== undefined) run.push({ ...period, phase });
+    const continuesRun =
+      before !== undefined && isAbsentPhase(before) && (before === 'no-contact') === (phase === 'no-contact');
+    if (continuesRun && run !== undefined) run.push({ ...period, phase });
     else runs.push([{ ...period, phase }]);
   }
   return runs.flatMap((run) => {
@@ -80,53 +92,66 @@ function absencesOf({ name, periods }: Lane, reigns: readonly Reign[]): readonly
     if (first === undefined || last === undefined) return [];
     const reason = run.find(({ phase }) => phase === 'down' || phase === 'paused')?.phase ?? first.phase;
     const span = { fromMs: first.fromMs, toMs: last.toMs };
-    // Without a leader, all have lost contact. Its story tells that.
-    const isBrief = span.toMs - span.fromMs < BRIEF_MS;
-    if (reason === 'no-contact' && (isBrief || !hasLeader(reigns, span))) return [];
+    // Without a leader, every node loses contact. That is reported as a leader change, not as a failure of this node.
+    const isBrief = span.toMs - span.fromMs < CONTACT_LOSS_MS_MIN;
+    if (reason === 'no-contact' && (isBrief || !hasLeader(leaderships, span))) return [];
     const isLast = last.toMs === periods.at(-1)?.toMs;
     return [{ fromMs: first.fromMs, toMs: isLast ? undefined : last.toMs, names: [name], reason, others: 0 }];
   });
 }
 
-/** An election between two overviews looks as if it had begun with the first one. */
-const BRIEF_MS = 2_000;
+/** A shorter loss of contact is ignored: an election between two polls looks as if it had started at the first one. */
+const CONTACT_LOSS_MS_MIN = 2_000;
 
-/** The nodes tell of a new leader one after the other. */
-const NEAR_MS = 1_000;
+/** Allowance for nodes reporting a new leader at slightly different times. */
+const LEADER_REPORT_LAG_MS = 1_000;
 
-/** Whether there was a leader in a time. Around a change of leaders, no node has contact with one. */
-function hasLeader(reigns: readonly Reign[], { fromMs, toMs }: Pick<Period, 'fromMs' | 'toMs'>): boolean {
-  const around = reigns.filter((reign) => reign.fromMs <= toMs + NEAR_MS && reign.toMs >= fromMs);
-  const ledMs = around.map((reign) => Math.min(toMs, reign.toMs) - Math.max(fromMs, reign.fromMs));
-  const enoughMs = around.length === 1 ? (toMs - fromMs) / 2 : ELECTION_MS_MAX;
-  return Math.max(0, ...ledMs) > enoughMs;
+/**
+ * Whether there was a leader for a significant part of an interval. Around a leader change, no node has contact with
+ * one.
+ */
+function hasLeader(
+  leaderships: readonly LeadershipPeriod[],
+  { fromMs, toMs }: Pick<Period, 'fromMs' | 'toMs'>,
+): boolean {
+  const overlapping = leaderships.filter(
+    (leadership) => leadership.fromMs <= toMs + LEADER_REPORT_LAG_MS && leadership.toMs >= fromMs,
+  );
+  const ledMs = overlapping.map(
+    (leadership) => Math.min(toMs, leadership.toMs) - Math.max(fromMs, leadership.fromMs),
+  );
+  const thresholdMs = overlapping.length === 1 ? (toMs - fromMs) / 2 : ELECTION_MS_MAX;
+  return Math.max(0, ...ledMs) > thresholdMs;
 }
 
-/** Nodes that fail in this time fail together. They may be back one overview after the other. */
-const TOGETHER_MS = 1_000;
-const BACK_TOGETHER_MS = 2_000;
+/**
+ * Nodes that fail within this window, and recover within `RECOVERY_WINDOW_MS`, count as one failure. Their recoveries
+ * may be seen one poll apart.
+ */
+const FAILURE_WINDOW_MS = 1_000;
+const RECOVERY_WINDOW_MS = 2_000;
 
-function together(absences: readonly Failure[]): readonly Failure[] {
-  const joined: Failure[] = [];
+function groupSimultaneous(absences: readonly NodeFailure[]): readonly NodeFailure[] {
+  const groups: NodeFailure[] = [];
   for (const absence of absences.toSorted((a, b) => a.fromMs - b.fromMs)) {
     const { fromMs, toMs, names, reason } = absence;
-    const place = joined.findIndex(
+    const groupIndex = groups.findIndex(
       (each) =>
         each.reason === reason &&
-        fromMs - each.fromMs < TOGETHER_MS &&
+        fromMs - each.fromMs < FAILURE_WINDOW_MS &&
         !each.names.includes(names[0] ?? '') &&
         (toMs === undefined || each.toMs === undefined
           ? toMs === each.toMs
-          : Math.abs(toMs - each.toMs) < BACK_TOGETHER_MS),
+          : Math.abs(toMs - each.toMs) < RECOVERY_WINDOW_MS),
     );
-    const other = joined[place];
-    if (other === undefined) joined.push(absence);
+    const other = groups[groupIndex];
+    if (other === undefined) groups.push(absence);
     else
-      joined[place] = {
+      groups[groupIndex] = {
         ...other,
         names: [...other.names, ...names],
         toMs: toMs === undefined ? undefined : Math.max(toMs, other.toMs ?? toMs),
       };
   }
-  return joined;
+  return groups;
 }

@@ -1,17 +1,20 @@
+// The file format of a recording: a JSON header line, then one JSON line for each cluster overview. Most lines hold
+// only the delta from the previous overview.
+
 import { RaftError } from '../../lib/errors.ts';
 import { SECOND_MS } from '../../lib/time.ts';
 import { getField } from '../../net/http/json.ts';
 import { EVENTS_MAX } from '../health/cluster-events.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import { changed, changeOf, type Json } from './change.ts';
+import { applyJsonDelta, computeJsonDelta, type Json } from './change.ts';
 
 /** The first line of a recording. */
 export interface RecordingHeader {
-  /** Usual time between two overviews. */
+  /** The usual time between two overviews. */
   readonly intervalMs: number;
-  /** The version of the program that wrote it. */
+  /** Version of the program that wrote the recording. */
   readonly version: string;
-  /** How far the clocks of its people are ahead of UTC. */
+  /** UTC offset of the time zone in which the recording was made. */
   readonly utcOffsetMinutes: number;
 }
 
@@ -20,12 +23,12 @@ const FORMAT_VERSION = 1;
 
 const HISTORY_SECONDS = 60;
 
-export function headerLine(header: RecordingHeader): string {
-  return lineOf({ format: FORMAT, formatVersion: FORMAT_VERSION, ...header });
+export function encodeRecordingHeader(header: RecordingHeader): string {
+  return toJsonLine({ format: FORMAT, formatVersion: FORMAT_VERSION, ...header });
 }
 
-/** Undefined if it is another line. Throws `unsupported` for a recording of a later format. */
-export function headerIn(value: unknown): RecordingHeader | undefined {
+/** Parses a header line. Returns undefined if `value` is not a header. Throws `unsupported` for a newer format. */
+export function parseRecordingHeader(value: unknown): RecordingHeader | undefined {
   if (getField(value, 'format') !== FORMAT) return undefined;
   const [intervalMs, version, offset] = ['intervalMs', 'version', 'utcOffsetMinutes'].map((name) =>
     getField(value, name),
@@ -41,27 +44,31 @@ export function headerIn(value: unknown): RecordingHeader | undefined {
   };
 }
 
-/** Turns overviews into lines. All after the first say only what is new. */
+/** Encodes overviews as lines. Each line after the first holds only what has changed, if possible. */
 export class OverviewEncoder {
-  #before: ClusterOverview | undefined;
+  #previous: ClusterOverview | undefined;
 
-  line(exact: ClusterOverview): string {
-    const overview: ClusterOverview = JSON.parse(JSON.stringify(exact, shorter));
-    const before = this.#before;
-    this.#before = overview;
-    if (before === undefined) return lineOf(overview);
-    const change = changeOf(withoutPast(before), withoutPast(overview));
-    if (change === undefined) return lineOf(overview);
-    const [known, now] = [new Set(before.events.map(keyOf)), new Set(overview.events.map(keyOf))];
+  encode(exact: ClusterOverview): string {
+    const overview: ClusterOverview = JSON.parse(JSON.stringify(exact, roundMeasurement));
+    const before = this.#previous;
+    this.#previous = overview;
+    if (before === undefined) return toJsonLine(overview);
+    const change = computeJsonDelta(omitHistory(before), omitHistory(overview));
+    if (change === undefined) return toJsonLine(overview);
+    const [known, now] = [new Set(before.events.map(toEventKey)), new Set(overview.events.map(toEventKey))];
     const oldestMs = overview.events.at(-1)?.atMs ?? 0;
-    // More may be known later of an event that was there, or that there was none.
-    const areCorrected = before.events.some((event) => event.atMs > oldestMs && !now.has(keyOf(event)));
-    const seconds = secondsBetween(before, overview);
+    // An earlier event may since have been revised or retracted. In that case, write all events again.
+    const wereEventsRevised = before.events.some(
+      (event) => event.atMs > oldestMs && !now.has(toEventKey(event)),
+    );
+    const seconds = countSecondsBetween(before, overview);
     const { writesPerSecond, commitP99Ms } = overview.history;
-    return lineOf({
+    return toJsonLine({
       change,
-      ...(areCorrected ? { areAllEvents: true } : {}),
-      events: areCorrected ? overview.events : overview.events.filter((event) => !known.has(keyOf(event))),
+      ...(wereEventsRevised ? { areAllEvents: true } : {}),
+      events: wereEventsRevised
+        ? overview.events
+        : overview.events.filter((event) => !known.has(toEventKey(event))),
       history: {
         writesPerSecond: seconds === 0 ? [] : writesPerSecond.slice(-seconds),
         commitP99Ms: seconds === 0 ? [] : commitP99Ms.slice(-seconds),
@@ -70,23 +77,23 @@ export class OverviewEncoder {
   }
 }
 
-/** Turns lines back into overviews: those of a recording, or of `raft top --json`. */
+/** Decodes the lines of a recording, or of `raft top --json`, into overviews. */
 export class OverviewDecoder {
-  #before: ClusterOverview | undefined;
+  #previous: ClusterOverview | undefined;
 
-  /** Undefined if the line is damaged. */
-  overview(line: unknown): ClusterOverview | undefined {
+  /** Returns the next overview, or undefined if the line is damaged. */
+  decode(line: unknown): ClusterOverview | undefined {
     const change = getField(line, 'change');
-    const overview = change === undefined ? whole(line) : this.#changed(change, line);
-    this.#before = overview ?? this.#before;
+    const overview = change === undefined ? parseOverview(line) : this.#applyDelta(change, line);
+    this.#previous = overview ?? this.#previous;
     return overview;
   }
 
-  #changed(change: unknown, line: unknown): ClusterOverview | undefined {
-    const before = this.#before;
+  #applyDelta(change: unknown, line: unknown): ClusterOverview | undefined {
+    const before = this.#previous;
     if (before === undefined) return undefined;
-    const now = changed(withoutPast(before), change as Json);
-    const overview = whole({
+    const now = applyJsonDelta(omitHistory(before), change as Json);
+    const overview = parseOverview({
       ...(now as object),
       areAllEvents: getField(line, 'areAllEvents'),
       events: getField(line, 'events'),
@@ -96,8 +103,8 @@ export class OverviewDecoder {
     const { areAllEvents, events, history, ...rest } = overview as ClusterOverview & {
       readonly areAllEvents?: true;
     };
-    const seconds = secondsBetween(before, overview);
-    const slide = (old: readonly (number | null)[], values: readonly (number | null)[]) => {
+    const seconds = countSecondsBetween(before, overview);
+    const shiftHistory = (old: readonly (number | null)[], values: readonly (number | null)[]) => {
       const gap = Array.from({ length: Math.min(HISTORY_SECONDS, seconds - values.length) }, () => null);
       return [...old, ...gap, ...values].slice(-HISTORY_SECONDS);
     };
@@ -107,15 +114,15 @@ export class OverviewDecoder {
         .toSorted((a, b) => b.atMs - a.atMs)
         .slice(0, EVENTS_MAX),
       history: {
-        writesPerSecond: slide(before.history.writesPerSecond, history.writesPerSecond),
-        commitP99Ms: slide(before.history.commitP99Ms, history.commitP99Ms),
+        writesPerSecond: shiftHistory(before.history.writesPerSecond, history.writesPerSecond),
+        commitP99Ms: shiftHistory(before.history.commitP99Ms, history.commitP99Ms),
       },
     };
   }
 }
 
-/** An overview, if the value looks like one. Earlier releases did not have all keys. */
-function whole(value: unknown): ClusterOverview | undefined {
+/** Returns `value` as an overview if it looks like one. Fills in the keys that earlier releases did not write. */
+function parseOverview(value: unknown): ClusterOverview | undefined {
   const nodes = getField(value, 'nodes');
   const isOverview =
     typeof getField(value, 'atMs') === 'number' &&
@@ -143,26 +150,26 @@ function whole(value: unknown): ClusterOverview | undefined {
   };
 }
 
-/** Without what the lines before tell. */
-function withoutPast({ events: _events, history: _history, ...rest }: ClusterOverview): Json {
+/** Drops `events` and `history`, which are encoded incrementally instead of as part of the delta. */
+function omitHistory({ events: _events, history: _history, ...rest }: ClusterOverview): Json {
   return rest as unknown as Json;
 }
 
-function secondsBetween(before: ClusterOverview, { atMs }: ClusterOverview): number {
+function countSecondsBetween(before: ClusterOverview, { atMs }: ClusterOverview): number {
   const seconds = Math.floor(atMs / SECOND_MS) - Math.floor(before.atMs / SECOND_MS);
   return Math.min(HISTORY_SECONDS, Math.max(0, seconds));
 }
 
-function keyOf(event: ClusterOverview['events'][number]): string {
+function toEventKey(event: ClusterOverview['events'][number]): string {
   return JSON.stringify(event);
 }
 
-/** Nobody sees more than three digits of a measurement. */
-function shorter(_key: string, value: unknown): unknown {
+/** A `JSON.stringify` replacer that rounds fractions to three significant digits, because no view shows more. */
+function roundMeasurement(_key: string, value: unknown): unknown {
   if (typeof value !== 'number' || Number.isInteger(value)) return value;
   return Math.abs(value) < 1_000 ? Number(value.toPrecision(3)) : Math.round(value);
 }
 
-function lineOf(value: unknown): string {
+function toJsonLine(value: unknown): string {
   return `${JSON.stringify(value)}\n`;
 }

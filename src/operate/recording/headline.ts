@@ -3,28 +3,30 @@ import { pluralize } from '../../lib/text/counted.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import type { Lane } from '../monitor/timeline/timeline.ts';
-import { exactWords } from './failure-words.ts';
-import { interruptionsIn, type Span } from './interruptions.ts';
-import { reignsIn } from './reigns.ts';
+import { formatPreciseDuration } from './failure-words.ts';
+import { findWriteInterruptions, type TimeSpan } from './interruptions.ts';
+import { findLeadershipPeriods } from './reigns.ts';
 
-/** What somebody should know who reads only one or two sentences: first, whether people could write. */
-export function headlineOf(lanes: readonly Lane[], overviews: readonly ClusterOverview[]): string {
-  const { refused, unknown } = interruptionsIn(lanes, overviews);
+/** Summarizes a recording in a sentence or two, starting with whether writes were possible. */
+export function buildHeadline(lanes: readonly Lane[], overviews: readonly ClusterOverview[]): string {
+  const { refused, unknown } = findWriteInterruptions(lanes, overviews);
   const endMs = overviews.at(-1)?.atMs ?? 0;
   const span = formatDuration(endMs - (overviews[0]?.atMs ?? 0));
-  const lengths = refused.map(lengthOf);
+  const lengths = refused.map(getDurationMs);
   const longest = Math.max(0, ...lengths);
   const total = sum(lengths);
-  const changes = reignsIn(lanes).length - 1;
+  const changes = findLeadershipPeriods(lanes).length - 1;
   const writes =
     refused.length > 0
-      ? `Nobody could write for ${exactWords(total)}${refused.length > 1 ? ` in total, at most ${exactWords(longest)} at a time` : ''}.`
+      ? `Nobody could write for ${formatPreciseDuration(total)}${refused.length > 1 ? ` in total, at most ${formatPreciseDuration(longest)} at a time` : ''}.`
       : unknown.length > 0
         ? `As far as is known, writes were always possible.`
         : 'Writes were always possible.';
   return [
     writes,
-    ...(unknown.length > 0 ? [`For ${exactWords(sum(unknown.map(lengthOf)))}, this is unknown.`] : []),
+    ...(unknown.length > 0
+      ? [`For ${formatPreciseDuration(sum(unknown.map(getDurationMs)))}, this is unknown.`]
+      : []),
     ...(overviews.at(-1)?.writes === 'refused' ? ['At the end, nobody could write.'] : []),
     changes < 0
       ? `No node led in ${span}.`
@@ -34,6 +36,6 @@ export function headlineOf(lanes: readonly Lane[], overviews: readonly ClusterOv
   ].join(' ');
 }
 
-function lengthOf({ fromMs, toMs }: Span): number {
+function getDurationMs({ fromMs, toMs }: TimeSpan): number {
   return toMs - fromMs;
 }

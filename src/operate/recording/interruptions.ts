@@ -1,78 +1,93 @@
 import type { ClusterOverview } from '../health/overview.ts';
 import type { Lane } from '../monitor/timeline/timeline.ts';
-import { ELECTION_MS_MAX, type Reign, reignsIn, SHORT_MS } from './reigns.ts';
+import {
+  ELECTION_MS_MAX,
+  findLeadershipPeriods,
+  type LeadershipPeriod,
+  NOTICEABLE_GAP_MS,
+} from './reigns.ts';
 
-/** In milliseconds since 1970. */
-export interface Span {
+/** An interval between two Unix times. */
+export interface TimeSpan {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** When nobody could write, and when that is unknown. At all other times, writes were accepted. */
-export interface Interruptions {
-  readonly refused: readonly Span[];
-  readonly unknown: readonly Span[];
+/**
+ * The intervals in which writes were refused, and those for which that is unknown. At all other times, writes were
+ * accepted.
+ */
+export interface WriteInterruptions {
+  readonly refused: readonly TimeSpan[];
+  readonly unknown: readonly TimeSpan[];
 }
 
 /**
- * An overview tells only of its moment, but without a leader nobody can write, and the lanes know more exactly when there
- * was none.
+ * Finds when writes were impossible. An overview covers only one instant, so this also uses the lanes, which show
+ * more precisely when there was no leader.
  */
-export function interruptionsIn(
+export function findWriteInterruptions(
   lanes: readonly Lane[],
   overviews: readonly ClusterOverview[],
-): Interruptions {
-  const reigns = reignsIn(lanes);
-  // For a moment after a leader has failed, the others still follow it, and no overview knows more.
-  const doubts = doubtsIn(overviews).filter(({ fromMs, toMs }) => toMs - fromMs > ELECTION_MS_MAX);
-  const leaderless = timesWithoutLeader(reigns, overviews).filter(
-    (time) => !doubts.some((doubt) => overlaps(time, doubt)),
+): WriteInterruptions {
+  const leaderships = findLeadershipPeriods(lanes);
+  // Ignore short unknown spans: right after a leader fails, the others still follow it, so no overview can tell yet.
+  const unknownSpans = findUnknownSpans(overviews).filter(
+    ({ fromMs, toMs }) => toMs - fromMs > ELECTION_MS_MAX,
+  );
+  const leaderless = findLeaderlessSpans(leaderships, overviews).filter(
+    (time) => !unknownSpans.some((unknownSpan) => overlaps(time, unknownSpan)),
   );
   return {
-    refused: union([...leaderless, ...refusalsIn(overviews, reigns)]).filter(
-      ({ fromMs, toMs }) => toMs - fromMs >= SHORT_MS,
+    refused: mergeOverlapping([...leaderless, ...findRefusedSpans(overviews, leaderships)]).filter(
+      ({ fromMs, toMs }) => toMs - fromMs >= NOTICEABLE_GAP_MS,
     ),
-    unknown: doubts.filter((doubt) => !hasWrites(doubt, overviews)),
+    unknown: unknownSpans.filter((unknownSpan) => !hasWrites(unknownSpan, overviews)),
   };
 }
 
-export function overlaps(a: Span, b: Span): boolean {
+export function overlaps(a: TimeSpan, b: TimeSpan): boolean {
   return a.fromMs < b.toMs && b.fromMs < a.toMs;
 }
 
-function timesWithoutLeader(
-  reigns: readonly Reign[],
+function findLeaderlessSpans(
+  leaderships: readonly LeadershipPeriod[],
   overviews: readonly ClusterOverview[],
-): readonly Span[] {
+): readonly TimeSpan[] {
   const [startMs, endMs] = [overviews[0]?.atMs ?? 0, overviews.at(-1)?.atMs ?? 0];
-  return [...reigns, undefined]
-    .map((next, i) => ({ fromMs: reigns[i - 1]?.toMs ?? startMs, toMs: next?.fromMs ?? endMs }))
+  return [...leaderships, undefined]
+    .map((next, i) => ({ fromMs: leaderships[i - 1]?.toMs ?? startMs, toMs: next?.fromMs ?? endMs }))
     .filter(({ fromMs, toMs }) => toMs > fromMs);
 }
 
-/** Each until the next overview, or until the next leader. */
-function refusalsIn(overviews: readonly ClusterOverview[], reigns: readonly Reign[]): readonly Span[] {
+/**
+ * Returns a span for each overview in which writes were refused. It lasts until the next overview or the next leader.
+ */
+function findRefusedSpans(
+  overviews: readonly ClusterOverview[],
+  leaderships: readonly LeadershipPeriod[],
+): readonly TimeSpan[] {
   return overviews.flatMap(({ atMs, writes }, i) => {
     if (writes !== 'refused') return [];
-    const next = reigns.find(({ fromMs }) => fromMs > atMs);
+    const next = leaderships.find(({ fromMs }) => fromMs > atMs);
     const toMs = Math.min(overviews[i + 1]?.atMs ?? atMs, next?.fromMs ?? Number.POSITIVE_INFINITY);
     return [{ fromMs: atMs, toMs }];
   });
 }
 
-/** From the first to the last of the overviews in a row that do not know whether writes are accepted. */
-function doubtsIn(overviews: readonly ClusterOverview[]): readonly Span[] {
-  const doubts: Span[] = [];
+/** Returns a span for each run of consecutive overviews in which it is unknown whether writes were accepted. */
+function findUnknownSpans(overviews: readonly ClusterOverview[]): readonly TimeSpan[] {
+  const unknownSpans: TimeSpan[] = [];
   for (const [i, { atMs, writes }] of overviews.entries()) {
     if (writes !== 'unknown') continue;
-    const before = overviews[i - 1]?.writes === 'unknown' ? doubts.pop() : undefined;
-    doubts.push({ fromMs: before?.fromMs ?? atMs, toMs: atMs });
+    const before = overviews[i - 1]?.writes === 'unknown' ? unknownSpans.pop() : undefined;
+    unknownSpans.push({ fromMs: before?.fromMs ?? atMs, toMs: atMs });
   }
-  return doubts;
+  return unknownSpans;
 }
 
-/** Whether an entry was committed in a time. */
-function hasWrites({ fromMs, toMs }: Span, overviews: readonly ClusterOverview[]): boolean {
+/** Whether any entry was committed during the span. */
+function hasWrites({ fromMs, toMs }: TimeSpan, overviews: readonly ClusterOverview[]): boolean {
   const known = overviews
     .filter(({ atMs }) => atMs >= fromMs && atMs <= toMs)
     .flatMap(({ nodes }) => {
@@ -82,8 +97,8 @@ function hasWrites({ fromMs, toMs }: Span, overviews: readonly ClusterOverview[]
   return (known.at(-1) ?? 0) > (known[0] ?? 0);
 }
 
-function union(spans: readonly Span[]): readonly Span[] {
-  const joined: Span[] = [];
+function mergeOverlapping(spans: readonly TimeSpan[]): readonly TimeSpan[] {
+  const joined: TimeSpan[] = [];
   for (const span of spans.toSorted((a, b) => a.fromMs - b.fromMs)) {
     const last = joined.at(-1);
     if (last === undefined || span.fromMs > last.toMs) joined.push(span);

@@ -1,37 +1,40 @@
 import { getNodeLabel } from '../health/describe-overview.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 
-/** A time during which some nodes ran, but reached none of the others. Times are in milliseconds since 1970. */
+/**
+ * A network partition: an interval in which some nodes were running, but could reach none of the others. Times are
+ * Unix times.
+ */
 export interface Partition {
-  /** When it was first seen. */
+  /** When the partition was first seen. */
   readonly fromMs: number;
-  /** When it was last seen. */
+  /** When the partition was last seen. */
   readonly toMs: number;
-  /** The smaller side. */
+  /** Names of the nodes outside the largest group. */
   readonly names: readonly string[];
-  /** How many nodes were on the larger side. */
+  /** Number of nodes in the largest group. */
   readonly others: number;
 }
 
-export function partitionsIn(overviews: readonly ClusterOverview[]): readonly Partition[] {
+export function findPartitions(overviews: readonly ClusterOverview[]): readonly Partition[] {
   const found: Partition[] = [];
-  let before = '';
+  let previousKey = '';
   for (const overview of overviews) {
-    const [largest = [], ...rest] = sidesOf(overview);
+    const [largest = [], ...rest] = findConnectedGroups(overview);
     const names = rest.flat().toSorted();
     const key = names.join();
     const last = found.at(-1);
-    if (key !== '' && key === before && last !== undefined)
+    if (key !== '' && key === previousKey && last !== undefined)
       found[found.length - 1] = { ...last, toMs: overview.atMs };
     else if (key !== '')
       found.push({ fromMs: overview.atMs, toMs: overview.atMs, names, others: largest.length });
-    before = key;
+    previousKey = key;
   }
   return found;
 }
 
-/** The names of the nodes that reach each other, the largest group first. */
-function sidesOf({ nodes, cutLinks = [] }: ClusterOverview): readonly (readonly string[])[] {
+/** Groups the names of the running nodes by which of them can reach each other, largest group first. */
+function findConnectedGroups({ nodes, cutLinks = [] }: ClusterOverview): readonly (readonly string[])[] {
   if (cutLinks.length === 0) return [];
   const cuts = new Set(cutLinks.map(({ from, to }) => `${from} ${to}`));
   const rest = new Map(nodes.flatMap((node) => (node.state === 'running' ? [[node.id, node]] : [])));

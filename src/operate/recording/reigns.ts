@@ -1,32 +1,32 @@
 import type { Phase } from '../monitor/timeline/phase.ts';
 import type { Lane, Period } from '../monitor/timeline/timeline.ts';
 
-/** A time during which one node led. */
-export interface Reign extends Period {
+/** A period in which one node was the leader. */
+export interface LeadershipPeriod extends Period {
   readonly name: string;
-  /** What the node did next; undefined if it led until the end. */
+  /** The node's next phase. Undefined if it was the leader until the end. */
   readonly next: Phase | undefined;
 }
 
-/** Nobody notices a shorter time without a leader. */
-export const SHORT_MS = 100;
+/** Users do not notice a shorter time without a leader. */
+export const NOTICEABLE_GAP_MS = 100;
 
-/** No election takes longer, unless there is no majority. */
+/** The longest that an election takes if a majority is available. */
 export const ELECTION_MS_MAX = 3_000;
 
-/** The earliest first. */
-export function reignsIn(lanes: readonly Lane[]): readonly Reign[] {
-  const reigns = lanes.flatMap(({ name, periods }) => {
-    const own: Reign[] = [];
+/** Returns the leadership periods of all nodes in chronological order. */
+export function findLeadershipPeriods(lanes: readonly Lane[]): readonly LeadershipPeriod[] {
+  const leaderships = lanes.flatMap(({ name, periods }) => {
+    const nodeLeaderships: LeadershipPeriod[] = [];
     for (const [i, period] of periods.entries()) {
       if (period.phase !== 'leader') continue;
-      const [last, next] = [own.at(-1), periods[i + 1]?.phase];
-      // In one term, a leader that was not seen for a time has led all the time.
+      const [last, next] = [nodeLeaderships.at(-1), periods[i + 1]?.phase];
+      // Merge periods of the same term: the node remained leader while it was not observed.
       if (last !== undefined && last.term === period.term)
-        own[own.length - 1] = { ...last, toMs: period.toMs, next };
-      else own.push({ ...period, name, next });
+        nodeLeaderships[nodeLeaderships.length - 1] = { ...last, toMs: period.toMs, next };
+      else nodeLeaderships.push({ ...period, name, next });
     }
-    return own;
+    return nodeLeaderships;
   });
-  return reigns.toSorted((a, b) => a.fromMs - b.fromMs);
+  return leaderships.toSorted((a, b) => a.fromMs - b.fromMs);
 }

@@ -1,64 +1,91 @@
+// Turns a recording into a plain-language account of what happened: failures, leader changes and their effect on
+// writes.
+
 import { pluralize } from '../../lib/text/counted.ts';
 import { describeWriteAvailability, getNodeLabel } from '../health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../health/overview.ts';
 import { classifyPhase } from '../monitor/timeline/phase.ts';
 import type { Lane } from '../monitor/timeline/timeline.ts';
-import { type Change, changeWords, exactWords, failureWords, listed } from './failure-words.ts';
-import { type Away, type Failure, failuresIn, isAway } from './failures.ts';
-import { type Interruptions, interruptionsIn, overlaps, type Span } from './interruptions.ts';
-import { ELECTION_MS_MAX, type Reign, reignsIn } from './reigns.ts';
+import {
+  describeLeaderChange,
+  describeNodeFailure,
+  formatPreciseDuration,
+  joinWithAnd,
+  type LeaderChange,
+} from './failure-words.ts';
+import { type AbsentPhase, findNodeFailures, isAbsentPhase, type NodeFailure } from './failures.ts';
+import { findWriteInterruptions, overlaps, type TimeSpan, type WriteInterruptions } from './interruptions.ts';
+import { ELECTION_MS_MAX, findLeadershipPeriods, type LeadershipPeriod } from './reigns.ts';
 
-/** Something that happened, in a few sentences. */
-export interface Moment {
-  /** In milliseconds since 1970. */
+/** One event of the narrative, described in a few sentences. */
+export interface NarrativeEvent {
+  /** The Unix time of the event. */
   readonly atMs: number;
   readonly text: string;
 }
 
-interface Told extends Moment {
+interface SortableEvent extends NarrativeEvent {
   readonly isFault?: boolean;
 }
 
-/** What happened, in order. The lanes begin with the first overview. */
-export function storyOf(lanes: readonly Lane[], overviews: readonly ClusterOverview[]): readonly Moment[] {
+/** Returns the events of a recording in chronological order. The lanes must start at the first overview. */
+export function buildNarrative(
+  lanes: readonly Lane[],
+  overviews: readonly ClusterOverview[],
+): readonly NarrativeEvent[] {
   const [first, last] = [overviews[0], overviews.at(-1)];
   if (first === undefined || last === undefined) return [];
-  const reigns = reignsIn(lanes);
-  const interruptions = interruptionsIn(lanes, overviews);
-  const changes = changesIn(reigns, interruptions, { fromMs: first.atMs, toMs: last.atMs });
+  const leaderships = findLeadershipPeriods(lanes);
+  const interruptions = findWriteInterruptions(lanes, overviews);
+  const changes = findLeaderChanges(leaderships, interruptions, { fromMs: first.atMs, toMs: last.atMs });
   const unexplained = new Set(changes);
-  const failures = failuresIn(lanes, overviews, reigns).map((failure): Told => {
-    const change = changes.find((each) => unexplained.has(each) && isCauseOf(failure, each, lanes.length));
+  const failures = findNodeFailures(lanes, overviews, leaderships).map((failure): SortableEvent => {
+    const change = changes.find(
+      (each) => unexplained.has(each) && didCauseChange(failure, each, lanes.length),
+    );
     if (change !== undefined) unexplained.delete(change);
-    return { atMs: failure.fromMs, text: failureWords(failure, change, interruptions, last.atMs) };
+    return { atMs: failure.fromMs, text: describeNodeFailure(failure, change, interruptions, last.atMs) };
   });
-  const told: readonly Told[] = [
-    // At the same time, the cause comes first.
+  const events: readonly SortableEvent[] = [
+    // Failures come first, so that at equal times the cause sorts before its effect.
     ...failures,
-    ...[...unexplained].map((change) => ({ atMs: change.fromMs, text: changeWords(change, interruptions) })),
-    ...interruptions.unknown.map(doubtWords),
-    ...eventsIn(overviews),
-    ...problemsIn(overviews),
+    ...[...unexplained].map((change) => ({
+      atMs: change.fromMs,
+      text: describeLeaderChange(change, interruptions),
+    })),
+    ...interruptions.unknown.map(describeUnknownSpan),
+    ...collectClusterEvents(overviews),
+    ...collectLastingProblems(overviews),
   ];
   return [
-    beginning(first),
-    ...told.toSorted((a, b) => orderOf(a) - orderOf(b)).map(({ atMs, text }) => ({ atMs, text })),
-    ...(last === first ? [] : [ending(last)]),
+    describeStart(first),
+    ...events.toSorted((a, b) => getSortTime(a) - getSortTime(b)).map(({ atMs, text }) => ({ atMs, text })),
+    ...(last === first ? [] : [describeEnd(last)]),
   ];
 }
 
-/** A node may be seen to fail just before the test has noted that it caused that. */
-const NOTED_LATE_MS = 500;
+/**
+ * Injected faults are sorted this much earlier: a node may be seen to fail just before the test reports the fault
+ * that caused it.
+ */
+const FAULT_REPORT_LAG_MS = 500;
 
-function orderOf({ atMs, isFault }: Told): number {
-  return isFault === true ? atMs - NOTED_LATE_MS : atMs;
+function getSortTime({ atMs, isFault }: SortableEvent): number {
+  return isFault === true ? atMs - FAULT_REPORT_LAG_MS : atMs;
 }
 
-/** All changes of leaders, and the times without writes during which the leader stayed the same. */
-function changesIn(reigns: readonly Reign[], { refused }: Interruptions, whole: Span): readonly Change[] {
-  const changes = [undefined, ...reigns].flatMap((lost, i): readonly Change[] => {
-    const successor = reigns[i];
-    const span = { fromMs: lost?.toMs ?? whole.fromMs, toMs: successor?.fromMs ?? whole.toMs };
+/** Returns all leader changes, plus the write interruptions during which the leader stayed the same. */
+function findLeaderChanges(
+  leaderships: readonly LeadershipPeriod[],
+  { refused }: WriteInterruptions,
+  recordingSpan: TimeSpan,
+): readonly LeaderChange[] {
+  const changes = [undefined, ...leaderships].flatMap((lost, i): readonly LeaderChange[] => {
+    const successor = leaderships[i];
+    const span = {
+      fromMs: lost?.toMs ?? recordingSpan.fromMs,
+      toMs: successor?.fromMs ?? recordingSpan.toMs,
+    };
     const isChange =
       lost === undefined ? successor !== undefined && span.toMs > span.fromMs : lost.next !== undefined;
     return isChange ? [{ ...span, lost, successor }] : [];
@@ -67,56 +94,59 @@ function changesIn(reigns: readonly Reign[], { refused }: Interruptions, whole: 
   return [...changes, ...others.map((span) => ({ ...span, lost: undefined, successor: undefined }))];
 }
 
-/** A leader is lost when it fails itself, or when too few of the others are left. */
-function isCauseOf(failure: Failure, change: Change, nodes: number): boolean {
+/** Whether `failure` explains `change`: either the leader itself failed, or too few other nodes were left. */
+function didCauseChange(failure: NodeFailure, change: LeaderChange, nodes: number): boolean {
   const { fromMs, toMs, lost, successor } = change;
   const { names } = failure;
   const isFirstElection = lost === undefined && successor !== undefined;
-  // When its nodes are back, they elect a leader. If that takes longer, there is another cause, too.
-  const isLonger = toMs - (failure.toMs ?? toMs) > ELECTION_MS_MAX;
-  if (isFirstElection || isLonger) return false;
+  // Recovered nodes elect a leader quickly. If the gap lasts longer than that, it has another cause too.
+  const outlastsFailure = toMs - (failure.toMs ?? toMs) > ELECTION_MS_MAX;
+  if (isFirstElection || outlastsFailure) return false;
   const isLeader = lost !== undefined && names.includes(lost.name);
   return Math.abs(fromMs - failure.fromMs) <= ELECTION_MS_MAX && (isLeader || 2 * names.length >= nodes);
 }
 
-function beginning(first: ClusterOverview): Moment {
+function describeStart(first: ClusterOverview): NarrativeEvent {
   const leader = first.nodes.find(({ id }) => id !== null && id === first.leader);
-  const who = leader === undefined ? 'No node leads.' : `${getNodeLabel(leader)} leads.`;
+  const leaderSentence = leader === undefined ? 'No node leads.' : `${getNodeLabel(leader)} leads.`;
   const text = [
     `The recording of ${pluralize(first.nodes.length, 'node')} begins.`,
-    who,
-    ...stateWords(first),
+    leaderSentence,
+    ...describeAbsentNodes(first),
   ];
   return { atMs: first.atMs, text: text.join(' ') };
 }
 
-function ending(last: ClusterOverview): Moment {
+function describeEnd(last: ClusterOverview): NarrativeEvent {
   const { atMs, nodes } = last;
-  const away = stateWords(last);
-  const behind = nodes.filter((node) => !isAway(classifyPhase(node, last)) && isBehind(node));
-  const run = `All ${pluralize(nodes.length, 'node')} run`;
+  const absentSentences = describeAbsentNodes(last);
+  const behind = nodes.filter((node) => !isAbsentPhase(classifyPhase(node, last)) && isBehind(node));
+  const allRunning = `All ${pluralize(nodes.length, 'node')} run`;
   const state =
     behind.length > 0
-      ? [`${listed(behind.map(getNodeLabel))} did not have the latest data yet.`]
-      : away.length === 0
-        ? [`${run} and have the latest data.`]
+      ? [`${joinWithAnd(behind.map(getNodeLabel))} did not have the latest data yet.`]
+      : absentSentences.length === 0
+        ? [`${allRunning} and have the latest data.`]
         : [];
   return {
     atMs,
-    text: ['The recording ends.', ...away, ...state, describeWriteAvailability(last)].join(' '),
+    text: ['The recording ends.', ...absentSentences, ...state, describeWriteAvailability(last)].join(' '),
   };
 }
 
-/** A node that follows has the entries of the last moment. Other systems tell only how many it lacks. */
-const BEHIND_MS = 1_000;
-const BEHIND_ENTRIES = 1_000;
+/**
+ * A follower counts as behind from this lag on. Other systems report their lag only in entries, so
+ * `LAG_THRESHOLD_ENTRIES` applies to them.
+ */
+const LAG_THRESHOLD_MS = 1_000;
+const LAG_THRESHOLD_ENTRIES = 1_000;
 
 function isBehind({ lagMs, lagEntries }: NodeOverview): boolean {
-  return lagMs === null ? (lagEntries ?? 0) >= BEHIND_ENTRIES : lagMs >= BEHIND_MS;
+  return lagMs === null ? (lagEntries ?? 0) >= LAG_THRESHOLD_ENTRIES : lagMs >= LAG_THRESHOLD_MS;
 }
 
-/** What one node does, and what several do. */
-const STATES: Readonly<Record<Away, readonly [one: string, several: string]>> = {
+/** The singular and plural phrase for each phase in which a node is out of service. */
+const ABSENT_PHRASES: Readonly<Record<AbsentPhase, readonly [one: string, several: string]>> = {
   down: ['is down', 'are down'],
   paused: ['is paused', 'are paused'],
   silent: ['does not answer', 'do not answer'],
@@ -124,27 +154,27 @@ const STATES: Readonly<Record<Away, readonly [one: string, several: string]>> = 
   'no-contact': ['runs, but has no contact with a leader', 'run, but have no contact with a leader'],
 };
 
-/** The nodes that do not take part. */
-function stateWords(overview: ClusterOverview): readonly string[] {
-  return Object.entries(STATES).flatMap(([phase, [one, several]]) => {
-    // Without a leader, no node has contact with one.
+/** Returns one sentence for each group of nodes that is out of service. */
+function describeAbsentNodes(overview: ClusterOverview): readonly string[] {
+  return Object.entries(ABSENT_PHRASES).flatMap(([phase, [one, several]]) => {
+    // Without a leader, no node has contact with one, so that is not worth mentioning.
     if (phase === 'no-contact' && overview.leader === null) return [];
     const names = overview.nodes.filter((node) => classifyPhase(node, overview) === phase).map(getNodeLabel);
-    return names.length === 0 ? [] : [`${listed(names)} ${names.length === 1 ? one : several}.`];
+    return names.length === 0 ? [] : [`${joinWithAnd(names)} ${names.length === 1 ? one : several}.`];
   });
 }
 
-function doubtWords({ fromMs, toMs }: Span): Told {
+function describeUnknownSpan({ fromMs, toMs }: TimeSpan): SortableEvent {
   return {
     atMs: fromMs,
-    text: `For ${exactWords(toMs - fromMs)}, it is unknown whether writes were possible.`,
+    text: `For ${formatPreciseDuration(toMs - fromMs)}, it is unknown whether writes were possible.`,
   };
 }
 
-/** Changes of members, and what a test did to the cluster. */
-function eventsIn(overviews: readonly ClusterOverview[]): readonly Told[] {
+/** Collects membership changes, injected faults and other events that happened during the recording. */
+function collectClusterEvents(overviews: readonly ClusterOverview[]): readonly SortableEvent[] {
   const [first] = overviews;
-  const seen = new Map<string, Told>();
+  const seen = new Map<string, SortableEvent>();
   for (const { events } of overviews)
     for (const { atMs, type, node, message } of events) {
       if (atMs <= (first?.atMs ?? 0)) continue;
@@ -156,8 +186,8 @@ function eventsIn(overviews: readonly ClusterOverview[]): readonly Told[] {
   return [...seen.values()];
 }
 
-/** What the lanes show. */
-const SHOWN: ReadonlySet<ProblemCode> = new Set([
+/** Problems that the narrative omits, because the lanes already show them. */
+const PROBLEMS_SHOWN_IN_LANES: ReadonlySet<ProblemCode> = new Set([
   'leader-silent',
   'no-quorum',
   'no-leader',
@@ -169,16 +199,17 @@ const SHOWN: ReadonlySet<ProblemCode> = new Set([
   'frequent-elections',
 ]);
 
-/** Problems that come and go at once explain nothing. */
-const LASTING_MS = 3_000;
+/** Shorter problems are omitted, because they explain nothing. */
+const PROBLEM_DURATION_MS_MIN = 3_000;
 
-/** Other problems, when they were first seen. */
-function problemsIn(overviews: readonly ClusterOverview[]): readonly Told[] {
-  const seen = new Map<string, Told & { readonly untilMs: number }>();
+/** Collects the lasting problems that the lanes do not show, each at the time when it was first seen. */
+function collectLastingProblems(overviews: readonly ClusterOverview[]): readonly SortableEvent[] {
+  const seen = new Map<string, SortableEvent & { readonly untilMs: number }>();
   for (const { atMs, problems } of overviews)
     for (const { code, nodes, message } of problems) {
       const key = `${code} ${nodes.join()}`;
-      if (!SHOWN.has(code)) seen.set(key, { atMs, text: message, ...seen.get(key), untilMs: atMs });
+      if (!PROBLEMS_SHOWN_IN_LANES.has(code))
+        seen.set(key, { atMs, text: message, ...seen.get(key), untilMs: atMs });
     }
-  return [...seen.values()].filter(({ atMs, untilMs }) => untilMs - atMs >= LASTING_MS);
+  return [...seen.values()].filter(({ atMs, untilMs }) => untilMs - atMs >= PROBLEM_DURATION_MS_MIN);
 }

@@ -2,38 +2,38 @@ import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { RaftError } from '../../lib/errors.ts';
 import { classifyDiskError, createWriteError, describeSystemError } from '../../lib/fs-errors.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import { headerLine, OverviewEncoder, type RecordingHeader } from './format.ts';
+import { encodeRecordingHeader, OverviewEncoder, type RecordingHeader } from './format.ts';
 
 /**
- * Writes a recording to a new file, an overview at a time, so that a crash loses one at most. Errors: `cannot-create`,
- * `disk-full`, `disk-failed`.
+ * Writes a recording to a new file, one overview at a time, so that a crash loses at most one. Throws
+ * `cannot-create`, `disk-full` or `disk-failed`.
  */
 export class RecordingWriter {
   readonly #path: string;
-  readonly #file: number;
+  readonly #fd: number;
   readonly #encoder = new OverviewEncoder();
 
   constructor(path: string, header: RecordingHeader) {
     this.#path = path;
     try {
-      this.#file = openSync(path, 'wx');
+      this.#fd = openSync(path, 'wx');
     } catch (error) {
       throw createWriteError(path, error);
     }
-    this.#write(headerLine(header));
+    this.#write(encodeRecordingHeader(header));
   }
 
   add(overview: ClusterOverview): void {
-    this.#write(this.#encoder.line(overview));
+    this.#write(this.#encoder.encode(overview));
   }
 
   close(): void {
-    closeSync(this.#file);
+    closeSync(this.#fd);
   }
 
   #write(line: string): void {
     try {
-      writeFileSync(this.#file, line);
+      writeFileSync(this.#fd, line);
     } catch (error) {
       throw new RaftError(
         classifyDiskError(error),

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
-import { pageDataOf } from '../../../src/operate/recording/page/page-data.ts';
+import { buildPageData } from '../../../src/operate/recording/page/page-data.ts';
 import { threeNodes } from '../health/reports.ts';
 import { PAGE_MODULE, pageModuleText } from './page-module.ts';
 
@@ -22,7 +22,7 @@ it('marks when nobody could write, so that it differs from a time when nobody wr
     });
   });
 
-  const data = pageDataOf({ version: '0.2.0', intervalMs: 1_000, utcOffsetMinutes: 0 }, overviews);
+  const data = buildPageData({ version: '0.2.0', intervalMs: 1_000, utcOffsetMinutes: 0 }, overviews);
 
   expect([data.refused, data.unknown]).toEqual([[[4_000, 8_000]], []]);
   expect(data.writes.every(([, perSecond]) => perSecond === 0)).toBe(true);

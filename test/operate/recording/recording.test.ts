@@ -4,10 +4,10 @@ import { describe, expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
 import type { ClusterOverview, NodeOverview } from '../../../src/operate/health/overview.ts';
-import { headlineOf } from '../../../src/operate/recording/headline.ts';
-import { watched } from '../../../src/operate/recording/lanes.ts';
+import { buildHeadline } from '../../../src/operate/recording/headline.ts';
+import { buildRecordedTimeline } from '../../../src/operate/recording/lanes.ts';
 import { readRecording } from '../../../src/operate/recording/read-recording.ts';
-import { storyOf } from '../../../src/operate/recording/story.ts';
+import { buildNarrative } from '../../../src/operate/recording/story.ts';
 import { RecordingWriter } from '../../../src/operate/recording/write-recording.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { threeNodes } from '../health/reports.ts';
@@ -111,8 +111,8 @@ describe('a recording', () => {
 
 describe('the story of a recording', () => {
   const storyFor = (overviews: readonly ClusterOverview[]) => {
-    const { lanes } = watched(HEADER.intervalMs, overviews);
-    return storyOf(lanes, overviews).map(({ text }) => text);
+    const { lanes } = buildRecordedTimeline(HEADER.intervalMs, overviews);
+    return buildNarrative(lanes, overviews).map(({ text }) => text);
   };
 
   it('tells the failure of several nodes as one event, with its length, and how it ends', () => {
@@ -167,7 +167,7 @@ describe('the story of a recording', () => {
 
   it('begins with whether people could write', () => {
     const headlineFor = (overviews: readonly ClusterOverview[]) =>
-      headlineOf(watched(HEADER.intervalMs, overviews).lanes, overviews);
+      buildHeadline(buildRecordedTimeline(HEADER.intervalMs, overviews).lanes, overviews);
     const withWrites = (writes: ClusterOverview['writes'], from: number) =>
       Array.from({ length: 10 }, (_, i): ClusterOverview => ({ ...second(from + i), writes }));
 

@@ -2,9 +2,9 @@ import { formatRecentTime } from '../../../lib/sys/time-text.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
-import { watched } from '../../../operate/recording/lanes.ts';
+import { buildRecordedTimeline } from '../../../operate/recording/lanes.ts';
 import type { Recording } from '../../../operate/recording/read-recording.ts';
-import { storyOf } from '../../../operate/recording/story.ts';
+import { buildNarrative } from '../../../operate/recording/story.ts';
 import { terminalSize } from '../screen/full-screen.ts';
 import type { Key } from '../screen/keys.ts';
 import { type Line, line, span } from '../screen/line.ts';
@@ -43,7 +43,10 @@ class Replay {
     this.#overviews = overviews;
     this.#timeline = new Timeline(header);
     for (const overview of overviews) this.#timeline.add(overview);
-    this.#momentsMs = storyOf(watched(header.intervalMs, overviews).lanes, overviews).map(({ atMs }) => atMs);
+    this.#momentsMs = buildNarrative(
+      buildRecordedTimeline(header.intervalMs, overviews).lanes,
+      overviews,
+    ).map(({ atMs }) => atMs);
   }
 
   async run(): Promise<TopEnd> {

@@ -3,29 +3,31 @@ import type { ClusterOverview } from '../../health/overview.ts';
 import type { Phase } from '../../monitor/timeline/phase.ts';
 import type { ThroughputStep } from '../../monitor/timeline/steps.ts';
 import type { RecordingHeader } from '../format.ts';
-import { headlineOf } from '../headline.ts';
-import { interruptionsIn, type Span } from '../interruptions.ts';
-import { watched } from '../lanes.ts';
-import { type Moment, storyOf } from '../story.ts';
+import { buildHeadline } from '../headline.ts';
+import { findWriteInterruptions, type TimeSpan } from '../interruptions.ts';
+import { buildRecordedTimeline } from '../lanes.ts';
+import { buildNarrative, type NarrativeEvent } from '../story.ts';
 
-/** What the script of the page gets. All times but `fromMs` are in milliseconds since that one. */
+/**
+ * The data embedded in the recording page for its script. All times except `fromMs` are milliseconds since `fromMs`.
+ */
 export interface PageData {
-  /** In milliseconds since 1970. */
+  /** Start of the recording, as a Unix time. */
   readonly fromMs: number;
   readonly spanMs: number;
   readonly header: RecordingHeader;
   readonly headline: string;
-  readonly moments: readonly Moment[];
+  readonly moments: readonly NarrativeEvent[];
   readonly lanes: readonly PageLane[];
-  /** When nobody could write, and when that is unknown. */
+  /** The intervals in which writes were refused. `unknown` holds those for which that is not known. */
   readonly refused: readonly PageSpan[];
   readonly unknown: readonly PageSpan[];
-  /** The end of each step, and its writes per second; null if unknown. */
+  /** The end time and write rate of each interval between two polls. The rate is null if unknown. */
   readonly writes: readonly (readonly [toMs: number, perSecond: number | null])[];
   readonly frames: readonly PageFrame[];
-  /** The problems of a frame, by its place here. */
+  /** The distinct problem summaries. Frames refer to them by index. */
   readonly remarks: readonly string[];
-  /** The cut links of a frame, by their place here: the lanes of two nodes. */
+  /** The distinct sets of blocked links. Frames refer to them by index. */
   readonly cuts: readonly (readonly PageCut[])[];
 }
 
@@ -38,10 +40,13 @@ export interface PageLane {
 
 export type PagePeriod = readonly [fromMs: number, toMs: number, phase: Phase, term: number | null];
 
-/** The first node does not reach the second. */
+/** A blocked link, as two lane indexes: `from` cannot reach `to`. */
 export type PageCut = readonly [from: number, to: number];
 
-/** An overview, as far as the page shows it. The nodes are in the order of the lanes; null if they did not tell. */
+/**
+ * The part of one overview that the page shows. `remark` and `cuts` are indexes into `PageData`. `nodes` is in lane
+ * order, with null for a node that did not report.
+ */
 export type PageFrame = readonly [
   atMs: number,
   remark: number,
@@ -49,40 +54,47 @@ export type PageFrame = readonly [
   nodes: readonly (readonly [term: number, lastIndex: number, commitIndex: number] | null)[],
 ];
 
-/** The data of a page. There must be an overview. */
-export function pageDataOf(header: RecordingHeader, overviews: readonly ClusterOverview[]): PageData {
-  const { lanes, steps } = watched(header.intervalMs, overviews);
+/** Builds the data for the recording page. `overviews` must not be empty. */
+export function buildPageData(header: RecordingHeader, overviews: readonly ClusterOverview[]): PageData {
+  const { lanes, steps } = buildRecordedTimeline(header.intervalMs, overviews);
   const fromMs = overviews[0]?.atMs ?? 0;
   const spanMs = Math.max(1, Math.round((overviews.at(-1)?.atMs ?? 0) - fromMs));
-  const since = (atMs: number) => Math.min(spanMs, Math.max(0, Math.round(atMs - fromMs)));
-  const pageSpans = (spans: readonly Span[]) =>
-    spans.map(({ fromMs: from, toMs }): PageSpan => [since(from), since(toMs)]);
-  const { refused, unknown } = interruptionsIn(lanes, overviews);
-  const remarks = new Numbered<string>();
-  const cuts = new Numbered<readonly PageCut[]>();
-  const placeOf = (id: string) => lanes.findIndex((lane) => lane.id === id);
+  const toOffsetMs = (atMs: number) => Math.min(spanMs, Math.max(0, Math.round(atMs - fromMs)));
+  const toPageSpans = (spans: readonly TimeSpan[]) =>
+    spans.map(({ fromMs: from, toMs }): PageSpan => [toOffsetMs(from), toOffsetMs(toMs)]);
+  const { refused, unknown } = findWriteInterruptions(lanes, overviews);
+  const remarks = new InternTable<string>();
+  const cuts = new InternTable<readonly PageCut[]>();
+  const findLaneIndex = (id: string) => lanes.findIndex((lane) => lane.id === id);
   return {
-    // So its clock and its lengths agree when they are shown in seconds.
+    // Round to a full second, so that displayed times and durations agree.
     fromMs: header.intervalMs < SECOND_MS ? fromMs : Math.round(fromMs / SECOND_MS) * SECOND_MS,
     spanMs,
     header,
-    headline: headlineOf(lanes, overviews),
-    moments: storyOf(lanes, overviews).map(({ atMs, text }) => ({ atMs: since(atMs), text })),
+    headline: buildHeadline(lanes, overviews),
+    moments: buildNarrative(lanes, overviews).map(({ atMs, text }) => ({ atMs: toOffsetMs(atMs), text })),
     lanes: lanes.map(({ name, periods }) => ({
       name,
-      periods: periods.map(({ fromMs: from, toMs, phase, term }) => [since(from), since(toMs), phase, term]),
+      periods: periods.map(({ fromMs: from, toMs, phase, term }) => [
+        toOffsetMs(from),
+        toOffsetMs(toMs),
+        phase,
+        term,
+      ]),
     })),
-    refused: pageSpans(refused),
-    unknown: pageSpans(unknown),
-    writes: writesIn(steps).map(([toMs, perSecond]) => [since(toMs), perSecond]),
+    refused: toPageSpans(refused),
+    unknown: toPageSpans(unknown),
+    writes: collectWriteRates(steps).map(([toMs, perSecond]) => [toOffsetMs(toMs), perSecond]),
     frames: overviews.map((overview) => [
-      since(overview.atMs),
-      remarks.placeOf(remarkOn(overview)),
-      cuts.placeOf((overview.cutLinks ?? []).map(({ from, to }): PageCut => [placeOf(from), placeOf(to)])),
+      toOffsetMs(overview.atMs),
+      remarks.intern(summarizeProblems(overview)),
+      cuts.intern(
+        (overview.cutLinks ?? []).map(({ from, to }): PageCut => [findLaneIndex(from), findLaneIndex(to)]),
+      ),
       lanes.map(({ id, url }) => {
         const node = overview.nodes.find((each) => (id === null ? each.url === url : each.id === id));
         const { term, commitIndex } = node ?? {};
-        // A member of etcd does not tell what it has after its last committed entry.
+        // An etcd member does not report entries beyond its commit index.
         const lastIndex = node?.lastIndex ?? commitIndex;
         return term == null || lastIndex == null || commitIndex == null
           ? null
@@ -96,14 +108,17 @@ export function pageDataOf(header: RecordingHeader, overviews: readonly ClusterO
 
 const PROBLEMS_MAX = 3;
 
-/** The first problems. */
-function remarkOn({ problems }: ClusterOverview): string {
+/** Joins the messages of the first few problems. */
+function summarizeProblems({ problems }: ClusterOverview): string {
   const first = problems.slice(0, PROBLEMS_MAX).map(({ message }) => message);
   return first.join(' ');
 }
 
-/** If no node answered in a step, the next one has the average of both. */
-function writesIn(steps: readonly ThroughputStep[]): PageData['writes'] {
+/**
+ * Returns the write rate of each interval. An interval in which no node responded takes the next one's rate, which is
+ * the average over both.
+ */
+function collectWriteRates(steps: readonly ThroughputStep[]): PageData['writes'] {
   let next: number | null = null;
   return steps
     .toReversed()
@@ -114,15 +129,15 @@ function writesIn(steps: readonly ThroughputStep[]): PageData['writes'] {
     .toReversed();
 }
 
-/** Different values, each of them once. */
-class Numbered<T> {
-  readonly #places = new Map<string, number>();
+/** Stores each distinct value once, and assigns it an index. */
+class InternTable<T> {
+  readonly #indexes = new Map<string, number>();
   readonly values: T[] = [];
 
-  placeOf(value: T): number {
+  intern(value: T): number {
     const key = JSON.stringify(value);
-    const place = this.#places.get(key) ?? this.values.push(value) - 1;
-    this.#places.set(key, place);
-    return place;
+    const index = this.#indexes.get(key) ?? this.values.push(value) - 1;
+    this.#indexes.set(key, index);
+    return index;
   }
 }

@@ -2,11 +2,11 @@ import { createHash } from 'node:crypto';
 import type { PageData } from './page-data.ts';
 import { SCRIPT, STYLE } from './page-module.ts';
 
-/** A page that shows a recording, in one file that needs no network. */
-export function pageOf(data: PageData): string {
-  // Inside a script element, only `<` could end it.
+/** Renders a recording as one self-contained HTML file that needs no network. */
+export function renderRecordingPage(data: PageData): string {
+  // Escape `<`, the only character that could close the script element.
   const json = JSON.stringify(data).replaceAll('<', '\\u003c');
-  const policy = `default-src 'none'; style-src ${hashOf(STYLE)}; script-src ${hashOf(SCRIPT)}`;
+  const policy = `default-src 'none'; style-src ${computeCspHash(STYLE)}; script-src ${computeCspHash(SCRIPT)}`;
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -41,7 +41,7 @@ export function pageOf(data: PageData): string {
 `;
 }
 
-/** Only this text may run, whatever else gets into the page. */
-function hashOf(text: string): string {
+/** Returns the Content Security Policy hash that allows only `text` to run, whatever else gets into the page. */
+function computeCspHash(text: string): string {
   return `'sha256-${createHash('sha256').update(text).digest('base64')}'`;
 }

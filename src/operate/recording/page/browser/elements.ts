@@ -1,21 +1,27 @@
-/** The elements of the page. Texts from outside are always set as text. */
-
 type Attributes = Readonly<Record<string, string | number>>;
 
-export function find<E extends Element = HTMLElement>(selector: string): E {
+export function requireElement<E extends Element = HTMLElement>(selector: string): E {
   const found = document.querySelector<E>(selector);
   if (found === null) throw new Error(`The page has no ${selector}.`);
   return found;
 }
 
-export function html(tag: string, className: string, ...content: readonly (Node | string)[]): HTMLElement {
+export function createHtml(
+  tag: string,
+  className: string,
+  ...content: readonly (Node | string)[]
+): HTMLElement {
   const element = document.createElement(tag);
   if (className !== '') element.className = className;
   element.append(...content);
   return element;
 }
 
-export function svg(tag: string, attributes: Attributes, ...content: readonly (Node | string)[]): SVGElement {
+export function createSvg(
+  tag: string,
+  attributes: Attributes,
+  ...content: readonly (Node | string)[]
+): SVGElement {
   const element = document.createElementNS('http://www.w3.org/2000/svg', tag);
   for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, String(value));
   element.append(...content);

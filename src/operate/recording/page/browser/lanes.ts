@@ -1,30 +1,30 @@
 import type { PageData, PagePeriod } from '../page-data.ts';
-import { html, svg } from './elements.ts';
-import { clockOf, PHASES, REFUSED, UNKNOWN } from './words.ts';
+import { createHtml, createSvg } from './elements.ts';
+import { formatPageTime, PHASE_LABELS, WRITES_REFUSED_LABEL, WRITES_UNKNOWN_LABEL } from './words.ts';
 
-/** Where a time is on the timeline, in percent. */
-export function percentOf({ spanMs }: PageData, atMs: number): string {
+/** Returns the position of a time on the timeline, as a CSS percentage. */
+export function toTimelinePercent({ spanMs }: PageData, atMs: number): string {
   return `${(100 * atMs) / spanMs}%`;
 }
 
-/** A row for each node, with its periods as boxes. */
-export function laneRows(data: PageData): readonly HTMLElement[] {
+/** Renders one row for each node, with a box for each period. */
+export function renderLaneRows(data: PageData): readonly HTMLElement[] {
   return data.lanes.map(({ periods }) => {
-    const boxes = periods.map((period) => boxOf(data, period));
-    return html('div', 'lane', ...boxes);
+    const boxes = periods.map((period) => renderPeriodBox(data, period));
+    return createHtml('div', 'lane', ...boxes);
   });
 }
 
-function boxOf(data: PageData, [fromMs, toMs, phase, term]: PagePeriod): HTMLElement {
-  const text = phase === 'follower' ? '' : PHASES[phase].name;
-  // The text moves to a hidden second line if it does not fit.
-  const box = html('div', `period ${phase}`, html('i', ''), html('span', '', text));
-  if (phase === 'leader' && term !== null) box.append(html('span', 'term', `term ${term}`));
-  return placed(data, box, fromMs, toMs);
+function renderPeriodBox(data: PageData, [fromMs, toMs, phase, term]: PagePeriod): HTMLElement {
+  const text = phase === 'follower' ? '' : PHASE_LABELS[phase].name;
+  // If the text does not fit, it wraps to a hidden second line.
+  const box = createHtml('div', `period ${phase}`, createHtml('i', ''), createHtml('span', '', text));
+  if (phase === 'leader' && term !== null) box.append(createHtml('span', 'term', `term ${term}`));
+  return positionBox(data, box, fromMs, toMs);
 }
 
-/** The writes per second as bars, and their maximum. */
-export function writeBars({ writes, spanMs }: PageData): {
+/** Renders the writes per second as a bar chart, and returns it with the maximum value. */
+export function renderWriteChart({ writes, spanMs }: PageData): {
   readonly chart: SVGElement;
   readonly max: number;
 } {
@@ -37,52 +37,58 @@ export function writeBars({ writes, spanMs }: PageData): {
     return height === 0 ? '' : bar;
   });
   const size = { viewBox: `0 0 ${spanMs} 100`, preserveAspectRatio: 'none', 'aria-hidden': 'true' };
-  return { chart: svg('svg', size, svg('path', { d: path.join('') })), max };
+  return { chart: createSvg('svg', size, createSvg('path', { d: path.join('') })), max };
 }
 
-/** When nobody could write, and when that is unknown: so an empty chart without them says that nobody wrote. */
-export function interruptionBoxes(data: PageData): readonly HTMLElement[] {
-  const boxes = (spans: PageData['refused'], className: string, text: string) =>
+/**
+ * Marks the intervals in which writes were refused or their status is unknown. An empty, unmarked part of the chart
+ * then means that no client wrote.
+ */
+export function renderInterruptions(data: PageData): readonly HTMLElement[] {
+  const renderBoxes = (spans: PageData['refused'], className: string, text: string) =>
     spans.map(([fromMs, toMs]) => {
-      const box = html('div', `period ${className}`, html('i', ''), html('span', '', text));
+      const box = createHtml('div', `period ${className}`, createHtml('i', ''), createHtml('span', '', text));
       box.title = `${text} for ${((toMs - fromMs) / 1_000).toFixed(1)} s`;
-      return placed(data, box, fromMs, toMs);
+      return positionBox(data, box, fromMs, toMs);
     });
-  return [...boxes(data.refused, 'refused', REFUSED), ...boxes(data.unknown, 'unknown', UNKNOWN)];
+  return [
+    ...renderBoxes(data.refused, 'refused', WRITES_REFUSED_LABEL),
+    ...renderBoxes(data.unknown, 'unknown', WRITES_UNKNOWN_LABEL),
+  ];
 }
 
-/** A line where a node became the leader. */
-export function elections(data: PageData): readonly HTMLElement[] {
-  const begun = data.lanes.flatMap(({ periods }) =>
+/** Renders a vertical line at each time when a node became leader. */
+export function renderElectionMarks(data: PageData): readonly HTMLElement[] {
+  const startTimes = data.lanes.flatMap(({ periods }) =>
     periods.flatMap(([fromMs, , phase]) => (phase === 'leader' && fromMs > 0 ? [fromMs] : [])),
   );
-  return begun.map((atMs) => placed(data, html('div', 'election'), atMs, atMs));
+  return startTimes.map((atMs) => positionBox(data, createHtml('div', 'election'), atMs, atMs));
 }
 
-function placed({ spanMs }: PageData, box: HTMLElement, fromMs: number, toMs: number): HTMLElement {
+function positionBox({ spanMs }: PageData, box: HTMLElement, fromMs: number, toMs: number): HTMLElement {
   box.style.left = `${(100 * fromMs) / spanMs}%`;
   if (toMs > fromMs) box.style.width = `${(100 * (toMs - fromMs)) / spanMs}%`;
   return box;
 }
 
-/** Full seconds, minutes or hours that are far enough apart to read. */
-const TICKS_MS = [1, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1_800, 3_600, 7_200, 14_400, 43_200, 86_400].map(
-  (seconds) => seconds * 1_000,
-);
+/** Possible distances between axis ticks: round numbers of seconds, minutes or hours. */
+const TICK_STEPS_MS = [
+  1, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1_800, 3_600, 7_200, 14_400, 43_200, 86_400,
+].map((seconds) => seconds * 1_000);
 
-export function ticksOf(data: PageData, countMax: number): readonly HTMLElement[] {
+export function renderTicks(data: PageData, countMax: number): readonly HTMLElement[] {
   const { fromMs, spanMs } = data;
-  const stepMs = TICKS_MS.find((step) => spanMs / step <= countMax) ?? Math.ceil(spanMs / countMax);
+  const stepMs = TICK_STEPS_MS.find((step) => spanMs / step <= countMax) ?? Math.ceil(spanMs / countMax);
   const first = stepMs - (fromMs % stepMs);
   const ticks = Array.from(
     { length: Math.max(0, Math.ceil((spanMs - first) / stepMs)) },
     (_, i) => first + i * stepMs,
   );
   return ticks.map((atMs) => {
-    // The last one may have no place for its text.
-    const hasPlace = (spanMs - atMs) * countMax > 0.75 * spanMs;
-    const tick = html('span', '', hasPlace ? clockOf(data, atMs) : '');
-    tick.style.left = percentOf(data, atMs);
+    // The last tick may have no room for its label.
+    const hasRoom = (spanMs - atMs) * countMax > 0.75 * spanMs;
+    const tick = createHtml('span', '', hasRoom ? formatPageTime(data, atMs) : '');
+    tick.style.left = toTimelinePercent(data, atMs);
     return tick;
   });
 }

@@ -1,124 +1,151 @@
-import type { PageData } from '../page-data.ts';
-import { circleOf } from './circle.ts';
-import { find, html } from './elements.ts';
-import { elections, interruptionBoxes, laneRows, percentOf, ticksOf, writeBars } from './lanes.ts';
-import { logsOf } from './logs.ts';
-import { frameAt, periodsAt, writesAt } from './moment.ts';
-import { clockOf, count, dayOf, PHASES, REFUSED, UNKNOWN } from './words.ts';
+// The browser script of the recording page: renders the timeline and controls playback.
 
-const data: PageData = JSON.parse(find('#data').textContent ?? '');
+import type { PageData } from '../page-data.ts';
+import { renderNodeCircle } from './circle.ts';
+import { createHtml, requireElement } from './elements.ts';
+import {
+  renderElectionMarks,
+  renderInterruptions,
+  renderLaneRows,
+  renderTicks,
+  renderWriteChart,
+  toTimelinePercent,
+} from './lanes.ts';
+import { renderLogBars } from './logs.ts';
+import { describeWritesAt, findFrameIndex, findPeriodsAt } from './moment.ts';
+import {
+  formatPageDate,
+  formatPageTime,
+  formatThousands,
+  PHASE_LABELS,
+  WRITES_REFUSED_LABEL,
+  WRITES_UNKNOWN_LABEL,
+} from './words.ts';
+
+const data: PageData = JSON.parse(requireElement('#data').textContent ?? '');
 const { spanMs, moments, lanes, header } = data;
 
-/** Of a fast recording, such as that of a simulation, tenths of a second are known. */
-const digits = header.intervalMs < 1_000 ? 1 : 0;
+/** Show tenths of a second if the recording polled that often, as a simulation does. */
+const fractionDigits = header.intervalMs < 1_000 ? 1 : 0;
 
-const track = find('#track');
-const cursor = find('#cursor');
-const play = find<HTMLButtonElement>('#play');
-const speed = find<HTMLSelectElement>('#speed');
+const track = requireElement('#track');
+const cursor = requireElement('#cursor');
+const playButton = requireElement<HTMLButtonElement>('#play');
+const speedSelect = requireElement<HTMLSelectElement>('#speed');
 
 let nowMs = 0;
-/** What the pictures show. */
-let shown = '';
-let playing: number | undefined;
+/** Identifies what is currently drawn, to skip redundant redraws. */
+let renderedKey = '';
+let animationId: number | undefined;
 
 const links = moments.map(({ atMs, text }) => {
-  const link = html('a', '', html('time', '', clockOf(data, atMs, digits)), html('span', '', text));
+  const link = createHtml(
+    'a',
+    '',
+    createHtml('time', '', formatPageTime(data, atMs, fractionDigits)),
+    createHtml('span', '', text),
+  );
   link.setAttribute('href', `#t=${atMs / 1_000}`);
   link.addEventListener('click', () => {
-    stop();
-    show(atMs);
-    find('#stage').scrollIntoView({ block: 'nearest' });
+    stopPlayback();
+    showTime(atMs);
+    requireElement('#stage').scrollIntoView({ block: 'nearest' });
   });
   return link;
 });
 
-function fill(): void {
+function renderStaticContent(): void {
   document.title = data.headline;
-  // A number stays with its unit.
-  find('h1').textContent = data.headline.replace(/(\d) s\b/g, '$1\u00a0s');
+  // A non-breaking space keeps each number with its unit.
+  requireElement('h1').textContent = data.headline.replace(/(\d) s\b/g, '$1\u00a0s');
   const nodes = lanes.length === 1 ? '1 node' : `${lanes.length} nodes`;
-  const times = `${clockOf(data, 0)} to ${clockOf(data, spanMs)}`;
-  find('#about').textContent = `${dayOf(data)}, ${times}. ${nodes}. Recorded by raft ${header.version}.`;
-  find('#story ol').append(...links.map((link) => html('li', '', link)));
-  const { chart, max } = writeBars(data);
-  find('#names').append(...lanes.map(({ name }) => html('span', '', name)));
-  find('#names').append(html('span', 'writes', 'writes/s', html('small', '', `up to ${count(max)}`)));
-  find('#lanes').append(...elections(data), ...laneRows(data));
-  find('#writes').append(chart, ...interruptionBoxes(data));
-  find('#legend').append(...legend());
-  const fastest = [1, 2, 5, 10, 30, 60, 300, 1_800];
-  speed.append(...fastest.map((times) => new Option(`${times}×`, String(times))));
-  // A minute is as long as people watch.
-  speed.value = String(fastest.find((times) => spanMs / times <= 60_000) ?? fastest.at(-1));
+  const times = `${formatPageTime(data, 0)} to ${formatPageTime(data, spanMs)}`;
+  requireElement('#about').textContent =
+    `${formatPageDate(data)}, ${times}. ${nodes}. Recorded by raft ${header.version}.`;
+  requireElement('#story ol').append(...links.map((link) => createHtml('li', '', link)));
+  const { chart, max } = renderWriteChart(data);
+  requireElement('#names').append(...lanes.map(({ name }) => createHtml('span', '', name)));
+  requireElement('#names').append(
+    createHtml('span', 'writes', 'writes/s', createHtml('small', '', `up to ${formatThousands(max)}`)),
+  );
+  requireElement('#lanes').append(...renderElectionMarks(data), ...renderLaneRows(data));
+  requireElement('#writes').append(chart, ...renderInterruptions(data));
+  requireElement('#legend').append(...renderLegend());
+  const speeds = [1, 2, 5, 10, 30, 60, 300, 1_800];
+  speedSelect.append(...speeds.map((times) => new Option(`${times}×`, String(times))));
+  // Default to the slowest speed that plays the recording within a minute, which is about as long as people watch.
+  speedSelect.value = String(speeds.find((times) => spanMs / times <= 60_000) ?? speeds.at(-1));
 }
 
-/** Only what there is to see. */
-function legend(): readonly HTMLElement[] {
+/** Renders the legend, leaving out the phases that do not occur in this recording. */
+function renderLegend(): readonly HTMLElement[] {
   const seen = new Set(lanes.flatMap(({ periods }) => periods.map(([, , phase]) => phase)));
   const marks: readonly (readonly [className: string, text: string])[] = [
-    ...Object.entries(PHASES).flatMap(([phase, { name }]) =>
+    ...Object.entries(PHASE_LABELS).flatMap(([phase, { name }]) =>
       [...seen].some((each) => each === phase) ? [[`period ${phase}`, name] as const] : [],
     ),
     ['election', 'new leader'],
-    ['period refused', REFUSED],
-    ...(data.unknown.length > 0 ? [['period unknown', UNKNOWN] as const] : []),
+    ['period refused', WRITES_REFUSED_LABEL],
+    ...(data.unknown.length > 0 ? [['period unknown', WRITES_UNKNOWN_LABEL] as const] : []),
     ['idle', 'nobody wrote'],
   ];
-  return marks.map(([className, text]) => html('li', '', html('i', className), text));
+  return marks.map(([className, text]) => createHtml('li', '', createHtml('i', className), text));
 }
 
-function show(atMs: number): void {
+function showTime(atMs: number): void {
   nowMs = Math.min(spanMs, Math.max(0, atMs));
-  cursor.style.left = percentOf(data, nowMs);
-  const clock = clockOf(data, nowMs, digits);
-  find('#now').textContent = clock;
-  const frame = frameAt(data, nowMs);
-  const periods = periodsAt(data, nowMs);
-  const writes = writesAt(data, nowMs);
+  cursor.style.left = toTimelinePercent(data, nowMs);
+  const clock = formatPageTime(data, nowMs, fractionDigits);
+  requireElement('#now').textContent = clock;
+  const frame = findFrameIndex(data, nowMs);
+  const periods = findPeriodsAt(data, nowMs);
+  const writes = describeWritesAt(data, nowMs);
   const key = `${frame} ${writes} ${periods.map((period) => period?.[0]).join()}`;
-  if (key === shown) return;
-  shown = key;
+  if (key === renderedKey) return;
+  renderedKey = key;
   const [, remark = 0, cuts = 0] = data.frames[frame] ?? [];
   const text = `${writes} ${data.remarks[remark] ?? ''}`.trim();
-  find('#remark').textContent = text;
-  find('#circle').replaceChildren(circleOf(data, periods, data.cuts[cuts] ?? []));
-  find('#logs ul').replaceChildren(...logsOf(data, frame, periods));
-  const states = lanes.map(({ name }, i) => `${name}: ${PHASES[periods[i]?.[2] ?? 'silent'].name}`);
+  requireElement('#remark').textContent = text;
+  requireElement('#circle').replaceChildren(renderNodeCircle(data, periods, data.cuts[cuts] ?? []));
+  requireElement('#logs ul').replaceChildren(...renderLogBars(data, frame, periods));
+  const states = lanes.map(({ name }, i) => `${name}: ${PHASE_LABELS[periods[i]?.[2] ?? 'silent'].name}`);
   track.setAttribute('aria-valuenow', String(Math.round(nowMs / 1_000)));
   track.setAttribute('aria-valuetext', `${clock}. ${states.join(', ')}. ${text}`);
   const current = moments.findLastIndex((moment) => moment.atMs <= nowMs);
   for (const [i, link] of links.entries()) link.toggleAttribute('aria-current', i === current);
 }
 
-function stop(): void {
-  if (playing !== undefined) cancelAnimationFrame(playing);
-  playing = undefined;
-  play.textContent = 'Play';
+function stopPlayback(): void {
+  if (animationId !== undefined) cancelAnimationFrame(animationId);
+  animationId = undefined;
+  playButton.textContent = 'Play';
 }
 
-function start(): void {
-  if (nowMs >= spanMs) show(0);
-  play.textContent = 'Stop';
-  let beforeMs = performance.now();
+function startPlayback(): void {
+  if (nowMs >= spanMs) showTime(0);
+  playButton.textContent = 'Stop';
+  let previousMs = performance.now();
   const step = (atMs: number) => {
-    show(nowMs + Math.max(0, atMs - beforeMs) * Number(speed.value));
-    beforeMs = atMs;
-    if (nowMs >= spanMs) stop();
-    else playing = requestAnimationFrame(step);
+    showTime(nowMs + Math.max(0, atMs - previousMs) * Number(speedSelect.value));
+    previousMs = atMs;
+    if (nowMs >= spanMs) stopPlayback();
+    else animationId = requestAnimationFrame(step);
   };
-  playing = requestAnimationFrame(step);
+  animationId = requestAnimationFrame(step);
 }
 
 function seek({ clientX }: PointerEvent): void {
   const { left, width } = track.getBoundingClientRect();
-  stop();
-  show(((clientX - left) / width) * spanMs);
+  stopPlayback();
+  showTime(((clientX - left) / width) * spanMs);
 }
 
-/** By the keys of a slider: to the next overview, by a tenth of the time, and to its ends. */
-function moved(key: string): number | undefined {
-  const frame = frameAt(data, nowMs);
+/**
+ * Returns the time that a slider key seeks to: arrows move by one frame, page keys by a tenth, Home and End to the
+ * ends. Undefined for other keys.
+ */
+function getSeekTarget(key: string): number | undefined {
+  const frame = findFrameIndex(data, nowMs);
   switch (key) {
     case 'ArrowLeft':
     case 'ArrowDown':
@@ -139,8 +166,8 @@ function moved(key: string): number | undefined {
   }
 }
 
-function listen(): void {
-  play.addEventListener('click', () => (playing === undefined ? start() : stop()));
+function addEventListeners(): void {
+  playButton.addEventListener('click', () => (animationId === undefined ? startPlayback() : stopPlayback()));
   track.addEventListener('pointerdown', (event) => {
     track.setPointerCapture(event.pointerId);
     seek(event);
@@ -149,25 +176,25 @@ function listen(): void {
     if (track.hasPointerCapture(event.pointerId)) seek(event);
   });
   track.addEventListener('keydown', (event) => {
-    const toMs = moved(event.key);
+    const toMs = getSeekTarget(event.key);
     if (toMs === undefined) return;
     event.preventDefault();
-    stop();
-    show(toMs);
+    stopPlayback();
+    showTime(toMs);
   });
-  window.addEventListener('hashchange', showLinked);
+  window.addEventListener('hashchange', showLinkedTime);
   new ResizeObserver(() => {
-    find('#ticks').replaceChildren(...ticksOf(data, Math.max(2, track.clientWidth / 90)));
+    requireElement('#ticks').replaceChildren(...renderTicks(data, Math.max(2, track.clientWidth / 90)));
   }).observe(track);
 }
 
-/** A link to the page can name a time: `#t=12.5`. */
-function showLinked(): void {
+/** Seeks to the time in the URL fragment, such as `#t=12.5`. */
+function showLinkedTime(): void {
   const seconds = Number(/^#t=([\d.]+)$/.exec(location.hash)?.[1]);
-  if (Number.isFinite(seconds)) show(seconds * 1_000);
+  if (Number.isFinite(seconds)) showTime(seconds * 1_000);
 }
 
-fill();
-listen();
-show(0);
-showLinked();
+renderStaticContent();
+addEventListeners();
+showTime(0);
+showLinkedTime();

@@ -1,13 +1,13 @@
 import type { Phase } from '../../../monitor/timeline/phase.ts';
 import type { PageData } from '../page-data.ts';
 
-interface PhaseWords {
+interface PhaseLabel {
   readonly name: string;
-  /** On a node in the circle, so that nothing depends on colours. */
+  /** The symbol on a node in the circle, so that the picture does not rely on colour alone. */
   readonly sign: string;
 }
 
-export const PHASES: Readonly<Record<Phase, PhaseWords>> = {
+export const PHASE_LABELS: Readonly<Record<Phase, PhaseLabel>> = {
   leader: { name: 'leader', sign: '★' },
   follower: { name: 'follower', sign: '•' },
   'no-contact': { name: 'no contact', sign: '≠' },
@@ -17,28 +17,28 @@ export const PHASES: Readonly<Record<Phase, PhaseWords>> = {
   starting: { name: 'starting', sign: '…' },
 };
 
-export const REFUSED = 'nobody could write';
-export const UNKNOWN = 'unknown whether anybody could write';
+export const WRITES_REFUSED_LABEL = 'nobody could write';
+export const WRITES_UNKNOWN_LABEL = 'unknown whether anybody could write';
 
-/** The time of day where the recording was made. */
-export function clockOf({ fromMs, header }: PageData, atMs: number, digits = 0): string {
-  const half = digits === 0 ? 500 : 50;
-  const iso = localIso(fromMs + atMs + half, header.utcOffsetMinutes);
+/** Formats the time of day in the time zone of the recording. */
+export function formatPageTime({ fromMs, header }: PageData, atMs: number, digits = 0): string {
+  const roundingMs = digits === 0 ? 500 : 50;
+  const iso = toLocalIso(fromMs + atMs + roundingMs, header.utcOffsetMinutes);
   return iso.slice(11, digits === 0 ? 19 : 20 + digits);
 }
 
-/** `2026-12-24 (UTC+2)` */
-export function dayOf({ fromMs, header: { utcOffsetMinutes } }: PageData): string {
+/** Formats the date and time zone of the recording, such as `2026-12-24 (UTC+2)`. */
+export function formatPageDate({ fromMs, header: { utcOffsetMinutes } }: PageData): string {
   const hours = Math.abs(utcOffsetMinutes) / 60;
   const minutes = Math.round((hours % 1) * 60);
   const offset = `${utcOffsetMinutes < 0 ? '−' : '+'}${Math.floor(hours)}${minutes === 0 ? '' : `:${minutes}`}`;
-  return `${localIso(fromMs, utcOffsetMinutes).slice(0, 10)} (UTC${utcOffsetMinutes === 0 ? '' : offset})`;
+  return `${toLocalIso(fromMs, utcOffsetMinutes).slice(0, 10)} (UTC${utcOffsetMinutes === 0 ? '' : offset})`;
 }
 
-function localIso(timeMs: number, utcOffsetMinutes: number): string {
+function toLocalIso(timeMs: number, utcOffsetMinutes: number): string {
   return new Date(timeMs + utcOffsetMinutes * 60_000).toISOString();
 }
 
-export function count(value: number): string {
+export function formatThousands(value: number): string {
   return value.toLocaleString('en');
 }
