@@ -10,7 +10,7 @@ import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { createPrng, nextInteger, type Prng } from '../../src/lib/prng.ts';
 import { encodePeers } from '../../src/logfmt/peers-record.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
-import { beginCluster } from '../../src/operate/recovery/begin-cluster.ts';
+import { bootstrapFromSurvivor } from '../../src/operate/recovery/begin-cluster.ts';
 import { planRecovery, type RecoveryPlan } from '../../src/operate/recovery/survivors.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { createConfiguration, type Member } from '../../src/raft/model/configuration.ts';
@@ -116,7 +116,7 @@ async function keysAfterRecovery(
   directory: string,
 ): Promise<ReadonlySet<string>> {
   const to = join(directory, 'new');
-  await beginCluster({ from, to, url: 'local:', clusterId: 'the-new-cluster' });
+  await bootstrapFromSurvivor({ from, to, url: 'local:', clusterId: 'the-new-cluster' });
   const server = createServer({ id: from.identity.id, dataDir: to, apply: new KvMachine() });
   new LocalHub().connect(server);
   await server.start();
@@ -356,7 +356,7 @@ describe('a directory is read as its node would find it', () => {
       );
     });
 
-    expect(plan.survivors[0]).toMatchObject({ name: '1', isShort: true, damage: undefined });
+    expect(plan.survivors[0]).toMatchObject({ name: '1', isBehindSnapshot: true, damage: undefined });
     expect(plan.voting.map(({ name }) => name)).toEqual(['2', '3']);
   });
 

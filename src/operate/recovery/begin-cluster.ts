@@ -11,35 +11,42 @@ import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 import type { LogStore, OpenedStore } from '../../raft/ports.ts';
 import type { Survivor } from './read-survivor.ts';
 
-export interface BeginOptions {
-  /** The old data, which is only read. */
+export interface BootstrapOptions {
+  /** The surviving data directory. It is only read. */
   readonly from: Survivor;
-  /** An empty directory. */
+  /** The new data directory, which must be empty. */
   readonly to: string;
   /** The address of the node. */
   readonly url: string;
-  /** The id of the new cluster. Nodes of the old one are refused because of it. */
+  /** The id of the new cluster. It differs from the old one, so that nodes of the old cluster are rejected. */
   readonly clusterId: string;
 }
 
 /**
- * Begins a new cluster with the log of one node, which becomes its only member. All entries of the log count as committed
- * from then on. Errors: `damaged`, and those of the disk.
+ * Bootstraps a new single-node cluster from the log of one survivor. All entries of that log become committed.
+ * Errors: `damaged`, and disk errors.
  */
-export async function beginCluster({ from, to, url, clusterId }: BeginOptions): Promise<void> {
+export async function bootstrapFromSurvivor({ from, to, url, clusterId }: BootstrapOptions): Promise<void> {
   const { id, name, peers } = from.identity;
   const disk = await createDisk(to);
-  const nodeData = { disk, directory: to, id, name, clusterId, blankDirectory: 'initialize' } as const;
-  // With the old members as the initial ones, the node still accepts the flags of its first start.
-  const { store, snapshots, self } = await openDataDirectory(nodeData, peers);
+  const directoryOptions = {
+    disk,
+    directory: to,
+    id,
+    name,
+    clusterId,
+    blankDirectory: 'initialize',
+  } as const;
+  // Record the old initial members, so that the node still accepts the flags that it was first started with.
+  const { store, snapshots, self } = await openDataDirectory(directoryOptions, peers);
   try {
     const newTerm = term(Number(from.lastTerm) + 1);
     await store.persist({
       hardState: { currentTerm: newTerm, votedFor: null, abstainThrough: INDEX_ZERO },
       entries: [],
     });
-    const copied = await copySnapshot(from, { store, snapshots, clusterId });
-    await copyEntries(from, copied, store);
+    const snapshotIndex = await copySnapshot(from, { store, snapshots, clusterId });
+    await copyEntries(from, snapshotIndex, store);
     const voters = [{ id, url, incarnation: self.incarnation }];
     const command = encodePayload({ kind: 'configuration', configuration: createConfiguration({ voters }) });
     const index = logIndex(Number(from.lastIndex) + 1);
@@ -49,7 +56,7 @@ export async function beginCluster({ from, to, url, clusterId }: BeginOptions): 
   }
 }
 
-/** Copies the newest snapshot if it has entries that the log no longer has. Returns its index, or 0. */
+/** Copies the newest snapshot if it covers entries that the log no longer contains. Returns its index, or 0. */
 async function copySnapshot(
   { name, snapshotPath }: Survivor,
   to: Pick<OpenedStore, 'store' | 'snapshots'> & { readonly clusterId: string },
@@ -57,12 +64,12 @@ async function copySnapshot(
   if (snapshotPath === undefined) return 0n;
   const found = await loadSnapshot(snapshotPath);
   if (found === undefined) throw new RaftError('damaged', `The snapshot of ${name} is damaged.`);
-  await putSnapshot(to, { ...found.info, clusterId: to.clusterId }, found.state);
+  await seedStoreWithSnapshot(to, { ...found.info, clusterId: to.clusterId }, found.state);
   return BigInt(found.info.index);
 }
 
-/** Gives an empty store the state of a snapshot, as if a leader had sent it. */
-export async function putSnapshot(
+/** Installs a snapshot into an empty store, as if a leader had sent it. */
+export async function seedStoreWithSnapshot(
   { store, snapshots }: Pick<OpenedStore, 'store' | 'snapshots'>,
   info: SnapshotInfo,
   state: Uint8Array,
@@ -76,10 +83,10 @@ export async function putSnapshot(
   await store.persist({ snapshot: info, entries: [] });
 }
 
-/** Copies the entries after an index. */
+/** Copies the survivor's entries after `afterIndex` into `store`, in batches. */
 async function copyEntries(
   { location, name, lastIndex }: Survivor,
-  after: bigint,
+  afterIndex: bigint,
   store: LogStore,
 ): Promise<void> {
   if (location === undefined) return;
@@ -90,10 +97,10 @@ async function copyEntries(
       if (!item.problem.fatal) continue;
       throw new RaftError('damaged', `The log of ${name} is damaged: ${item.problem.detail}.`);
     }
-    const { index, term: ofEntry, command } = item.frame;
-    if (index <= after || index > lastIndex) continue;
-    // The frame is a view of a buffer that is used again.
-    entries.push({ index: logIndex(Number(index)), term: term(Number(ofEntry)), command: command.slice() });
+    const { index, term: entryTerm, command } = item.frame;
+    if (index <= afterIndex || index > lastIndex) continue;
+    // Copy the command: the frame is a view of a buffer that is reused.
+    entries.push({ index: logIndex(Number(index)), term: term(Number(entryTerm)), command: command.slice() });
     bytes += command.length;
     if (bytes < APPEND_BYTES_MAX) continue;
     await store.persist({ entries });

@@ -1,3 +1,6 @@
+// Restates the election rules offline, to predict which survivors could vote and elect a leader. A survivor is a
+// node's data directory that is left after a loss of quorum.
+
 import { Donor } from '../../inspect/repair/donor.ts';
 import { planRepair } from '../../inspect/repair/plan.ts';
 import { surveyLog } from '../../inspect/repair/survey.ts';
@@ -14,58 +17,69 @@ import {
 import type { Survivor } from './read-survivor.ts';
 
 /**
- * Whether a node would vote if it was started: its log is whole, it knows its last vote, and has all that it may have
- * acknowledged, also by what `all` survivors remember of it. Entries that it has cut may be on another voter instead.
+ * Whether a node would vote if it were started. Its log must be intact, it must know its last vote, and it must have
+ * every entry that it may have acknowledged, also judged by what `all` survivors recorded about it. Entries that it
+ * truncated may be on another voter instead.
  */
 export function canVote(survivor: Survivor, all: readonly Survivor[]): boolean {
-  return survivor.damage === undefined && !survivor.isShort && hasAllThatItHad(survivor, all);
+  return survivor.damage === undefined && !survivor.isBehindSnapshot && hasNoDataLoss(survivor, all);
 }
 
-/** Whether a node would be elected by those that can vote. It goes by the configuration in its own log (§6). */
-export function canWin(candidate: Survivor, voting: readonly Survivor[]): boolean {
-  const votes = voting.filter(
+/**
+ * Whether `voters` would elect the candidate. The quorum is that of the configuration in the candidate's own log
+ * (§6).
+ */
+export function canWinElection(candidate: Survivor, voters: readonly Survivor[]): boolean {
+  const votes = voters.filter(
     (voter) =>
-      !isNewer(voter, candidate) &&
-      coversCut(candidate, voter) &&
-      // See `isProvenFor` in the core.
-      (voter.lastIndex > 0n || areQuorum(voting, votersOf(voter))),
+      !hasNewerLog(voter, candidate) &&
+      coversTruncatedEntries(candidate, voter) &&
+      // A voter with an empty log needs a quorum of its own configuration: see `isProvenFor` in the core.
+      (voter.lastIndex > 0n || areQuorum(voters, getSurvivorVoters(voter))),
   );
-  return mayCampaign(candidate, voting) && areQuorum(votes, votersOf(candidate));
+  return mayCampaign(candidate, voters) && areQuorum(votes, getSurvivorVoters(candidate));
 }
 
-function areQuorum(survivors: readonly Survivor[], voters: VoterGroups): boolean {
-  const isThere = (id: NodeId) => survivors.some(({ identity }) => identity.id === id);
-  return hasMajorities(voters, isThere);
+/** Whether `survivors` include a majority of each voter group. */
+function areQuorum(survivors: readonly Survivor[], groups: VoterGroups): boolean {
+  const isPresent = (id: NodeId) => survivors.some(({ identity }) => identity.id === id);
+  return hasMajorities(groups, isPresent);
 }
 
-/** Whether another log has all that is damaged in this one, and with it the node could vote. */
-export async function canBeCompleted(
+/**
+ * Whether the log of `source` can replace all of the survivor's damaged entries, so that the survivor could vote
+ * again.
+ */
+export async function canVoteAfterRepair(
   survivor: Survivor,
-  from: Survivor,
+  source: Survivor,
   all: readonly Survivor[],
 ): Promise<boolean> {
-  if (survivor.damage === undefined || from.damage !== undefined || !hasAllThatItHad(survivor, all))
+  if (survivor.damage === undefined || source.damage !== undefined || !hasNoDataLoss(survivor, all))
     return false;
-  if (survivor.location === undefined || from.location === undefined) return false;
+  if (survivor.location === undefined || source.location === undefined) return false;
   const survey = await surveyLog(survivor.location);
-  await using donor = await Donor.open({ name: from.name, location: from.location, writer: 'none' });
+  await using donor = await Donor.open({ name: source.name, location: source.location, writer: 'none' });
   const { verdict, abstainThrough } = await planRepair(survey, donor);
   return verdict === 'repairable' && abstainThrough === undefined;
 }
 
-/** Whether a node has lost data, and then had nobody to ask. Its log may have another history than the cluster. */
+/**
+ * Whether a node lost data and was a sole voter, with no peer to check against. Its log may then have diverged from
+ * the cluster's.
+ */
 export function mayHaveRunAlone(survivor: Survivor, all: readonly Survivor[]): boolean {
-  return isOutdated(survivor, all) && isSoleVoter(votersOf(survivor), survivor.identity.id);
+  return isOutdated(survivor, all) && isSoleVoter(getSurvivorVoters(survivor), survivor.identity.id);
 }
 
-/** Whether a node is known to have an older copy of its data, or a new disk. */
+/** Whether a node is known to run on an older copy of its data, or on a new disk. */
 export function isOutdated(
   { identity, state, lastIndex, isMarkedOutdated }: Survivor,
   all: readonly Survivor[],
 ): boolean {
   if (isMarkedOutdated) return true;
   const records = all.flatMap((other) => other.peers.get(identity.id) ?? []);
-  const expected = memberIn(all, identity.id)?.incarnation ?? records[0]?.incarnation;
+  const expected = findMember(all, identity.id)?.incarnation ?? records[0]?.incarnation;
   if (expected !== undefined && expected !== identity.incarnation) return true;
   if (state === undefined) return false;
   return records.some(
@@ -77,66 +91,79 @@ export function isOutdated(
   );
 }
 
-function hasAllThatItHad(survivor: Survivor, all: readonly Survivor[]): boolean {
-  const hasCutEntries = (other: Survivor) =>
-    mayCampaign(other, all) && coversCut(other, survivor) && canVote(other, all);
+/**
+ * Whether every entry that the node may have acknowledged is still in its log or, after a truncation, in that of a
+ * possible candidate.
+ */
+function hasNoDataLoss(survivor: Survivor, all: readonly Survivor[]): boolean {
+  const holdsTruncatedEntries = (other: Survivor) =>
+    mayCampaign(other, all) && coversTruncatedEntries(other, survivor) && canVote(other, all);
   if (survivor.state === undefined || isOutdated(survivor, all)) return false;
-  if (!hasCut(survivor)) return true;
-  // A sole voter does not start then: see `restoreCore`.
-  return !isSoleVoter(votersOf(survivor), survivor.identity.id) && all.some(hasCutEntries);
+  if (!isAbstaining(survivor)) return true;
+  // A sole voter refuses to start after a truncation: see `restoreCore`.
+  return !isSoleVoter(getSurvivorVoters(survivor), survivor.identity.id) && all.some(holdsTruncatedEntries);
 }
 
-/** Also if it has the entries again: only a leader ends that. */
-function hasCut({ state }: Survivor): boolean {
+/**
+ * Whether the node has truncated entries that it may have acknowledged. This stays true even if it has them again,
+ * because only a leader clears it.
+ */
+function isAbstaining({ state }: Survivor): boolean {
   return (state?.abstainThrough ?? 0) > 0;
 }
 
-function votersOf({ configuration, identity }: Survivor): VoterGroups {
+function getSurvivorVoters({ configuration, identity }: Survivor): VoterGroups {
   return configuration === undefined ? [identity.peers.map(({ id }) => id)] : getVoterGroups(configuration);
 }
 
-/** A voter may until it knows that its removal is committed, a learner if it blocks a candidate: see `mayCampaign` in the core. */
+/**
+ * Whether a node may start an election. A voter may until it knows that its removal is committed, and a learner may
+ * if it blocks a candidate. See `mayCampaign` in the core.
+ */
 function mayCampaign(survivor: Survivor, all: readonly Survivor[]): boolean {
   const { identity, configurations, committedThrough } = survivor;
   const committed = configurations.findLastIndex(({ index }) => index <= committedThrough);
-  const eligibleIn = (configuration: Configuration) =>
+  const listEligibleIds = (configuration: Configuration) =>
     blocksCandidate(survivor, all)
       ? listAllMembers(configuration).map(({ id }) => id)
       : getVoterGroups(configuration).flat();
-  const possible = configurations
+  const eligibleIds = configurations
     .slice(Math.max(committed, 0))
-    .flatMap(({ configuration }) => eligibleIn(configuration));
+    .flatMap(({ configuration }) => listEligibleIds(configuration));
   const initial = committed === -1 ? identity.peers.map(({ id }) => id) : [];
-  return [...initial, ...possible].includes(identity.id) && !hasCut(survivor);
+  return [...initial, ...eligibleIds].includes(identity.id) && !isAbstaining(survivor);
 }
 
-/** Whether a node with an older log would start, and ask this one for its vote. */
+/** Whether a node with an older log would start and request this survivor's vote. */
 function blocksCandidate(survivor: Survivor, all: readonly Survivor[]): boolean {
   return all.some(
     (other) =>
       other.damage === undefined &&
       !isOutdated(other, all) &&
-      isNewer(survivor, other) &&
-      votersOf(other).flat().includes(survivor.identity.id),
+      hasNewerLog(survivor, other) &&
+      getSurvivorVoters(other).flat().includes(survivor.identity.id),
   );
 }
 
-/** See `coversCutEntries` in the core. */
-function coversCut(candidate: Survivor, { state }: Survivor): boolean {
+/**
+ * Whether the candidate's log is recent enough to contain the entries that the voter truncated. See
+ * `coversTruncatedEntries` in the core.
+ */
+function coversTruncatedEntries(candidate: Survivor, { state }: Survivor): boolean {
   if (state === undefined || state.abstainThrough === 0) return true;
-  return !isNewer(
+  return !hasNewerLog(
     { lastTerm: BigInt(state.currentTerm), lastIndex: BigInt(state.abstainThrough) },
     candidate,
   );
 }
 
-/** §5.4.1 */
-function isNewer(one: Pick<Survivor, 'lastTerm' | 'lastIndex'>, other: Survivor): boolean {
+/** Whether the log of `one` is more up to date than that of `other` (§5.4.1). */
+function hasNewerLog(one: Pick<Survivor, 'lastTerm' | 'lastIndex'>, other: Survivor): boolean {
   return one.lastTerm === other.lastTerm ? one.lastIndex > other.lastIndex : one.lastTerm > other.lastTerm;
 }
 
-/** The member with this id in the configuration of the newest log. */
-function memberIn(all: readonly Survivor[], id: NodeId): Member | undefined {
-  const newest = all.reduce((a, b) => (isNewer(b, a) ? b : a));
+/** Finds a member in the configuration of the newest log. */
+function findMember(all: readonly Survivor[], id: NodeId): Member | undefined {
+  const newest = all.reduce((a, b) => (hasNewerLog(b, a) ? b : a));
   return newest.configuration && listAllMembers(newest.configuration).find((member) => member.id === id);
 }

@@ -22,42 +22,45 @@ import type { Configuration } from '../../raft/model/configuration.ts';
 import { decodeConfigurationEntry } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 
-/** A data directory that is left after the loss of others, as its node would find it at a start. */
+/** A node's data directory that is left after a loss of quorum, as the node would find it on startup. */
 export interface Survivor {
   /** The name that the user gave. */
   readonly name: string;
   readonly directory: string;
   readonly identity: NodeIdentity;
-  /** Undefined if it has no log, or one that a snapshot replaces. */
+  /** Undefined if the node has no log, or if a snapshot is replacing the log. */
   readonly location: LogLocation | undefined;
-  /** The newest snapshot that is intact, if it has entries that the log lacks. */
+  /** The path of the newest intact snapshot, if it contains entries that the log lacks. */
   readonly snapshotPath: string | undefined;
-  /** The last entry; 0 if there is none. */
+  /** The index of the last entry; 0 if there is none. */
   readonly lastIndex: bigint;
   readonly lastTerm: bigint;
   /** The entries up to this index are known to be committed. */
   readonly committedThrough: bigint;
-  /** The term of each entry, by the first index of each term. Earlier entries are in the snapshot. */
+  /** The first index of each term. Earlier entries are in the snapshot. */
   readonly terms: readonly { readonly from: bigint; readonly term: bigint }[];
   /** The latest configuration in the log; undefined if only the initial one is known. */
   readonly configuration: Configuration | undefined;
-  /** That of the snapshot, and all later ones. */
+  /** The snapshot's configuration, followed by all later ones in the log. */
   readonly configurations: readonly SnapshotInfo['configuration'][];
   /** Whether the log ends before the snapshot. No entry is missing, but the node refuses to start. */
-  readonly isShort: boolean;
-  /** Why the log cannot be used as it is; undefined if it is whole. */
+  readonly isBehindSnapshot: boolean;
+  /** Why the log cannot be used as it is; undefined if it is intact. */
   readonly damage: string | undefined;
-  /** The state can be computed up to this index: no damage comes before. */
+  /** The last index before any damage. The state can be replayed up to here. */
   readonly readableThrough: bigint;
-  /** Its last vote, and the entries that it has cut or would cut; undefined if that is not readable. */
+  /**
+   * The node's hard state, where `abstainThrough` includes entries that it would truncate on startup; undefined if it
+   * is unreadable.
+   */
   readonly state: StateRecord | undefined;
-  /** Whether a peer has told it that it has lost data. */
+  /** Whether a peer has reported to the node that it has lost data. */
   readonly isMarkedOutdated: boolean;
-  /** What it remembers of the other nodes. */
+  /** What the node has recorded about its peers. */
   readonly peers: ReadonlyMap<NodeId, PeerRecord>;
 }
 
-/** Errors: `no-such-file`, `damaged`. */
+/** Reads a data directory without changing it. Throws `no-such-file` or `damaged`. */
 export async function readSurvivor(name: string, directory: string): Promise<Survivor> {
   const identity = await readIdentity(directory);
   const installing = await findInstallingSnapshot(directory);
@@ -66,12 +69,12 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
   const hint = await readCommitHintFile(directory);
   const paths =
     installing === undefined ? (await listSnapshotFiles(directory)).map(({ path }) => path) : [installing];
-  const { path, info } = await newestIntact(paths);
+  const { path, info } = await findNewestIntactSnapshot(paths);
   const snapshotIndex = BigInt(info?.index ?? 0);
-  const { logEnd, cutThrough, damage, ...content } = await readContent(location, info);
+  const { logEnd, truncatedThrough, damage, ...content } = await readLogContent(location, info);
   const firstIndex = location?.segments[0].firstIndex ?? 1n;
-  const state = await valueIn(join(directory, 'state'), decodeState);
-  const lacks = () => {
+  const state = await readRecordFile(join(directory, 'state'), decodeState);
+  const describeMissingData = () => {
     if (firstIndex > snapshotIndex + 1n) return `no intact snapshot has the entries before ${firstIndex}`;
     if (!hasLog && paths.length > 0 && info === undefined) return 'the snapshot that replaces it is damaged';
     if (content.lastIndex < hint) return `it is gone, but entries up to ${hint} are committed`;
@@ -86,12 +89,12 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
     ...content,
     configuration: content.configurations.at(-1)?.configuration,
     snapshotPath: firstIndex > 1n || logEnd < snapshotIndex ? path : undefined,
-    isShort: installing === undefined && logEnd < snapshotIndex,
+    isBehindSnapshot: installing === undefined && logEnd < snapshotIndex,
     committedThrough: snapshotIndex > hint ? snapshotIndex : hint,
-    damage: damage ?? lacks(),
+    damage: damage ?? describeMissingData(),
     state: state && {
       ...state,
-      abstainThrough: logIndex(Math.max(state.abstainThrough, Number(cutThrough))),
+      abstainThrough: logIndex(Math.max(state.abstainThrough, Number(truncatedThrough))),
     },
     ...(await readPeers(directory, identity)),
   };
@@ -101,10 +104,15 @@ async function readPeers(
   directory: string,
   identity: NodeIdentity,
 ): Promise<Pick<Survivor, 'peers' | 'isMarkedOutdated'>> {
-  const peers = (await valueIn(join(directory, 'peers'), decodePeers)) ?? new Map<NodeId, PeerRecord>();
+  const peers =
+    (await readRecordFile(join(directory, 'peers'), decodePeers)) ?? new Map<NodeId, PeerRecord>();
   const mark = await readBytes(join(directory, 'outdated'), 0, SMALL_BODY_BYTES_MAX);
-  const by = findOutdatedReporter(identity, mark.length === 0 ? undefined : mark, peers.get(identity.id));
-  return { peers, isMarkedOutdated: by !== undefined };
+  const reporter = findOutdatedReporter(
+    identity,
+    mark.length === 0 ? undefined : mark,
+    peers.get(identity.id),
+  );
+  return { peers, isMarkedOutdated: reporter !== undefined };
 }
 
 async function readIdentity(directory: string): Promise<NodeIdentity> {
@@ -125,22 +133,22 @@ async function readIdentity(directory: string): Promise<NodeIdentity> {
   return decoded.value;
 }
 
-interface Content
+interface LogContent
   extends Pick<
     Survivor,
     'lastIndex' | 'lastTerm' | 'terms' | 'configurations' | 'damage' | 'readableThrough'
   > {
-  /** The last index without the snapshot. */
+  /** The last index of the log itself, ignoring the snapshot. */
   readonly logEnd: bigint;
   /** The last index in a torn tail that may have been acknowledged; otherwise 0. */
-  readonly cutThrough: bigint;
+  readonly truncatedThrough: bigint;
 }
 
-/** What a snapshot and a log have together. A torn tail is left out, with the whole entries in it. */
-async function readContent(
+/** Reads the combined content of a snapshot and a log. A torn tail is left out, including any intact entries in it. */
+async function readLogContent(
   location: LogLocation | undefined,
   info: SnapshotInfo | undefined,
-): Promise<Content> {
+): Promise<LogContent> {
   let [lastIndex, lastTerm] = [BigInt(info?.index ?? 0), BigInt(info?.term ?? 0)];
   const configurations = info === undefined ? [] : [info.configuration];
   let logEnd = (location?.segments[0].firstIndex ?? 1n) - 1n;
@@ -169,17 +177,29 @@ async function readContent(
     const configuration = decodeConfigurationEntry(command);
     if (configuration !== undefined) configurations.push({ index: logIndex(Number(index)), configuration });
   }
-  return { lastIndex, lastTerm, terms, configurations, damage, readableThrough, logEnd, cutThrough };
+  return {
+    lastIndex,
+    lastTerm,
+    terms,
+    configurations,
+    damage,
+    readableThrough,
+    logEnd,
+    truncatedThrough: cutThrough,
+  };
 }
 
-/** Undefined if the file is missing or damaged. */
-async function valueIn<T>(path: string, decode: (bytes: Uint8Array) => Decoded<T>): Promise<T | undefined> {
+/** Reads and decodes a small file. Returns undefined if it is missing or damaged. */
+async function readRecordFile<T>(
+  path: string,
+  decode: (bytes: Uint8Array) => Decoded<T>,
+): Promise<T | undefined> {
   const bytes = await readBytes(path, 0, SMALL_BODY_BYTES_MAX).catch(() => undefined);
   const decoded = bytes === undefined ? undefined : decode(bytes);
   return decoded?.type === 'value' ? decoded.value : undefined;
 }
 
-async function newestIntact(
+async function findNewestIntactSnapshot(
   paths: readonly string[],
 ): Promise<{ readonly path?: string; readonly info?: SnapshotInfo }> {
   for (const path of paths.toReversed()) {

@@ -4,28 +4,28 @@ import { makeDirectories } from '../../lib/sys/owner.ts';
 import { moveDataAside, STAGING_DIRECTORY } from '../../node/recovery/set-aside.ts';
 import { readStartupSettings } from '../../node/startup.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
-import { beginCluster } from './begin-cluster.ts';
+import { bootstrapFromSurvivor } from './begin-cluster.ts';
 import type { Survivor } from './read-survivor.ts';
 
 /**
- * Makes a node that has stopped the only member of a new cluster. Its old data is kept in a subdirectory, whose path is
- * returned. Errors: those of `beginCluster` and `setDataAside`.
+ * Makes a stopped node the only member of a new cluster. Moves its old data into a subdirectory, and returns that
+ * path. Errors: those of `bootstrapFromSurvivor` and `moveDataAside`.
  */
 export async function recoverNode(survivor: Survivor, url: string, clusterId: string): Promise<string> {
   const { directory, identity } = survivor;
-  // Inside the directory, because its parent may have another owner, or be on another disk.
-  const fresh = join(directory, STAGING_DIRECTORY);
-  await rm(fresh, { recursive: true, force: true });
-  await makeDirectories(fresh);
-  await beginCluster({ from: survivor, to: fresh, url, clusterId });
+  // Stage inside the data directory, because its parent may have another owner, or be on another disk.
+  const stagingDir = join(directory, STAGING_DIRECTORY);
+  await rm(stagingDir, { recursive: true, force: true });
+  await makeDirectories(stagingDir);
+  await bootstrapFromSurvivor({ from: survivor, to: stagingDir, url, clusterId });
   const startup = await readStartupSettings(directory);
-  const kept = await moveDataAside(directory, identity.id, {
+  const oldDataDir = await moveDataAside(directory, identity.id, {
     startup: startup && { ...startup, join: undefined },
   });
-  for (const name of (await readdir(fresh)).filter((each) => each !== NODE_FILE))
-    await rename(join(fresh, name), join(directory, name));
-  // Without it, the node refuses to start.
-  await rename(join(fresh, NODE_FILE), join(directory, NODE_FILE));
-  await rm(fresh, { recursive: true });
-  return kept;
+  for (const name of (await readdir(stagingDir)).filter((each) => each !== NODE_FILE))
+    await rename(join(stagingDir, name), join(directory, name));
+  // Move `node.json` last: without it, the node refuses to start from a partly moved directory.
+  await rename(join(stagingDir, NODE_FILE), join(directory, NODE_FILE));
+  await rm(stagingDir, { recursive: true });
+  return oldDataDir;
 }

@@ -1,71 +1,87 @@
+// Plans the recovery of a cluster that has lost its quorum. It compares the survivors, which are the remaining data
+// directories, and picks the one to recover from.
+
 import { type DiffSummary, diffLogs } from '../../inspect/report/diff.ts';
 import { compareBigInts, maxBigInt, minBigInt } from '../../lib/bigint.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { canBeCompleted, canVote, canWin, isOutdated, mayHaveRunAlone } from './can-vote.ts';
+import { canVote, canVoteAfterRepair, canWinElection, isOutdated, mayHaveRunAlone } from './can-vote.ts';
 import { readSurvivor, type Survivor } from './read-survivor.ts';
 
 export interface RecoveryPlan {
-  /** The best one first. */
+  /** All survivors, the best one first. */
   readonly survivors: readonly [Survivor, ...Survivor[]];
   /**
-   * Nothing that was acknowledged is missing up to this index. Later entries of the best survivor may have been
-   * acknowledged or not, and others may be lost.
+   * No acknowledged entry is missing up to this index. The best survivor's later entries may or may not have been
+   * acknowledged, and other entries may be lost.
    */
   readonly safeThrough: bigint;
-  /** Up to this index, a survivor knows that entries were committed. More than `safeThrough` if the best one may lack some. */
+  /**
+   * The highest index that any survivor knows to be committed. It exceeds `safeThrough` if the best survivor may lack
+   * committed entries.
+   */
   readonly committedThrough: bigint;
-  /** Those that would vote if they were started. */
+  /** The survivors that would vote if they were started. */
   readonly voting: readonly Survivor[];
-  /** Whether these can elect a leader. Then no recovery is needed. */
+  /** Whether the `voting` survivors can elect a leader, in which case no recovery is needed. */
   readonly isMajority: boolean;
   /**
-   * Those that are damaged, and can vote once the log of the best survivor has completed theirs. With them, there is a
-   * majority again. None if there is one without them, or not even with them.
+   * Damaged survivors that would restore a majority once they are repaired from the best survivor's log. Empty if a
+   * majority exists without them, or not even with them.
    */
   readonly repairable: readonly Survivor[];
-  /** Those that have lost data and may have gone on with another history. They come last, and prove nothing. */
+  /**
+   * Survivors that have lost data and whose logs may have diverged since. They rank last and do not count as
+   * evidence.
+   */
   readonly strayed: readonly Survivor[];
   /** How the logs of the survivors differ. */
   readonly differences: DiffSummary;
 }
 
 /**
- * Compares data directories, and finds the best one: an intact log that has all entries which are known to be committed, and
- * then, as in a vote (§5.4.1), the one with the latest last term and the highest last index. Errors: `no-such-file`, `damaged`,
- * `configuration` if they belong to different clusters.
+ * Compares data directories and finds the best one: an intact log with all entries known to be committed and, as in
+ * an election (§5.4.1), the highest last term and then the highest last index.
+ *
+ * Throws `no-such-file`, `damaged`, or `configuration` if the directories belong to different clusters.
  */
 export async function planRecovery(
   directories: readonly { readonly name: string; readonly directory: string }[],
 ): Promise<RecoveryPlan> {
-  const read: Survivor[] = [];
-  for (const { name, directory } of directories) read.push(await readSurvivor(name, directory));
-  const [first] = read;
+  const survivors: Survivor[] = [];
+  for (const { name, directory } of directories) survivors.push(await readSurvivor(name, directory));
+  const [first] = survivors;
   if (first === undefined)
     throw new RaftError('no-such-file', 'No node has any data left.', {
       suggestions: ['raft snapshot restore --help   # starts a new cluster from a backup'],
     });
-  const stranger = read.find(({ identity }) => identity.clusterId !== first.identity.clusterId);
-  if (stranger !== undefined)
-    throw new RaftError('configuration', `${stranger.name} and ${first.name} belong to different clusters.`);
-  const differences = await compare(ranked(read));
-  const doubtful = read.filter((each) =>
-    (differences.conflicts > 0 ? isOutdated : mayHaveRunAlone)(each, read),
+  const fromOtherCluster = survivors.find(({ identity }) => identity.clusterId !== first.identity.clusterId);
+  if (fromOtherCluster !== undefined)
+    throw new RaftError(
+      'configuration',
+      `${fromOtherCluster.name} and ${first.name} belong to different clusters.`,
+    );
+  const differences = await diffSurvivorLogs(rankSurvivors(survivors));
+  const doubtful = survivors.filter((each) =>
+    (differences.conflicts > 0 ? isOutdated : mayHaveRunAlone)(each, survivors),
   );
-  const strayed = doubtful.length < read.length ? doubtful : [];
-  const trusted = read.filter((each) => !strayed.includes(each));
-  const knower = knowerAmong(trusted);
-  const [best = first, ...others] = ranked(trusted);
-  // Old copies of former members can be a majority of their own.
+  const strayed = doubtful.length < survivors.length ? doubtful : [];
+  const trusted = survivors.filter((each) => !strayed.includes(each));
+  const mostCommitted = findMostCommitted(trusted);
+  const [best = first, ...others] = rankSurvivors(trusted);
+  // Old copies of former members can form their own majority, so the winner must also have the committed entries.
   const canElect = (voting: readonly Survivor[]) =>
-    voting.some((candidate) => !lacksCommitted(candidate, knower) && canWin(candidate, voting));
-  const voting = read.filter((survivor) => canVote(survivor, read));
+    voting.some(
+      (candidate) => !lacksCommitted(candidate, mostCommitted) && canWinElection(candidate, voting),
+    );
+  const voting = survivors.filter((survivor) => canVote(survivor, survivors));
   const repairable: Survivor[] = [];
   if (!canElect(voting))
-    for (const survivor of others) if (await canBeCompleted(survivor, best, read)) repairable.push(survivor);
+    for (const survivor of others)
+      if (await canVoteAfterRepair(survivor, best, survivors)) repairable.push(survivor);
   return {
     survivors: [best, ...others, ...strayed],
-    safeThrough: provenThrough(best, trusted),
-    committedThrough: knower.committedThrough,
+    safeThrough: computeSafeIndex(best, trusted),
+    committedThrough: mostCommitted.committedThrough,
     voting,
     isMajority: canElect(voting),
     repairable: canElect([...voting, ...repairable]) ? repairable : [],
@@ -74,68 +90,68 @@ export async function planRecovery(
   };
 }
 
-/** Whether logs that count have different committed entries. Whichever one is kept, acknowledged writes are lost. */
+/** Whether trusted logs have different committed entries. Whichever log is kept, acknowledged writes are lost. */
 export function isContradictory({ differences, strayed }: RecoveryPlan): boolean {
   return differences.conflicts > 0 && strayed.length === 0;
 }
 
-/** The one that knows of the most committed entries. */
-function knowerAmong(survivors: readonly Survivor[]): Survivor {
+/** Returns the survivor with the highest known commit index. */
+function findMostCommitted(survivors: readonly Survivor[]): Survivor {
   return survivors.reduce((a, b) => (b.committedThrough > a.committedThrough ? b : a));
 }
 
-/** The best survivor first. */
-function ranked(survivors: readonly Survivor[]): readonly Survivor[] {
-  const knower = knowerAmong(survivors);
+/** Sorts survivors, the best one first. */
+function rankSurvivors(survivors: readonly Survivor[]): readonly Survivor[] {
+  const mostCommitted = findMostCommitted(survivors);
   return survivors.toSorted(
     (a, b) =>
       Number(a.damage !== undefined) - Number(b.damage !== undefined) ||
-      Number(lacksCommitted(a, knower)) - Number(lacksCommitted(b, knower)) ||
+      Number(lacksCommitted(a, mostCommitted)) - Number(lacksCommitted(b, mostCommitted)) ||
       compareBigInts(b.lastTerm, a.lastTerm) ||
       compareBigInts(b.lastIndex, a.lastIndex),
   );
 }
 
-/** Whether a survivor certainly lacks an entry that `knower` knows to be committed. */
-function lacksCommitted(survivor: Survivor, knower: Survivor): boolean {
-  const index = minBigInt(knower.committedThrough, knower.lastIndex);
-  const [own, known] = [termAt(survivor, index), termAt(knower, index)];
+/** Whether a survivor certainly lacks an entry that `pickMostCommitted` knows to be committed. */
+function lacksCommitted(survivor: Survivor, mostCommitted: Survivor): boolean {
+  const index = minBigInt(mostCommitted.committedThrough, mostCommitted.lastIndex);
+  const [own, known] = [findTermRun(survivor, index), findTermRun(mostCommitted, index)];
   const differs = own !== undefined && known !== undefined && own.term !== known.term;
-  return survivor.lastIndex < knower.committedThrough || differs;
+  return survivor.lastIndex < mostCommitted.committedThrough || differs;
 }
 
-/** Up to where a survivor certainly has the committed entries. */
-function provenThrough(survivor: Survivor, all: readonly Survivor[]): bigint {
-  return all.map((knower) => agreeThrough(survivor, knower)).reduce(maxBigInt);
+/** Returns the index up to which a survivor certainly has the committed entries. */
+function computeSafeIndex(survivor: Survivor, all: readonly Survivor[]): bigint {
+  return all.map((witness) => computeSafeIndexByWitness(survivor, witness)).reduce(maxBigInt);
 }
 
 /**
- * The same by what one node knows. Two logs with an entry of the same index and term are equal up to there (§5.3, Log
- * Matching).
+ * Returns the index up to which `witness` proves that a survivor has the committed entries. Two logs with an entry of
+ * the same index and term match up to that entry (§5.3, Log Matching).
  */
-function agreeThrough(survivor: Survivor, knower: Survivor): bigint {
-  const possible = minBigInt(survivor.lastIndex, knower.committedThrough);
-  // A leader has all that was committed until its term (§5.4.3), so this needs no log of `knower`.
+function computeSafeIndexByWitness(survivor: Survivor, witness: Survivor): bigint {
+  const upperBound = minBigInt(survivor.lastIndex, witness.committedThrough);
+  // A leader has every entry committed before its term (§5.4.3), so this case does not need the witness's log.
   if (
-    knower.state !== undefined &&
-    survivor.lastTerm >= knower.state.currentTerm &&
-    survivor.lastTerm >= knower.lastTerm
+    witness.state !== undefined &&
+    survivor.lastTerm >= witness.state.currentTerm &&
+    survivor.lastTerm >= witness.lastTerm
   )
-    return possible;
-  for (let index = minBigInt(possible, knower.lastIndex); ; ) {
-    const own = termAt(survivor, index);
-    const known = termAt(knower, index);
+    return upperBound;
+  for (let index = minBigInt(upperBound, witness.lastIndex); ; ) {
+    const own = findTermRun(survivor, index);
+    const known = findTermRun(witness, index);
     if (own === undefined || known === undefined) return 0n;
     if (own.term === known.term) return index;
     index = maxBigInt(own.from, known.from) - 1n;
   }
 }
 
-function termAt({ terms }: Survivor, index: bigint): Survivor['terms'][number] | undefined {
+function findTermRun({ terms }: Survivor, index: bigint): Survivor['terms'][number] | undefined {
   return terms.findLast(({ from }) => from <= index);
 }
 
-async function compare(survivors: readonly Survivor[]): Promise<DiffSummary> {
+async function diffSurvivorLogs(survivors: readonly Survivor[]): Promise<DiffSummary> {
   const logs = diffLogs(
     survivors.flatMap(({ name, location }) =>
       location === undefined ? [] : { name, location, writer: 'none' },
