@@ -8,7 +8,7 @@ import { signalExitCode } from '../cli/io/signals.ts';
 import { BenchmarkProgress, benchmarkText, lossOfLeader } from '../cli/trials/benchmark-report.ts';
 import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { isLoopbackUrl } from '../lib/peer-url.ts';
-import { measureOptimum, PROBE_MS, runBenchmark } from '../testing/bench/benchmark.ts';
+import { LIMIT_PROBE_MS, measureSingleConnectionLimit, runBenchmark } from '../testing/bench/benchmark.ts';
 
 const CONNECTIONS = 64;
 const DURATION_MS = 10_000;
@@ -80,11 +80,11 @@ latency of a request includes its wait for a free connection. To measure a leade
     const result = await this.#measure('Measuring', main, main, () => runBenchmark(options, main.answered));
     const loss = lossOfLeader(options, result);
     if (loss !== undefined) this.note(loss);
-    const single = new BenchmarkProgress(PROBE_MS);
+    const single = new BenchmarkProgress(LIMIT_PROBE_MS);
     const optimum =
       loss === undefined
         ? await this.#measure('Measuring one connection', single, main, () =>
-            measureOptimum(options, single.answered),
+            measureSingleConnectionLimit(options, single.answered),
           )
         : null;
     this.printResult({ leader: name, ...measured, ...result, optimum }, () =>

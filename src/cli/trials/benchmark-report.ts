@@ -2,8 +2,8 @@ import { pluralize } from '../../lib/text/counted.ts';
 import {
   type BenchmarkOptions,
   type BenchmarkResult,
-  type Optimum,
-  statusText,
+  formatHttpStatus,
+  type SingleConnectionLimit,
 } from '../../testing/bench/benchmark.ts';
 import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
 
@@ -12,13 +12,13 @@ const BAR_CHARACTERS = 40;
 export function benchmarkText(
   { connections, valueBytes }: BenchmarkOptions,
   result: BenchmarkResult,
-  optimum: Optimum | null,
+  optimum: SingleConnectionLimit | null,
 ): string {
   const { writes, reads, errors, seconds, latency } = result;
   const rate = (count: number, what: string): string => `${Math.round(count / seconds)} ${what}/s`;
   const rates = [writes > 0 ? rate(writes, 'writes') : '', reads > 0 ? rate(reads, 'reads') : ''];
   const failed = Object.entries(errors).map(
-    ([status, count]) => `not counted: ${count} with ${statusText(status)}`,
+    ([status, count]) => `not counted: ${count} with ${formatHttpStatus(status)}`,
   );
   return [
     `${rates.filter(Boolean).join(' and ') || 'No responses'}, ${pluralize(connections, 'connection')}, values of ${pluralize(valueBytes, 'byte')}`,
@@ -49,7 +49,7 @@ function histogramLines({ histogram }: BenchmarkResult): readonly string[] {
   });
 }
 
-function optimumLine({ writesPerSecond, roundTripMs, majorityMs }: Optimum): string {
+function optimumLine({ writesPerSecond, roundTripMs, majorityMs }: SingleConnectionLimit): string {
   const parts = `${ms(roundTripMs)} for the round trip to the leader, and ${ms(majorityMs)} until a majority has the write on disk`;
   return `Limit of one connection: ${Math.round(writesPerSecond)} writes/s (${parts}).`;
 }

@@ -1,3 +1,5 @@
+// The load generator behind `raft bench`: sends reads and writes to one node, and measures throughput and latency.
+
 import { STATUS_CODES } from 'node:http';
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,19 +11,19 @@ import { getQuorumSize } from '../../raft/model/configuration.ts';
 import { LoadConnection } from './load-connection.ts';
 
 export interface BenchmarkOptions {
-  /** The base URL of the node that gets all requests. */
+  /** The base URL of the node that receives all requests. */
   readonly url: string;
   readonly credentials: Credentials | undefined;
   readonly connections: number;
   readonly durationMs: number;
   readonly valueBytes: number;
-  /** Keys are chosen in turn. */
+  /** The number of distinct keys. Requests use them round-robin. */
   readonly keys: number;
-  /** The part of the requests that are linearizable reads, from 0 to 1. */
+  /** The fraction of requests that are linearizable reads, from 0 to 1. */
   readonly readShare: number;
   /**
-   * Requests per second. A request that finds no free connection waits, and that counts towards its latency. Undefined
-   * to send the next request when the last one is answered.
+   * The target request rate. If no connection is free, a request waits, and the wait counts towards its latency. If
+   * undefined, each connection sends its next request as soon as it has a response.
    */
   readonly ratePerSecond: number | undefined;
 }
@@ -29,11 +31,14 @@ export interface BenchmarkOptions {
 export interface BenchmarkResult {
   readonly writes: number;
   readonly reads: number;
-  /** Responses with an error, by HTTP status; 0 for a connection that ended. */
+  /** The number of error responses, by HTTP status. Status 0 means that the connection closed. */
   readonly errors: Readonly<Record<string, number>>;
   readonly seconds: number;
   readonly latency: LatencySummary;
-  /** How many requests took up to each of these times, and longer than the one before. */
+  /**
+   * The non-empty latency buckets. Counts are not cumulative: each covers the range from the previous bound to
+   * `upToMs`.
+   */
   readonly histogram: readonly { readonly upToMs: number; readonly count: number }[];
 }
 
@@ -44,53 +49,54 @@ export interface LatencySummary {
   readonly maxMs: number;
 }
 
-/** What limits a single connection. Times are medians. */
-export interface Optimum {
-  /** A write takes a round trip to the leader, and then `majorityMs`. */
+/** The theoretical write rate of a single connection, and the median latencies that limit it. */
+export interface SingleConnectionLimit {
+  /** The rate if each write takes `roundTripMs` (client to leader and back) plus `majorityMs`. */
   readonly writesPerSecond: number;
   readonly roundTripMs: number;
-  /** Until the fastest majority of the nodes has an entry on disk. For peers, this includes the round trip. */
+  /** The time until the fastest majority of nodes has an entry on disk. For followers, this includes the round trip. */
   readonly majorityMs: number;
 }
 
-const MICROSECONDS = 1_000;
-/** How long `measureOptimum` writes. */
-export const PROBE_MS = 3_000;
+const MICROSECONDS_PER_MS = 1_000;
+/** How long `measureSingleConnectionLimit` sends writes. */
+export const LIMIT_PROBE_MS = 3_000;
 const REPORT_TIMEOUT_MS = 1_000;
 
-/** 1, 2 and 5 times each power of ten, from 0.1 ms to 50 s. */
-const BOUNDS_MS: readonly number[] = [-1, 0, 1, 2, 3, 4].flatMap((power) =>
+/** The upper bounds of the histogram buckets: 1, 2 and 5 times each power of ten, from 0.1 ms to 50 s. */
+const BUCKET_BOUNDS_MS: readonly number[] = [-1, 0, 1, 2, 3, 4].flatMap((power) =>
   [1, 2, 5].map((factor) => Number(`${factor}e${power}`)),
 );
-const ROUND_TRIPS = 500;
+const ROUND_TRIP_SAMPLES = 500;
 
 /**
- * Sends requests for a while, and measures how long the responses take. Ends early if the node closes all connections.
- * Throws `unreachable` if no request succeeds, and `not-permitted` if the client may not send them.
+ * Sends requests for `durationMs` and measures their latency. Stops early if the node closes all connections. Throws
+ * `unreachable` if no request succeeds, and `not-permitted` if the client lacks permission.
  */
 export async function runBenchmark(
   options: BenchmarkOptions,
-  answered: () => void = () => {},
+  onSuccess: () => void = () => {},
 ): Promise<BenchmarkResult> {
   const { url, credentials, connections, durationMs, ratePerSecond } = options;
   const latencies = createHistogram();
   const counts = { writes: 0, reads: 0 };
-  const steps = BOUNDS_MS.map((upToMs) => ({ upToMs, count: 0 }));
+  const buckets = BUCKET_BOUNDS_MS.map((upToMs) => ({ upToMs, count: 0 }));
   const errors: Record<string, number> = {};
   const startMs = performance.now();
   const endMs = startMs + durationMs;
-  let number = 0;
-  const work = async (connection: LoadConnection): Promise<void> => {
+  let nextSequence = 0;
+  const sendRequests = async (connection: LoadConnection): Promise<void> => {
     for (;;) {
-      const own = number++;
-      const dueMs = ratePerSecond === undefined ? performance.now() : startMs + (own * 1000) / ratePerSecond;
+      const sequence = nextSequence++;
+      const dueMs =
+        ratePerSecond === undefined ? performance.now() : startMs + (sequence * 1000) / ratePerSecond;
       if (dueMs >= endMs) return;
       const earlyMs = dueMs - performance.now();
       if (earlyMs > 0) await sleep(earlyMs);
       if (performance.now() >= endMs) return;
-      const isRead = isReadAt(own, options.readShare);
+      const isRead = isReadRequest(sequence, options.readShare);
       const path = isRead ? PATHS.query : PATHS.command;
-      const status = await connection.request('POST', path, bodyOf(own, isRead, options));
+      const status = await connection.request('POST', path, buildRequestBody(sequence, isRead, options));
       const tookMs = performance.now() - dueMs;
       const refusal = status === getHttpStatus('not-permitted') ? connection.error : undefined;
       if (refusal !== undefined) throw refusal;
@@ -98,36 +104,37 @@ export async function runBenchmark(
       if (status === 0) return;
       if (status !== 200) continue;
       counts[isRead ? 'reads' : 'writes']++;
-      answered();
-      latencies.record(Math.max(1, Math.round(tookMs * MICROSECONDS)));
-      const step = steps.find(({ upToMs }) => tookMs <= upToMs) ?? steps.at(-1);
-      if (step !== undefined) step.count++;
+      onSuccess();
+      latencies.record(Math.max(1, Math.round(tookMs * MICROSECONDS_PER_MS)));
+      const bucket = buckets.find(({ upToMs }) => tookMs <= upToMs) ?? buckets.at(-1);
+      if (bucket !== undefined) bucket.count++;
     }
   };
-  const open = Array.from({ length: connections }, () => new LoadConnection(url, credentials));
+  const openConnections = Array.from({ length: connections }, () => new LoadConnection(url, credentials));
   try {
-    await Promise.all(open.map(work));
+    await Promise.all(openConnections.map(sendRequests));
   } finally {
-    for (const connection of open) connection.close();
+    for (const connection of openConnections) connection.close();
   }
   const seconds = (performance.now() - startMs) / 1000;
-  if (counts.writes + counts.reads === 0) throw nothingDone(errors);
-  const histogram = steps.filter(({ count }) => count > 0);
-  return { ...counts, errors, seconds, latency: summaryOf(latencies), histogram };
+  if (counts.writes + counts.reads === 0) throw createAllFailedError(errors);
+  const histogram = buckets.filter(({ count }) => count > 0);
+  return { ...counts, errors, seconds, latency: summarizeLatencies(latencies), histogram };
 }
 
 /**
- * Writes over one connection for a moment, and asks the leader what takes the time. Call it after the benchmark: a node
- * that has just started is slow until its code is compiled. Null if the leader does not answer any more.
+ * Writes briefly over one connection, then computes the limit from the leader's latency statistics. Call it after the
+ * benchmark: a node that has just started is slow until the JIT has compiled its code. Returns null if the leader no
+ * longer responds.
  */
-export async function measureOptimum(
+export async function measureSingleConnectionLimit(
   options: BenchmarkOptions,
-  answered?: () => void,
-): Promise<Optimum | null> {
+  onSuccess?: () => void,
+): Promise<SingleConnectionLimit | null> {
   const { url, credentials } = options;
   const writes = { ...options, readShare: 0, ratePerSecond: undefined };
-  const single = { ...writes, connections: 1, durationMs: PROBE_MS };
-  const written = await runBenchmark(single, answered).catch(noAnswer);
+  const single = { ...writes, connections: 1, durationMs: LIMIT_PROBE_MS };
+  const written = await runBenchmark(single, onSuccess).catch(ignoreUnavailable);
   if (written === null) return null;
   const roundTripMs = await measureRoundTripMs(url, credentials);
   const probe = new NodeProbe(credentials);
@@ -143,27 +150,29 @@ export async function measureOptimum(
   return { writesPerSecond: 1000 / (roundTripMs + majorityMs), roundTripMs, majorityMs };
 }
 
-/** The median time of a request that needs no other node. */
+/** Measures the median latency of a stale read, which involves no other node. */
 async function measureRoundTripMs(url: string, credentials: Credentials | undefined): Promise<number> {
   const connection = new LoadConnection(url, credentials);
   const times: number[] = [];
-  for (let i = 0; i < ROUND_TRIPS; i++) {
+  for (let i = 0; i < ROUND_TRIP_SAMPLES; i++) {
     const startMs = performance.now();
     await connection.request('POST', `${PATHS.query}?consistency=stale`, '{"op":"get","key":"bench/0"}');
     times.push(performance.now() - startMs);
   }
   connection.close();
-  return times.sort((a, b) => a - b)[ROUND_TRIPS / 2] ?? 0;
+  return times.sort((a, b) => a - b)[ROUND_TRIP_SAMPLES / 2] ?? 0;
 }
 
-function noAnswer(error: unknown): null {
-  // Who may only read can still measure that.
+function ignoreUnavailable(error: unknown): null {
+  // A read-only client can still benchmark reads, so a rejected write is not an error here.
   if (['unreachable', 'not-permitted'].includes(toRaftError(error).code)) return null;
   throw error;
 }
 
-function nothingDone(errors: BenchmarkResult['errors']): RaftError {
-  const statuses = Object.entries(errors).map(([status, count]) => `${count} with ${statusText(status)}`);
+function createAllFailedError(errors: BenchmarkResult['errors']): RaftError {
+  const statuses = Object.entries(errors).map(
+    ([status, count]) => `${count} with ${formatHttpStatus(status)}`,
+  );
   return new RaftError(
     'unreachable',
     `No request succeeded: ${statuses.join(', ') || 'none was answered'}.`,
@@ -173,27 +182,33 @@ function nothingDone(errors: BenchmarkResult['errors']): RaftError {
   );
 }
 
-/** An HTTP status for people; 0 is a connection that ended. */
-export function statusText(status: string): string {
+/** Formats an HTTP status for display. Status 0 means that the connection closed. */
+export function formatHttpStatus(status: string): string {
   return status === '0' ? 'a broken connection' : `status ${status} (${STATUS_CODES[status] ?? 'unknown'})`;
 }
 
-/** Spreads the reads evenly. */
-function isReadAt(number: number, share: number): boolean {
-  return Math.floor((number + 1) * share) > Math.floor(number * share);
+/** Whether the request with this sequence number is a read. Reads are spread evenly among the writes. */
+function isReadRequest(sequence: number, share: number): boolean {
+  return Math.floor((sequence + 1) * share) > Math.floor(sequence * share);
 }
 
-function bodyOf(number: number, isRead: boolean, { keys, valueBytes }: BenchmarkOptions): string {
-  const key = `bench/${number % keys}`;
+function buildRequestBody(sequence: number, isRead: boolean, { keys, valueBytes }: BenchmarkOptions): string {
+  const key = `bench/${sequence % keys}`;
   if (isRead) return JSON.stringify({ op: 'get', key });
   return JSON.stringify({
     op: 'put',
     key,
-    value: String(number).padEnd(valueBytes, 'v').slice(0, valueBytes),
+    value: String(sequence).padEnd(valueBytes, 'v').slice(0, valueBytes),
   });
 }
 
-function summaryOf(latencies: RecordableHistogram): LatencySummary {
-  const at = (percentile: number): number => latencies.percentile(percentile) / MICROSECONDS;
-  return { p50Ms: at(50), p90Ms: at(90), p99Ms: at(99), maxMs: latencies.max / MICROSECONDS };
+function summarizeLatencies(latencies: RecordableHistogram): LatencySummary {
+  const getPercentileMs = (percentile: number): number =>
+    latencies.percentile(percentile) / MICROSECONDS_PER_MS;
+  return {
+    p50Ms: getPercentileMs(50),
+    p90Ms: getPercentileMs(90),
+    p99Ms: getPercentileMs(99),
+    maxMs: latencies.max / MICROSECONDS_PER_MS,
+  };
 }

@@ -6,14 +6,14 @@ import { parseErrorBody } from '../../net/http/error-body.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 
 /**
- * One HTTP connection for a benchmark, with one request at a time. It speaks HTTP over a bare socket, because an HTTP
- * client would take as much processor time as the cluster that is measured.
+ * One HTTP connection for a benchmark, with one request in flight at a time. It writes HTTP to a raw socket, because
+ * an HTTP client would use as much CPU time as the cluster under test.
  */
 export class LoadConnection {
   readonly #socket: Socket;
   readonly #host: string;
   #received = '';
-  #answered: ((status: number) => void) | undefined;
+  #resolvePending: ((status: number) => void) | undefined;
 
   constructor(url: string, credentials: Credentials | undefined) {
     const { protocol, hostname, port, host } = new URL(url);
@@ -26,21 +26,21 @@ export class LoadConnection {
       protocol === 'https:' ? connectSecurely({ ...address, ...credentials?.client }) : connect(address);
     this.#socket.setNoDelay().setEncoding('latin1');
     this.#socket.on('data', (text) => this.#receive(String(text)));
-    // It is followed by `close`.
+    // Every `error` event is followed by `close`, which settles the pending request.
     this.#socket.on('error', () => {});
-    this.#socket.on('close', () => this.#end(0));
-    // The node may have been suspended, or have lost power.
+    this.#socket.on('close', () => this.#settlePending(0));
+    // Do not wait forever: the node may be suspended or may have lost power.
     this.#socket.setTimeout(2 * REQUEST_TIMEOUT_MS, () => this.#socket.destroy());
   }
 
-  /** Resolves with the status of the response; 0 if the connection has ended. */
+  /** Sends a request and resolves with the HTTP status, or with 0 if the connection has closed. */
   request(method: 'GET' | 'POST', path: string, body = ''): Promise<number> {
     return new Promise((resolve) => {
       if (this.#socket.destroyed) {
         resolve(0);
         return;
       }
-      this.#answered = resolve;
+      this.#resolvePending = resolve;
       this.#received = '';
       this.#socket.write(
         `${method} ${path} HTTP/1.1\r\nHost: ${this.#host}\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
@@ -49,7 +49,7 @@ export class LoadConnection {
     });
   }
 
-  /** The error in the last response; undefined if it has none. */
+  /** The error in the body of the last response, if any. */
   get error(): RaftError | undefined {
     return parseErrorBody(Buffer.from(this.#received.replace(/^.*?\r\n\r\n/s, ''), 'latin1'));
   }
@@ -64,12 +64,12 @@ export class LoadConnection {
     if (headEnd === -1) return;
     const length = /\r\ncontent-length: (\d+)\r\n/i.exec(this.#received)?.[1] ?? '0';
     if (this.#received.length >= headEnd + 4 + Number(length))
-      this.#end(Number(this.#received.slice('HTTP/1.1 '.length, 'HTTP/1.1 200'.length)));
+      this.#settlePending(Number(this.#received.slice('HTTP/1.1 '.length, 'HTTP/1.1 200'.length)));
   }
 
-  #end(status: number): void {
-    const answered = this.#answered;
-    this.#answered = undefined;
-    answered?.(status);
+  #settlePending(status: number): void {
+    const resolve = this.#resolvePending;
+    this.#resolvePending = undefined;
+    resolve?.(status);
   }
 }
