@@ -15,8 +15,8 @@ import { toFoundCluster } from '../operate/found-cluster.ts';
 import { requireCluster } from '../operate/local/cluster-file.ts';
 import { watchCluster } from '../operate/monitor/watch-cluster.ts';
 import { type InjectedFault, withFaultEvents } from '../operate/recording/with-faults.ts';
-import { Chaos, type ChaosReport } from '../testing/chaos/chaos.ts';
-import { healthyCluster } from '../testing/chaos/healthy-cluster.ts';
+import { type ChaosReport, ChaosRun } from '../testing/chaos/chaos.ts';
+import { requireHealthyCluster } from '../testing/chaos/healthy-cluster.ts';
 
 const DURATION_MS = 60_000;
 const LOCK_CLIENTS = 4;
@@ -63,21 +63,21 @@ Ctrl-C ends the faults early.`;
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ChaosCommand);
-    const cluster = await healthyCluster(await requireCluster(flags.dir));
+    const cluster = await requireHealthyCluster(await requireCluster(flags.dir));
     const durationMs = flags.duration ?? DURATION_MS;
     const stop = new AbortController();
     const recorder = new Recorder({ record: flags.record }, headerNow(RECORDED_MS));
     const faults: InjectedFault[] = [];
     const area = process.stderr.isTTY && !this.jsonEnabled() ? new LiveArea(process.stderr) : undefined;
-    const chaos = new Chaos({
+    const chaos = new ChaosRun({
       cluster,
       durationMs,
       lockClients: flags['lock-clients'] ?? LOCK_CLIENTS,
       stop: stop.signal,
       actions: await chaosActions(cluster),
-      note: (sentence) => {
+      log: (sentence) => {
         faults.push({ atMs: Date.now(), words: sentence });
-        const atMs = Math.round(chaos.progress().elapsedMs);
+        const atMs = Math.round(chaos.getProgress().elapsedMs);
         area?.clear();
         this.printResult(
           { atMs, fault: sentence },
@@ -88,7 +88,7 @@ Ctrl-C ends the faults early.`;
     this.takeSignals(() => stop.abort());
     this.continueWithoutOutput();
     const timer = setInterval(() => {
-      const { elapsedMs, answered } = chaos.progress();
+      const { elapsedMs, answered } = chaos.getProgress();
       const left = Math.ceil((durationMs - elapsedMs) / 1_000);
       const rest = stop.signal.aborted || left <= 0 ? 'repairing and checking the cluster' : `${left} s left`;
       area?.show([`${answered.toLocaleString('en')} requests answered, ${rest}`]);
@@ -128,7 +128,7 @@ function parseHistoryFile(text: string): string {
 /** Creates the file before the run, so that a wrong name is noticed at once. */
 async function writeHistory(
   file: string,
-  { history }: Chaos,
+  { history }: ChaosRun,
   run: () => Promise<ChaosReport>,
 ): Promise<ChaosReport> {
   let report: ChaosReport | undefined;

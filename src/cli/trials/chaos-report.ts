@@ -12,7 +12,7 @@ import {
   waitForState,
 } from '../../operate/local/node-process.ts';
 import { waitForResponses } from '../../operate/local/readiness.ts';
-import { type ChaosReport, FINAL_CHECK } from '../../testing/chaos/chaos.ts';
+import { type ChaosReport, FINAL_CHECK_CLIENT } from '../../testing/chaos/chaos.ts';
 import type { ChaosActions } from '../../testing/chaos/faults.ts';
 import type { Operation } from '../../testing/check/history.ts';
 
@@ -73,7 +73,7 @@ function operationText({ client, action, outcome, calledAt, answeredAt }: Operat
         : action.type;
   const result = outcome.type === 'read' ? `read ${outcome.value}` : outcome.type;
   const until = answeredAt === Number.POSITIVE_INFINITY ? 'never' : answeredAt;
-  const who = client === FINAL_CHECK ? 'final check' : `client ${client}`;
+  const who = client === FINAL_CHECK_CLIENT ? 'final check' : `client ${client}`;
   return `${who}, from event ${calledAt} to ${until}: ${what}: ${result}`;
 }
 

@@ -17,130 +17,133 @@ import { systemClock } from '../../raft/clock.ts';
 import { type Action, History, type Operation } from '../check/history.ts';
 import { checkLinearizability, type Linearizability } from '../check/linearizability.ts';
 import { type LockReport, LockWorkload } from '../check/lock-workload.ts';
-import { ChaosClient, readAll } from './client.ts';
+import { ChaosClient, readKeysWithPrefix } from './client.ts';
 import { type ChaosActions, chooseFault } from './faults.ts';
 
 export interface ChaosOptions {
   readonly cluster: Cluster;
   readonly durationMs: number;
-  /** How many more clients compete for a lock. */
+  /** The number of additional clients that compete for a lock. */
   readonly lockClients: number;
   readonly actions: ChaosActions;
-  /** Ends the faults early. The cluster is repaired and checked all the same. */
+  /** Stops fault injection early. The cluster is still repaired and checked. */
   readonly stop: AbortSignal;
-  /** Called for each fault. */
-  readonly note: (sentence: string) => void;
+  /** Called with a description of each fault. */
+  readonly log: (sentence: string) => void;
 }
 
-/** What `raft chaos --json` prints last. */
+/** The final document that `raft chaos --json` prints. */
 export interface ChaosReport {
   readonly faults: number;
-  /** Requests of clients. */
+  /** The number of client requests that got a response. */
   readonly answered: number;
   readonly writes: {
     readonly acknowledged: number;
-    /** They may have been applied. */
+    /** The number of writes without a response. They may or may not have been applied. */
     readonly unanswered: number;
-    /** Keys that were written, but are missing in the end. Null if the cluster could not be asked. */
+    /** Keys with an acknowledged write that are missing at the end. Null if the keys could not be read back. */
     readonly lost: readonly string[] | null;
   };
-  /** Null if there were too many possibilities to try. */
+  /** Whether the history is linearizable. Null if there were too many possible orders to check. */
   readonly linearizable: boolean | null;
-  /** The longest time in which no write of any client was acknowledged. */
+  /** The longest period without any acknowledged write, and the last fault before it. */
   readonly longestGap: { readonly ms: number; readonly after: string };
   readonly locks: LockReport;
   readonly violation: ChaosViolation | null;
-  /** The beginning of the clients' keys, if they were not deleted. */
+  /** The prefix of the clients' keys if they were left in the store; null if they were deleted. */
   readonly keptKeys: string | null;
 }
 
 export interface ChaosViolation {
   readonly kind: 'safety' | 'liveness';
   readonly detail: string;
-  /** What clients saw of the key in question. */
+  /** The history of the key that is not linearizable. Empty for other violations. */
   readonly operations: readonly Operation[];
 }
 
-const CLIENTS = 8;
+const CLIENT_COUNT = 8;
 
-/** The number of the client that reads all keys in the end. */
-export const FINAL_CHECK = CLIENTS;
+/** The client number under which the final read of all keys appears in the history. */
+export const FINAL_CHECK_CLIENT = CLIENT_COUNT;
 
-/** Some faults last longer than this, and some do not. In milliseconds. */
+/** Chosen so that some faults outlast a lock's lease and others do not. */
 const LOCK_TTL_MS = 3_000;
 
-/** How long a fault lasts, and how long nothing happens before the next one, in milliseconds. */
-const FAULT_MS = [500, 3_000] as const;
-const PAUSE_MS = [100, 1_500] as const;
+/** The minimum and maximum duration of a fault, and of the pause before the next one. */
+const FAULT_RANGE_MS = [500, 3_000] as const;
+const PAUSE_RANGE_MS = [100, 1_500] as const;
 
-/** After the last fault, all nodes must follow one leader within this time, in milliseconds. */
+/** After the last fault, all nodes must agree on a leader within this time. */
 const RECOVERY_MS_MAX = 60_000;
 
-/** Runs real nodes through random faults while clients read and write, and checks what the clients saw. */
-export class Chaos {
+/**
+ * Injects random faults into a cluster of real processes while clients read and write, then checks the clients'
+ * history.
+ */
+export class ChaosRun {
   readonly history = new History();
   readonly #options: ChaosOptions;
   readonly #prefix = `chaos/${randomUUID().slice(0, 8)}/`;
   readonly #prng = createPrng(randomUUID());
   readonly #startedMs = performance.now();
   readonly #locks: LockWorkload;
-  #faults = 0;
-  #last = 'the start';
-  #acknowledgedMs = performance.now();
-  #longestGap: ChaosReport['longestGap'] = { ms: 0, after: this.#last };
-  /** Of the current gap: what happened last before it. */
-  #gapAfter = this.#last;
-  #answered = 0;
+  #faultCount = 0;
+  #lastFault = 'the start';
+  #lastWriteAtMs = performance.now();
+  #longestGap: ChaosReport['longestGap'] = { ms: 0, after: this.#lastFault };
+  /** The last fault before the current gap between acknowledged writes began. */
+  #faultBeforeGap = this.#lastFault;
+  #answeredCount = 0;
 
   constructor(options: ChaosOptions) {
     this.#options = options;
     this.#locks = new LockWorkload({
       clients: options.lockClients,
-      firstClient: FINAL_CHECK + 1,
+      firstClient: FINAL_CHECK_CLIENT + 1,
       prefix: this.#prefix,
       ttlMs: LOCK_TTL_MS,
       clock: systemClock,
       prng: this.#prng,
       history: this.history,
-      connect: () => this.#client(CLIENT_TIMEOUT_MS),
+      connect: () => this.#connect(CLIENT_TIMEOUT_MS),
     });
   }
 
-  progress(): { readonly elapsedMs: number; readonly answered: number } {
-    return { elapsedMs: performance.now() - this.#startedMs, answered: this.#answered };
+  getProgress(): { readonly elapsedMs: number; readonly answered: number } {
+    return { elapsedMs: performance.now() - this.#startedMs, answered: this.#answeredCount };
   }
 
-  /** Errors: `no-leader` if the cluster does not work before the first fault. */
+  /** Runs the test. Throws `no-leader` if the cluster has no leader before the first fault. */
   async run(): Promise<ChaosReport> {
     const { cluster, stop, durationMs } = this.#options;
     const members = getStableMembership(
       requireLeader(await fetchClusterView(toFoundCluster(cluster), 5_000)),
     );
-    const noFaults = new AbortController();
-    stop.addEventListener('abort', () => noFaults.abort());
-    const timer = setTimeout(() => noFaults.abort(), durationMs);
-    const noClients = new AbortController();
+    const stopFaults = new AbortController();
+    stop.addEventListener('abort', () => stopFaults.abort());
+    const timer = setTimeout(() => stopFaults.abort(), durationMs);
+    const stopClients = new AbortController();
     const clients = Promise.all(
-      [...this.#clients(), this.#locks].map((client) => client.run(noClients.signal)),
+      [...this.#createClients(), this.#locks].map((client) => client.run(stopClients.signal)),
     );
-    // Whatever happens, the nodes are repaired first.
-    clients.catch(() => noFaults.abort());
-    const problem = await this.#cause(noFaults.signal).then(
+    // If a client throws, stop the faults and repair the cluster before the error is rethrown below.
+    clients.catch(() => stopFaults.abort());
+    const faultError = await this.#injectFaults(stopFaults.signal).then(
       () => undefined,
       (error: unknown) => toRaftError(error),
     );
     clearTimeout(timer);
-    const recovery = await this.#recover(members);
-    noClients.abort();
+    const recoveryError = await this.#recover(members);
+    stopClients.abort();
     await clients;
-    this.#endGap();
-    return this.#report(problem ?? recovery);
+    this.#closeWriteGap();
+    return this.#buildReport(faultError ?? recoveryError);
   }
 
-  #clients(): readonly ChaosClient[] {
+  #createClients(): readonly ChaosClient[] {
     const { nodes, credentials } = this.#options.cluster;
     const urls = nodes.map(({ url }) => url);
-    return Array.from({ length: CLIENTS }, (_, number) => {
+    return Array.from({ length: CLIENT_COUNT }, (_, number) => {
       const first = number % urls.length;
       return new ChaosClient({
         number,
@@ -148,49 +151,49 @@ export class Chaos {
         prefix: this.#prefix,
         history: this.history,
         prng: createPrng(randomUUID()),
-        // Each node gets requests, as in real use.
+        // Rotate the list so that every node receives requests, as in production.
         servers: [...urls.slice(first), ...urls.slice(0, first)],
-        answered: (action) => this.#hear(action),
+        onResponse: (action) => this.#recordResponse(action),
       });
     });
   }
 
-  /** Causes one fault after the other. */
-  async #cause(noFaults: AbortSignal): Promise<void> {
-    const { cluster, actions, note } = this.#options;
+  /** Injects one fault at a time until `stopFaults` is aborted. */
+  async #injectFaults(stopFaults: AbortSignal): Promise<void> {
+    const { cluster, actions, log } = this.#options;
     const wait = ([min, max]: readonly [number, number]) =>
-      sleep(nextInteger(this.#prng, min, max), noFaults);
+      sleep(nextInteger(this.#prng, min, max), stopFaults);
     for (;;) {
-      await wait(PAUSE_MS);
-      if (noFaults.aborted) return;
-      const trouble = await chooseFault({ cluster, actions, prng: this.#prng, turn: this.#faults });
-      this.#faults++;
-      this.#last = trouble.words;
-      note(trouble.words);
-      await trouble.begin();
-      await wait(FAULT_MS);
-      await trouble.end();
+      await wait(PAUSE_RANGE_MS);
+      if (stopFaults.aborted) return;
+      const fault = await chooseFault({ cluster, actions, prng: this.#prng, faultCount: this.#faultCount });
+      this.#faultCount++;
+      this.#lastFault = fault.description;
+      log(fault.description);
+      await fault.inject();
+      await wait(FAULT_RANGE_MS);
+      await fault.heal();
     }
   }
 
-  #hear(action: Action): void {
-    this.#answered++;
-    if (action.type !== 'get') this.#endGap();
+  #recordResponse(action: Action): void {
+    this.#answeredCount++;
+    if (action.type !== 'get') this.#closeWriteGap();
   }
 
-  #endGap(): void {
+  #closeWriteGap(): void {
     const nowMs = performance.now();
-    const ms = Math.round(nowMs - this.#acknowledgedMs);
-    if (ms > this.#longestGap.ms) this.#longestGap = { ms, after: this.#gapAfter };
-    this.#acknowledgedMs = nowMs;
-    this.#gapAfter = this.#last;
+    const ms = Math.round(nowMs - this.#lastWriteAtMs);
+    if (ms > this.#longestGap.ms) this.#longestGap = { ms, after: this.#faultBeforeGap };
+    this.#lastWriteAtMs = nowMs;
+    this.#faultBeforeGap = this.#lastFault;
   }
 
-  /** Repairs everything and waits until the cluster works. Returns why not, if it does not. */
+  /** Undoes all faults and waits for the nodes to agree on a leader. Returns the error if recovery fails. */
   async #recover(members: Membership): Promise<RaftError | undefined> {
-    const { cluster, actions, note } = this.#options;
-    note('no more faults');
-    const wanted = {
+    const { cluster, actions, log } = this.#options;
+    log('no more faults');
+    const request = {
       found: toFoundCluster(cluster),
       plan: async () => members,
       isRelative: true,
@@ -200,14 +203,14 @@ export class Chaos {
       () => actions.setNetwork(NO_LINK_FAULTS),
       () => actions.resume(cluster.nodes),
       () => actions.start(cluster.nodes),
-      () => changeMembers({ ...wanted, timeoutMs: RECOVERY_MS_MAX }, (_client, _view, change) => change()),
+      () => changeMembers({ ...request, timeoutMs: RECOVERY_MS_MAX }, (_client, _view, change) => change()),
     ];
-    const problems: RaftError[] = [];
+    const errors: RaftError[] = [];
     for (const repair of repairs) {
-      // If one fails, the others are still needed.
-      await repair().catch((error: unknown) => problems.push(toRaftError(error)));
+      // Attempt every repair, even if an earlier one fails.
+      await repair().catch((error: unknown) => errors.push(toRaftError(error)));
     }
-    if (problems.length > 0) return problems[0];
+    if (errors.length > 0) return errors[0];
     const urls = cluster.nodes.map(({ url }) => url);
     const leader = await pollUntil(
       async () => findUnanimousLeader(await fetchNodeStatuses(urls, cluster)),
@@ -221,24 +224,24 @@ export class Chaos {
     );
   }
 
-  async #report(before: RaftError | undefined): Promise<ChaosReport> {
+  async #buildReport(earlierError: RaftError | undefined): Promise<ChaosReport> {
     const { operations } = this.history;
     const changes = operations.filter(({ action }) => action.type !== 'get');
     const acknowledged = changes.filter(({ outcome }) => outcome.type === 'done');
-    const lost = before ?? (await this.#readBack(acknowledged).catch(toRaftError));
+    const lost = earlierError ?? (await this.#findLostWrites(acknowledged).catch(toRaftError));
     const problem = lost instanceof RaftError ? lost : undefined;
     const missing = lost instanceof RaftError ? null : lost;
     const verdict = checkLinearizability(operations);
-    const violation = violationIn(verdict, problem, missing ?? [], this.#locks.violation);
+    const violation = findViolation(verdict, problem, missing ?? [], this.#locks.violation);
     const isClean =
       violation === null &&
-      (await this.#clean().then(
+      (await this.#deleteKeys().then(
         () => true,
         () => false,
       ));
     return {
-      faults: this.#faults,
-      answered: this.#answered,
+      faults: this.#faultCount,
+      answered: this.#answeredCount,
       writes: {
         acknowledged: acknowledged.length,
         unanswered: changes.filter(({ outcome }) => outcome.type === 'unknown').length,
@@ -252,25 +255,29 @@ export class Chaos {
     };
   }
 
-  /** Reads all keys of the clients, notes that in the history, and returns the acknowledged writes that are missing. */
-  async #readBack(written: readonly Operation[]): Promise<readonly string[]> {
+  /**
+   * Reads back all of the clients' keys and records the reads in the history. Returns the keys of `written` that are
+   * missing.
+   */
+  async #findLostWrites(written: readonly Operation[]): Promise<readonly string[]> {
     const keys = [...new Set(this.history.operations.map(({ key }) => key))];
-    const raft = this.#client();
-    const answers = keys.map((key) => this.history.call(FINAL_CHECK, key, { type: 'get' }));
-    const found = await readAll(raft, this.#prefix);
+    const raft = this.#connect();
+    const recordOutcomes = keys.map((key) => this.history.call(FINAL_CHECK_CLIENT, key, { type: 'get' }));
+    const found = await readKeysWithPrefix(raft, this.#prefix);
     raft.close();
-    for (const [i, key] of keys.entries()) answers[i]?.({ type: 'read', value: found.get(key) ?? null });
+    for (const [i, key] of keys.entries())
+      recordOutcomes[i]?.({ type: 'read', value: found.get(key) ?? null });
     return [...new Set(written.map(({ key }) => key))].filter((key) => !found.has(key));
   }
 
-  async #clean(): Promise<void> {
-    const raft = this.#client();
-    const keys = [...(await readAll(raft, this.#prefix)).keys()];
+  async #deleteKeys(): Promise<void> {
+    const raft = this.#connect();
+    const keys = [...(await readKeysWithPrefix(raft, this.#prefix)).keys()];
     for await (const _ of raft.commands(keys.map((key) => JSON.stringify({ op: 'delete', key }))));
     raft.close();
   }
 
-  #client(timeoutMs = RECOVERY_MS_MAX) {
+  #connect(timeoutMs = RECOVERY_MS_MAX) {
     const { nodes, credentials } = this.#options.cluster;
     return createClient({
       servers: nodes.map(({ url }) => url),
@@ -280,18 +287,18 @@ export class Chaos {
   }
 }
 
-function violationIn(
+function findViolation(
   verdict: Linearizability,
   problem: RaftError | undefined,
   lost: readonly string[],
-  ofLocks: string | undefined,
+  lockViolation: string | undefined,
 ): ChaosViolation | null {
   if (verdict.type === 'violated') {
     const { key, operations } = verdict;
     const detail = `No order of the requests explains what clients saw of the key ${key}.`;
     return { kind: 'safety', detail, operations };
   }
-  if (ofLocks !== undefined) return { kind: 'safety', detail: ofLocks, operations: [] };
+  if (lockViolation !== undefined) return { kind: 'safety', detail: lockViolation, operations: [] };
   if (lost.length > 0) return { kind: 'safety', detail: 'Acknowledged writes are missing.', operations: [] };
   return problem === undefined ? null : { kind: 'liveness', detail: problem.message, operations: [] };
 }

@@ -9,82 +9,92 @@ import { selectBlockedLinks } from '../../operate/local/link-faults.ts';
 import { transferLeadership } from '../../operate/transfer-leadership.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 
-/** The faults that `raft chaos` can cause on a local cluster. */
+/** The operations that `raft chaos` uses to inject and undo faults on a local cluster. */
 export interface ChaosActions {
   kill(nodes: readonly ClusterNode[]): Promise<void>;
   pause(nodes: readonly ClusterNode[]): Promise<void>;
   resume(nodes: readonly ClusterNode[]): Promise<void>;
-  /** Starts them with the program that they ran before, and returns once they answer. */
+  /** Starts the nodes with the executable that they ran before, and resolves once they respond. */
   start(nodes: readonly ClusterNode[]): Promise<void>;
   setNetwork(faults: LinkFaults): Promise<void>;
 }
 
-/** A fault that lasts for a while. */
+/** A temporary fault: `inject` starts it, and `heal` undoes it. */
 export interface ChaosFault {
-  /** A description of the fault. */
-  readonly words: string;
-  begin(): Promise<void>;
-  end(): Promise<void>;
+  readonly description: string;
+  inject(): Promise<void>;
+  heal(): Promise<void>;
 }
 
 export interface FaultContext {
   readonly cluster: Cluster;
   readonly actions: ChaosActions;
   readonly prng: Prng;
-  /** How many faults there were before. */
-  readonly turn: number;
+  /** The number of faults injected before this one. */
+  readonly faultCount: number;
 }
 
 const CHANGE_TIMEOUT_MS = 5_000;
 const TRANSFER_TIMEOUT_MS = 2_000;
 
-/** Chooses a fault. As many nodes as may fail are hit at a time, or fewer; rarely, all but one. */
-export async function chooseFault(place: FaultContext): Promise<ChaosFault> {
-  const { cluster, actions, prng } = place;
-  const group = await chooseNodes(place);
+/**
+ * Chooses a random fault. It usually hits no more nodes than the cluster can tolerate; rarely, it kills all nodes but
+ * one.
+ */
+export async function chooseFault(context: FaultContext): Promise<ChaosFault> {
+  const { cluster, actions, prng } = context;
+  const group = await chooseNodes(context);
   const [node] = group;
   const names = group.map(({ name }) => name).join(', ');
-  const are = `${names} ${group.length === 1 ? 'is' : 'are'}`;
+  const namesWithVerb = `${names} ${group.length === 1 ? 'is' : 'are'}`;
   const choice = nextInteger(prng, 0, 19);
   if (node === undefined) throw new RaftError('configuration', 'The cluster has no nodes.');
   if (choice === 0) {
-    // `raft cluster up` in a terminal would end without any.
+    // Spare one node: a foreground `raft cluster up` exits once no node is running.
     const others = cluster.nodes.filter((each) => each !== node);
     return {
-      words: `all nodes but ${node.name} are killed`,
-      begin: () => actions.kill(others),
-      end: () => actions.start(others),
+      description: `all nodes but ${node.name} are killed`,
+      inject: () => actions.kill(others),
+      heal: () => actions.start(others),
     };
   }
   if (choice < 5)
-    return { words: `${are} killed`, begin: () => actions.kill(group), end: () => actions.start(group) };
+    return {
+      description: `${namesWithVerb} killed`,
+      inject: () => actions.kill(group),
+      heal: () => actions.start(group),
+    };
   if (choice < 9)
-    return { words: `${are} paused`, begin: () => actions.pause(group), end: () => actions.resume(group) };
+    return {
+      description: `${namesWithVerb} paused`,
+      inject: () => actions.pause(group),
+      heal: () => actions.resume(group),
+    };
   if (choice < 11)
     return {
-      words: `${node.name} loses its vote, and gets it back`,
-      begin: () => attempt(movePart(cluster, node, 'learner')),
-      end: () => attempt(movePart(cluster, node, 'voter')),
+      description: `${node.name} loses its vote, and gets it back`,
+      inject: () => ignoreFailure(setVotingRole(cluster, node, 'learner')),
+      heal: () => ignoreFailure(setVotingRole(cluster, node, 'voter')),
     };
-  const [words, faults] = networkFault(place, group, `${are} cut off`);
+  const [description, faults] = chooseNetworkFault(context, group, `${namesWithVerb} cut off`);
   return {
-    words,
-    begin: () => actions.setNetwork(faults),
-    end: () => actions.setNetwork(NO_LINK_FAULTS),
+    description,
+    inject: () => actions.setNetwork(faults),
+    heal: () => actions.setNetwork(NO_LINK_FAULTS),
   };
 }
 
-/** A random network fault, with a description. */
-function networkFault(
+/** Returns a random network fault and its description. */
+function chooseNetworkFault(
   { cluster: { nodes }, prng }: FaultContext,
   group: readonly ClusterNode[],
-  areCutOff: string,
+  cutOffText: string,
 ): readonly [string, LinkFaults] {
-  const cut = (isLost: (from: ClusterNode, to: ClusterNode) => boolean): LinkFaults => ({
-    cuts: selectBlockedLinks(nodes, isLost),
+  const blockLinks = (isBlocked: (from: ClusterNode, to: ClusterNode) => boolean): LinkFaults => ({
+    cuts: selectBlockedLinks(nodes, isBlocked),
     delayMs: 0,
   });
-  const isBetween = (from: ClusterNode, to: ClusterNode): boolean =>
+  const crossesPartition = (from: ClusterNode, to: ClusterNode): boolean =>
     group.includes(from) !== group.includes(to);
   const [node] = group;
   switch (nextInteger(prng, 0, 7)) {
@@ -93,41 +103,44 @@ function networkFault(
       return [`the network takes ${delayMs} ms longer`, { cuts: [], delayMs }];
     }
     case 1:
-      return [`${node?.name} can only receive`, cut((from) => from === node)];
+      return [`${node?.name} can only receive`, blockLinks((from) => from === node)];
     case 2:
-      return [`${node?.name} can only send`, cut((_, to) => to === node)];
+      return [`${node?.name} can only send`, blockLinks((_, to) => to === node)];
     case 3: {
       const bridge = nodes.find((each) => !group.includes(each));
-      const isLost = (from: ClusterNode, to: ClusterNode) =>
-        from !== bridge && to !== bridge && isBetween(from, to);
-      return [`${areCutOff}, but ${bridge?.name} reaches all nodes`, cut(isLost)];
+      const isBlocked = (from: ClusterNode, to: ClusterNode) =>
+        from !== bridge && to !== bridge && crossesPartition(from, to);
+      return [`${cutOffText}, but ${bridge?.name} reaches all nodes`, blockLinks(isBlocked)];
     }
     default:
-      return [areCutOff, cut(isBetween)];
+      return [cutOffText, blockLinks(crossesPartition)];
   }
 }
 
-/** Most bugs show when the leader fails, so each node becomes the leader in turn before it is hit. */
-async function chooseNodes({ cluster, prng, turn }: FaultContext): Promise<readonly ClusterNode[]> {
+/**
+ * Chooses the nodes that the next fault hits. Most bugs appear when the leader fails, so the nodes take turns as the
+ * first target, and leadership is usually transferred to that node beforehand.
+ */
+async function chooseNodes({ cluster, prng, faultCount }: FaultContext): Promise<readonly ClusterNode[]> {
   const { nodes } = cluster;
-  const first = nodes[turn % nodes.length];
+  const first = nodes[faultCount % nodes.length];
   if (first === undefined) return [];
   if (nextInteger(prng, 0, 3) > 0)
-    await attempt(transferLeadership(toFoundCluster(cluster), first.name, TRANSFER_TIMEOUT_MS));
+    await ignoreFailure(transferLeadership(toFoundCluster(cluster), first.name, TRANSFER_TIMEOUT_MS));
   const others = nodes.filter((node) => node !== first);
   const count = nextInteger(prng, 1, Math.max(1, Math.floor((nodes.length - 1) / 2)));
   const start = nextInteger(prng, 0, others.length);
   return [first, ...[...others.slice(start), ...others.slice(0, start)].slice(0, count - 1)];
 }
 
-async function movePart(cluster: Cluster, node: ClusterNode, part: 'voter' | 'learner'): Promise<void> {
+async function setVotingRole(cluster: Cluster, node: ClusterNode, role: 'voter' | 'learner'): Promise<void> {
   const member = { id: nodeId(node.id), url: node.url };
-  const plan: PlanMembers = async (_view, leader) => planSetMember(getStableMembership(leader), member, part);
-  const wanted = { found: toFoundCluster(cluster), plan, isRelative: true, isForced: false };
-  await changeMembers({ ...wanted, timeoutMs: CHANGE_TIMEOUT_MS }, (_client, _view, change) => change());
+  const plan: PlanMembers = async (_view, leader) => planSetMember(getStableMembership(leader), member, role);
+  const request = { found: toFoundCluster(cluster), plan, isRelative: true, isForced: false };
+  await changeMembers({ ...request, timeoutMs: CHANGE_TIMEOUT_MS }, (_client, _view, change) => change());
 }
 
-/** Ignores errors: the cluster may refuse the request, or have no leader at the moment. */
-async function attempt(work: Promise<unknown>): Promise<void> {
+/** Awaits `work` and ignores its error: the cluster may reject the request, or may have no leader right now. */
+async function ignoreFailure(work: Promise<unknown>): Promise<void> {
   await work.catch(() => {});
 }

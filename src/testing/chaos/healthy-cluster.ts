@@ -7,16 +7,17 @@ import { toFoundCluster } from '../../operate/found-cluster.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { pollUntil } from '../../operate/local/until.ts';
 
-/** A majority of two is two, so that none may fail. */
+/** With two voters the quorum is two, so no node could fail. */
 const VOTERS_MIN = 3;
 
 const TIMEOUT_MS = 5_000;
 
 /**
- * The cluster without the nodes that are not members. Errors: `no-leader`; `configuration` if its state machine or its
- * size does not suit, or if something is wrong already.
+ * Checks that a cluster is fit for a chaos run, and returns it without the nodes that are not members. Throws
+ * `no-leader` if it has no leader, and `configuration` if it has the wrong state machine, has too few voters or is
+ * already unhealthy.
  */
-export async function healthyCluster(cluster: Cluster): Promise<Cluster> {
+export async function requireHealthyCluster(cluster: Cluster): Promise<Cluster> {
   if (cluster.machine !== 'kv')
     throw new RaftError('configuration', `Chaos needs the key-value store, not "${cluster.machine}".`, {
       suggestions: ['Create another cluster in a new directory: --dir DIR --base-port 0'],
@@ -28,14 +29,14 @@ export async function healthyCluster(cluster: Cluster): Promise<Cluster> {
       suggestions: ['raft cluster add -n 2'],
     });
   const nodes = cluster.nodes.filter(({ id }) => leader.members.some((member) => member.id === id));
-  const isHealthy = async () =>
+  const findAgreedLeader = async () =>
     findUnanimousLeader(
       await fetchNodeStatuses(
         nodes.map(({ url }) => url),
         cluster,
       ),
     );
-  if ((await pollUntil(isHealthy, TIMEOUT_MS)) !== undefined) return { ...cluster, nodes };
+  if ((await pollUntil(findAgreedLeader, TIMEOUT_MS)) !== undefined) return { ...cluster, nodes };
   throw new RaftError('configuration', 'Chaos begins with a healthy cluster, and this one has a problem.', {
     suggestions: [
       'raft status   # shows it',
