@@ -15,7 +15,7 @@ function verdictOf(...events: readonly (readonly [number, Action | Outcome])[]):
   const open = new Map<number, (outcome: Outcome | undefined) => void>();
   for (const [client, event] of events) {
     const answer = open.get(client);
-    if (answer === undefined) open.set(client, history.call(client, 'k', event as Action));
+    if (answer === undefined) open.set(client, history.recordCall(client, 'k', event as Action));
     else {
       answer(event as Outcome);
       open.delete(client);
@@ -89,14 +89,14 @@ it('finds one wrong read among a thousand operations, and no other', () => {
     for (let n = 0; n < 1_000; n++) {
       if (open.length === 5) open.splice(nextInteger(prng, 0, 4), 1)[0]?.();
       if (nextChance(prng, 0.5)) {
-        const answer = history.call(n, 'k', put(`v${n}`));
+        const answer = history.recordCall(n, 'k', put(`v${n}`));
         // Its effect is at its call, and one of ten answers is lost.
         old.push(value);
         value = `v${n}`;
         const outcome = nextChance(prng, 0.1) ? unknown : done;
         open.push(() => answer(outcome));
       } else {
-        const answer = history.call(n, 'k', get);
+        const answer = history.recordCall(n, 'k', get);
         const seen = isWrong && n > 800 ? (old[100] ?? null) : value;
         open.push(() => answer(read(seen)));
       }

@@ -15,7 +15,7 @@ import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { pollUntil } from '../../operate/local/until.ts';
 import { systemClock } from '../../raft/clock.ts';
 import { type Action, History, type Operation } from '../check/history.ts';
-import { checkLinearizability, type Linearizability } from '../check/linearizability.ts';
+import { checkLinearizability, type LinearizabilityVerdict } from '../check/linearizability.ts';
 import { type LockReport, LockWorkload } from '../check/lock-workload.ts';
 import { ChaosClient, readKeysWithPrefix } from './client.ts';
 import { type ChaosActions, chooseFault } from './faults.ts';
@@ -262,7 +262,9 @@ export class ChaosRun {
   async #findLostWrites(written: readonly Operation[]): Promise<readonly string[]> {
     const keys = [...new Set(this.history.operations.map(({ key }) => key))];
     const raft = this.#connect();
-    const recordOutcomes = keys.map((key) => this.history.call(FINAL_CHECK_CLIENT, key, { type: 'get' }));
+    const recordOutcomes = keys.map((key) =>
+      this.history.recordCall(FINAL_CHECK_CLIENT, key, { type: 'get' }),
+    );
     const found = await readKeysWithPrefix(raft, this.#prefix);
     raft.close();
     for (const [i, key] of keys.entries())
@@ -288,7 +290,7 @@ export class ChaosRun {
 }
 
 function findViolation(
-  verdict: Linearizability,
+  verdict: LinearizabilityVerdict,
   problem: RaftError | undefined,
   lost: readonly string[],
   lockViolation: string | undefined,

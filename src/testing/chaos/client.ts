@@ -72,7 +72,7 @@ export class ChaosClient {
   }
 
   async #perform(key: string, action: Action): Promise<void> {
-    const recordOutcome = this.#options.history.call(this.#options.number, key, action);
+    const recordOutcome = this.#options.history.recordCall(this.#options.number, key, action);
     const outcome = await this.#send(key, action);
     recordOutcome(outcome);
     if (outcome === undefined || outcome.type === 'unknown') return;

@@ -1,44 +1,47 @@
-/** What a client asked of a key. Each written value is unique. Null stands for a key that does not exist. */
+/** A client's request on one key. Every written value is unique. Null means that the key does not exist. */
 export type Action =
   | { readonly type: 'get' }
   | { readonly type: 'put'; readonly value: string }
   | { readonly type: 'delete' }
-  /** Writes `value` if the current one is `expect`. */
+  /** Compare-and-swap: writes `value` if the current value is `expect`. */
   | { readonly type: 'cas'; readonly expect: string | null; readonly value: string };
 
 export type Outcome =
-  /** Of a `get`: the value that the client read. */
+  /** A `get` returned this value. */
   | { readonly type: 'read'; readonly value: string | null }
-  /** A change took place. Of a `cas`: the value was the expected one. */
+  /** The write was applied. For a `cas`, the current value matched. */
   | { readonly type: 'done' }
-  /** A `cas` found another value. */
+  /** A `cas` found a different value and wrote nothing. */
   | { readonly type: 'refused' }
-  /** There was no answer, so a change may have taken place, or may still do so. */
+  /** No response arrived. The write may have been applied, or may still be applied later. */
   | { readonly type: 'unknown' };
 
-/** What happened between a client and the cluster. Operations that certainly had no effect are left out. */
+/** One client request and its outcome. Requests that definitely had no effect are not recorded. */
 export interface Operation {
   readonly client: number;
   readonly key: string;
   readonly action: Action;
   readonly outcome: Outcome;
-  /** The place of the call among all calls and answers. */
+  /** The logical time of the call: its position in the sequence of all calls and responses. */
   readonly calledAt: number;
-  /** The place of the answer; infinity if there was none. */
+  /** The logical time of the response; infinity if there was none. */
   readonly answeredAt: number;
 }
 
-/** Records the operations of clients that work at the same time. */
+/** Records the operations of concurrent clients, for the linearizability check. */
 export class History {
   readonly operations: Operation[] = [];
-  #events = 0;
+  #eventCount = 0;
 
-  /** Notes a call. Call the result with its outcome, or with undefined if it certainly had no effect. */
-  call(client: number, key: string, action: Action): (outcome: Outcome | undefined) => void {
-    const calledAt = this.#events++;
+  /**
+   * Records the start of an operation. Call the returned function with the outcome, or with undefined if the
+   * operation definitely had no effect.
+   */
+  recordCall(client: number, key: string, action: Action): (outcome: Outcome | undefined) => void {
+    const calledAt = this.#eventCount++;
     return (outcome) => {
       if (outcome === undefined || (outcome.type === 'unknown' && action.type === 'get')) return;
-      const answeredAt = outcome.type === 'unknown' ? Number.POSITIVE_INFINITY : this.#events++;
+      const answeredAt = outcome.type === 'unknown' ? Number.POSITIVE_INFINITY : this.#eventCount++;
       this.operations.push({ client, key, action, outcome, calledAt, answeredAt });
     };
   }

@@ -1,90 +1,91 @@
 import type { Operation } from './history.ts';
 
-export type Linearizability =
+export type LinearizabilityVerdict =
   | { readonly type: 'linearizable' }
-  /** No order explains what the clients of this key saw. */
+  /** No order of `operations` explains what the clients saw of this key. */
   | { readonly type: 'violated'; readonly key: string; readonly operations: readonly Operation[] }
-  /** The search took too long. */
+  /** The search for this key exceeded its step limit. */
   | { readonly type: 'undecided'; readonly key: string };
 
-/** States that are tried for one key. */
+/** The maximum number of search steps for one key. */
 const STEPS_MAX = 500_000;
 
 /**
- * Whether all operations can be explained by some order in which each takes effect at one moment between its call and its
- * answer (Herlihy and Wing, 1990). Keys are independent of each other, so each is checked alone.
+ * Checks whether the operations can be ordered so that each takes effect at one instant between its call and its
+ * response (Herlihy and Wing, 1990). Keys are independent, so each is checked separately.
  */
-export function checkLinearizability(operations: readonly Operation[]): Linearizability {
+export function checkLinearizability(operations: readonly Operation[]): LinearizabilityVerdict {
   let undecided: string | undefined;
-  for (const [key, ofKey] of byKey(operations)) {
-    const verdict = new Search(relevant(ofKey)).run();
-    if (verdict === 'violated') return { type: 'violated', key, operations: shortest(ofKey) };
+  for (const [key, keyOperations] of groupByKey(operations)) {
+    const verdict = new OrderSearch(dropIrrelevant(keyOperations)).run();
+    if (verdict === 'violated')
+      return { type: 'violated', key, operations: findShortestViolation(keyOperations) };
     if (verdict === 'undecided') undecided ??= key;
   }
   return undecided === undefined ? { type: 'linearizable' } : { type: 'undecided', key: undecided };
 }
 
-function byKey(operations: readonly Operation[]): ReadonlyMap<string, readonly Operation[]> {
+function groupByKey(operations: readonly Operation[]): ReadonlyMap<string, readonly Operation[]> {
   const keys = new Map<string, Operation[]>();
   for (const operation of operations) {
-    const same = keys.get(operation.key);
-    if (same === undefined) keys.set(operation.key, [operation]);
-    else same.push(operation);
+    const group = keys.get(operation.key);
+    if (group === undefined) keys.set(operation.key, [operation]);
+    else group.push(operation);
   }
   return keys;
 }
 
-/** The shortest beginning of a history that is not linearizable. */
-function shortest(operations: readonly Operation[]): readonly Operation[] {
+/** Returns the shortest prefix of a history that is not linearizable, by binary search. */
+function findShortestViolation(operations: readonly Operation[]): readonly Operation[] {
   const inOrder = [...operations].sort((a, b) => a.answeredAt - b.answeredAt);
   let low = 1;
   let high = inOrder.length;
-  const before = (count: number) => {
+  const buildPrefix = (count: number) => {
     const endsAt = inOrder[count - 1]?.answeredAt ?? 0;
-    // Later ones that were already called can have had their effect.
+    // Writes that were still in flight at the end of the prefix may already have taken effect.
     return inOrder.flatMap((operation, i): readonly Operation[] => {
       if (i < count) return [operation];
-      const isOpen = operation.calledAt < endsAt && operation.action.type !== 'get';
-      return isOpen
+      const isPendingWrite = operation.calledAt < endsAt && operation.action.type !== 'get';
+      return isPendingWrite
         ? [{ ...operation, outcome: { type: 'unknown' }, answeredAt: Number.POSITIVE_INFINITY }]
         : [];
     });
   };
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (new Search(relevant(before(middle))).run() === 'violated') high = middle;
+    if (new OrderSearch(dropIrrelevant(buildPrefix(middle))).run() === 'violated') high = middle;
     else low = middle + 1;
   }
-  return before(low);
+  return buildPrefix(low);
 }
 
 /**
- * Without what cannot matter: a refused `cas` says little, and a change without an answer matters only if somebody saw its
- * value.
+ * Removes operations that the search can ignore: a refused `cas` reveals little, and a write without a response
+ * matters only if a client saw its value.
  */
-function relevant(operations: readonly Operation[]): readonly Operation[] {
+function dropIrrelevant(operations: readonly Operation[]): readonly Operation[] {
   const answered = operations.filter(({ outcome }) => outcome.type === 'read' || outcome.type === 'done');
   const unanswered = operations.filter(({ outcome }) => outcome.type === 'unknown');
-  return [...answered, ...usefulFor(answered.map(neededBy), unanswered)];
+  return [...answered, ...findUsefulWrites(answered.map(getRequiredValue), unanswered)];
 }
 
-/** A choice of the search that can be taken back. */
+/** One step of the search, with the value needed to undo it on backtracking. */
 interface Choice {
   readonly chosen: number;
-  readonly before: string | null;
+  readonly previousValue: string | null;
 }
 
 /**
- * Looks for an order, one operation after the other (Wing and Gong, 1993), and never tries the same state with the same
- * operations left twice (Lowe, 2017).
+ * A backtracking search for a valid order of one key's operations (Wing and Gong, 1993). It never revisits a state
+ * with the same value and the same remaining operations (Lowe, 2017).
  */
-class Search {
-  /** In the order of their calls. */
+class OrderSearch {
+  /** The operations, sorted by call time. */
   readonly #operations: readonly Operation[];
   readonly #isDone: boolean[];
-  readonly #tried = new Set<string>();
-  /** All before this one are done. */
-  #first = 0;
+  readonly #visitedStates = new Set<string>();
+  /** The index of the first operation that is not yet placed in the order. */
+  #firstPending = 0;
   #answeredLeft: number;
   #value: string | null = null;
 
@@ -96,31 +97,34 @@ class Search {
 
   run(): 'linearizable' | 'violated' | 'undecided' {
     const choices: Choice[] = [];
-    let options = this.#options();
-    const rest: (readonly number[])[] = [];
+    let candidates = this.#listCandidates();
+    const untried: (readonly number[])[] = [];
     for (let steps = 0; steps < STEPS_MAX; steps++) {
       if (this.#answeredLeft === 0) return 'linearizable';
-      const [chosen, ...others] = options;
+      const [chosen, ...others] = candidates;
       if (chosen !== undefined) {
-        choices.push({ chosen, before: this.#value });
-        rest.push(others);
-        this.#take(chosen);
-        options = this.#isNew() ? this.#options() : [];
+        choices.push({ chosen, previousValue: this.#value });
+        untried.push(others);
+        this.#apply(chosen);
+        candidates = this.#visitState() ? this.#listCandidates() : [];
         continue;
       }
       const last = choices.pop();
       if (last === undefined) return 'violated';
-      this.#takeBack(last);
-      options = rest.pop() ?? [];
+      this.#undo(last);
+      candidates = untried.pop() ?? [];
     }
     return 'undecided';
   }
 
-  /** The operations that can be next: those called before the first answer that is left. */
-  #options(): readonly number[] {
+  /**
+   * Returns the indexes of the operations that can take effect next. They must have been called before the earliest
+   * remaining response.
+   */
+  #listCandidates(): readonly number[] {
     let firstAnswer = Number.POSITIVE_INFINITY;
     const called: number[] = [];
-    for (let i = this.#first; i < this.#operations.length; i++) {
+    for (let i = this.#firstPending; i < this.#operations.length; i++) {
       const operation = this.#operations[i];
       if (operation === undefined || operation.calledAt > firstAnswer) break;
       if (this.#isDone[i] === true) continue;
@@ -134,77 +138,83 @@ class Search {
       const operation = this.#operations[i];
       if (operation === undefined) continue;
       if (operation.outcome.type === 'unknown') unanswered.push(i);
-      else if (this.#isPossible(operation)) answered.push(i);
-      else wanted.push(neededBy(operation));
+      else if (this.#canApply(operation)) answered.push(i);
+      else wanted.push(getRequiredValue(operation));
     }
     if (wanted.length === 0 || unanswered.length === 0) return answered;
     const useful = new Set(
-      usefulFor(
+      findUsefulWrites(
         wanted,
         unanswered.flatMap((i) => this.#operations[i] ?? []),
       ),
     );
     const isNext = (operation: Operation | undefined): boolean =>
-      operation !== undefined && useful.has(operation) && this.#isPossible(operation);
+      operation !== undefined && useful.has(operation) && this.#canApply(operation);
     return [...answered, ...unanswered.filter((i) => isNext(this.#operations[i]))];
   }
 
-  #isPossible(operation: Operation): boolean {
-    const needed = neededBy(operation);
+  #canApply(operation: Operation): boolean {
+    const needed = getRequiredValue(operation);
     return needed === undefined || needed === this.#value;
   }
 
-  #take(i: number): void {
+  #apply(i: number): void {
     const operation = this.#operations[i];
     if (operation === undefined) return;
     const { action, outcome } = operation;
-    if (action.type !== 'get') this.#value = writtenBy(operation);
+    if (action.type !== 'get') this.#value = getWrittenValue(operation);
     if (outcome.type !== 'unknown') this.#answeredLeft--;
     this.#isDone[i] = true;
-    while (this.#isDone[this.#first] === true) this.#first++;
+    while (this.#isDone[this.#firstPending] === true) this.#firstPending++;
   }
 
-  #takeBack({ chosen, before }: Choice): void {
-    this.#value = before;
+  #undo({ chosen, previousValue }: Choice): void {
+    this.#value = previousValue;
     this.#isDone[chosen] = false;
-    this.#first = Math.min(this.#first, chosen);
+    this.#firstPending = Math.min(this.#firstPending, chosen);
     if (this.#operations[chosen]?.outcome.type !== 'unknown') this.#answeredLeft++;
   }
 
-  #isNew(): boolean {
-    let later = '';
-    // Few operations are done out of order.
-    for (let i = this.#first; i < this.#isDone.length; i++) if (this.#isDone[i] === true) later += `,${i}`;
-    const state = `${this.#first}${later}=${this.#value}`;
-    if (this.#tried.has(state)) return false;
-    this.#tried.add(state);
+  /** Marks the current state as visited. Returns false if it was visited before. */
+  #visitState(): boolean {
+    let doneOutOfOrder = '';
+    // Few operations are placed out of call order, so this part of the state key stays short.
+    for (let i = this.#firstPending; i < this.#isDone.length; i++)
+      if (this.#isDone[i] === true) doneOutOfOrder += `,${i}`;
+    const state = `${this.#firstPending}${doneOutOfOrder}=${this.#value}`;
+    if (this.#visitedStates.has(state)) return false;
+    this.#visitedStates.add(state);
     return true;
   }
 }
 
 /**
- * The changes without an answer that can lead to one of these values, directly or through another one. The rest may as well
- * never have happened.
+ * Returns the unanswered writes that can produce one of `values`, directly or by enabling a `cas`. The search can
+ * assume that the other unanswered writes never happened.
  */
-function usefulFor(
+function findUsefulWrites(
   values: readonly (string | null | undefined)[],
   unanswered: readonly Operation[],
 ): readonly Operation[] {
   const wanted = new Set(values);
-  for (let before = -1; before < wanted.size; ) {
-    before = wanted.size;
-    for (const operation of unanswered) if (wanted.has(writtenBy(operation))) wanted.add(neededBy(operation));
+  for (let previousSize = -1; previousSize < wanted.size; ) {
+    previousSize = wanted.size;
+    for (const operation of unanswered)
+      if (wanted.has(getWrittenValue(operation))) wanted.add(getRequiredValue(operation));
   }
-  return unanswered.filter((operation) => wanted.has(writtenBy(operation)));
+  return unanswered.filter((operation) => wanted.has(getWrittenValue(operation)));
 }
 
-/** The value that must be there for an operation to take effect as it did; undefined if it does not matter. */
-function neededBy({ action, outcome }: Operation): string | null | undefined {
+/**
+ * Returns the value that the key must have had for the operation to get its outcome, or undefined if any value would
+ * do.
+ */
+function getRequiredValue({ action, outcome }: Operation): string | null | undefined {
   if (outcome.type === 'read') return outcome.value;
   return action.type === 'cas' ? action.expect : undefined;
 }
 
-/** The value after a change. */
-function writtenBy({ action }: Pick<Operation, 'action'>): string | null {
+/** Returns the value of the key after a write; null after a `delete`. */
+function getWrittenValue({ action }: Pick<Operation, 'action'>): string | null {
   return action.type === 'put' || action.type === 'cas' ? action.value : null;
 }

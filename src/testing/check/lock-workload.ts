@@ -13,11 +13,11 @@ export interface LockClient extends Pick<Coordination, 'lock' | 'transaction'> {
 }
 
 export interface LockWorkloadOptions {
-  /** How many compete for the lock. */
+  /** The number of clients that compete for the lock. */
   readonly clients: number;
-  /** The number of the first one in the history. */
+  /** The number under which the first client appears in the history. */
   readonly firstClient: number;
-  /** The beginning of all keys, and of the name of the lock. */
+  /** The prefix of all keys and of the lock's name. */
   readonly prefix: string;
   readonly ttlMs: number;
   readonly clock: Clock;
@@ -27,32 +27,35 @@ export interface LockWorkloadOptions {
 }
 
 export interface LockReport {
-  /** How often a client got the lock, and how often it then died without releasing it. */
+  /** How often a client acquired the lock. `abandoned` counts how often it then crashed without releasing the lock. */
   readonly taken: number;
   readonly abandoned: number;
-  /** Transactions that were applied. */
+  /** The number of transactions that were applied. */
   readonly transactions: number;
-  /** Transactions of former holders that were refused. */
+  /** The number of transactions that were rejected because they used a former holder's fencing token. */
   readonly fenced: number;
 }
 
-/** After a while, clients take new keys, because long histories take long to check. In milliseconds. */
-const PAIR_FOR_MS = 3_000;
-
-/** How many holders die, and how many keep the lock for longer than its lease lasts without renewals. */
-const DYING_PART = 0.05;
-const SLOW_PART = 0.05;
+/** Clients switch to a new pair of keys this often, because a long history of one key is slow to check. */
+const KEY_ROTATION_MS = 3_000;
 
 /**
- * Clients that compete for one lock, on a real or a simulated cluster. Its holder, and one client without it, change two keys
- * together in transactions. For the history, such a pair is one key, and a transaction is a `cas`.
+ * The probabilities that a holder crashes with the lock, and that it holds the lock for so long that the lease needs
+ * renewing.
+ */
+const ABANDON_PROBABILITY = 0.05;
+const LONG_HOLD_PROBABILITY = 0.05;
+
+/**
+ * Runs clients that compete for one lock, on a real or simulated cluster. The holder, and one client that takes no
+ * lock, update a pair of keys in transactions. The history records a pair as one key, and a transaction as a `cas`.
  */
 export class LockWorkload {
   readonly #options: LockWorkloadOptions;
   readonly #counts = { taken: 0, abandoned: 0, transactions: 0, fenced: 0 };
-  #last: Lock | undefined;
-  #values = 0;
-  /** The first broken promise. */
+  #lastLock: Lock | undefined;
+  #valueCount = 0;
+  /** A description of the first violated guarantee, if any. */
   violation: string | undefined;
 
   constructor(options: LockWorkloadOptions) {
@@ -68,35 +71,44 @@ export class LockWorkload {
     if (clients === 0) return;
     await Promise.all([
       ...Array.from({ length: clients }, (_, i) =>
-        this.#repeat(stop, (client) => this.#hold(client, firstClient + i, stop)),
+        this.#runClient(stop, (client) => this.#holdLock(client, firstClient + i, stop)),
       ),
-      this.#repeat(stop, (client) => this.#changePair(client, firstClient + clients, [])),
+      this.#runClient(stop, (client) => this.#updateKeyPair(client, firstClient + clients, [])),
     ]);
   }
 
-  async #repeat(stop: AbortSignal, turn: (client: LockClient) => Promise<'died' | undefined>): Promise<void> {
+  async #runClient(
+    stop: AbortSignal,
+    step: (client: LockClient) => Promise<'died' | undefined>,
+  ): Promise<void> {
     let client = this.#options.connect();
     while (!stop.aborted) {
-      const end = await turn(client).catch(expected);
-      if (end === 'died') {
+      const result = await step(client).catch(requireExpectedError);
+      if (result === 'died') {
         client.close();
         client = this.#options.connect();
       }
-      await this.#pause(end instanceof RaftError ? 1_000 : 200);
+      await this.#pause(result instanceof RaftError ? 1_000 : 200);
     }
     client.close();
   }
 
-  async #hold(client: LockClient, number: number, signal: AbortSignal): Promise<'died' | undefined> {
+  async #holdLock(
+    client: LockClient,
+    clientNumber: number,
+    signal: AbortSignal,
+  ): Promise<'died' | undefined> {
     const { prefix, ttlMs, prng } = this.#options;
-    const lock = await client.lock(`${prefix}lock`, { ttlMs, signal, owner: `client ${number}` });
-    const former = this.#last;
-    this.#last = lock;
+    const lock = await client.lock(`${prefix}lock`, { ttlMs, signal, owner: `client ${clientNumber}` });
+    const former = this.#lastLock;
+    this.#lastLock = lock;
     this.#counts.taken++;
-    if (former !== undefined) await this.#checkFormer(client, former, lock).catch(expected);
-    await this.#changePair(client, number, [{ lock: lock.name, token: lock.token }]).catch(expected);
-    await this.#pause(nextChance(prng, SLOW_PART) ? 2 * ttlMs : 50);
-    if (nextChance(prng, DYING_PART) && !signal.aborted) {
+    if (former !== undefined) await this.#checkFormerHolder(client, former, lock).catch(requireExpectedError);
+    await this.#updateKeyPair(client, clientNumber, [{ lock: lock.name, token: lock.token }]).catch(
+      requireExpectedError,
+    );
+    await this.#pause(nextChance(prng, LONG_HOLD_PROBABILITY) ? 2 * ttlMs : 50);
+    if (nextChance(prng, ABANDON_PROBABILITY) && !signal.aborted) {
       this.#counts.abandoned++;
       return 'died';
     }
@@ -104,7 +116,7 @@ export class LockWorkload {
     return undefined;
   }
 
-  async #checkFormer(client: LockClient, former: Lock, { name, token }: Lock): Promise<void> {
+  async #checkFormerHolder(client: LockClient, former: Lock, { name, token }: Lock): Promise<void> {
     if (former.remainingMs() > 0)
       this.violation ??= `The lock was held with the tokens ${former.token} and ${token} at once.`;
     if (token <= former.token)
@@ -117,28 +129,33 @@ export class LockWorkload {
     else this.#counts.fenced++;
   }
 
-  async #changePair(client: LockClient, number: number, fence: readonly Condition[]): Promise<undefined> {
+  async #updateKeyPair(
+    client: LockClient,
+    clientNumber: number,
+    fence: readonly Condition[],
+  ): Promise<undefined> {
     const { prefix, clock, history } = this.#options;
-    const pair = `${prefix}pair/${Math.floor(clock.nowMs() / PAIR_FOR_MS)}/`;
+    const pair = `${prefix}pair/${Math.floor(clock.nowMs() / KEY_ROTATION_MS)}/`;
     const keys = [`${pair}a`, `${pair}b`] as const;
-    const read = history.call(number, keys[0], { type: 'get' });
+    const recordRead = history.recordCall(clientNumber, keys[0], { type: 'get' });
     const { items } = JSON.parse(
       decodeUtf8(await client.query(encodeUtf8(JSON.stringify({ op: 'list', prefix: pair })))),
     );
     const expect: string | null = items[0]?.value ?? null;
-    read({ type: 'read', value: expect });
+    recordRead({ type: 'read', value: expect });
     if (items[0]?.value !== items[1]?.value)
       this.violation ??= `A client saw half of a transaction in ${pair}.`;
-    const value = `${number}.${++this.#values}`;
+    const value = `${clientNumber}.${++this.#valueCount}`;
     const unchanged = keys.map((key) => (expect === null ? { key, exists: false } : { key, value: expect }));
     const changes = keys.map((key) => ({ op: 'put' as const, key, value }));
-    const answer = history.call(number, keys[0], { type: 'cas', expect, value });
+    const recordOutcome = history.recordCall(clientNumber, keys[0], { type: 'cas', expect, value });
     try {
       const { applied } = await client.transaction({ conditions: [...fence, ...unchanged], changes });
-      answer({ type: applied ? 'done' : 'refused' });
+      recordOutcome({ type: applied ? 'done' : 'refused' });
       if (applied) this.#counts.transactions++;
     } catch (error) {
-      if (['outcome-unknown', 'session-expired'].includes(expected(error).code)) answer({ type: 'unknown' });
+      if (['outcome-unknown', 'session-expired'].includes(requireExpectedError(error).code))
+        recordOutcome({ type: 'unknown' });
       throw error;
     }
   }
@@ -149,8 +166,8 @@ export class LockWorkload {
   }
 }
 
-/** Returns an error that faults can cause, and throws any other. */
-function expected(error: unknown): RaftError {
+/** Returns `error` if an injected fault can explain it, and rethrows it otherwise. */
+function requireExpectedError(error: unknown): RaftError {
   if (error instanceof RaftError && error.code !== 'unexpected') return error;
   throw error;
 }

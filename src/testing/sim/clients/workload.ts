@@ -90,7 +90,7 @@ export class SimClient {
   }
 
   async #read(key: string): Promise<boolean> {
-    const answer = this.#parts.history.call(this.#number, key, { type: 'get' });
+    const answer = this.#parts.history.recordCall(this.#number, key, { type: 'get' });
     const checkRead = this.#parts.checks.reading();
     const query = encodeUtf8(JSON.stringify({ op: 'get', key }));
     const response = await this.#ask((server) => server.query(query, 'linearizable')).catch(fateAfter);
@@ -111,7 +111,7 @@ export class SimClient {
       type === 'put' &&
       this.#values % 2 === 0 &&
       cluster.nodes.some(({ program }) => program === NEXT_RELEASE);
-    const answer = history.call(this.#number, key, action);
+    const answer = history.recordCall(this.#number, key, action);
     answer(outcomeOf(await this.#send(this.#encode({ op: triesSet ? 'set' : type, key, ...fields }))));
   }
 
