@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { RaftError } from '../../src/lib/errors.ts';
 import { createPrng, nextInteger } from '../../src/lib/prng.ts';
 import type { SimCluster } from '../../src/testing/sim/cluster.ts';
-import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';
+import { getNodeStatus, type SimNode } from '../../src/testing/sim/node.ts';
 import { seeds } from '../support/scale.ts';
 import {
   expectAllThere,
@@ -85,7 +85,7 @@ async function write(cluster: SimCluster, { acknowledged, isOver }: Writing, pre
 async function recover(cluster: SimCluster): Promise<void> {
   for (const node of cluster.nodes) cluster.start(node);
   await runUntil(cluster, SETTLE_MS_MAX, () => {
-    const statuses = cluster.nodes.map(statusOf);
+    const statuses = cluster.nodes.map(getNodeStatus);
     const leader = statuses.find((status) => status?.role === 'leader');
     return leader !== undefined && statuses.every((status) => status?.lastApplied === leader.lastIndex);
   });

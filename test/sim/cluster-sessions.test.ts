@@ -3,7 +3,7 @@ import { RaftError } from '../../src/lib/errors.ts';
 import { createPrng, nextInteger } from '../../src/lib/prng.ts';
 import type { SessionPlace } from '../../src/raft/model/session-command.ts';
 import type { SimCluster } from '../../src/testing/sim/cluster.ts';
-import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';
+import { getNodeStatus, type SimNode } from '../../src/testing/sim/node.ts';
 import { sessionId } from '../machine/sessions.ts';
 import { seeds } from '../support/scale.ts';
 import { pause, runUntil, unreliableCluster, valueAt } from '../support/sim-scenario.ts';
@@ -76,7 +76,7 @@ async function untilAnswered(cluster: SimCluster, counter: Counter, command: Uin
   const sequence = counter.acknowledged + counter.surprises.length + 1;
   const place = { ...counter.place, sequence, acknowledgedBelow: sequence };
   for (;;) {
-    counter.leader ??= cluster.leader();
+    counter.leader ??= cluster.findLeader();
     const answer = await Promise.race([tryOnce(counter.leader, command, place), pause(cluster, TRY_MS)]);
     if (answer !== undefined) return answer;
     counter.leader = undefined;
@@ -99,7 +99,7 @@ async function tryOnce(
 }
 
 function isSettled(cluster: SimCluster): boolean {
-  const statuses = cluster.nodes.map(statusOf);
+  const statuses = cluster.nodes.map(getNodeStatus);
   const leader = statuses.find((status) => status?.role === 'leader');
   return leader !== undefined && statuses.every((status) => status?.lastApplied === leader.lastIndex);
 }

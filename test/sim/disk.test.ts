@@ -138,7 +138,7 @@ describe('a power loss', () => {
   it('in the midst of a write leaves any part of it, and the write fails', async () => {
     const found = await outcomes(async (disk) => {
       const file = await withFile(disk.mount(), 'data', 'a');
-      disk.interrupt({ nth: 1, by: 'powerLoss' });
+      disk.scheduleInterruption({ nth: 1, by: 'powerLoss' });
       await expect(file.pwrite(0, encodeUtf8('b'))).rejects.toMatchObject({ code: 'disk-failed' });
       return String(await textIn(disk.mount(), 'data'));
     });
@@ -149,7 +149,7 @@ describe('a power loss', () => {
 it('a write that fails has reached whole sectors, or nothing', async () => {
   const found = await outcomes(async (disk) => {
     const file = await withFile(disk.mount(), 'data', 'a');
-    disk.fail({ kind: 'pwrite', nth: 1, error: 'EIO' });
+    disk.scheduleFault({ kind: 'pwrite', nth: 1, error: 'EIO' });
     await expect(file.pwrite(100, new Uint8Array(1_000))).rejects.toMatchObject({ code: 'disk-failed' });
     return String(await file.size());
   });
@@ -180,7 +180,7 @@ describe('a sync', () => {
     const found = await outcomes(async (disk) => {
       const file = await withFile(disk.mount(), 'data', 'old');
       await file.pwrite(0, encodeUtf8('new'));
-      disk.fail({ kind: 'fdatasync', nth: 1, error: 'EIO' });
+      disk.scheduleFault({ kind: 'fdatasync', nth: 1, error: 'EIO' });
       await expect(file.fdatasync()).rejects.toMatchObject({ code: 'disk-failed' });
       expect(decodeUtf8(await file.pread(0, 3))).toBe('new');
       await file.fdatasync();
@@ -232,7 +232,7 @@ describe('a fault', () => {
   it('hits the operation that was named, and no other', async () => {
     const disk = new FakeDisk({ seed: 1 });
     const file = await create(disk.mount(), 'data');
-    disk.fail({ kind: 'pwrite', nth: 2, error: 'ENOSPC' });
+    disk.scheduleFault({ kind: 'pwrite', nth: 2, error: 'ENOSPC' });
     await file.pwrite(0, encodeUtf8('1'));
     await expect(file.pwrite(0, encodeUtf8('2'))).rejects.toMatchObject({ code: 'disk-full' });
     await file.pwrite(0, encodeUtf8('3'));
@@ -248,6 +248,6 @@ describe('a fault', () => {
     await one.pwrite(0, new Uint8Array(600).fill(1));
     await two.truncate(0);
     await two.pwrite(0, new Uint8Array(400));
-    expect(disk.usedBytes()).toBe(1000);
+    expect(disk.getUsedBytes()).toBe(1000);
   });
 });

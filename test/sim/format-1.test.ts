@@ -7,7 +7,7 @@ import { logIndex, term } from '../../src/raft/model/brands.ts';
 import { type Entry, encodePayload } from '../../src/raft/model/entry.ts';
 import { getSegmentPath, parseSnapshotName, SNAPSHOT_DIRECTORY } from '../../src/raft/storage/layout.ts';
 import { SimCluster } from '../../src/testing/sim/cluster.ts';
-import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';
+import { getNodeStatus, type SimNode } from '../../src/testing/sim/node.ts';
 import { sessionId } from '../machine/sessions.ts';
 import { format1Entry, inFormat1 } from '../support/format-1.ts';
 import { seeds } from '../support/scale.ts';
@@ -33,8 +33,8 @@ const ENTRIES: readonly Entry[] = Array.from({ length: OLD_ENTRIES }, (_, i) => 
 /** Stops a node that has no log yet, and gives it data of the first release. */
 async function giveFormerData(cluster: SimCluster, node: SimNode): Promise<void> {
   cluster.start(node);
-  await runUntil(cluster, 10_000, () => statusOf(node) !== undefined);
-  const files = inFormat1(node.disk.files());
+  await runUntil(cluster, 10_000, () => getNodeStatus(node) !== undefined);
+  const files = inFormat1(node.disk.copyFiles());
   cluster.replaceDisk(node, files.set(getSegmentPath(logIndex(1)), encodeFrames(ENTRIES)));
 }
 
@@ -66,12 +66,12 @@ for (const seed of seeds(5, 300))
       '{"ok":true,"index":1200}',
     );
     await runUntil(cluster, 10_000, () =>
-      cluster.nodes.every((node) => (statusOf(node)?.lastApplied ?? 0) > OLD_ENTRIES),
+      cluster.nodes.every((node) => (getNodeStatus(node)?.lastApplied ?? 0) > OLD_ENTRIES),
     );
     await cluster.clock.run(cluster.clock.nowMs() + 1_000);
     for (const node of cluster.nodes) {
       expect([await valueAt(node, 'k0'), await valueAt(node, 'k1')]).toEqual(['1198', '1199']);
-      const paths = [...node.disk.files().keys()].filter((path) => path.startsWith(SNAPSHOT_DIRECTORY));
+      const paths = [...node.disk.copyFiles().keys()].filter((path) => path.startsWith(SNAPSHOT_DIRECTORY));
       const indexes = paths.flatMap((path) => parseSnapshotName(path.split('/')[1] ?? '') ?? []);
       expect(indexes.length).toBeGreaterThan(0);
       expect(Math.min(...indexes)).toBeGreaterThan(OLD_ENTRIES);

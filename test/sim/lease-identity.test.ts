@@ -170,7 +170,7 @@ it('a rollback keeps the leases of the copy, and takes away a lock that was gran
   const first = await result(bob.lock('job', OPTIONS));
   const waiting = ann.lock('job', OPTIONS);
   await run(100);
-  const copy = node.disk.files();
+  const copy = node.disk.copyFiles();
   await result(first.release());
   const lock = await result(waiting);
 

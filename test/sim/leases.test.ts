@@ -3,7 +3,7 @@ import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 import { SimCoordinator } from '../../src/testing/sim/clients/coordinator.ts';
 import type { SimCluster } from '../../src/testing/sim/cluster.ts';
-import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';
+import { getNodeStatus, type SimNode } from '../../src/testing/sim/node.ts';
 import { calmCluster, nextLeader, outcomeOf, serverOf, valueAt } from '../support/sim-scenario.ts';
 
 const ttlMs = 3_000;
@@ -18,7 +18,7 @@ let bob: SimCoordinator;
 async function start(size: number): Promise<void> {
   ({ cluster, leader } = await calmCluster(size));
   isConnected = true;
-  ann = new SimCoordinator(cluster, () => (isConnected ? cluster.leader() : undefined));
+  ann = new SimCoordinator(cluster, () => (isConnected ? cluster.findLeader() : undefined));
   bob = new SimCoordinator(cluster);
   await run(1_500);
 }
@@ -43,7 +43,7 @@ describe('a lock', () => {
     await run(5 * ttlMs);
 
     expect(lock.signal.aborted).toBe(false);
-    expect(statusOf(next)?.lastIndex).toBe(lock.token + 1);
+    expect(getNodeStatus(next)?.lastIndex).toBe(lock.token + 1);
     expect(await outcomeOf(cluster, bob.lock('job', { waitMs: 0 }))).toBe('answered-no');
   });
 
@@ -112,7 +112,7 @@ describe('a renewal', () => {
     const { id } = await result(ann.lease({ ttlMs }));
     ann.close();
     for (const node of cluster.nodes) node.diskMsMax = 40;
-    await cluster.clock.run(now() + 2 * ttlMs, () => statusOf(leader)?.lastIndex === id + 1);
+    await cluster.clock.run(now() + 2 * ttlMs, () => getNodeStatus(leader)?.lastIndex === id + 1);
 
     expect(JSON.parse(decodeUtf8(await result(bob.query(renewal(id))))).ended).toEqual([id]);
   });

@@ -3,7 +3,7 @@ import { RaftError } from '../../src/lib/errors.ts';
 import { createPrng, nextChance, nextInteger, type Prng } from '../../src/lib/prng.ts';
 import type { PeerAddress } from '../../src/raft/model/configuration.ts';
 import type { SimCluster } from '../../src/testing/sim/cluster.ts';
-import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';
+import { getNodeStatus, type SimNode } from '../../src/testing/sim/node.ts';
 import { seeds } from '../support/scale.ts';
 import {
   expectAllThere,
@@ -83,7 +83,7 @@ async function changeMembers(cluster: SimCluster, activity: Activity, prng: Prng
   const voters = addresses.filter(() => nextChance(prng, 0.5));
   const learners = addresses.filter((address) => !voters.includes(address) && nextChance(prng, 0.2));
   await attempt(async () => {
-    const leader = cluster.leader()?.server;
+    const leader = cluster.findLeader()?.server;
     if (voters.length === 0 || leader === undefined) return;
     await leader.changeConfiguration({ voters, learners, expectIndex: null, isForced: false });
     activity.changes++;
@@ -107,20 +107,20 @@ async function attempt(action: () => Promise<void>): Promise<boolean> {
 async function recover(cluster: SimCluster): Promise<void> {
   for (const node of cluster.nodes) cluster.start(node);
   await runUntil(cluster, SETTLE_MS_MAX, () => {
-    const leader = cluster.leader();
-    const status = leader === undefined ? undefined : statusOf(leader);
+    const leader = cluster.findLeader();
+    const status = leader === undefined ? undefined : getNodeStatus(leader);
     if (status?.configuration.phase !== 'stable') return false;
     // A node that was removed has stopped. If it was added again afterwards, somebody has to start it.
     for (const node of membersOf(cluster)) if (node.failure?.code === 'removed') cluster.start(node);
-    return membersOf(cluster).every((node) => statusOf(node)?.lastApplied === status.lastIndex);
+    return membersOf(cluster).every((node) => getNodeStatus(node)?.lastApplied === status.lastIndex);
   });
   for (const { failure } of cluster.nodes) expect(failure?.code ?? 'removed').toBe('removed');
-  const configurations = membersOf(cluster).map((node) => statusOf(node)?.configuration.index);
+  const configurations = membersOf(cluster).map((node) => getNodeStatus(node)?.configuration.index);
   expect(new Set(configurations).size).toBe(1);
 }
 
 function membersOf(cluster: SimCluster): readonly SimNode[] {
-  const leader = cluster.leader();
-  const members = leader === undefined ? [] : (statusOf(leader)?.members ?? []);
+  const leader = cluster.findLeader();
+  const members = leader === undefined ? [] : (getNodeStatus(leader)?.members ?? []);
   return cluster.nodes.filter(({ id }) => members.some((member) => member.id === id));
 }

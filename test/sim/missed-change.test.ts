@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { statusOf } from '../../src/testing/sim/node.ts';
+import { getNodeStatus } from '../../src/testing/sim/node.ts';
 import { valueAt } from '../support/sim-scenario.ts';
 import { withoutNode3 } from './five-nodes.ts';
 
@@ -32,7 +32,7 @@ it('a member votes although all others that it knows were replaced while it was 
 
 it('a copy from before such a change does not vote, because the new members remember more of it', async () => {
   const { cluster, node, setVoters, put, keep, settle } = await withoutNode3();
-  const copy = node(3).disk.files();
+  const copy = node(3).disk.copyFiles();
   cluster.start(node(3));
   await setVoters(3, 4, 5);
   cluster.powerLoss(node(4));
@@ -41,12 +41,12 @@ it('a copy from before such a change does not vote, because the new members reme
   cluster.replaceDisk(node(3), copy);
   await keep(3, 4);
 
-  expect(cluster.leader()).toBeUndefined();
+  expect(cluster.findLeader()).toBeUndefined();
 });
 
 it('a copy that one new member has found outdated does not vote for another that has never met it', async () => {
   const { cluster, node, setVoters, put, keep, settle } = await withoutNode3();
-  const copy = node(3).disk.files();
+  const copy = node(3).disk.copyFiles();
   await setVoters(3, 4, 5);
   await keep(3, 5);
   expect(await put('unknown-to-4')).toHaveProperty('index');
@@ -56,7 +56,7 @@ it('a copy that one new member has found outdated does not vote for another that
   cluster.powerLoss(node(5));
   cluster.start(node(4));
   await settle();
-  expect(cluster.leader()).toBeUndefined();
+  expect(cluster.findLeader()).toBeUndefined();
 
   cluster.start(node(5));
   expect(await put('after')).toHaveProperty('index');
@@ -71,13 +71,13 @@ it('a member with an empty disk does not vote for a new one that has never met i
   cluster.replaceDisk(node(3));
   await keep(3, 4);
 
-  expect(cluster.leader()).toBeUndefined();
+  expect(cluster.findLeader()).toBeUndefined();
 });
 
 it('a copy that a new member has found outdated does not elect a removed node, also after a restart', async () => {
   const { cluster, node, setVoters, put, keep } = await withoutNode3();
-  const copy = node(3).disk.files();
-  const removed = node(2).disk.files();
+  const copy = node(3).disk.copyFiles();
+  const removed = node(2).disk.copyFiles();
   cluster.powerLoss(node(2));
   cluster.start(node(3));
   await setVoters(3, 4, 5);
@@ -87,13 +87,13 @@ it('a copy that a new member has found outdated does not elect a removed node, a
   await keep(3, 4);
   await keep(2, 3);
 
-  expect(cluster.leader()).toBeUndefined();
-  expect(statusOf(node(3))).toMatchObject({ isOutdated: true, outdatedBy: '4' });
+  expect(cluster.findLeader()).toBeUndefined();
+  expect(getNodeStatus(node(3))).toMatchObject({ isOutdated: true, outdatedBy: '4' });
 });
 
 it('a cluster that was restored as a whole continues, until a node that had joined later tells it of the loss', async () => {
   const { cluster, node, setVoters, put, keep, settle } = await withoutNode3();
-  const copies = [node(1), node(2)].map((each) => ({ each, files: each.disk.files() }));
+  const copies = [node(1), node(2)].map((each) => ({ each, files: each.disk.copyFiles() }));
   await setVoters(1, 2, 4);
   for (const { each, files } of copies) cluster.replaceDisk(each, files);
   await keep(1, 2);
@@ -102,26 +102,26 @@ it('a cluster that was restored as a whole continues, until a node that had join
   cluster.start(node(4));
   await settle();
 
-  expect(cluster.leader()).toBeUndefined();
-  expect([1, 2].map((id) => statusOf(node(id))?.outdatedBy)).toEqual(['4', '4']);
+  expect(cluster.findLeader()).toBeUndefined();
+  expect([1, 2].map((id) => getNodeStatus(node(id))?.outdatedBy)).toEqual(['4', '4']);
 });
 
 it('a copy of a removed node does not vote once a member has seen it', async () => {
   const { cluster, node, setVoters, put, keep } = await withoutNode3();
-  const copy = node(2).disk.files();
+  const copy = node(2).disk.copyFiles();
   await setVoters(1, 3, 4);
   expect(await put('unknown-to-3')).toHaveProperty('index');
   cluster.replaceDisk(node(2), copy);
   await keep(1, 2);
   await keep(2, 3);
 
-  expect(cluster.leader()).toBeUndefined();
+  expect(cluster.findLeader()).toBeUndefined();
 });
 
 it('a copy from before a rejoin does not vote once a member has seen it', async () => {
   const { cluster, node, setVoters, put, keep } = await withoutNode3();
   await setVoters(1, 2, 4);
-  const copy = node(4).disk.files();
+  const copy = node(4).disk.copyFiles();
   cluster.powerLoss(node(2));
   await setVoters(1, 2, 5);
   cluster.replaceDisk(node(4));
@@ -132,7 +132,7 @@ it('a copy from before a rejoin does not vote once a member has seen it', async 
   await keep(1, 4);
   await keep(2, 4);
 
-  expect(cluster.leader()).toBeUndefined();
+  expect(cluster.findLeader()).toBeUndefined();
 });
 
 it('an empty disk learns of its loss from a leader that it does not know', async () => {
@@ -142,7 +142,7 @@ it('an empty disk learns of its loss from a leader that it does not know', async
   cluster.replaceDisk(node(3));
   await keep(3, 4, 5);
 
-  expect(statusOf(node(3))?.isOutdated).toBe(true);
+  expect(getNodeStatus(node(3))?.isOutdated).toBe(true);
 });
 
 it('a node that began the cluster alone and has lost its data is told so by members that it does not know', async () => {
@@ -151,5 +151,5 @@ it('a node that began the cluster alone and has lost its data is told so by memb
   cluster.replaceDisk(node(1));
   await keep(1, 2);
 
-  expect(statusOf(node(1))).toMatchObject({ role: 'follower', isOutdated: true });
+  expect(getNodeStatus(node(1))).toMatchObject({ role: 'follower', isOutdated: true });
 });

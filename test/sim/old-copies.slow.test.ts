@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { RaftError } from '../../src/lib/errors.ts';
 import { createPrng, nextInteger, type Prng } from '../../src/lib/prng.ts';
 import type { PeerAddress } from '../../src/raft/model/configuration.ts';
-import { rememberedIndex } from '../../src/testing/sim/clients/operator.ts';
+import { readRememberedCommitIndex } from '../../src/testing/sim/clients/operator.ts';
 import type { SimCluster } from '../../src/testing/sim/cluster.ts';
-import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';
+import { getNodeStatus, type SimNode } from '../../src/testing/sim/node.ts';
 import { seeds } from '../support/scale.ts';
 import {
   expectAllThere,
@@ -91,12 +91,12 @@ async function happen(run: Run, accident: Accident, node: SimNode): Promise<void
       return runBeside(run, node);
     case 'restored':
     case 'wiped': {
-      const copy = node.disk.files();
-      const { lastIndex = 0 } = statusOf(node) ?? {};
+      const copy = node.disk.copyFiles();
+      const { lastIndex = 0 } = getNodeStatus(node) ?? {};
       const others = cluster.nodes.filter((each) => each !== node);
       // Nodes tell each other once a second how far they are. A copy that lacks nothing of this passes.
       await runUntil(cluster, SETTLE_MS_MAX, () =>
-        others.every((each) => rememberedIndex(each, node) > lastIndex),
+        others.every((each) => readRememberedCommitIndex(each, node) > lastIndex),
       );
       await runWhileWriting(run, 100);
       await meetOthersBehind(run, node, accident === 'restored' ? copy : undefined);
@@ -237,22 +237,22 @@ async function attempt(action: () => Promise<void>): Promise<boolean> {
 
 async function expectHealthy(cluster: SimCluster): Promise<void> {
   await runUntil(cluster, SETTLE_MS_MAX, () => {
-    const leader = cluster.leader();
-    const statuses = cluster.nodes.map(statusOf);
+    const leader = cluster.findLeader();
+    const statuses = cluster.nodes.map(getNodeStatus);
     return leader !== undefined && statuses.every((status) => status?.isOutdated === false);
   });
   expect(cluster.nodes.map(({ failure }) => failure?.message)).toEqual(cluster.nodes.map(() => undefined));
   // If a second node moved before all know the first one's new address, nobody could reach a majority.
-  const last = Math.max(...cluster.nodes.map((node) => statusOf(node)?.lastIndex ?? 0));
+  const last = Math.max(...cluster.nodes.map((node) => getNodeStatus(node)?.lastIndex ?? 0));
   await runUntil(cluster, SETTLE_MS_MAX, () =>
-    cluster.nodes.every((node) => (statusOf(node)?.lastApplied ?? 0) >= last),
+    cluster.nodes.every((node) => (getNodeStatus(node)?.lastApplied ?? 0) >= last),
   );
 }
 
 function haveAppliedAll(cluster: SimCluster): boolean {
-  const leader = cluster.leader();
-  const last = leader === undefined ? undefined : statusOf(leader)?.lastIndex;
-  return last !== undefined && cluster.nodes.every((node) => statusOf(node)?.lastApplied === last);
+  const leader = cluster.findLeader();
+  const last = leader === undefined ? undefined : getNodeStatus(leader)?.lastIndex;
+  return last !== undefined && cluster.nodes.every((node) => getNodeStatus(node)?.lastApplied === last);
 }
 
 function pick<T>(prng: Prng, choices: readonly T[]): T {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { requirePresent } from '../../src/lib/assert.ts';
-import { statusOf } from '../../src/testing/sim/node.ts';
+import { getNodeStatus } from '../../src/testing/sim/node.ts';
 import { calmCluster, nextLeader, outcomeOf, runUntil, serverOf, valueAt } from '../support/sim-scenario.ts';
 import { withoutNode3 } from './five-nodes.ts';
 
@@ -15,11 +15,11 @@ it('a node that was found to be outdated stays so, however often it starts again
   const restart = async (isOutdated: boolean) => {
     cluster.powerLoss(node);
     cluster.start(node);
-    await runUntil(cluster, WAIT_MS, () => statusOf(node)?.isOutdated === isOutdated);
+    await runUntil(cluster, WAIT_MS, () => getNodeStatus(node)?.isOutdated === isOutdated);
     await cluster.clock.run(cluster.clock.nowMs() + 2_000);
-    expect(statusOf(node)?.isOutdated).toBe(isOutdated);
+    expect(getNodeStatus(node)?.isOutdated).toBe(isOutdated);
   };
-  const copy = node.disk.files();
+  const copy = node.disk.copyFiles();
   await restart(false);
   // The copy lacks no entry and no term, only a start, and starts again make up for that.
   cluster.powerLoss(node);
@@ -34,7 +34,7 @@ describe('a copy whose only witness accepts no connections', () => {
   async function restoreNode3() {
     const scenario = await withoutNode3();
     const { cluster, node, put, keep, settle } = scenario;
-    const copy = node(3).disk.files();
+    const copy = node(3).disk.copyFiles();
     await keep(1, 3);
     expect(await put('unknown-to-2')).toHaveProperty('index');
     await settle();
@@ -49,7 +49,7 @@ describe('a copy whose only witness accepts no connections', () => {
     cluster.start(node(2));
     cluster.powerLoss(node(1));
     await settle();
-    expect(cluster.leader()).toBeUndefined();
+    expect(cluster.findLeader()).toBeUndefined();
 
     node(1).refusesConnections = false;
     cluster.start(node(1));
@@ -61,20 +61,20 @@ describe('a copy whose only witness accepts no connections', () => {
     const { cluster, node, keep } = await restoreNode3();
     await keep(1, 3);
     cluster.powerLoss(node(3));
-    cluster.damageDisk(node(3), new Map([...node(3).disk.files()].filter(([path]) => path !== 'peers')));
+    cluster.damageDisk(node(3), new Map([...node(3).disk.copyFiles()].filter(([path]) => path !== 'peers')));
     await keep(2, 3);
 
-    expect(cluster.leader()).toBeUndefined();
+    expect(cluster.findLeader()).toBeUndefined();
   });
 
   it('does not help a leader that never knew it to commit', async () => {
     const { cluster, node, put, keep, settle } = await restoreNode3();
     await keep(1, 3);
     cluster.powerLoss(node(1));
-    cluster.damageDisk(node(1), new Map([...node(1).disk.files()].filter(([path]) => path !== 'peers')));
+    cluster.damageDisk(node(1), new Map([...node(1).disk.copyFiles()].filter(([path]) => path !== 'peers')));
     node(1).refusesConnections = false;
     await keep(1, 2, 3);
-    cluster.powerLoss(cluster.leader() === node(1) ? node(2) : node(1));
+    cluster.powerLoss(cluster.findLeader() === node(1) ? node(2) : node(1));
     const outcome = await put('unconfirmed');
     await settle();
 
@@ -85,12 +85,12 @@ describe('a copy whose only witness accepts no connections', () => {
 it('a copy is found by what it started with, also after it has caught up with a leader that never knew it', async () => {
   const { cluster, node, put, keep, settle } = await withoutNode3(5);
   await keep(1, 2, 3);
-  const copy = node(3).disk.files();
+  const copy = node(3).disk.copyFiles();
   expect(await put('later')).toHaveProperty('index');
   await settle();
   await keep(1, 4, 5);
   cluster.powerLoss(node(1));
-  cluster.damageDisk(node(1), new Map([...node(1).disk.files()].filter(([path]) => path !== 'peers')));
+  cluster.damageDisk(node(1), new Map([...node(1).disk.copyFiles()].filter(([path]) => path !== 'peers')));
   cluster.replaceDisk(node(3), copy);
   await keep(1, 3, 4, 5);
   expect(await valueAt(node(3), 'later')).toBe('yes');
@@ -98,7 +98,7 @@ it('a copy is found by what it started with, also after it has caught up with a 
   cluster.start(node(2));
   await settle();
 
-  expect(statusOf(node(3))?.outdatedBy).toBe('2');
+  expect(getNodeStatus(node(3))?.outdatedBy).toBe('2');
 });
 
 describe('a healthy cluster is not stopped by', () => {
@@ -107,7 +107,7 @@ describe('a healthy cluster is not stopped by', () => {
     ids: number[],
   ) {
     await settle();
-    expect(ids.map((id) => statusOf(node(id))?.isOutdated)).toEqual(ids.map(() => false));
+    expect(ids.map((id) => getNodeStatus(node(id))?.isOutdated)).toEqual(ids.map(() => false));
     expect(await put('after')).toHaveProperty('index');
   }
 
@@ -161,7 +161,7 @@ describe('a healthy cluster is not stopped by', () => {
   it('an initial member of a deleted cluster that takes the place of its namesake', async () => {
     const scenario = await withoutNode3();
     const { cluster, node, keep } = scenario;
-    const old = node(3).disk.files();
+    const old = node(3).disk.copyFiles();
     for (const id of [1, 2, 3]) cluster.replaceDisk(node(id));
     await keep(1, 2, 3);
     cluster.replaceDisk(node(3), old);

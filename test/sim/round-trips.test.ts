@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createPrng, nextUint32 } from '../../src/lib/prng.ts';
-import { statusOf } from '../../src/testing/sim/node.ts';
+import { getNodeStatus } from '../../src/testing/sim/node.ts';
 import { calmCluster, nextLeader, serverOf } from '../support/sim-scenario.ts';
 
 const WRITES_PER_SECOND = 300;
@@ -9,7 +9,7 @@ const WRITES_PER_SECOND = 300;
 async function meanWriteMs(roundTripMs: number): Promise<number> {
   const { cluster, leader } = await calmCluster(3);
   const { clock } = cluster;
-  const term = statusOf(leader)?.term;
+  const term = getNodeStatus(leader)?.term;
   cluster.network = { delayMsMin: roundTripMs / 2, delayMsMax: roundTripMs / 2, lossProbability: 0 };
   const prng = createPrng(7);
   let writes = 0;
@@ -31,7 +31,7 @@ async function meanWriteMs(roundTripMs: number): Promise<number> {
   };
   writeOn();
   await clock.run(beganMs + 13_000);
-  expect(cluster.nodes.map((node) => statusOf(node)?.term)).toEqual([term, term, term]);
+  expect(cluster.nodes.map((node) => getNodeStatus(node)?.term)).toEqual([term, term, term]);
   expect(writes).toBeGreaterThan(500);
   return allMs / writes;
 }

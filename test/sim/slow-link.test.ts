@@ -3,7 +3,7 @@ import { requirePresent } from '../../src/lib/assert.ts';
 import { createPrng, nextInteger } from '../../src/lib/prng.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { SimCluster } from '../../src/testing/sim/cluster.ts';
-import { statusOf } from '../../src/testing/sim/node.ts';
+import { getNodeStatus } from '../../src/testing/sim/node.ts';
 import { nextLeader, outcomeOf, serverOf } from '../support/sim-scenario.ts';
 
 const ROUND_TRIP_MS = 30;
@@ -41,10 +41,10 @@ async function returnOverSlowLink(snapshotLogBytesMin: number): Promise<string[]
   cluster.network = { delayMsMin, delayMsMax, lossProbability: 0, bytesPerMs: BYTES_PER_MS };
   await clock.run(clock.nowMs() + 5_000);
 
-  const term = statusOf(leader)?.term;
+  const term = getNodeStatus(leader)?.term;
   const prng = createPrng(7);
   const writes: Promise<number>[] = [];
-  const hasAll = () => statusOf(away)?.lastApplied === statusOf(leader)?.lastApplied;
+  const hasAll = () => getNodeStatus(away)?.lastApplied === getNodeStatus(leader)?.lastApplied;
   const write = async (): Promise<number> => {
     const beganMs = clock.nowMs();
     await serverOf(leader).command(Buffer.from('put color blue'));
@@ -62,7 +62,7 @@ async function returnOverSlowLink(snapshotLogBytesMin: number): Promise<string[]
   const tookMs = await Promise.all(writes);
   expect(tookMs.length).toBeGreaterThan(30);
   expect(tookMs.reduce((sum, each) => sum + each, 0) / tookMs.length).toBeLessThan(2 * ROUND_TRIP_MS);
-  expect(cluster.nodes.map((node) => statusOf(node)?.term)).toEqual([term, term, term]);
+  expect(cluster.nodes.map((node) => getNodeStatus(node)?.term)).toEqual([term, term, term]);
   return texts;
 }
 

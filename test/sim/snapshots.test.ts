@@ -6,7 +6,7 @@ import type { Disk } from '../../src/raft/storage/disk.ts';
 import { SNAPSHOT_DIRECTORY } from '../../src/raft/storage/layout.ts';
 import { SnapshotFiles } from '../../src/raft/storage/snapshots.ts';
 import { SimCluster } from '../../src/testing/sim/cluster.ts';
-import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';
+import { getNodeStatus, type SimNode } from '../../src/testing/sim/node.ts';
 import { seeds } from '../support/scale.ts';
 import { nextLeader, outcomeOf, runUntil, serverOf, valueAt } from '../support/sim-scenario.ts';
 
@@ -41,7 +41,7 @@ it('a node that starts again applies only what its last snapshot lacks', async (
   for (const node of cluster.nodes) cluster.start(node);
   await nextLeader(cluster);
   await runUntil(cluster, 10_000, () =>
-    cluster.nodes.every((node) => (statusOf(node)?.lastApplied ?? 0) > COMMANDS),
+    cluster.nodes.every((node) => (getNodeStatus(node)?.lastApplied ?? 0) > COMMANDS),
   );
 
   expect(cluster.applied.length - appliedBefore).toBeLessThan(COMMANDS);
@@ -63,7 +63,7 @@ it('a node that finds its newest snapshot damaged saves another one', async () =
   expect(warnings).toHaveLength(1);
 
   await cluster.clock.run(cluster.clock.nowMs() + 30_000);
-  expect(await newest()).toMatchObject({ info: { index: statusOf(leader)?.lastApplied } });
+  expect(await newest()).toMatchObject({ info: { index: getNodeStatus(leader)?.lastApplied } });
   expect(warnings).toHaveLength(1);
 });
 
@@ -89,7 +89,11 @@ for (const seed of seeds(3, 300))
     }
     cluster.start(away);
     await outcomeOf(cluster, serverOf(leader).command(Buffer.from('put key-0 last')));
-    await runUntil(cluster, 10_000, () => statusOf(away)?.lastApplied === statusOf(leader)?.lastApplied);
+    await runUntil(
+      cluster,
+      10_000,
+      () => getNodeStatus(away)?.lastApplied === getNodeStatus(leader)?.lastApplied,
+    );
 
     expect([await valueAt(away, 'key-9'), await valueAt(away, 'key-0')]).toEqual(['199', 'last']);
     const applied = new Set(cluster.applied.filter(({ node }) => node === away.id).map(({ index }) => index));

@@ -3,8 +3,8 @@ import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { logIndex, nodeId } from '../../src/raft/model/brands.ts';
 import { AppliedCheck } from '../../src/testing/sim/checks/applied-check.ts';
 import { SimCluster } from '../../src/testing/sim/cluster.ts';
-import { createMachineOf, NEXT_RELEASE, OLD_RELEASE } from '../../src/testing/sim/faults/releases.ts';
-import { type Applied, type SimNode, statusOf } from '../../src/testing/sim/node.ts';
+import { createReleaseMachine, NEXT_RELEASE, OLD_RELEASE } from '../../src/testing/sim/faults/releases.ts';
+import { type AppliedCommand, getNodeStatus, type SimNode } from '../../src/testing/sim/node.ts';
 import { nextLeader, outcomeOf, runUntil, serverOf, valueAt } from '../support/sim-scenario.ts';
 
 const SET = encodeUtf8('{"op":"set","key":"color","value":"blue"}');
@@ -17,7 +17,7 @@ describe('a cluster that is upgraded node by node', () => {
   beforeEach(() => start(1, () => OLD_RELEASE));
 
   /** Starts a new cluster, and resolves with its first leader. */
-  async function start(seed: number, programOf: (node: SimNode) => SimNode['program']): Promise<SimNode> {
+  async function start(seed: number, programOf: (node: SimNode) => SimNode['release']): Promise<SimNode> {
     cluster = new SimCluster({
       seed,
       size: 3,
@@ -25,32 +25,32 @@ describe('a cluster that is upgraded node by node', () => {
       diskMsMax: 1,
       limits: { segmentBytesMax: 4_096, segmentFillBytes: 1_024 },
       snapshotLogBytesMin: 750,
-      createMachine: (program) => createMachineOf(program),
+      createMachine: (program) => createReleaseMachine(program),
     });
     for (const node of cluster.nodes) {
-      node.program = programOf(node);
+      node.release = programOf(node);
       cluster.start(node);
     }
     return nextLeader(cluster);
   }
 
-  async function restart(node: SimNode | undefined, program: SimNode['program']): Promise<void> {
+  async function restart(node: SimNode | undefined, program: SimNode['release']): Promise<void> {
     if (node === undefined) return;
     cluster.kill(node);
-    node.program = program;
+    node.release = program;
     cluster.start(node);
     await runUntil(cluster, SETTLE_MS_MAX, () => node.failure !== undefined || isCurrent(node));
   }
 
   /** Whether a node has applied what the leader has. */
   function isCurrent(node: SimNode): boolean {
-    const leader = cluster.leader();
-    const last = leader === undefined ? undefined : statusOf(leader)?.lastIndex;
-    return last !== undefined && statusOf(node)?.lastApplied === last;
+    const leader = cluster.findLeader();
+    const last = leader === undefined ? undefined : getNodeStatus(leader)?.lastIndex;
+    return last !== undefined && getNodeStatus(node)?.lastApplied === last;
   }
 
   async function finish() {
-    await runUntil(cluster, SETTLE_MS_MAX, () => cluster.leader() !== undefined);
+    await runUntil(cluster, SETTLE_MS_MAX, () => cluster.findLeader() !== undefined);
     return await outcomeOf(cluster, serverOf(await nextLeader(cluster)).finishUpgrade());
   }
 
@@ -58,7 +58,7 @@ describe('a cluster that is upgraded node by node', () => {
     const [first, second, third] = cluster.nodes;
     await restart(first, NEXT_RELEASE);
     await restart(second, NEXT_RELEASE);
-    await outcomeOf(cluster, serverOf(cluster.leader() as SimNode).transferLeadership(nodeId('1')));
+    await outcomeOf(cluster, serverOf(cluster.findLeader() as SimNode).transferLeadership(nodeId('1')));
     expect(await finish()).toBe('unsupported');
     expect(await outcomeOf(cluster, serverOf(await nextLeader(cluster)).command(SET))).toBe('unsupported');
 
@@ -74,11 +74,11 @@ describe('a cluster that is upgraded node by node', () => {
     let seed = 1;
     // Chance decides who leads first.
     while (!isNew(await start(seed, (node) => (isNew(node) ? NEXT_RELEASE : OLD_RELEASE)))) seed++;
-    const leader = cluster.leader();
+    const leader = cluster.findLeader();
     for (const node of cluster.nodes) if (!isNew(node)) await restart(node, NEXT_RELEASE);
     await cluster.clock.run(cluster.clock.nowMs() + 10_000);
-    expect(cluster.leader()).toBe(leader);
-    expect(cluster.nodes.map((node) => statusOf(node)?.level)).toEqual([0, 0, 0]);
+    expect(cluster.findLeader()).toBe(leader);
+    expect(cluster.nodes.map((node) => getNodeStatus(node)?.level)).toEqual([0, 0, 0]);
   });
 
   it('can go back until somebody finishes the upgrade', async () => {
@@ -87,12 +87,12 @@ describe('a cluster that is upgraded node by node', () => {
     expect(await finish()).toBe('unsupported');
     await restart(first, NEXT_RELEASE);
     await cluster.clock.run(cluster.clock.nowMs() + 10_000);
-    expect(cluster.nodes.map((node) => statusOf(node)?.level)).toEqual([0, 0, 0]);
+    expect(cluster.nodes.map((node) => getNodeStatus(node)?.level)).toEqual([0, 0, 0]);
   });
 
   it('is not upgraded while a member is down, not even one that ran a moment ago', async () => {
     for (const node of cluster.nodes) await restart(node, NEXT_RELEASE);
-    const other = cluster.nodes.find((node) => node !== cluster.leader()) as SimNode;
+    const other = cluster.nodes.find((node) => node !== cluster.findLeader()) as SimNode;
     cluster.kill(other);
     expect(await finish()).toBe('unsupported');
   });
@@ -103,20 +103,20 @@ describe('a cluster that is upgraded node by node', () => {
     await runUntil(cluster, SETTLE_MS_MAX, () => cluster.nodes.every(isCurrent));
     const [node] = cluster.nodes as [SimNode];
     cluster.kill(node);
-    const files = node.disk.files();
+    const files = node.disk.copyFiles();
 
     await restart(node, OLD_RELEASE);
 
     expect(node.failure?.code).toBe('unsupported');
-    expect(node.disk.files()).toEqual(files);
+    expect(node.disk.copyFiles()).toEqual(files);
     await restart(node, NEXT_RELEASE);
-    expect(statusOf(node)?.level).toBe(NEXT_RELEASE);
+    expect(getNodeStatus(node)?.level).toBe(NEXT_RELEASE);
   });
 
   it("gives a node that is behind the new level with the leader's snapshot", async () => {
     for (const node of cluster.nodes) await restart(node, NEXT_RELEASE);
     await runUntil(cluster, SETTLE_MS_MAX, () => cluster.nodes.every(isCurrent));
-    const behind = cluster.nodes.find((node) => node !== cluster.leader()) as SimNode;
+    const behind = cluster.nodes.find((node) => node !== cluster.findLeader()) as SimNode;
     // The leader hears it, but it gets nothing.
     cluster.isCut = (_, to) => to === behind;
     expect(await finish()).toMatchObject({ level: NEXT_RELEASE });
@@ -129,7 +129,7 @@ describe('a cluster that is upgraded node by node', () => {
     expect(behind.failure?.code).toBe('unsupported');
 
     await restart(behind, NEXT_RELEASE);
-    expect(statusOf(behind)?.level).toBe(NEXT_RELEASE);
+    expect(getNodeStatus(behind)?.level).toBe(NEXT_RELEASE);
     expect(await valueAt(behind, 'color')).toBe('blue');
     expect(cluster.applied.filter(({ node }) => node === behind.id).length).toBeLessThan(200);
   });
@@ -142,10 +142,10 @@ it('a new cluster has everything as soon as its nodes run', async () => {
     network: { delayMsMin: 0, delayMsMax: 2, lossProbability: 0 },
     diskMsMax: 1,
     limits: {},
-    createMachine: (program) => createMachineOf(program),
+    createMachine: (program) => createReleaseMachine(program),
   });
   for (const node of cluster.nodes) {
-    node.program = NEXT_RELEASE;
+    node.release = NEXT_RELEASE;
     cluster.start(node);
   }
   const leader = await nextLeader(cluster);
@@ -153,7 +153,7 @@ it('a new cluster has everything as soon as its nodes run', async () => {
 });
 
 describe('the check of what nodes apply', () => {
-  const applied = (changes: Partial<Applied> = {}): Applied => ({
+  const applied = (changes: Partial<AppliedCommand> = {}): AppliedCommand => ({
     node: nodeId('1'),
     index: logIndex(5),
     command: encodeUtf8('put a b'),
@@ -161,7 +161,7 @@ describe('the check of what nodes apply', () => {
     response: encodeUtf8('{"ok":true}'),
     ...changes,
   });
-  const broken = (...all: readonly Applied[]) => {
+  const broken = (...all: readonly AppliedCommand[]) => {
     const check = new AppliedCheck();
     return all.map((each) => check.add(each)?.property);
   };

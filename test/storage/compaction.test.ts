@@ -145,7 +145,7 @@ it('a log has no gap, wherever power fails while its beginning is deleted', asyn
       const disk = new FakeDisk({ seed: `${seed}/${nth}` });
       const { store, snapshots } = await withLog(disk.mount());
       await snapshots.save(snapshotAt(20, 2), [encodeUtf8('state 20')], { kept: () => 2 });
-      disk.interrupt({ nth, by: 'powerLoss' });
+      disk.scheduleInterruption({ nth, by: 'powerLoss' });
       isDone = await store.persist({ entries: [], compactThrough: logIndex(20) }).then(
         () => true,
         () => false,
@@ -187,7 +187,7 @@ describe("a leader's snapshot", () => {
         const before = await withLog(disk.mount());
         await receive(before, snapshotAt(20, 3), 'state 20');
         const entries = entriesOf({ from: 21, count: 2, term: 3, bytes: 10 });
-        disk.interrupt({ nth, by: 'powerLoss' });
+        disk.scheduleInterruption({ nth, by: 'powerLoss' });
         installed = await before.store
           .persist({ hardState: hardStateOf(3), snapshot: snapshotAt(20, 3), entries: [] })
           .then(() => before.store.persist({ entries }))
@@ -217,7 +217,7 @@ describe('a process is killed, and power fails after the next start', () => {
       for (let nth = 1; !isDone; nth++) {
         const disk = new FakeDisk({ seed: `${seed}/${nth}` });
         const opened = await withLog(disk.mount());
-        disk.interrupt({ nth, by: 'processDeath' });
+        disk.scheduleInterruption({ nth, by: 'processDeath' });
         isDone = await work(opened).then(
           () => true,
           () => false,

@@ -267,7 +267,7 @@ describe('a commit hint that cannot be written', () => {
     const entries = entriesOf({ from: 1, count: 3, term: 1, bytes: 10 });
     await store.persist({ entries });
     for (const kind of ['pwrite', 'fdatasync'] as const) {
-      disk.fail({ kind, nth: 1, error: 'EIO' });
+      disk.scheduleFault({ kind, nth: 1, error: 'EIO' });
       await expect(store.saveCommitHint(logIndex(2))).rejects.toMatchObject({ code: 'disk-failed' });
     }
     await store.persist({ entries: entriesOf({ from: 4, count: 1, term: 1, bytes: 10 }) });
@@ -286,7 +286,7 @@ describe('a store that failed', () => {
   ] as const)('by $error refuses everything after it, with the reason', async ({ error, code }) => {
     const { disk, store } = await watched();
     await store.persist({ entries: entriesOf({ from: 1, count: 3, term: 1, bytes: 10 }) });
-    disk.fail({ kind: 'pwrite', nth: 1, error });
+    disk.scheduleFault({ kind: 'pwrite', nth: 1, error });
     const entries = entriesOf({ from: 4, count: 1, term: 1, bytes: 10 });
     await expect(store.persist({ entries })).rejects.toMatchObject({ code });
     const refusal = { code, message: expect.stringContaining('The storage has stopped') };
@@ -300,7 +300,7 @@ describe('a store that failed', () => {
     const { disk, store } = await watched();
     const entries = entriesOf({ from: 1, count: 3, term: 1, bytes: 100 });
     await store.persist({ entries });
-    disk.limitSpace(disk.usedBytes() + 500);
+    disk.limitSpace(disk.getUsedBytes() + 500);
     const more = entriesOf({ from: 4, count: 10, term: 1, bytes: 100 });
     await expect(store.persist({ entries: more })).rejects.toMatchObject({ code: 'disk-full' });
     await store.close();

@@ -16,7 +16,7 @@ async function formerFiles(): Promise<ReadonlyMap<string, Uint8Array>> {
   const disk = new FakeDisk({ seed: 1 });
   await withTenEntries(disk.mount());
   const peers = encodeJsonFile({ peers: PEERS, checksum: computeJsonChecksum(PEERS) });
-  return inFormat1(disk.files()).set('peers', peers);
+  return inFormat1(disk.copyFiles()).set('peers', peers);
 }
 
 /** Opens the storage, and checks that it has everything. Returns whether it converted the data. */
@@ -29,7 +29,7 @@ async function opensWhole(disk: FakeDisk): Promise<boolean> {
 }
 
 function formatOf(disk: FakeDisk): unknown {
-  return JSON.parse(decodeUtf8(requirePresent(disk.files().get('node.json'), 'node.json'))).formatVersion;
+  return JSON.parse(decodeUtf8(requirePresent(disk.copyFiles().get('node.json'), 'node.json'))).formatVersion;
 }
 
 it('data of format 1 is converted once', async () => {
@@ -43,18 +43,18 @@ it('the power may go at any moment of the conversion, and node.json changes last
   const files = await formerFiles();
   const whole = new FakeDisk({ seed: 1, files });
   await opensWhole(whole);
-  const operations = whole.changingCount;
+  const operations = whole.mutationCount;
   expect(operations).toBeGreaterThan(5);
   const formats = new Set<unknown>();
   for (const seed of seeds(10, 100)) {
     for (let nth = 1; nth <= operations; nth++) {
       const disk = new FakeDisk({ seed: `${seed}/${nth}`, files });
-      disk.interrupt({ nth, by: 'powerLoss' });
+      disk.scheduleInterruption({ nth, by: 'powerLoss' });
       await openStorage(disk.mount(), STORAGE_OPTIONS).catch(() => undefined);
       disk.powerLoss();
       const format = formatOf(disk);
       formats.add(format);
-      if (format === 5) expect(disk.files().get('state')).toHaveLength(44);
+      if (format === 5) expect(disk.copyFiles().get('state')).toHaveLength(44);
       expect(await opensWhole(disk), `seed ${seed}, operation ${nth}`).toBe(format === 1);
     }
   }

@@ -62,12 +62,12 @@ describe('data of a level that the program does not know', () => {
     await write(opened, mounted);
     // A leader was sending another snapshot when the node stopped.
     await opened.snapshots.receive(logIndex(30), 0, encodeUtf8('part'));
-    const files = disk.files();
+    const files = disk.copyFiles();
 
     const start = openStorage(disk.mount(), { ...STORAGE_OPTIONS, levelMax: 0 });
 
     await expect(start).rejects.toMatchObject({ code: 'unsupported' });
-    expect(disk.files()).toEqual(files);
+    expect(disk.copyFiles()).toEqual(files);
   });
 
   it('is opened by the program that knows it, without what was not complete', async () => {
@@ -77,6 +77,6 @@ describe('data of a level that the program does not know', () => {
 
     await openStorage(disk.mount(), { ...STORAGE_OPTIONS, levelMax: 1 });
 
-    expect([...disk.files().keys()].filter((path) => path.startsWith('snapshots/'))).toEqual([]);
+    expect([...disk.copyFiles().keys()].filter((path) => path.startsWith('snapshots/'))).toEqual([]);
   });
 });

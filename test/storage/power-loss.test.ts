@@ -90,11 +90,11 @@ async function countOperations(kind?: DiskFault['kind']): Promise<number> {
     },
   });
   await live(disk.mount());
-  return kind === undefined ? disk.changingCount : ofKind;
+  return kind === undefined ? disk.mutationCount : ofKind;
 }
 
 async function liveUntil(disk: FakeDisk, interruption: DiskInterruption): Promise<Life> {
-  disk.interrupt(interruption);
+  disk.scheduleInterruption(interruption);
   const life = await live(disk.mount());
   // A script that came to its end is cut off afterwards.
   if (interruption.by === 'powerLoss') disk.powerLoss();
@@ -139,7 +139,7 @@ describe('a script of votes, batches, new segments and truncations', () => {
   it('loses nothing acknowledged when the power goes again during the start after that', async () => {
     await expectNoFault(await countOperations(), async (disk, nth) => {
       const life = await liveUntil(disk, { nth, by: 'powerLoss' });
-      disk.interrupt({ nth: nextInteger(createPrng(nth), 1, 8), by: 'powerLoss' });
+      disk.scheduleInterruption({ nth: nextInteger(createPrng(nth), 1, 8), by: 'powerLoss' });
       await start(disk).catch(() => undefined);
       disk.powerLoss();
       return await faultAfter(life, disk);
@@ -160,7 +160,7 @@ describe('a script of votes, batches, new segments and truncations', () => {
       for (const seed of SEEDS) {
         for (let nth = 1; nth <= moments; nth++) {
           const disk = new FakeDisk({ seed: `${seed}/${nth}` });
-          disk.fail({ kind, nth, error: 'EIO' });
+          disk.scheduleFault({ kind, nth, error: 'EIO' });
           const life = await live(disk.mount());
           disk.processDeath();
           expect(await faultAfter(life, disk).catch(String), `seed ${seed}, ${kind} ${nth}`).toBeUndefined();

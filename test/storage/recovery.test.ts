@@ -274,7 +274,7 @@ describe('a start that loses power while it cuts a torn tail', () => {
     await withTenEntries(mounted);
     await tamper(mounted, FIRST, 740, torn);
     await tamper(mounted, FIRST, 2 * SECTOR_BYTES, new Uint8Array(SECTOR_BYTES));
-    disk.interrupt({ nth, by: 'powerLoss' });
+    disk.scheduleInterruption({ nth, by: 'powerLoss' });
     await open(disk.mount()).catch(() => undefined);
     disk.powerLoss();
     return disk;

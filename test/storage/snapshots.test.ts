@@ -41,7 +41,10 @@ describe('a saved snapshot', () => {
     const files = new SnapshotFiles(disk.mount());
     for (const index of [7, 8, 9])
       await files.save(infoAt(index), [encodeUtf8(`state ${index}`)], { kept: () => 2 });
-    expect([...disk.files().keys()]).toEqual([getSnapshotPath(logIndex(8)), getSnapshotPath(logIndex(9))]);
+    expect([...disk.copyFiles().keys()]).toEqual([
+      getSnapshotPath(logIndex(8)),
+      getSnapshotPath(logIndex(9)),
+    ]);
     const newest = await disk.mount().open(getSnapshotPath(logIndex(9)), { create: false });
     const size = (await newest?.size()) ?? 0;
     for (let at = 0; at < size; at++) {
@@ -59,7 +62,7 @@ describe('a saved snapshot', () => {
     const disk = new FakeDisk({ seed: 1 });
     const files = new SnapshotFiles(disk.mount());
     await files.save(infoAt(7), [encodeUtf8('state 7')], { kept: () => 2 });
-    disk.limitSpace(disk.usedBytes() + 100);
+    disk.limitSpace(disk.getUsedBytes() + 100);
     await expect(
       files.save(infoAt(8), [new Uint8Array(BLOCK_BYTES_MAX)], { kept: () => 2 }),
     ).rejects.toMatchObject({
@@ -68,7 +71,10 @@ describe('a saved snapshot', () => {
     expect((await newestOn(disk)).snapshot?.info.index).toBe(7);
     disk.limitSpace(Number.POSITIVE_INFINITY);
     await files.save(infoAt(9), [encodeUtf8('state 9')], { kept: () => 2 });
-    expect([...disk.files().keys()]).toEqual([getSnapshotPath(logIndex(7)), getSnapshotPath(logIndex(9))]);
+    expect([...disk.copyFiles().keys()]).toEqual([
+      getSnapshotPath(logIndex(7)),
+      getSnapshotPath(logIndex(9)),
+    ]);
   });
 
   it('is synced every few megabytes, so that the log does not wait long for the disk', async () => {
@@ -102,7 +108,7 @@ describe('a saved snapshot', () => {
       const disk = new FakeDisk({ seed: nth });
       await new SnapshotFiles(disk.mount()).save(infoAt(7), [encodeUtf8('state 7')], { kept: () => 2 });
       const files = new SnapshotFiles(disk.mount());
-      disk.interrupt({ nth, by: 'powerLoss' });
+      disk.scheduleInterruption({ nth, by: 'powerLoss' });
       saved = await files.save(infoAt(8), [encodeUtf8('state 8')], { kept: () => 2 }).then(
         () => true,
         () => false,

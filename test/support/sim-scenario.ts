@@ -5,7 +5,7 @@ import { nextInteger, type Prng } from '../../src/lib/prng.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import type { Server } from '../../src/raft/server.ts';
 import { SimCluster, type SimClusterOptions } from '../../src/testing/sim/cluster.ts';
-import { type SimNode, statusOf } from '../../src/testing/sim/node.ts';
+import { getNodeStatus, type SimNode } from '../../src/testing/sim/node.ts';
 
 /** How often a scenario checks whether the cluster has settled, in simulated milliseconds. */
 const CHECK_INTERVAL_MS = 20;
@@ -46,7 +46,8 @@ export async function calmCluster(size: number): Promise<{ cluster: SimCluster; 
 
 /** Lets the cluster run until a node leads that is not `previous`. */
 export async function nextLeader(cluster: SimCluster, previous?: SimNode): Promise<SimNode> {
-  const find = () => cluster.nodes.find((node) => node !== previous && statusOf(node)?.role === 'leader');
+  const find = () =>
+    cluster.nodes.find((node) => node !== previous && getNodeStatus(node)?.role === 'leader');
   await cluster.clock.run(cluster.clock.nowMs() + 10_000, () => find() !== undefined);
   return requirePresent(find(), 'leader');
 }
@@ -75,7 +76,7 @@ export async function outcomeOf<T>(cluster: SimCluster, promise: Promise<T>): Pr
 /** Waits for a leader in simulated time. Stops waiting, with undefined, once `isOver` says so. */
 export async function findLeader(cluster: SimCluster, isOver: () => boolean): Promise<SimNode | undefined> {
   for (;;) {
-    const leader = cluster.leader();
+    const leader = cluster.findLeader();
     if (leader !== undefined || isOver()) return leader;
     await pause(cluster, NO_LEADER_PAUSE_MS);
   }

@@ -5,7 +5,7 @@ import { toRaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { INDEX_ZERO } from '../../raft/model/brands.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
-import type { UserMachine } from '../../testing/sim/user-machine.ts';
+import type { UserMachineModule } from '../../testing/sim/user-machine.ts';
 import { usage } from '../flags/values.ts';
 
 const EXPORTS = 'docs/TESTING.md describes the two exports, createMachine() and command(random).';
@@ -14,7 +14,7 @@ const EXPORTS = 'docs/TESTING.md describes the two exports, createMachine() and 
 export interface MachineModule {
   readonly file: string;
   /** Runs its code anew. */
-  readonly load: () => Promise<UserMachine>;
+  readonly load: () => Promise<UserMachineModule>;
   /** Whether the states of its machines can be compared, and not only their responses. */
   readonly hasState: boolean;
 }
@@ -25,7 +25,7 @@ export async function openMachine(file: string): Promise<MachineModule> {
   // Standard output has the reports.
   globalThis.console = new Console(process.stderr);
   let loads = 0;
-  const load = (): Promise<UserMachine> => import(`${pathToFileURL(file).href}?${++loads}`);
+  const load = (): Promise<UserMachineModule> => import(`${pathToFileURL(file).href}?${++loads}`);
   try {
     const module = await load();
     check(module);
@@ -47,7 +47,7 @@ function hintFor(file: string, error: unknown): string {
   return error instanceof SyntaxError ? `node ${quoteShellArg(file)}   # shows the line` : EXPORTS;
 }
 
-function check(module: UserMachine): void {
+function check(module: UserMachineModule): void {
   for (const name of ['createMachine', 'command'] as const)
     if (typeof module[name] !== 'function') throw new Error(`${name} is missing.`);
   const machine = module.createMachine();

@@ -5,12 +5,21 @@ import { buildObservation, type ProbeResult } from '../../operate/health/observa
 import type { ClusterOverview } from '../../operate/health/overview.ts';
 import { withFaultEvents } from '../../operate/recording/with-faults.ts';
 import { RecordingWriter } from '../../operate/recording/write-recording.ts';
-import { type SimNode, statusOf } from '../../testing/sim/node.ts';
-import { type SimulationOptions, type SimView, simulate, WATCH_MS } from '../../testing/sim/simulation.ts';
+import { getNodeStatus, type SimNode } from '../../testing/sim/node.ts';
+import {
+  SIM_POLL_INTERVAL_MS,
+  type SimulationOptions,
+  type SimView,
+  simulate,
+} from '../../testing/sim/simulation.ts';
 
 /** Runs a seed, and records what happens. Errors: those of `RecordingWriter`. */
 export async function recordSeed(file: string, options: SimulationOptions): Promise<void> {
-  const writer = new RecordingWriter(file, { version: VERSION, intervalMs: WATCH_MS, utcOffsetMinutes: 0 });
+  const writer = new RecordingWriter(file, {
+    version: VERSION,
+    intervalMs: SIM_POLL_INTERVAL_MS,
+    utcOffsetMinutes: 0,
+  });
   try {
     await simulate({ ...options, watch: (view) => writer.add(overviewOf(view)) });
   } finally {
@@ -35,7 +44,7 @@ function overviewOf({ cluster: { isCut }, nodes, atMs, faults }: SimView): Clust
 function answerOf(node: SimNode, atMs: number): ProbeResult {
   const { address: url, server, pausedWork, failure } = node;
   if (pausedWork !== undefined) return { url, answer: { type: 'paused', reason: 'its process is paused' } };
-  const status = statusOf(node);
+  const status = getNodeStatus(node);
   if (status === undefined || server === undefined) {
     const isStarting = server !== undefined && failure === undefined;
     if (isStarting) return { url, answer: { type: 'starting', reason: 'it is reading its log' } };
@@ -49,7 +58,7 @@ function answerOf(node: SimNode, atMs: number): ProbeResult {
     clusterId: 'simulated',
     incarnation: '',
     version: VERSION,
-    pid: node.life,
+    pid: node.generation,
     machine: 'simulated',
   };
   return {

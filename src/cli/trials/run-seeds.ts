@@ -85,10 +85,10 @@ export function commandFor(seeds: string | number, scenario: Scenario): string {
 
 async function runSeed(seed: number, scenario: Scenario): Promise<SeedReport> {
   const { simulate } = await import('../../testing/sim/simulation.ts');
-  const { shrink } = await import('../../testing/sim/shrink.ts');
+  const { shrinkFaults } = await import('../../testing/sim/shrink.ts');
   const options = { ...scenario, seed };
   const report = await simulate(options);
-  return reportOf(report.violation === undefined ? report : await shrink(options, report));
+  return reportOf(report.violation === undefined ? report : await shrinkFaults(options, report));
 }
 
 function reportOf(report: SimulationReport): SeedReport {

@@ -16,66 +16,66 @@ import type { LogLimits } from '../../raft/storage/segmented-log.ts';
 import { DEFAULT_TIMING } from '../../raft/timing.ts';
 import { PeerTransport } from '../../raft/transport/peer-transport.ts';
 import { StreamWire, serveStream } from '../../raft/transport/stream-wire.ts';
-import { simulatedForward } from './clients/forward.ts';
+import { createSimulatedForward } from './clients/forward.ts';
 import { HelloFilter } from './faults/hello-filter.ts';
-import { type Applied, nameIncarnation, type SimNode, statusOf } from './node.ts';
+import { type AppliedCommand, formatIncarnation, getNodeStatus, type SimNode } from './node.ts';
 import { type Tap, tapStore, tapTransport } from './taps.ts';
 import { SimClock } from './world/clock.ts';
 import { FakeDisk } from './world/disk.ts';
 import { type SimNetworkOptions, Uplinks } from './world/network.ts';
 import { SimStreams } from './world/streams.ts';
 
-/** Copies count their lives from here, so that each process has a unique number. */
-const COPY_LIVES = 1_000_000;
+/** The first `generation` of a copied node, high enough that its processes never share a number with the original's. */
+const COPY_FIRST_GENERATION = 1_000_000;
 
 export interface SimClusterOptions {
   readonly seed: number;
   readonly size: number;
-  /** The number of initial members; all nodes by default. The others wait until they are added. */
+  /** The number of initial members; all nodes by default. The other nodes wait to be added. */
   readonly initialSize?: number;
   readonly network: SimNetworkOptions;
   /** The maximum duration of a disk operation, in milliseconds. */
   readonly diskMsMax: number;
   readonly limits: Partial<LogLimits>;
-  /** Bytes of log between two snapshots; as in production unless given. */
+  /** The minimum bytes of log between two snapshots. Defaults to the production value. */
   readonly snapshotLogBytesMin?: number;
-  /** As in production unless given. */
+  /** The size limit of the state machine. Defaults to the production value. */
   readonly stateBytesMax?: number;
-  /** What the nodes would print. */
+  /** Receives the log lines of the nodes. */
   readonly log?: (node: SimNode, text: string) => void;
   readonly coreLimits?: Partial<CoreLimits>;
-  /** For each process. */
-  tapsOf?(node: SimNode): readonly Tap[];
-  /** Instead of collecting them in `applied`. */
-  onApplied?(applied: Applied): void;
-  /** For `Applied.state`. */
-  stateOf?(machine: BuiltInMachine): Uint8Array | undefined;
-  createMachine(program: number, node: SimNode): BuiltInMachine;
+  /** Returns the taps that observe a node's process. Called at each start. */
+  createTaps?(node: SimNode): readonly Tap[];
+  /** Receives each applied command. If given, `SimCluster.applied` stays empty. */
+  onApplied?(applied: AppliedCommand): void;
+  /** Returns the bytes to store in `AppliedCommand.state`. */
+  captureState?(machine: BuiltInMachine): Uint8Array | undefined;
+  createMachine(release: number, node: SimNode): BuiltInMachine;
 }
 
 /**
- * A cluster in one process. It runs the production server, storage and state machine with a simulated clock, network
- * and disks. The seed determines everything that happens.
+ * A simulated cluster in one process. It runs the production server, storage and state machine on a simulated clock,
+ * network and disks. The seed determines everything that happens.
  */
 export class SimCluster {
-  /** A recovery begins a cluster with another one. */
+  /** The cluster id. Disaster recovery replaces it when it bootstraps a new cluster. */
   id = 'simulated';
   readonly clock = new SimClock();
   readonly nodes: readonly SimNode[];
   readonly initialMembers: readonly PeerAddress[];
-  /** Clients have given up on these nodes. */
+  /** Nodes that clients send no requests to. */
   avoided: readonly SimNode[] = [];
-  /** All commands that any node applied, in chronological order. */
-  readonly applied: Applied[] = [];
-  /** Can be changed at any time. */
+  /** Every command that any node applied, in chronological order. */
+  readonly applied: AppliedCommand[] = [];
+  /** The current network conditions. They may be changed at any time. */
   network: SimNetworkOptions;
-  /** Whether packets between two nodes get lost now. */
+  /** Whether the link from one node to another currently drops all packets. */
   isCut: (from: SimNode, to: SimNode) => boolean = () => false;
   readonly #options: SimClusterOptions;
   readonly #prng: Prng;
   readonly #streams: SimStreams;
   readonly #uplinks = new Uplinks();
-  /** By address. */
+  /** The nodes that `startCopy` created, by address. */
   readonly #copies = new Map<string, SimNode>();
 
   constructor(options: SimClusterOptions) {
@@ -84,18 +84,18 @@ export class SimCluster {
     this.#prng = createPrng(options.seed);
     this.#streams = new SimStreams(
       this.clock,
-      (...packet) => this.#carry(...packet),
-      (address) => this.#at(address)?.refusesConnections === true,
+      (...packet) => this.#sendPacket(...packet),
+      (address) => this.#findNode(address)?.refusesConnections === true,
     );
     this.nodes = Array.from({ length: options.size }, (_, i): SimNode => {
       const node: SimNode = {
         id: nodeId(String(i + 1)),
-        program: LEVEL_MAX,
+        release: LEVEL_MAX,
         levelMax: 0,
         disk: this.#createDisk(() => node),
         address: `http://sim-${i + 1}`,
         hasMoved: false,
-        births: 0,
+        diskWipes: 0,
         dataLosses: 0,
         hasLostData: false,
         witnesses: undefined,
@@ -103,7 +103,7 @@ export class SimCluster {
         refusesConnections: false,
         timing: DEFAULT_TIMING,
         isInitial: i < (options.initialSize ?? options.size),
-        life: 0,
+        generation: 0,
         isDiskHung: false,
         diskMsMax: undefined,
         pausedWork: undefined,
@@ -117,47 +117,48 @@ export class SimCluster {
     this.initialMembers = initial.map(({ id, address }) => ({ id, url: address }));
   }
 
-  /** Starts a node with the data on its disk. Run the clock to complete the start. */
+  /** Starts a node from the data on its disk. Run the clock to complete the startup. */
   start(node: SimNode): void {
-    node.life++;
+    node.generation++;
     node.failure = undefined;
-    node.levelMax = Math.max(node.levelMax, node.program);
-    const { life } = node;
-    const files = node.program < node.levelMax ? node.disk.files() : undefined;
-    const own = this.#options.tapsOf?.(node) ?? [];
-    const taps = () => (node.life === life ? own : []);
-    const server = this.#createServer(node, node.disk.mount(), taps);
+    node.levelMax = Math.max(node.levelMax, node.release);
+    const { generation } = node;
+    const files = node.release < node.levelMax ? node.disk.copyFiles() : undefined;
+    const processTaps = this.#options.createTaps?.(node) ?? [];
+    const getTaps = () => (node.generation === generation ? processTaps : []);
+    const server = this.#createServer(node, node.disk.mount(), getTaps);
     node.server = server;
     if (node.isInitial) server.setConfiguration(this.initialMembers);
-    this.#connect(server, node, taps);
+    this.#connect(server, node, getTaps);
     server.start().catch((error: unknown) => {
-      if (node.life !== life) return;
+      if (node.generation !== generation) return;
       const failure = toRaftError(error);
-      // A release that does not know the data must leave it as it is.
-      const changed = failure.code === 'unsupported' ? changedFile(files, node.disk.files()) : undefined;
+      // A release that rejects the data as unsupported must not modify it.
+      const changed =
+        failure.code === 'unsupported' ? findChangedFile(files, node.disk.copyFiles()) : undefined;
       node.failure =
         changed === undefined
           ? failure
           : new RaftError('unexpected', `A start that failed changed ${changed}.`);
     });
     void server.stopped.then((reason) => {
-      if (node.life === life && reason !== null) node.failure ??= reason;
+      if (node.generation === generation && reason !== null) node.failure ??= reason;
     });
   }
 
-  /** Cuts a node's power: data that was not synced is dropped, torn or reordered. */
+  /** Cuts a node's power: unsynced data is dropped, torn or reordered. */
   powerLoss(node: SimNode): void {
-    this.#die(node);
+    this.#terminate(node);
     node.disk.powerLoss();
   }
 
-  /** Ends a node's process (kill -9). Its disk keeps what was written, synced or not. */
+  /** Kills a node's process (kill -9). All written data survives, synced or not. */
   kill(node: SimNode): void {
-    this.#die(node);
+    this.#terminate(node);
     node.disk.processDeath();
   }
 
-  /** Stops a node's process for a while (SIGSTOP). What arrives meanwhile waits. */
+  /** Suspends a node's process (SIGSTOP). Its packets and timers are queued until `resume`. */
   pause(node: SimNode): void {
     node.pausedWork ??= [];
   }
@@ -168,63 +169,66 @@ export class SimCluster {
     for (const each of work) this.clock.soon(each);
   }
 
-  /** Stops a node and replaces its disk with one that has these files: an older copy of its own, or none. */
+  /** Stops a node and replaces its disk with one that contains `files`: an older copy of its data, or nothing. */
   replaceDisk(node: SimNode, files: ReadonlyMap<string, Uint8Array> = new Map()): void {
     this.powerLoss(node);
-    if (files.size === 0) node.births++;
+    if (files.size === 0) node.diskWipes++;
     node.dataLosses++;
     node.hasLostData = files.size > 0 || node.isInitial;
     node.witnesses = undefined;
     this.damageDisk(node, files);
   }
 
-  /** Changes the files of a node that is down. Unlike a replaced disk, this is something that it must notice. */
+  /**
+   * Replaces the files of a stopped node. Unlike `replaceDisk`, this is not recorded as a data loss: the node must
+   * detect the damage itself.
+   */
   damageDisk(node: SimNode, files: ReadonlyMap<string, Uint8Array>): void {
     node.disk = this.#createDisk(() => node, files);
   }
 
-  /** Starts a second process with a copy of a node's data, at another address. It is not one of `nodes`. */
+  /** Starts a second process from a copy of a node's data, at another address. The copy is not added to `nodes`. */
   startCopy(node: SimNode, address: string): SimNode {
-    const disk = this.#createDisk(() => copy, node.disk.files());
-    const copy: SimNode = { ...node, address, disk, life: COPY_LIVES, server: undefined };
+    const disk = this.#createDisk(() => copy, node.disk.copyFiles());
+    const copy: SimNode = { ...node, address, disk, generation: COPY_FIRST_GENERATION, server: undefined };
     this.#copies.set(address, copy);
     this.start(copy);
     return copy;
   }
 
-  /** The leader of the newest term, according to the nodes themselves. */
-  leader(): SimNode | undefined {
-    const leading = this.nodes.filter((node) => statusOf(node)?.role === 'leader');
+  /** Returns the node with the highest term among those that consider themselves leader. */
+  findLeader(): SimNode | undefined {
+    const leading = this.nodes.filter((node) => getNodeStatus(node)?.role === 'leader');
     return leading.sort((a, b) => (b.server?.currentTerm() ?? 0) - (a.server?.currentTerm() ?? 0))[0];
   }
 
-  #die(node: SimNode): void {
-    node.life++;
+  #terminate(node: SimNode): void {
+    node.generation++;
     node.server = undefined;
     this.#streams.disconnect(node.address);
     node.isDiskHung = false;
     node.pausedWork = undefined;
   }
 
-  #createServer(node: SimNode, disk: Disk, taps: () => readonly Tap[]): Server {
-    const { life } = node;
-    // Unlike a real process, one that was killed here still sees its writes fail.
+  #createServer(node: SimNode, disk: Disk, getTaps: () => readonly Tap[]): Server {
+    const { generation } = node;
+    // Unlike a real process, a killed simulated one keeps running and sees its writes fail. Drop its log lines.
     const log = (text: string) => {
-      if (node.life === life) this.#options.log?.(node, text);
+      if (node.generation === generation) this.#options.log?.(node, text);
     };
     return new Server({
       id: node.id,
       name: `node${node.id}`,
-      machine: this.#observed(node),
-      levelMax: node.program,
-      clock: this.clockOf(node),
+      machine: this.#createObservedMachine(node),
+      levelMax: node.release,
+      clock: this.createNodeClock(node),
       logger: { info: log, warn: log },
       timing: node.timing,
       coreLimits: this.#options.coreLimits ?? {},
       seed: nextUint32(this.#prng),
       snapshotLogBytesMin: this.#options.snapshotLogBytesMin ?? SNAPSHOT_LOG_BYTES_MIN,
       stateBytesMax: this.#options.stateBytesMax ?? MACHINE_STATE_BYTES_MAX,
-      openStore: async (members) => tapStore(await this.#openStore(node, disk, members ?? []), taps),
+      openStore: async (members) => tapStore(await this.#openStore(node, disk, members ?? []), getTaps),
     });
   }
 
@@ -232,19 +236,19 @@ export class SimCluster {
     const peers = members.map(({ id, url = '' }) => ({ id, url }));
     const { identity, ...opened } = await openStorage(disk, {
       directory: `node${node.id}`,
-      identity: { ...selfOf(node, this.id), peers, joins: !node.isInitial },
+      identity: { ...buildIdentity(node, this.id), peers, joins: !node.isInitial },
       blankDirectory: 'initialize',
       limits: this.#options.limits,
-      levelMax: node.program,
+      levelMax: node.release,
     });
     return { ...opened, self: identity, members };
   }
 
-  #connect(server: Server, node: SimNode, taps: () => readonly Tap[]): void {
-    const { address, life } = node;
-    const clock = this.clockOf(node);
-    const run = `${node.id}.${life}`;
-    const filter = new HelloFilter(run, node.hasOldRules, taps);
+  #connect(server: Server, node: SimNode, getTaps: () => readonly Tap[]): void {
+    const { address, generation } = node;
+    const clock = this.createNodeClock(node);
+    const runId = `${node.id}.${generation}`;
+    const filter = new HelloFilter(runId, node.hasOldRules, getTaps);
     server.connect({
       open: async (opened) => {
         const wire = filter.wrapWire(new StreamWire({ dial: this.#streams.dial(address), clock }));
@@ -254,7 +258,7 @@ export class SimCluster {
           wire,
           format: 1,
           machine: 'simulated',
-          run,
+          run: runId,
           logger: { info: () => {}, warn: (text) => this.#options.log?.(node, text) },
           listensAt: () => undefined,
           ...(node.hasMoved ? { moved: new Map([[node.id, address]]) } : {}),
@@ -262,22 +266,22 @@ export class SimCluster {
         const receive = filter.wrapReceive((parcel, reply) => transport.receive(parcel, reply));
         this.#streams.listen(address, (accept) => serveStream(accept, receive));
         return {
-          transport: tapTransport(transport, taps),
-          forward: simulatedForward({
+          transport: tapTransport(transport, getTaps),
+          forward: createSimulatedForward({
             clusterId: this.id,
             from: address,
             clock,
-            carry: (...packet) => this.#carry(...packet),
+            sendPacket: (...packet) => this.#sendPacket(...packet),
             findMemberUrl: (id) => transport.findMemberUrl(id) ?? undefined,
-            serverAt: (url) => this.#at(url)?.server,
+            findServer: (url) => this.#findNode(url)?.server,
           }),
           setMembers: (members) => transport.setMembers(members),
           identify: async ({ url }) => {
-            const found = requirePresent(this.#at(url), `a node at ${url}`);
-            return { ...selfOf(found, this.id), levelMax: found.program };
+            const found = requirePresent(this.#findNode(url), `a node at ${url}`);
+            return { ...buildIdentity(found, this.id), levelMax: found.release };
           },
           askUptime: async (id) => {
-            const found = this.#at(transport.findMemberUrl(id) ?? undefined)?.server;
+            const found = this.#findNode(transport.findMemberUrl(id) ?? undefined)?.server;
             return found?.isRunning === true ? found.stats().uptimeMs : undefined;
           },
         };
@@ -286,12 +290,15 @@ export class SimCluster {
     });
   }
 
-  /** A clock whose callbacks run only during this life of the node. */
-  clockOf(node: SimNode): Clock {
-    const { life } = node;
-    const guarded = (callback: () => void) => {
+  /**
+   * Creates a clock for the node's current process. Its callbacks wait while the process is paused, and are dropped
+   * once it dies.
+   */
+  createNodeClock(node: SimNode): Clock {
+    const { generation } = node;
+    const guard = (callback: () => void) => {
       const run = () => {
-        if (node.life !== life) return;
+        if (node.generation !== generation) return;
         if (node.pausedWork === undefined) callback();
         else node.pausedWork.push(run);
       };
@@ -300,43 +307,51 @@ export class SimCluster {
     return {
       nowMs: () => this.clock.nowMs(),
       wallMs: () => this.clock.wallMs() + node.wallOffsetMs,
-      after: (delayMs, callback) => this.clock.after(delayMs, guarded(callback)),
-      soon: (callback) => this.clock.soon(guarded(callback)),
+      after: (delayMs, callback) => this.clock.after(delayMs, guard(callback)),
+      soon: (callback) => this.clock.soon(guard(callback)),
     };
   }
 
-  #carry(from: string, to: string, bytes: number, arrive: () => void): void {
+  #sendPacket(from: string, to: string, bytes: number, onArrival: () => void): void {
     const { delayMsMin, delayMsMax, lossProbability, bytesPerMs = Number.POSITIVE_INFINITY } = this.network;
     if (nextChance(this.#prng, lossProbability)) return;
-    const [sender, receiver] = [this.#at(from), this.#at(to)];
-    // A node that is down accepts no connection, and so takes no bytes.
+    const [sender, receiver] = [this.#findNode(from), this.#findNode(to)];
+    // A node that is down accepts no connections, so packets to it use no bandwidth.
     const sendMs = receiver?.server === undefined ? 0 : bytes / bytesPerMs;
     const waitMs = this.#uplinks.send(from, sendMs, this.clock.nowMs());
     if (sender !== undefined && receiver !== undefined && this.isCut(sender, receiver)) return;
-    const [senderLife, receiverLife] = [sender?.life, receiver?.life];
+    const [senderGeneration, receiverGeneration] = [sender?.generation, receiver?.generation];
     const delayMs = waitMs + nextInteger(this.#prng, delayMsMin, delayMsMax);
     let isQueued = false;
     const deliver = () => {
       // A restart of either node breaks the connection.
-      if (this.#at(from)?.life !== senderLife || this.#at(to)?.life !== receiverLife) return;
-      // A cut also takes what is on its way.
+      if (
+        this.#findNode(from)?.generation !== senderGeneration ||
+        this.#findNode(to)?.generation !== receiverGeneration
+      )
+        return;
+      // A partition also drops packets that are already in flight.
       if (sender !== undefined && receiver !== undefined && !isQueued && this.isCut(sender, receiver)) return;
       isQueued = true;
-      if (receiver?.pausedWork === undefined) arrive();
+      if (receiver?.pausedWork === undefined) onArrival();
       else receiver.pausedWork.push(deliver);
     };
     this.clock.after(delayMs, deliver);
   }
 
-  #at(address: string | undefined): SimNode | undefined {
+  #findNode(address: string | undefined): SimNode | undefined {
     return this.nodes.find((node) => node.address === address) ?? this.#copies.get(address ?? '');
   }
 
-  #createDisk(nodeOf: () => SimNode, files: ReadonlyMap<string, Uint8Array> = new Map()): FakeDisk {
-    return new FakeDisk({ seed: nextUint32(this.#prng), complete: () => this.#diskDelay(nodeOf()), files });
+  #createDisk(getNode: () => SimNode, files: ReadonlyMap<string, Uint8Array> = new Map()): FakeDisk {
+    return new FakeDisk({
+      seed: nextUint32(this.#prng),
+      complete: () => this.#waitForDisk(getNode()),
+      files,
+    });
   }
 
-  #diskDelay(node: SimNode): Promise<void> | undefined {
+  #waitForDisk(node: SimNode): Promise<void> | undefined {
     if (node.isDiskHung) return new Promise(() => {});
     const diskMsMax = node.diskMsMax ?? this.#options.diskMsMax;
     if (diskMsMax === 0) return undefined;
@@ -344,8 +359,8 @@ export class SimCluster {
     return this.clock.sleep(delayMs);
   }
 
-  #observed(node: SimNode): BuiltInMachine {
-    const machine = this.#options.createMachine(node.program, node);
+  #createObservedMachine(node: SimNode): BuiltInMachine {
+    const machine = this.#options.createMachine(node.release, node);
     const apply = machine.apply.bind(machine);
     const restore = machine.restore?.bind(machine);
     const hashed = new SessionMachine(machine);
@@ -360,7 +375,7 @@ export class SimCluster {
       };
     machine.apply = (index, command, level = 0, timeMs = 0) => {
       const response = apply(index, command, level, timeMs);
-      // The server reports any other response.
+      // The server itself reports a response of any other type as an error.
       if (response instanceof Uint8Array)
         onApplied({
           node: node.id,
@@ -369,7 +384,7 @@ export class SimCluster {
           level,
           response: new Uint8Array(response),
           stateHash: hashed.hash(),
-          state: this.#options.stateOf?.(machine),
+          state: this.#options.captureState?.(machine),
           restoredAt,
           restoredHash,
         });
@@ -379,8 +394,8 @@ export class SimCluster {
   }
 }
 
-/** The path of a file that differs, or that only one of them has. */
-function changedFile(
+/** Returns the path of a file whose content differs between `before` and `after`. A missing file counts as empty. */
+function findChangedFile(
   before: ReadonlyMap<string, Uint8Array> | undefined,
   after: ReadonlyMap<string, Uint8Array>,
 ): string | undefined {
@@ -391,6 +406,6 @@ function changedFile(
   );
 }
 
-function selfOf(node: SimNode, clusterId: string): LocalIdentity {
-  return { id: node.id, clusterId, incarnation: nameIncarnation(node) };
+function buildIdentity(node: SimNode, clusterId: string): LocalIdentity {
+  return { id: node.id, clusterId, incarnation: formatIncarnation(node) };
 }

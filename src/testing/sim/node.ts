@@ -5,69 +5,73 @@ import type { Timing } from '../../raft/timing.ts';
 import type { FakeDisk } from './world/disk.ts';
 
 /** A command that one node applied. */
-export interface Applied {
+export interface AppliedCommand {
   readonly node: NodeId;
   readonly index: LogIndex;
   readonly command: Uint8Array;
-  /** The level of the rules by which it was applied. */
+  /** The cluster feature level at which the command was applied. */
   readonly level: number;
   readonly response: Uint8Array;
-  /** Of the state afterwards, if the machine can tell. */
+  /** The hash of the state after the command, if the state machine can provide one. */
   readonly stateHash?: number | undefined;
-  /** The state itself, if the run keeps it. */
+  /** The full state after the command, if the run captures it. */
   readonly state?: Uint8Array | undefined;
-  /** The index of the snapshot from which the machine was last restored. */
+  /** The index of the snapshot from which the state machine was last restored. */
   readonly restoredAt?: number | undefined;
-  /** Of the state in that snapshot. */
+  /** The hash of the state in the snapshot at `restoredAt`. */
   readonly restoredHash?: number | undefined;
 }
 
+/** One node of a simulated cluster: its disk, its current process, and the faults that affect it. */
 export interface SimNode {
   readonly id: NodeId;
-  /** The release that it runs from its next start on. */
-  program: number;
-  /** The highest level that a release knows which has run there. */
+  /** The release that the node runs from its next start, identified by the highest feature level that it supports. */
+  release: number;
+  /** The highest feature level supported by any release that has run on this node. */
   levelMax: number;
   disk: FakeDisk;
   address: string;
-  /** Whether its user says that it is at this address now, whatever the configuration says. */
+  /** Whether the node is told that it has moved to `address`, overriding the cluster configuration. */
   hasMoved: boolean;
-  /** How often it was given an empty disk. Each time, it has a new data directory. */
-  births: number;
-  /** How often its disk was replaced by an empty one or an old copy. */
+  /** How often the node was given an empty disk. Each time, it gets a new data directory and incarnation. */
+  diskWipes: number;
+  /** How often the node's disk was replaced by an empty one or by an old copy. */
   dataLosses: number;
-  /** Whether its disk is an old copy, or an empty one in the place of an initial member's. */
+  /** Whether the node's disk is an old copy, or an empty replacement for an initial member's disk. */
   hasLostData: boolean;
-  /** The nodes that can notice that its disk is an old copy; undefined if it is not. */
+  /** If the node's disk is an old copy, the peers that can detect this. Otherwise undefined. */
   witnesses: readonly SimNode[] | undefined;
-  /** Whether it deals with lost data as 0.2.0 does, from its next start on. */
+  /** Whether the node handles data loss as release 0.2.0 does. Takes effect at its next start. */
   hasOldRules: boolean;
-  /** Whether others cannot open connections to it. Its own connections work. */
+  /** Whether incoming connections are refused. Outgoing connections still work. */
   refusesConnections: boolean;
   timing: Timing;
-  /** Whether it is an initial member. Otherwise it waits until it is added. */
+  /** Whether the node is an initial member. Otherwise it waits to be added. */
   isInitial: boolean;
-  /** Increases with each start. Events of earlier lives are dropped. */
-  life: number;
+  /**
+   * Identifies the node's current process. It increases at each start and crash, and events of earlier generations
+   * are dropped.
+   */
+  generation: number;
   /** If true, new disk operations never complete. */
   isDiskHung: boolean;
-  /** Overrides the option of the cluster. */
+  /** Overrides `SimClusterOptions.diskMsMax` for this node. */
   diskMsMax: number | undefined;
-  /** Callbacks that wait until a paused process continues; undefined while it runs. */
+  /** The callbacks queued while the process is paused; undefined if it is not paused. */
   pausedWork: (() => void)[] | undefined;
-  /** How far its wall clock is off, in milliseconds. */
+  /** The offset of the node's wall clock from simulated time. */
   wallOffsetMs: number;
   server: Server | undefined;
-  /** Why the node failed to start or stopped by itself. */
+  /** The error with which the node failed to start or stopped by itself. */
   failure: RaftError | undefined;
 }
 
-/** A node's status; undefined while it is not running. */
-export function statusOf(node: SimNode): ReturnType<Server['status']> | undefined {
+/** Returns a node's status, or undefined if it is not running. */
+export function getNodeStatus(node: SimNode): ReturnType<Server['status']> | undefined {
   return node.server?.isRunning === true ? node.server.status() : undefined;
 }
 
-/** The incarnation of a node's present data directory. */
-export function nameIncarnation({ id, births }: SimNode): string {
-  return `incarnation-${id}.${births}`;
+/** Returns the incarnation id of the node's current data directory. */
+export function formatIncarnation({ id, diskWipes }: SimNode): string {
+  return `incarnation-${id}.${diskWipes}`;
 }

@@ -1,7 +1,7 @@
 import type { DisasterOutcome } from './faults/disaster.ts';
-import type { Fault } from './faults/fault-plan.ts';
+import type { PlannedFault } from './faults/fault-plan.ts';
 
-/** A property that was violated. */
+/** A violated safety or liveness property. */
 export interface Violation {
   /** `safety`: the cluster did something wrong. `liveness`: the cluster did not recover or make progress. */
   readonly kind: 'safety' | 'liveness';
@@ -12,17 +12,20 @@ export interface Violation {
 export interface SimulationReport {
   readonly seed: number;
   readonly violation: Violation | undefined;
-  /** Whether what clients saw is linearizable. Null if there were too many possible orders. */
+  /** Whether the clients' history is linearizable. Null if the check was inconclusive or could not run. */
   readonly linearizable: boolean | null;
-  /** Requests of clients that were answered. */
+  /** The number of client requests that got a response. */
   readonly answered: number;
-  /** The bare majority or the whole cluster had no node that may lead: see `needsRecovery`. */
+  /**
+   * Whether the minimal majority, or the full cluster, had no node eligible to lead. See `needsRecovery` in
+   * liveness.ts.
+   */
   readonly needsRecovery: boolean;
-  /** What became of copies of some of the disks; null if this seed has no such trial. */
+  /** The outcome of the disaster recovery test on copies of some disks. Null if this run had no such test. */
   readonly disaster: DisasterOutcome | null;
-  readonly plan: readonly Fault[];
-  /** What happened, a line each, with simulated times. */
+  readonly plan: readonly PlannedFault[];
+  /** The events of the run, one per line, with simulated timestamps. */
   readonly transcript: readonly string[];
-  /** Of the transcript and all applied commands. The same options give the same hash. */
+  /** A hash of the transcript and all applied commands. The same options always give the same hash. */
   readonly hash: string;
 }

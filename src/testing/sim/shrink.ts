@@ -1,14 +1,14 @@
 import type { SimulationReport } from './report.ts';
 import { type SimulationOptions, simulate } from './simulation.ts';
 
-/** Simulations that a search runs at most. */
+/** The maximum number of simulations that one search runs. */
 const RUNS_MAX = 60;
 
 /**
- * Looks for fewer faults that still break the same property: leaves out half of them, then a quarter, and so on, like a
- * bisection of changes (Zeller's ddmin).
+ * Searches for a smaller set of faults that still violates the same property. It omits half of the faults, then a
+ * quarter, and so on (delta debugging, Zeller's ddmin).
  */
-export async function shrink(
+export async function shrinkFaults(
   options: SimulationOptions,
   failed: SimulationReport,
   onRun: (runs: number, faults: number) => void = () => {},

@@ -1,3 +1,6 @@
+// The deterministic simulator behind `raft simulate`. A run has three phases: inject the seed's faults, heal only a
+// minimal majority, then heal everything. Safety is checked throughout, and progress in the last two phases.
+
 import { createHash } from 'node:crypto';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
@@ -6,91 +9,123 @@ import { sum } from '../../lib/sum.ts';
 import { History } from '../check/history.ts';
 import { checkLinearizability } from '../check/linearizability.ts';
 import { LockWorkload } from '../check/lock-workload.ts';
-import { describeNodes, isWhole, needsRecovery, type Situation, worstMajority } from './checks/liveness.ts';
+import {
+  chooseMinimalMajority,
+  describeNodes,
+  isFullyRecovered,
+  type LivenessContext,
+  needsRecovery,
+} from './checks/liveness.ts';
 import { SafetyChecks } from './checks/safety.ts';
-import { AwkwardClient } from './clients/awkward-client.ts';
+import { EdgeCaseClient } from './clients/awkward-client.ts';
 import { SimCoordinator } from './clients/coordinator.ts';
-import { Operator } from './clients/operator.ts';
+import { SimOperator } from './clients/operator.ts';
 import { SimWatcher } from './clients/watcher.ts';
 import { SimClient } from './clients/workload.ts';
 import { SimCluster } from './cluster.ts';
-import { type Disaster, type DisasterOutcome, disasterOf, recoverFrom } from './faults/disaster.ts';
-import { ALL_KINDS, type FaultKind } from './faults/fault-kinds.ts';
-import { type Fault, planFaults } from './faults/fault-plan.ts';
+import {
+  captureDisaster,
+  checkDisasterRecovery,
+  type Disaster,
+  type DisasterOutcome,
+} from './faults/disaster.ts';
+import { ALL_FAULTS, type FaultKind } from './faults/fault-kinds.ts';
+import { type PlannedFault, planFaults } from './faults/fault-plan.ts';
 import { FaultInjector } from './faults/faults.ts';
-import { MOMENTS, Moments } from './faults/moments.ts';
-import { createMachineOf, firstReleases, NEXT_RELEASE } from './faults/releases.ts';
+import { CRITICAL_MOMENTS, MomentDetector } from './faults/moments.ts';
+import { createReleaseChooser, createReleaseMachine, NEXT_RELEASE } from './faults/releases.ts';
 import type { SimNode } from './node.ts';
 import type { SimulationReport, Violation } from './report.ts';
-import { commandOf, machineOf, stateOf, type UserMachine } from './user-machine.ts';
-import { type Variety, varietyOf } from './variety.ts';
-import { nodeChooser } from './world/connection.ts';
+import {
+  captureState,
+  createUserMachine,
+  generateUserCommand,
+  type UserMachineModule,
+} from './user-machine.ts';
+import { generateRunConfig, type SimRunConfig } from './variety.ts';
+import { createNodeChooser } from './world/connection.ts';
 
 export interface SimulationOptions {
   readonly seed: number;
-  /** The seed decides how many of them are members at first. */
+  /** The number of nodes. The seed decides how many of them are initial members. */
   readonly nodes: number;
-  /** Instead of the key-value store. Called for each run, so that none begins with the variables of another. */
-  readonly loadMachine?: (() => Promise<UserMachine>) | undefined;
-  /** How long faults happen, in simulated milliseconds. Then a majority is repaired, and then the rest. */
+  /**
+   * Loads a state machine to test instead of the key-value store. Called for each run, so that no run inherits
+   * another's variables.
+   */
+  readonly loadMachine?: (() => Promise<UserMachineModule>) | undefined;
+  /**
+   * How long faults are injected, in simulated milliseconds. Afterwards a majority is healed, and then the other
+   * nodes.
+   */
   readonly durationMs: number;
-  /** Only these faults of the plan, by their numbers; all by default. */
+  /** The numbers of the planned faults to inject; all by default. */
   readonly faults?: readonly number[];
-  /** Tries a disaster also if the seed has none. */
+  /** Forces a disaster recovery test, even if the seed would not have one. */
   readonly hasDisaster?: true;
-  /** Called every `WATCH_MS`. It must not change anything. */
+  /** Observes the cluster every `SIM_POLL_INTERVAL_MS`. It must not modify anything. */
   readonly watch?: (view: SimView) => void;
 }
 
-/** A simulated cluster at one moment. */
+/** A simulated cluster at one point in time. */
 export interface SimView {
   readonly cluster: SimCluster;
-  /** Without the spare ones. */
+  /** The members and joining nodes, without the spare nodes. */
   readonly nodes: readonly SimNode[];
-  /** In milliseconds since 1970. */
+  /** The simulated wall-clock time, in milliseconds since 1970. */
   readonly atMs: number;
-  /** What was done to it until now. */
+  /** The faults injected so far, each with its time and description. */
   readonly faults: readonly { readonly atMs: number; readonly words: string }[];
 }
 
-/** What the nodes outside the worst majority suffer. */
-const LASTING: readonly FaultKind[] = ['kill', 'pause', 'isolate', 'one-way', 'one-way', 'hung-disk'];
+/** The faults that keep the nodes outside the minimal majority out of service. */
+const MINORITY_FAULT_KINDS: readonly FaultKind[] = [
+  'kill',
+  'pause',
+  'isolate',
+  'one-way',
+  'one-way',
+  'hung-disk',
+];
 
-/** The part of the seeds that try a disaster, and of the nodes that survive it. */
-const DISASTER_PART = 0.25;
-const SURVIVOR_PART = 0.6;
+/** The probabilities that a seed tests disaster recovery, and that a given node survives the disaster. */
+const DISASTER_PROBABILITY = 0.25;
+const SURVIVOR_PROBABILITY = 0.6;
 
-/** 2026-01-01 */
+/** The simulated wall-clock time at the start of a run: 2026-01-01. */
 const WALL_START_MS = 1_767_225_600_000;
 
-/** How often the nodes are looked at and the operator acts: often enough to see each leader, in simulated milliseconds. */
-export const WATCH_MS = 100;
+/**
+ * How often the nodes are checked and the operator acts, in simulated time. It is short enough to observe every
+ * leader.
+ */
+export const SIM_POLL_INTERVAL_MS = 100;
 
-/** Whatever the cluster owes after the faults, it has this long for it, in simulated milliseconds. */
+/** The deadline for each liveness requirement after the faults stop, in simulated time. */
 const RECOVERY_MS_MAX = 60_000;
 
-/** Runs a cluster of production servers through the faults of a seed, and checks its guarantees. */
+/** Runs a simulated cluster of production servers through the faults of a seed, and checks its guarantees. */
 export async function simulate(options: SimulationOptions): Promise<SimulationReport> {
   return new Simulation({ ...options, machine: await options.loadMachine?.() }).run();
 }
 
 interface RunOptions extends SimulationOptions {
-  readonly machine: UserMachine | undefined;
+  readonly machine: UserMachineModule | undefined;
 }
 
-class Simulation implements Situation {
+class Simulation implements LivenessContext {
   readonly cluster: SimCluster;
-  readonly operator: Operator;
+  readonly operator: SimOperator;
   readonly #options: RunOptions;
-  readonly #variety: Variety;
-  readonly #faults: FaultInjector;
-  readonly #moments = new Moments();
+  readonly #config: SimRunConfig;
+  readonly #injector: FaultInjector;
+  readonly #moments = new MomentDetector();
   readonly #checks: SafetyChecks;
   readonly #history = new History();
   readonly #clients: readonly SimClient[];
   readonly #locks: LockWorkload;
   readonly #transcript: string[] = [];
-  readonly #begun: { readonly atMs: number; readonly words: string }[] = [];
+  readonly #injectedFaults: { readonly atMs: number; readonly words: string }[] = [];
   readonly #hash = createHash('sha256');
   #phase: 'faults' | 'majority' | 'recovery' | 'stuck' = 'faults';
   #violation: Violation | undefined;
@@ -99,52 +134,61 @@ class Simulation implements Situation {
 
   constructor(options: RunOptions) {
     const { seed, machine } = options;
-    const variety = varietyOf(seed, options.nodes);
+    const config = generateRunConfig(seed, options.nodes);
     this.#options = options;
-    this.#variety = variety;
-    this.#checks = new SafetyChecks(this.#unsafe, machine === undefined);
+    this.#config = config;
+    this.#checks = new SafetyChecks(this.#failSafety, machine === undefined);
     const cluster: SimCluster = new SimCluster({
-      ...variety.cluster,
-      // A machine is checked by comparing nodes, also after they were restored.
-      ...(machine && { initialSize: Math.min(options.nodes, 3), snapshotLogBytesMin: 300, stateOf }),
-      createMachine: (program, node) =>
+      ...config.cluster,
+      // A user's state machine is checked by comparing nodes, also after a restore, so use several members and
+      // frequent snapshots.
+      ...(machine && { initialSize: Math.min(options.nodes, 3), snapshotLogBytesMin: 300, captureState }),
+      createMachine: (release, node) =>
         machine === undefined
-          ? createMachineOf(program, variety.history)
-          : machineOf(machine, cluster.clockOf(node), `${seed} ${node.id} ${node.life}`),
-      tapsOf: (node) => [...this.#checks.tapsOf(node), this.#moments.tapOf(node), this.#faults.tapOf(node)],
-      log: (node, text) => this.#note(`node${node.id}: ${text}`),
+          ? createReleaseMachine(release, config.history)
+          : createUserMachine(
+              machine,
+              cluster.createNodeClock(node),
+              `${seed} ${node.id} ${node.generation}`,
+            ),
+      createTaps: (node) => [
+        ...this.#checks.getTaps(node),
+        this.#moments.createTap(node),
+        this.#injector.createDuplicatingTap(node),
+      ],
+      log: (node, text) => this.#log(`node${node.id}: ${text}`),
       onApplied: (applied) => {
         if (applied.index > this.#checks.lastApplied) this.#hash.update(applied.command);
-        this.#checks.applied(applied, cluster.clock);
+        this.#checks.onApplied(applied, cluster.clock);
       },
     });
     this.cluster = cluster;
-    this.operator = new Operator(cluster, (text) => this.#note(text));
-    const { load } = variety;
-    const parts = {
+    this.operator = new SimOperator(cluster, (text) => this.#log(text));
+    const { load } = config;
+    const clientOptions = {
       cluster,
       load,
       history: this.#history,
       checks: this.#checks,
-      command: machine && ((prng: Prng) => commandOf(machine, prng)),
+      command: machine && ((prng: Prng) => generateUserCommand(machine, prng)),
     };
-    const awkward = new AwkwardClient({
-      ...parts,
-      prng: this.#prng('awkward client'),
+    const edgeCaseClient = new EdgeCaseClient({
+      ...clientOptions,
+      prng: this.#derivePrng('awkward client'),
       model: this.#checks.model,
-      unexpected: this.#unexpected,
+      onUnexpectedError: this.#onUnexpectedError,
     });
-    this.#faults = new FaultInjector(
+    this.#injector = new FaultInjector(
       cluster,
       this.operator,
-      awkward,
-      (node) => this.#checks.lossOf(node).isTold,
+      edgeCaseClient,
+      (node) => this.#checks.getLostDataCheck(node).knowsOfDataLoss,
     );
     this.#clients = Array.from(
       { length: load.clients },
-      (_, i) => new SimClient(i, { ...parts, prng: this.#prng(`client ${i}`) }),
+      (_, i) => new SimClient(i, { ...clientOptions, prng: this.#derivePrng(`client ${i}`) }),
     );
-    const prng = this.#prng('locks');
+    const prng = this.#derivePrng('locks');
     this.#locks = new LockWorkload({
       clients: machine === undefined ? load.lockClients : 0,
       firstClient: load.clients,
@@ -153,11 +197,12 @@ class Simulation implements Situation {
       clock: cluster.clock,
       prng,
       history: this.#history,
-      connect: () => new SimCoordinator(cluster, nodeChooser(cluster, prng)),
+      connect: () => new SimCoordinator(cluster, createNodeChooser(cluster, prng)),
     });
   }
 
-  readonly durableOf: Situation['durableOf'] = (node) => this.#checks.of(node).durable;
+  readonly getDurableState: LivenessContext['getDurableState'] = (node) =>
+    this.#checks.getNodeCheck(node).durable;
 
   async run(): Promise<SimulationReport> {
     const { seed, durationMs } = this.#options;
@@ -167,33 +212,40 @@ class Simulation implements Situation {
     const watchers =
       model === undefined
         ? []
-        : [new SimWatcher({ cluster: this.cluster, model, prng: this.#prng('watch'), fail: this.#unsafe })];
-    const haveEnded = this.#isDone(
+        : [
+            new SimWatcher({
+              cluster: this.cluster,
+              model,
+              prng: this.#derivePrng('watch'),
+              fail: this.#failSafety,
+            }),
+          ];
+    const haveClientsFinished = this.#trackCompletion(
       Promise.all([...this.#clients, ...watchers, this.#locks].map((client) => client.run(stop.signal))),
     );
     await this.#runUntil(durationMs, () => false);
-    this.#drawDisaster();
-    await this.#serveWithMajority();
-    await this.#recover();
+    this.#maybeCaptureDisaster();
+    await this.#checkMinimalMajority();
+    await this.#checkFullRecovery();
     stop.abort();
     if (this.#phase === 'stuck')
-      await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, haveEnded);
-    await this.#demand('progress', 'the clients end', haveEnded);
+      await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, haveClientsFinished);
+    await this.#requireProgress('progress', 'the clients end', haveClientsFinished);
     if (model !== undefined) {
-      await this.#demand(
+      await this.#requireProgress(
         'progress',
         'a client reads all keys',
-        this.#isDone(requirePresent(this.#clients[0], 'a client').readAll()),
+        this.#trackCompletion(requirePresent(this.#clients[0], 'a client').readAllKeys()),
       );
-      await this.#demand(
+      await this.#requireProgress(
         'progress',
         'all leases expire',
-        () => this.cluster.leader()?.server?.stats().leases === 0,
+        () => this.cluster.findLeader()?.server?.stats().leases === 0,
       );
     }
-    // Without the writes that are still under way, a history cannot be judged.
-    const linearizable = haveEnded() ? this.#checkHistory() : null;
-    const disaster = await this.#tryDisaster();
+    // A history cannot be checked while writes are still in flight.
+    const linearizable = haveClientsFinished() ? this.#checkHistory() : null;
+    const disaster = await this.#checkDisaster();
     for (const line of this.#transcript) this.#hash.update(`${line}\n`);
     return {
       seed,
@@ -208,193 +260,230 @@ class Simulation implements Situation {
     };
   }
 
-  /** Starts the members, and plans the faults. */
-  #start(): readonly Fault[] {
+  /** Schedules the faults and starts the initial members. Returns the fault plan. */
+  #start(): readonly PlannedFault[] {
     const { seed, durationMs, faults, machine } = this.#options;
-    const hasUpgrades = this.#variety.hasUpgrades && machine === undefined;
+    const hasUpgrades = this.#config.hasUpgrades && machine === undefined;
     const plan = planFaults(seed, durationMs, hasUpgrades);
     const unknown = faults?.find((number) => number > plan.length);
     if (unknown !== undefined)
       throw new RaftError('usage', `Seed ${seed} has ${plan.length} faults, and no fault ${unknown}.`);
     for (const fault of plan)
       if (faults?.includes(fault.number) !== false)
-        this.cluster.clock.after(fault.atMs, () => this.#aim(fault));
-    const releaseOf = hasUpgrades ? firstReleases(this.#prng('releases')) : () => NEXT_RELEASE;
+        this.cluster.clock.after(fault.atMs, () => this.#armFault(fault));
+    const chooseRelease = hasUpgrades
+      ? createReleaseChooser(this.#derivePrng('releases'))
+      : () => NEXT_RELEASE;
     for (const [i, node] of this.cluster.nodes.entries()) {
-      node.program = releaseOf();
-      node.hasOldRules = hasUpgrades && nextChance(this.#prng(`rules of ${node.id}`), 0.5);
-      node.timing = requirePresent(this.#variety.timings[i], 'the timing of a node');
-      // Clocks may jump back, but not before 1970.
+      node.release = chooseRelease();
+      node.hasOldRules = hasUpgrades && nextChance(this.#derivePrng(`rules of ${node.id}`), 0.5);
+      node.timing = requirePresent(this.#config.timings[i], 'the timing of a node');
+      // Start far from zero, so that a clock that jumps back never goes before 1970.
       node.wallOffsetMs = WALL_START_MS;
       if (node.isInitial) this.cluster.start(node);
     }
     return plan;
   }
 
-  #aim(fault: Fault): void {
+  #armFault(fault: PlannedFault): void {
     const { number, kind, moment, node: choice } = fault;
-    const strike = (node: SimNode | undefined): void => {
+    const tryInject = (node: SimNode | undefined): void => {
       if (
         this.#phase !== 'faults' ||
         node === undefined ||
-        ALL_KINDS[kind].isPossible?.(this.#faults, node) === false
+        ALL_FAULTS[kind].isPossible?.(this.#injector, node) === false
       )
         return;
-      this.#begin(`fault ${number}`, node, fault, moment === undefined ? '' : `, ${MOMENTS[moment]}`);
+      this.#injectFault(
+        `fault ${number}`,
+        node,
+        fault,
+        moment === undefined ? '' : `, ${CRITICAL_MOMENTS[moment]}`,
+      );
     };
-    const { inUse } = this.operator;
-    if (moment === undefined) return strike(inUse[choice % inUse.length]);
-    // A write is several operations of the disk, and the fault may come between any two.
-    const delayMs = choice % 2 === 0 ? 0 : (choice >>> 1) % (1 + 3 * this.#variety.cluster.diskMsMax);
-    this.#moments.when(moment, (node) => this.cluster.clock.after(delayMs, () => strike(node)));
+    const { activeNodes } = this.operator;
+    if (moment === undefined) return tryInject(activeNodes[choice % activeNodes.length]);
+    // A write consists of several disk operations, and the fault may fall between any two.
+    const delayMs = choice % 2 === 0 ? 0 : (choice >>> 1) % (1 + 3 * this.#config.cluster.diskMsMax);
+    this.#moments.onNext(moment, (node) => this.cluster.clock.after(delayMs, () => tryInject(node)));
   }
 
-  #begin(name: string, node: SimNode, fault: Pick<Fault, 'kind' | 'forMs' | 'dice'>, when = ''): void {
-    const words = `node${node.id} ${ALL_KINDS[fault.kind].words}${when}`;
-    this.#note(`${name}: ${words}`);
-    this.#begun.push({ atMs: this.#wallMs(), words });
-    ALL_KINDS[fault.kind].begin(this.#faults, node, fault);
+  #injectFault(
+    label: string,
+    node: SimNode,
+    fault: Pick<PlannedFault, 'kind' | 'forMs' | 'random'>,
+    when = '',
+  ): void {
+    const words = `node${node.id} ${ALL_FAULTS[fault.kind].description}${when}`;
+    this.#log(`${label}: ${words}`);
+    this.#injectedFaults.push({ atMs: this.#getWallMs(), words });
+    ALL_FAULTS[fault.kind].inject(this.#injector, node, fault);
   }
 
-  /** In the middle of the last faults, when the logs differ most. */
-  #drawDisaster(): void {
-    const prng = this.#prng('disaster');
-    if (!nextChance(prng, DISASTER_PART) && this.#options.hasDisaster !== true) return;
-    const survivors = this.cluster.nodes.filter(() => nextChance(prng, SURVIVOR_PART));
-    this.#disaster = disasterOf(this.cluster, survivors, this.#checks.allApplied);
+  /**
+   * Captures the disks for a disaster test in some seeds. Called while the last faults are still active, when the
+   * logs differ most.
+   */
+  #maybeCaptureDisaster(): void {
+    const prng = this.#derivePrng('disaster');
+    if (!nextChance(prng, DISASTER_PROBABILITY) && this.#options.hasDisaster !== true) return;
+    const survivors = this.cluster.nodes.filter(() => nextChance(prng, SURVIVOR_PROBABILITY));
+    this.#disaster = captureDisaster(this.cluster, survivors, this.#checks.allApplied);
   }
 
-  async #tryDisaster(): Promise<DisasterOutcome | null> {
+  async #checkDisaster(): Promise<DisasterOutcome | null> {
     if (this.#disaster === undefined || this.#violation !== undefined || this.#options.machine !== undefined)
       return null;
-    return await recoverFrom(this.#disaster, {
-      variety: this.#variety,
-      note: (text) => this.#note(`disaster: ${text}`),
-      fail: this.#unsafe,
+    return await checkDisasterRecovery(this.#disaster, {
+      config: this.#config,
+      log: (text) => this.#log(`disaster: ${text}`),
+      fail: this.#failSafety,
     });
   }
 
-  /** A cluster that is healed completely can hide that it needs more than a majority. */
-  async #serveWithMajority(): Promise<void> {
+  /**
+   * Checks that a minimal majority alone accepts a write. Healing all nodes at once could hide that the cluster needs
+   * more than a majority.
+   */
+  async #checkMinimalMajority(): Promise<void> {
     if (this.#violation !== undefined) return;
-    const prng = this.#prng('majority');
-    const majority = worstMajority(this, prng);
-    // By then, a hand-over to a broken node has begun.
-    const sinceMs = this.cluster.clock.nowMs() + WATCH_MS;
+    const prng = this.#derivePrng('majority');
+    const majority = chooseMinimalMajority(this, prng);
+    // Count only writes sent after this time, by which any leadership transfer to a faulty node has started.
+    const sinceMs = this.cluster.clock.nowMs() + SIM_POLL_INTERVAL_MS;
     this.#phase = 'majority';
-    this.#faults.heal();
-    for (const node of this.operator.inUse.filter((each) => !majority.includes(each))) {
-      const fault = { kind: pickRandom(prng, LASTING), forMs: 2 * RECOVERY_MS_MAX, dice: nextUint32(prng) };
-      this.#begin('outside the majority', node, fault);
-      if (fault.dice % 3 === 0) this.#begin('outside the majority', node, { ...fault, kind: 'transfer' });
+    this.#injector.heal();
+    for (const node of this.operator.activeNodes.filter((each) => !majority.includes(each))) {
+      const fault = {
+        kind: pickRandom(prng, MINORITY_FAULT_KINDS),
+        forMs: 2 * RECOVERY_MS_MAX,
+        random: nextUint32(prng),
+      };
+      this.#injectFault('outside the majority', node, fault);
+      if (fault.random % 3 === 0)
+        this.#injectFault('outside the majority', node, { ...fault, kind: 'transfer' });
     }
-    const hasServed = () => this.#clients.some(({ writtenMs }) => writtenMs >= sinceMs);
+    const hasServed = () => this.#clients.some(({ lastWriteSentMs }) => lastWriteSentMs >= sinceMs);
     await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, hasServed);
-    if (!hasServed()) this.operator.upgradeRefused(majority);
-    // By bad luck, the clients may have waited for broken nodes all this time.
+    if (!hasServed()) this.operator.upgradeTooOldNodes(majority);
+    // By bad luck, the clients may have spent all this time waiting for faulty nodes.
     this.cluster.avoided = this.cluster.nodes.filter((node) => !majority.includes(node));
-    await this.#demand('progress', 'a majority takes a write', hasServed, majority);
+    await this.#requireProgress('progress', 'a majority takes a write', hasServed, majority);
     this.cluster.avoided = [];
   }
 
-  async #recover(): Promise<void> {
+  async #checkFullRecovery(): Promise<void> {
     if (this.#violation !== undefined) return;
     const { lastApplied } = this.#checks;
     this.#phase = 'recovery';
-    this.#note('no more faults');
-    this.#faults.heal();
+    this.#log('no more faults');
+    this.#injector.heal();
     if (this.#options.machine !== undefined)
-      this.#faults.restart(requirePresent(this.operator.inUse[0], 'a member'), 'kill');
-    const isDone = () => isWhole(this, lastApplied + 1);
-    if (this.#variety.cluster.coreLimits?.appendEntriesMax !== undefined) {
+      this.#injector.restart(requirePresent(this.operator.activeNodes[0], 'a member'), 'kill');
+    const isDone = () => isFullyRecovered(this, lastApplied + 1);
+    if (this.#config.cluster.coreLimits?.appendEntriesMax !== undefined) {
       await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX / 2, isDone);
-      // With so few entries in a request, clients can write faster than a node catches up.
+      // With so few entries per request, clients can write faster than a follower catches up, so stop the writes.
       if (this.#checks.lastApplied > lastApplied) this.cluster.avoided = this.cluster.nodes;
     }
-    await this.#demand('recovery', 'the cluster is whole again', isDone);
+    await this.#requireProgress('recovery', 'the cluster is whole again', isDone);
     this.cluster.avoided = [];
-    if (this.operator.inUse.some(({ program }) => program === NEXT_RELEASE))
-      await this.#demand('progress', 'the upgrade is finished', () => this.operator.finishUpgrade());
+    if (this.operator.activeNodes.some(({ release }) => release === NEXT_RELEASE))
+      await this.#requireProgress('progress', 'the upgrade is finished', () => this.operator.finishUpgrade());
   }
 
-  /** Runs the cluster until it has done what these nodes owe. */
-  async #demand(
+  /**
+   * Runs the cluster until `isDone` returns true. Reports a liveness violation at the deadline, unless `nodes` need a
+   * manual recovery.
+   */
+  async #requireProgress(
     property: string,
-    what: string,
+    expectation: string,
     isDone: () => boolean,
     nodes?: readonly SimNode[],
   ): Promise<void> {
     if (this.#phase === 'stuck') return;
     await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, isDone);
     if (this.#violation !== undefined || isDone()) return;
-    const owing = nodes ?? this.operator.inUse;
-    if (needsRecovery(this, owing)) {
+    const responsibleNodes = nodes ?? this.operator.activeNodes;
+    if (needsRecovery(this, responsibleNodes)) {
       this.#phase = 'stuck';
       this.#needsRecovery = true;
-      this.#disaster = disasterOf(this.cluster, owing, this.#checks.allApplied);
+      this.#disaster = captureDisaster(this.cluster, responsibleNodes, this.#checks.allApplied);
     } else
       this.#fail(
         'liveness',
         property,
-        `${what}: not within ${RECOVERY_MS_MAX / 1_000} s. ${describeNodes(owing)}`,
+        `${expectation}: not within ${RECOVERY_MS_MAX / 1_000} s. ${describeNodes(responsibleNodes)}`,
       );
   }
 
-  /** Runs the cluster and checks it, until a time or a condition. */
+  /** Runs the cluster, its checks and the operator until `untilMs`, a violation, or `isDone` returns true. */
   async #runUntil(untilMs: number, isDone: () => boolean): Promise<void> {
     const { cluster, operator } = this;
     while (cluster.clock.nowMs() < untilMs && this.#violation === undefined && !isDone()) {
-      await cluster.clock.run(Math.min(untilMs, cluster.clock.nowMs() + WATCH_MS));
-      this.#checks.look(cluster.nodes, operator.isIdle ? operator.inUse : []);
-      if (this.#locks.violation !== undefined) this.#unsafe('locks', this.#locks.violation);
+      await cluster.clock.run(Math.min(untilMs, cluster.clock.nowMs() + SIM_POLL_INTERVAL_MS));
+      this.#checks.checkNodes(cluster.nodes, operator.isIdle ? operator.activeNodes : []);
+      if (this.#locks.violation !== undefined) this.#failSafety('locks', this.#locks.violation);
       operator.restartStopped();
-      if (this.#phase !== 'majority') operator.changeMembers(this.#unexpected);
-      this.#options.watch?.({ cluster, nodes: operator.inUse, atMs: this.#wallMs(), faults: this.#begun });
+      if (this.#phase !== 'majority') operator.changeMembers(this.#onUnexpectedError);
+      this.#options.watch?.({
+        cluster,
+        nodes: operator.activeNodes,
+        atMs: this.#getWallMs(),
+        faults: this.#injectedFaults,
+      });
     }
   }
 
-  #isDone(work: Promise<unknown>): () => boolean {
+  #trackCompletion(work: Promise<unknown>): () => boolean {
     let isDone = false;
     work.then(() => {
       isDone = true;
-    }, this.#unexpected);
+    }, this.#onUnexpectedError);
     return () => isDone;
   }
 
   #checkHistory(): boolean | null {
     const verdict = checkLinearizability(this.#history.operations);
     if (verdict.type === 'violated')
-      this.#unsafe(
+      this.#failSafety(
         'linearizability',
         `no order of the requests explains what clients saw of ${verdict.key}, at the latest with ${JSON.stringify(verdict.operations.at(-1))}`,
       );
     return verdict.type === 'undecided' ? null : verdict.type === 'linearizable';
   }
 
-  readonly #unexpected = (error: unknown): void =>
-    this.#unsafe('assertions', (error instanceof Error ? error : toRaftError(error)).stack ?? String(error));
+  readonly #onUnexpectedError = (error: unknown): void =>
+    this.#failSafety(
+      'assertions',
+      (error instanceof Error ? error : toRaftError(error)).stack ?? String(error),
+    );
 
-  readonly #unsafe = (property: string, detail: string): void => this.#fail('safety', property, detail);
+  readonly #failSafety = (property: string, detail: string): void => this.#fail('safety', property, detail);
 
-  /** The first violation ends the transcript: all that follows is its consequence. */
-  #fail(kind: Violation['kind'], property: string, padded: string): void {
+  /**
+   * Records the first violation and closes the transcript, because everything later is a consequence of that
+   * violation.
+   */
+  #fail(kind: Violation['kind'], property: string, rawDetail: string): void {
     if (this.#violation !== undefined) return;
-    const detail = padded.replace(/_{9,}/g, '…');
-    this.#note(`VIOLATION of ${property}: ${detail}`);
-    this.#begun.push({ atMs: this.#wallMs(), words: `VIOLATION of ${property}: ${detail}` });
+    const detail = rawDetail.replace(/_{9,}/g, '…');
+    this.#log(`VIOLATION of ${property}: ${detail}`);
+    this.#injectedFaults.push({ atMs: this.#getWallMs(), words: `VIOLATION of ${property}: ${detail}` });
     this.#violation = { kind, property, detail };
   }
 
-  #note(text: string): void {
+  #log(text: string): void {
     if (this.#violation === undefined)
       this.#transcript.push(`${(this.cluster.clock.nowMs() / 1_000).toFixed(3).padStart(8)} s  ${text}`);
   }
 
-  #wallMs(): number {
+  #getWallMs(): number {
     return WALL_START_MS + this.cluster.clock.wallMs();
   }
 
-  #prng(purpose: string): Prng {
+  #derivePrng(purpose: string): Prng {
     return createPrng(`${purpose} ${this.#options.seed}`);
   }
 }

@@ -3,57 +3,64 @@ import type { Envelope, Request, Response } from '../../raft/core/messages.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import type { LogStore, OpenedStore, Transport } from '../../raft/ports.ts';
 
-export type Batch = Parameters<LogStore['persist']>[0];
+export type PersistBatch = Parameters<LogStore['persist']>[0];
 
-/** Sees what one process says to its disk and to its peers. */
+/** Hooks that observe one process's disk writes and its messages to and from peers. */
 export interface Tap {
-  opened?(store: OpenedStore): void;
-  writing?(batch: Batch): void;
-  written?(batch: Batch): void;
-  sent?(to: NodeId, envelope: Envelope<Request>): void;
-  /** A request has arrived. `repeat` hands it to the node once more. The result is called with the node's response. */
-  received?(request: Request, repeat: () => void): ((response: Response) => void) | undefined;
-  /** A peer's finding that this process lacks data has arrived. */
-  told?(by: NodeId, finding: Finding): void;
-  answered?(from: NodeId, requestId: number, response: Response): void;
+  onStoreOpened?(store: OpenedStore): void;
+  onWriteStarted?(batch: PersistBatch): void;
+  onWriteDurable?(batch: PersistBatch): void;
+  onRequestSent?(to: NodeId, envelope: Envelope<Request>): void;
+  /**
+   * Called when a request arrives. `redeliver` passes the request to the node again. The returned function is called
+   * with the node's response.
+   */
+  onRequestReceived?(request: Request, redeliver: () => void): ((response: Response) => void) | undefined;
+  /** Called when a peer reports that this process has lost data. */
+  onDataLossReported?(by: NodeId, finding: Finding): void;
+  onResponseReceived?(from: NodeId, requestId: number, response: Response): void;
 }
 
-/** `taps` returns none once the process is dead. */
-export function tapStore(opened: OpenedStore, taps: () => readonly Tap[]): OpenedStore {
+/**
+ * Patches a store so that it reports its writes to the taps. `getTaps` returns an empty list once the process is
+ * dead.
+ */
+export function tapStore(opened: OpenedStore, getTaps: () => readonly Tap[]): OpenedStore {
   const { store } = opened;
   const persist = store.persist.bind(store);
-  for (const tap of taps()) tap.opened?.(opened);
+  for (const tap of getTaps()) tap.onStoreOpened?.(opened);
   store.persist = async (batch) => {
-    for (const tap of taps()) tap.writing?.(batch);
+    for (const tap of getTaps()) tap.onWriteStarted?.(batch);
     await persist(batch);
-    for (const tap of taps()) tap.written?.(batch);
+    for (const tap of getTaps()) tap.onWriteDurable?.(batch);
   };
   return opened;
 }
 
-export function tapTransport(transport: Required<Transport>, taps: () => readonly Tap[]): Transport {
+/** Wraps a transport so that it reports requests and responses to the taps. */
+export function tapTransport(transport: Required<Transport>, getTaps: () => readonly Tap[]): Transport {
   return {
     links: () => transport.links(),
     findDispute: (node) => transport.findDispute(node),
     stop: () => transport.stop(),
     send(to, envelope) {
-      for (const tap of taps()) tap.sent?.(to, envelope);
+      for (const tap of getTaps()) tap.onRequestSent?.(to, envelope);
       transport.send(to, envelope);
     },
     start(handlers) {
-      const request: typeof handlers.request = (from, message, reply, isReachable) => {
-        const repeat = () => request(from, message, () => {}, isReachable);
-        const waiting = taps().map((tap) => tap.received?.(message, repeat));
+      const handleRequest: typeof handlers.request = (from, message, reply, isReachable) => {
+        const redeliver = () => handleRequest(from, message, () => {}, isReachable);
+        const responseHooks = getTaps().map((tap) => tap.onRequestReceived?.(message, redeliver));
         const respond = (response: Response): void => {
-          if (taps().length > 0) for (const responded of waiting) responded?.(response);
+          if (getTaps().length > 0) for (const onResponse of responseHooks) onResponse?.(response);
           reply(response);
         };
         handlers.request(from, message, respond, isReachable);
       };
       transport.start({
-        request,
+        request: handleRequest,
         response(from, requestId, response) {
-          for (const tap of taps()) tap.answered?.(from, requestId, response);
+          for (const tap of getTaps()) tap.onResponseReceived?.(from, requestId, response);
           handlers.response(from, requestId, response);
         },
         lost: handlers.lost.bind(handlers),

@@ -4,31 +4,34 @@ import type { HistoryLimits } from '../../raft/kv/kv-history.ts';
 import type { Timing } from '../../raft/timing.ts';
 import type { SimClusterOptions } from './cluster.ts';
 
-/** What the clients of a run do. Times are in simulated milliseconds. */
-export interface Load {
+/** The workload of a run's clients. Times are in simulated milliseconds. */
+export interface ClientLoad {
   readonly clients: number;
   readonly lockClients: number;
   readonly lockTtlMs: number;
   readonly keys: number;
   readonly valueBytesMax: number;
-  /** Between two requests of a client. */
+  /** The maximum pause between two requests of a client. */
   readonly pauseMsMax: number;
   /** How long a client waits for a response. */
   readonly timeoutMs: number;
 }
 
-export interface Variety {
+export interface SimRunConfig {
   readonly cluster: Omit<SimClusterOptions, 'createMachine'>;
-  /** By node: they need not have the same. */
+  /** The heartbeat and election timing of each node. Nodes may differ. */
   readonly timings: readonly Timing[];
-  readonly load: Load;
+  readonly load: ClientLoad;
   readonly history: Partial<HistoryLimits>;
-  /** Otherwise all nodes run the next release throughout. */
+  /** Whether the run simulates an upgrade. If not, all nodes run the next release throughout. */
   readonly hasUpgrades: boolean;
 }
 
-/** Everything about a run that is not a fault. With constants, all seeds would miss the same cases. */
-export function varietyOf(seed: number, size: number): Variety {
+/**
+ * Derives all settings of a run, except its faults, from the seed. With fixed settings, all seeds would miss the same
+ * cases.
+ */
+export function generateRunConfig(seed: number, size: number): SimRunConfig {
   const prng = createPrng(`variety ${seed}`);
   const electionMs = pickRandom(prng, [150, 250, 250, 400, 600]);
   const heartbeatMs = electionMs / pickRandom(prng, electionMs < 250 ? [3] : [3, 3, 4, 5, 10]);
@@ -57,7 +60,7 @@ export function varietyOf(seed: number, size: number): Variety {
       diskMsMax: nextInteger(prng, 0, electionMs / pickRandom(prng, [25, 50])),
       limits: { segmentBytesMax, segmentFillBytes: segmentBytesMax / pickRandom(prng, [2, 8]) },
       snapshotLogBytesMin: pickRandom(prng, [1_000, 3_000, 10_000, 50_000]),
-      coreLimits: smallLimits(prng),
+      coreLimits: chooseSmallLimits(prng),
       ...(nextChance(prng, 0.05) ? { stateBytesMax: nextInteger(prng, 1_000, 10_000) } : {}),
     },
     load: {
@@ -72,8 +75,11 @@ export function varietyOf(seed: number, size: number): Variety {
   };
 }
 
-/** Production reaches these limits only under a load that would take too long to simulate. */
-function smallLimits(prng: Prng): Partial<CoreLimits> {
+/**
+ * Chooses artificially small limits. The production limits are reached only under a load that is too slow to
+ * simulate.
+ */
+function chooseSmallLimits(prng: Prng): Partial<CoreLimits> {
   return {
     ...(nextChance(prng, 0.5) ? { appendEntriesMax: pickRandom(prng, [1, 2, 8]) } : {}),
     ...(nextChance(prng, 0.3) ? { appendBytesMax: nextInteger(prng, 500, 4_000) } : {}),

@@ -1,47 +1,52 @@
 import { areBytesEqual } from '../../../lib/bytes.ts';
-import { levelOfCommand, NEXT_RELEASE } from '../faults/releases.ts';
-import type { Applied } from '../node.ts';
+import { getSimCommandLevel, NEXT_RELEASE } from '../faults/releases.ts';
+import type { AppliedCommand } from '../node.ts';
 
+/** How much of each state a report shows on either side of the first difference. */
 const CONTEXT_BYTES = 40;
 
-/** A property that does not hold, and why. */
+/** A violated property, with a description of the violation. */
 export interface BrokenProperty {
   readonly property: string;
   readonly detail: string;
 }
 
 /**
- * Checks what the nodes apply. State Machine Safety (figure 3): at an index, all apply the same command, by the rules of the
- * same level, with the same response and state. The level never falls from one index to the next, and a command has no effect below the
- * level that it needs.
+ * Checks the commands that nodes apply. State Machine Safety (figure 3): at each index, all nodes apply the same
+ * command at the same feature level, and get the same response and state. Upgrades: the level never decreases along
+ * the log, and a command has no effect below the level that it requires.
  */
 export class AppliedCheck {
-  readonly #expected = new Map<number, Applied>();
-  /** The first and the last index that was applied at each level. */
-  readonly #ranges = new Map<number, { readonly first: number; readonly last: number }>();
+  readonly #firstApplied = new Map<number, AppliedCommand>();
+  /** The first and last index applied at each feature level. */
+  readonly #levelRanges = new Map<number, { readonly first: number; readonly last: number }>();
 
-  /** The first one of each index. */
-  get all(): readonly Applied[] {
-    return [...this.#expected.values()];
+  /** For each index, the record of the first node that applied it. */
+  get all(): readonly AppliedCommand[] {
+    return [...this.#firstApplied.values()];
   }
 
-  add(applied: Applied): BrokenProperty | undefined {
-    const first = this.#expected.get(applied.index);
+  add(applied: AppliedCommand): BrokenProperty | undefined {
+    const first = this.#firstApplied.get(applied.index);
     if (first !== undefined) {
-      const detail = differenceOf(applied, first);
+      const detail = describeDifference(applied, first);
       return detail === undefined ? undefined : { property: 'State Machine Safety', detail };
     }
-    this.#expected.set(applied.index, applied);
-    const detail = this.#levelProblem(applied);
+    this.#firstApplied.set(applied.index, applied);
+    const detail = this.#checkLevel(applied);
     return detail === undefined ? undefined : { property: 'upgrades', detail };
   }
 
-  #levelProblem({ index, command, level, response }: Applied): string | undefined {
-    if (level < NEXT_RELEASE && levelOfCommand(command) > level && textOf(response).startsWith('{"ok":true'))
-      return `${textOf(command)} has an effect at index ${index}, where the level is ${level}`;
-    const { first = index, last = index } = this.#ranges.get(level) ?? {};
-    this.#ranges.set(level, { first: Math.min(first, index), last: Math.max(last, index) });
-    for (const [other, range] of this.#ranges) {
+  #checkLevel({ index, command, level, response }: AppliedCommand): string | undefined {
+    if (
+      level < NEXT_RELEASE &&
+      getSimCommandLevel(command) > level &&
+      escapeBytes(response).startsWith('{"ok":true')
+    )
+      return `${escapeBytes(command)} has an effect at index ${index}, where the level is ${level}`;
+    const { first = index, last = index } = this.#levelRanges.get(level) ?? {};
+    this.#levelRanges.set(level, { first: Math.min(first, index), last: Math.max(last, index) });
+    for (const [other, range] of this.#levelRanges) {
       const isInOrder = other < level ? range.last < index : other === level || range.first > index;
       if (!isInOrder)
         return `the level is ${level} at index ${index}, and ${other} from ${range.first} to ${range.last}`;
@@ -50,35 +55,39 @@ export class AppliedCheck {
   }
 }
 
-function differenceOf(one: Applied, first: Applied): string | undefined {
-  const who = (applied: Applied) => {
+function describeDifference(current: AppliedCommand, first: AppliedCommand): string | undefined {
+  const describeNode = (applied: AppliedCommand) => {
     const { node, restoredAt } = applied;
-    const life = applied === first && node === one.node ? ' before its restart' : '';
-    return `node${node}${life}${restoredAt === undefined ? '' : ` (restored from snapshot ${restoredAt})`}`;
+    const restartNote = applied === first && node === current.node ? ' before its restart' : '';
+    return `node${node}${restartNote}${restoredAt === undefined ? '' : ` (restored from snapshot ${restoredAt})`}`;
   };
-  const both = (words: (applied: Applied) => string) =>
-    `${who(one)} ${words(one)}, but ${who(first)} ${words(first)}`;
-  if (one.level !== first.level || !areBytesEqual(one.command, first.command))
-    return `at index ${one.index}, ${both(({ command, level }) => `applies ${textOf(command)} at level ${level}`)}`;
-  if (!areBytesEqual(one.response, first.response))
-    return `to the command ${textOf(one.command)} at index ${one.index}, ${both(({ response }) => `responds ${textOf(response)}`)}`;
-  if (one.stateHash === undefined || first.stateHash === undefined || one.stateHash === first.stateHash)
+  const describeBoth = (describe: (applied: AppliedCommand) => string) =>
+    `${describeNode(current)} ${describe(current)}, but ${describeNode(first)} ${describe(first)}`;
+  if (current.level !== first.level || !areBytesEqual(current.command, first.command))
+    return `at index ${current.index}, ${describeBoth(({ command, level }) => `applies ${escapeBytes(command)} at level ${level}`)}`;
+  if (!areBytesEqual(current.response, first.response))
+    return `to the command ${escapeBytes(current.command)} at index ${current.index}, ${describeBoth(({ response }) => `responds ${escapeBytes(response)}`)}`;
+  if (
+    current.stateHash === undefined ||
+    first.stateHash === undefined ||
+    current.stateHash === first.stateHash
+  )
     return undefined;
-  return `after the command ${textOf(one.command)} at index ${one.index}, ${who(one)} has another state than ${who(first)}${contrast(one, first)}`;
+  return `after the command ${escapeBytes(current.command)} at index ${current.index}, ${describeNode(current)} has another state than ${describeNode(first)}${describeStateDifference(current, first)}`;
 }
 
-/** Both states around their first difference, as the end of a sentence. */
-function contrast({ state: one }: Applied, { state: other }: Applied): string {
+/** Returns excerpts of both states around their first difference, as a suffix for the violation message. */
+function describeStateDifference({ state: one }: AppliedCommand, { state: other }: AppliedCommand): string {
   if (one === undefined || other === undefined) return '';
-  let at = 0;
-  while (at < one.length && one[at] === other[at]) at++;
-  const [from, to] = [Math.max(0, at - CONTEXT_BYTES), at + CONTEXT_BYTES];
-  const part = (state: Uint8Array) =>
-    `${from > 0 ? '…' : ''}${textOf(state.subarray(from, to))}${to < state.length ? '…' : ''}`;
-  return `: its snapshot is ${part(one)}, not ${part(other)}`;
+  let offset = 0;
+  while (offset < one.length && one[offset] === other[offset]) offset++;
+  const [from, to] = [Math.max(0, offset - CONTEXT_BYTES), offset + CONTEXT_BYTES];
+  const formatExcerpt = (state: Uint8Array) =>
+    `${from > 0 ? '…' : ''}${escapeBytes(state.subarray(from, to))}${to < state.length ? '…' : ''}`;
+  return `: its snapshot is ${formatExcerpt(one)}, not ${formatExcerpt(other)}`;
 }
 
-function textOf(bytes: Uint8Array): string {
+function escapeBytes(bytes: Uint8Array): string {
   return Buffer.from(bytes)
     .toString('latin1')
     .replace(/[^ -~]/g, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`);

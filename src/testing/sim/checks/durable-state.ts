@@ -6,23 +6,26 @@ import { INDEX_ZERO, type NodeId } from '../../../raft/model/brands.ts';
 import { type Configuration, createConfiguration } from '../../../raft/model/configuration.ts';
 import { decodeConfigurationEntry, type Entry } from '../../../raft/model/entry.ts';
 import type { OpenedStore } from '../../../raft/ports.ts';
-import type { Batch } from '../taps.ts';
+import type { PersistBatch } from '../taps.ts';
 
 export interface LogPosition {
   readonly index: number;
   readonly term: number;
 }
 
-/** What a store has called durable. Like the rules below, it shares no code with the core, whose bugs it has to show. */
+/**
+ * A model of what a node's store has reported as durable. Like the functions below, it shares no code with the Raft
+ * core, so that it can expose the core's bugs.
+ */
 export class DurableState {
   hardState: HardState;
   lastIndex: number;
-  /** In log order. */
+  /** The cluster configurations, in log order. */
   configurations: readonly LoggedConfiguration[];
-  /** The write that has begun, and is not durable yet. */
-  writing: Batch | undefined;
+  /** The batch that is being written and is not yet durable. */
+  pendingWrite: PersistBatch | undefined;
   readonly startTerm: number;
-  #runs: TermRun[];
+  #termRuns: TermRun[];
 
   constructor({ recovered, members }: OpenedStore) {
     const voters = members.map(({ id }) => ({ id, url: null, incarnation: null }));
@@ -33,48 +36,48 @@ export class DurableState {
       { index: INDEX_ZERO, configuration: createConfiguration({ voters }) },
       ...recovered.configurations,
     ];
-    this.#runs = [...recovered.termRuns];
+    this.#termRuns = [...recovered.termRuns];
   }
 
   get last(): LogPosition {
-    return this.at(this.lastIndex);
+    return this.getPosition(this.lastIndex);
   }
 
   get configuration(): LoggedConfiguration {
     return requirePresent(this.configurations.at(-1), 'a configuration');
   }
 
-  at(index: number): LogPosition {
-    return { index, term: this.#runs.findLast(({ firstIndex }) => firstIndex <= index)?.term ?? 0 };
+  getPosition(index: number): LogPosition {
+    return { index, term: this.#termRuns.findLast(({ firstIndex }) => firstIndex <= index)?.term ?? 0 };
   }
 
-  /** What a snapshot has replaced counts as there. */
+  /** Whether the log contains this entry. Entries that a snapshot has replaced count as present. */
   has({ index, term }: LogPosition): boolean {
-    return index <= this.lastIndex && [0, term].includes(this.at(index).term);
+    return index <= this.lastIndex && [0, term].includes(this.getPosition(index).term);
   }
 
-  apply({ hardState, snapshot, truncateFrom, entries }: Batch): void {
-    this.writing = undefined;
+  apply({ hardState, snapshot, truncateFrom, entries }: PersistBatch): void {
+    this.pendingWrite = undefined;
     this.hardState = hardState ?? this.hardState;
     if (snapshot !== undefined) {
       this.lastIndex = snapshot.index;
       this.configurations = [snapshot.configuration];
-      this.#runs = [{ firstIndex: snapshot.index, term: snapshot.term }];
+      this.#termRuns = [{ firstIndex: snapshot.index, term: snapshot.term }];
     }
     if (truncateFrom !== undefined) {
       this.lastIndex = truncateFrom - 1;
       this.configurations = this.configurations.filter(({ index }) => index < truncateFrom);
-      this.#runs = this.#runs.filter(({ firstIndex }) => firstIndex < truncateFrom);
+      this.#termRuns = this.#termRuns.filter(({ firstIndex }) => firstIndex < truncateFrom);
     }
     for (const { index, term } of entries) {
-      if (this.#runs.at(-1)?.term !== term) this.#runs.push({ firstIndex: index, term });
+      if (this.#termRuns.at(-1)?.term !== term) this.#termRuns.push({ firstIndex: index, term });
       this.lastIndex = index;
     }
-    this.configurations = this.configurations.concat(configurationsIn(entries));
+    this.configurations = this.configurations.concat(collectLoggedConfigurations(entries));
   }
 }
 
-export function configurationsIn(entries: readonly Entry[]): readonly LoggedConfiguration[] {
+export function collectLoggedConfigurations(entries: readonly Entry[]): readonly LoggedConfiguration[] {
   const found: LoggedConfiguration[] = [];
   for (const { index, command } of entries) {
     const configuration = decodeConfigurationEntry(command);
@@ -83,17 +86,20 @@ export function configurationsIn(entries: readonly Entry[]): readonly LoggedConf
   return found;
 }
 
-/** §5.4.1 */
-export function isBehind(one: LogPosition, other: LogPosition): boolean {
+/** Whether a log that ends at `one` is less up to date than a log that ends at `other` (§5.4.1). */
+export function isLogBehind(one: LogPosition, other: LogPosition): boolean {
   return (one.term - other.term || one.index - other.index) < 0;
 }
 
-/** §6 */
-export function areMajorities(
+/**
+ * Whether the nodes that `includes` selects are a majority of the voters and, during joint consensus, also of the old
+ * voters (§6).
+ */
+export function hasJointMajority(
   { voters, oldVoters }: Configuration,
   includes: (id: NodeId) => boolean,
 ): boolean {
   return [voters, oldVoters ?? voters].every(
-    (all) => 2 * all.filter(({ id }) => includes(id)).length > all.length,
+    (group) => 2 * group.filter(({ id }) => includes(id)).length > group.length,
   );
 }

@@ -1,108 +1,114 @@
 import type { Clock } from '../../../raft/ports.ts';
-import { type Applied, type SimNode, statusOf } from '../node.ts';
+import { type AppliedCommand, getNodeStatus, type SimNode } from '../node.ts';
 import type { Tap } from '../taps.ts';
 import { AppliedCheck } from './applied-check.ts';
-import { areMajorities, configurationsIn } from './durable-state.ts';
+import { collectLoggedConfigurations, hasJointMajority } from './durable-state.ts';
 import { LostDataCheck } from './lost-data-check.ts';
 import { NodeCheck } from './node-check.ts';
 import { RequestCheck } from './request-check.ts';
 import { StoreModel } from './store-model.ts';
-import { type Fail, TermCheck } from './term-check.ts';
+import { type ReportViolation, TermCheck } from './term-check.ts';
 
-/** All checks that run beside a simulated cluster. */
+/** All safety checks that observe a simulated cluster while it runs. */
 export class SafetyChecks {
   readonly requests: RequestCheck;
-  /** Undefined for another machine than the key-value store. */
+  /** The reference model of the key-value store. Undefined if the run uses another state machine. */
   readonly model: StoreModel | undefined;
-  readonly #fail: Fail;
+  readonly #fail: ReportViolation;
   readonly #applied = new AppliedCheck();
   readonly #terms: TermCheck;
-  readonly #nodes = new Map<SimNode, NodeCheck>();
-  readonly #losses = new Map<SimNode, LostDataCheck>();
+  readonly #nodeChecks = new Map<SimNode, NodeCheck>();
+  readonly #lostDataChecks = new Map<SimNode, LostDataCheck>();
   /** The highest index at which any node has applied a command. */
   lastApplied = 0;
-  #level = 0;
+  #highestLevel = 0;
 
-  constructor(fail: Fail, isStore: boolean) {
+  constructor(fail: ReportViolation, isKvStore: boolean) {
     this.#fail = fail;
     this.#terms = new TermCheck(fail);
     this.requests = new RequestCheck(fail);
-    this.model = isStore ? new StoreModel(fail) : undefined;
+    this.model = isKvStore ? new StoreModel(fail) : undefined;
   }
 
-  get allApplied(): readonly Applied[] {
+  get allApplied(): readonly AppliedCommand[] {
     return this.#applied.all;
   }
 
-  of(node: SimNode): NodeCheck {
-    const check = this.#nodes.get(node) ?? new NodeCheck(node, this.#terms, this.#fail);
-    this.#nodes.set(node, check);
+  getNodeCheck(node: SimNode): NodeCheck {
+    const check = this.#nodeChecks.get(node) ?? new NodeCheck(node, this.#terms, this.#fail);
+    this.#nodeChecks.set(node, check);
     return check;
   }
 
-  tapsOf(node: SimNode): readonly Tap[] {
-    return [this.of(node), this.lossOf(node)];
+  getTaps(node: SimNode): readonly Tap[] {
+    return [this.getNodeCheck(node), this.getLostDataCheck(node)];
   }
 
-  lossOf(node: SimNode): LostDataCheck {
-    const check = this.#losses.get(node) ?? new LostDataCheck(node, this.of(node), this.#fail);
-    this.#losses.set(node, check);
+  getLostDataCheck(node: SimNode): LostDataCheck {
+    const check =
+      this.#lostDataChecks.get(node) ?? new LostDataCheck(node, this.getNodeCheck(node), this.#fail);
+    this.#lostDataChecks.set(node, check);
     return check;
   }
 
-  applied(applied: Applied, clock: Clock): void {
+  onApplied(applied: AppliedCommand, clock: Clock): void {
     const broken = this.#applied.add(applied);
     if (broken !== undefined) this.#fail(broken.property, broken.detail);
     if (applied.index <= this.lastApplied) return;
     this.lastApplied = applied.index;
-    this.requests.applied(applied);
+    this.requests.onApplied(applied);
     this.model?.apply(applied, clock.nowMs());
   }
 
   /**
-   * Called when a linearizable read begins; the result is called when it is answered. In between, a leader must have reached a
-   * majority (dissertation 6.4). If the members have changed, it is not known of which configuration.
+   * Records the start of a linearizable read. Call the returned function when the read succeeds: it checks that a
+   * leader has reached a majority in between (dissertation §6.4). The check passes if the membership changed, because
+   * the relevant configuration is then unknown.
    */
-  reading(): () => void {
-    const before = [...this.#nodes].map(([{ id }, check]) => ({
+  beginRead(): () => void {
+    const before = [...this.#nodeChecks].map(([{ id }, check]) => ({
       id,
       check,
-      heard: check.heard,
+      heard: check.leaderRequestCount,
       index: check.durable?.configuration.index,
     }));
     return () => {
       const wasReached = (id: string) =>
-        before.some((node) => node.id === id && node.check.heard > node.heard);
-      const isExplained = before.some(({ id: leader, check: { durable }, index }) => {
+        before.some((node) => node.id === id && node.check.leaderRequestCount > node.heard);
+      const hasConfirmedLeader = before.some(({ id: leader, check: { durable }, index }) => {
         if (durable === undefined) return false;
         const { configuration } = durable.configuration;
         const isChanging =
           durable.configuration.index !== index ||
-          configurationsIn(durable.writing?.entries ?? []).length > 0;
-        // A leader leaves a joint configuration before it writes the next one.
+          collectLoggedConfigurations(durable.pendingWrite?.entries ?? []).length > 0;
+        // Ignore the old voters: a leader leaves a joint configuration before it writes the next one.
         return (
           isChanging ||
-          areMajorities({ ...configuration, oldVoters: null }, (id) => id === leader || wasReached(id))
+          hasJointMajority({ ...configuration, oldVoters: null }, (id) => id === leader || wasReached(id))
         );
       });
-      if (!isExplained)
+      if (!hasConfirmedLeader)
         this.#fail('reads', 'a read is answered although no leader has reached a majority since it began');
     };
   }
 
-  /** Called now and then. `steady` are the members that are neither joining nor leaving. */
-  look(nodes: readonly SimNode[], steady: readonly SimNode[]): void {
+  /**
+   * Checks the status of all nodes. Call it periodically. `stableMembers` are the members that are neither joining
+   * nor leaving.
+   */
+  checkNodes(nodes: readonly SimNode[], stableMembers: readonly SimNode[]): void {
     for (const node of nodes) {
       const { failure, id } = node;
       if (failure?.code === 'unexpected' || failure?.code === 'machine-error')
         this.#fail('assertions', `node${id}: ${failure.message}`);
-      const status = node.pausedWork === undefined ? statusOf(node) : undefined;
+      const status = node.pausedWork === undefined ? getNodeStatus(node) : undefined;
       if (status === undefined) continue;
-      this.of(node).look(status);
-      this.lossOf(node).look(status);
+      this.getNodeCheck(node).checkStatus(status);
+      this.getLostDataCheck(node).checkStatus(status);
       const { level = 0 } = status;
-      const tooOld = level > this.#level ? steady.find(({ levelMax }) => levelMax < level) : undefined;
-      this.#level = Math.max(this.#level, level);
+      const tooOld =
+        level > this.#highestLevel ? stableMembers.find(({ levelMax }) => levelMax < level) : undefined;
+      this.#highestLevel = Math.max(this.#highestLevel, level);
       if (tooOld !== undefined)
         this.#fail('upgrades', `level ${level} was reached before node${tooOld.id} was upgraded`);
     }

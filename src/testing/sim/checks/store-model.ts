@@ -1,9 +1,9 @@
 import { decodeUtf8 } from '../../../lib/bytes.ts';
 import type { KvCommand, TxnCommand } from '../../../raft/kv/protocol.ts';
 import type { Condition } from '../../../raft/model/transaction.ts';
-import { levelOfCommand } from '../faults/releases.ts';
-import type { Applied } from '../node.ts';
-import type { Fail } from './term-check.ts';
+import { getSimCommandLevel } from '../faults/releases.ts';
+import type { AppliedCommand } from '../node.ts';
+import type { ReportViolation } from './term-check.ts';
 
 export interface ModelChange {
   readonly index: number;
@@ -12,55 +12,59 @@ export interface ModelChange {
 }
 
 /**
- * The key-value store once more, as simply as possible. If all nodes have the same bug, they agree with each other, but not with
- * this.
+ * A minimal reference implementation of the key-value store. It catches bugs that all nodes share, which comparing
+ * the nodes with each other cannot.
  */
 export class StoreModel {
-  /** In log order: what watches must report. */
+  /** All changes to keys, in log order. Watches must report exactly these. */
   readonly changes: ModelChange[] = [];
-  readonly #fail: Fail;
+  readonly #fail: ReportViolation;
   readonly #items = new Map<string, { readonly value: string; readonly lease: number | undefined }>();
-  /** By id, the time before which a lease must not expire. */
-  readonly #leases = new Map<number, number>();
-  /** By id, when a lease has expired. */
-  readonly #expiredMs = new Map<number, number>();
-  /** The leases that claim the one lock of the workload. The first holds it. */
-  #queue: number[] = [];
-  #token = 0;
+  /** For each lease id, the time before which the lease must not expire. */
+  readonly #leaseValidUntilMs = new Map<number, number>();
+  /** For each id of an expired lease, the time when it expired. */
+  readonly #leaseExpiredAtMs = new Map<number, number>();
+  /** The leases that are queued for the workload's single lock. The first one holds the lock. */
+  #lockQueue: number[] = [];
+  #fencingToken = 0;
 
-  constructor(fail: Fail) {
+  constructor(fail: ReportViolation) {
     this.#fail = fail;
   }
 
-  /** Call it once for each index, in their order. */
-  apply({ index, command: bytes, response, level }: Applied, nowMs: number): void {
-    const answer = JSON.parse(decodeUtf8(response));
-    if (level < levelOfCommand(bytes)) return;
-    if (answer.error?.code === 'bad-command')
+  /** Applies a command to the model and checks the node's response. Call it once for each index, in order. */
+  apply({ index, command: bytes, response, level }: AppliedCommand, nowMs: number): void {
+    const result = JSON.parse(decodeUtf8(response));
+    if (level < getSimCommandLevel(bytes)) return;
+    if (result.error?.code === 'bad-command')
       return this.#fail('store', `at index ${index}, ${decodeUtf8(bytes)} is refused`);
     const expected = this.#execute(index, parseCommand(decodeUtf8(bytes)), nowMs);
-    const found = answer.swapped ?? answer.applied ?? answer.found ?? answer.taken === undefined;
-    if (expected !== found)
+    const actual = result.swapped ?? result.applied ?? result.found ?? result.taken === undefined;
+    if (expected !== actual)
       this.#fail(
         'store',
         `at index ${index}, ${decodeUtf8(bytes)} gets the wrong response ${decodeUtf8(response)}`,
       );
   }
 
-  /** A client has been told that a lease lasts until then. */
-  renewed(lease: number, untilMs: number): void {
-    this.#leases.set(lease, untilMs);
+  /** Records that a client was told that its lease lasts until `untilMs`. */
+  recordRenewal(lease: number, untilMs: number): void {
+    this.#leaseValidUntilMs.set(lease, untilMs);
     this.#checkExpiry(lease);
   }
 
   #checkExpiry(lease: number): void {
-    if ((this.#expiredMs.get(lease) ?? Number.POSITIVE_INFINITY) < (this.#leases.get(lease) ?? 0))
+    if (
+      (this.#leaseExpiredAtMs.get(lease) ?? Number.POSITIVE_INFINITY) <
+      (this.#leaseValidUntilMs.get(lease) ?? 0)
+    )
       this.#fail('locks', `lease ${lease} expires early`);
   }
 
-  /** Returns whether the command had its effect. */
+  /** Executes a command on the model, and returns whether it took effect. */
   #execute(index: number, command: KvCommand, nowMs: number): boolean {
-    if ('ttlMs' in command && command.ttlMs !== undefined) this.#leases.set(index, nowMs + command.ttlMs);
+    if ('ttlMs' in command && command.ttlMs !== undefined)
+      this.#leaseValidUntilMs.set(index, nowMs + command.ttlMs);
     switch (command.op) {
       case 'put':
         return this.#set(index, command.key, command.value);
@@ -72,38 +76,38 @@ export class StoreModel {
           this.#set(index, command.key, command.value)
         );
       case 'txn':
-        return this.#transact(index, command);
+        return this.#applyTransaction(index, command);
       case 'lock':
-        if (this.#queue.push(index) === 1) this.#token = index;
-        return this.#token === index;
+        if (this.#lockQueue.push(index) === 1) this.#fencingToken = index;
+        return this.#fencingToken === index;
       case 'expire':
-        this.#expiredMs.set(command.lease, nowMs);
+        this.#leaseExpiredAtMs.set(command.lease, nowMs);
         this.#checkExpiry(command.lease);
-        return this.#end(index, command.lease);
+        return this.#removeLease(index, command.lease);
       default:
-        return command.op === 'release' && this.#end(index, command.lease);
+        return command.op === 'release' && this.#removeLease(index, command.lease);
     }
   }
 
-  #transact(index: number, { conditions = [], changes, ttlMs }: TxnCommand): boolean {
-    if (!conditions.every((condition) => this.#holds(condition))) return false;
+  #applyTransaction(index: number, { conditions = [], changes, ttlMs }: TxnCommand): boolean {
+    if (!conditions.every((condition) => this.#isConditionMet(condition))) return false;
     for (const change of changes)
       this.#set(index, change.key, change.op === 'put' ? change.value : null, ttlMs && index);
     return true;
   }
 
-  #holds(condition: Condition): boolean {
-    if ('lock' in condition) return this.#queue.length > 0 && condition.token === this.#token;
+  #isConditionMet(condition: Condition): boolean {
+    if ('lock' in condition) return this.#lockQueue.length > 0 && condition.token === this.#fencingToken;
     return this.#items.get(condition.key)?.value === ('value' in condition ? condition.value : undefined);
   }
 
-  #end(index: number, id: number): boolean {
+  #removeLease(index: number, id: number): boolean {
     const keys = [...this.#items].filter(([, { lease }]) => lease === id).map(([key]) => key);
     for (const key of keys.sort()) this.#set(index, key, null);
-    const place = this.#queue.indexOf(id);
-    this.#queue = this.#queue.filter((each) => each !== id);
-    if (place === 0) this.#token = index;
-    return keys.length > 0 || place !== -1;
+    const position = this.#lockQueue.indexOf(id);
+    this.#lockQueue = this.#lockQueue.filter((each) => each !== id);
+    if (position === 0) this.#fencingToken = index;
+    return keys.length > 0 || position !== -1;
   }
 
   #set(index: number, key: string, value: string | null, lease?: number): boolean {
@@ -114,7 +118,7 @@ export class StoreModel {
   }
 }
 
-/** Clients send JSON, or `put KEY VALUE` as text. */
+/** Parses a client's command, which is JSON or the text form `put KEY VALUE`. */
 function parseCommand(text: string): KvCommand {
   const [, key, value] = /^put (\S+) (.*)$/s.exec(text) ?? [];
   if (key !== undefined && value !== undefined) return { op: 'put', key, value };

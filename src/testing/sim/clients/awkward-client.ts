@@ -4,87 +4,98 @@ import { nextChance, nextInteger } from '../../../lib/prng.ts';
 import type { Server } from '../../../raft/server.ts';
 import type { StoreModel } from '../checks/store-model.ts';
 import type { SimNode } from '../node.ts';
-import { askNode, fateAfter } from '../world/connection.ts';
-import type { ClientParts } from './workload.ts';
+import { classifyFailure, sendToNode } from '../world/connection.ts';
+import type { SimClientOptions } from './workload.ts';
 
-/** A leader notices a lease that has run out within this time, and commits its end. In simulated milliseconds. */
-const EXPIRY_MS = 80;
+/** The simulated time within which a leader notices an expired lease and commits the expiry. */
+const EXPIRY_DELAY_MS = 80;
 
-export interface AwkwardClientParts extends Omit<ClientParts, 'history'> {
-  /** Undefined for another machine than the key-value store. */
-  readonly model: Pick<StoreModel, 'renewed'> | undefined;
-  /** An error that no fault explains. */
-  readonly unexpected: (error: unknown) => void;
+export interface EdgeCaseClientOptions extends Omit<SimClientOptions, 'history'> {
+  /** The reference model of the key-value store. Undefined if the run uses another state machine. */
+  readonly model: Pick<StoreModel, 'recordRenewal'> | undefined;
+  /** Called with any error that no injected fault explains. */
+  readonly onUnexpectedError: (error: unknown) => void;
 }
 
-/** Sends what the other clients never do, because they wait for each response and renew their leases in time. */
-export class AwkwardClient {
-  readonly #parts: AwkwardClientParts;
-  #commands = 0;
+/**
+ * A simulated client for the cases that the regular clients never produce, because they wait for each response and
+ * renew their leases on time.
+ */
+export class EdgeCaseClient {
+  readonly #options: EdgeCaseClientOptions;
+  #commandCount = 0;
 
-  constructor(parts: AwkwardClientParts) {
-    this.#parts = parts;
+  constructor(options: EdgeCaseClientOptions) {
+    this.#options = options;
   }
 
   get hasStore(): boolean {
-    return this.#parts.model !== undefined;
+    return this.#options.model !== undefined;
   }
 
-  /** Sends many commands at once. */
+  /** Sends `count` commands without waiting for responses. */
   flood(node: SimNode, count: number): void {
-    const { command, prng } = this.#parts;
+    const { command, prng } = this.#options;
     for (let i = 0; i < count; i++)
-      this.#send(node, command?.(prng) ?? this.#unique((value) => ({ op: 'put', key: 'flood', value })));
+      this.#send(
+        node,
+        command?.(prng) ?? this.#buildUniqueCommand((value) => ({ op: 'put', key: 'flood', value })),
+      );
   }
 
-  /** Sends a command with zeros like those of a torn write, perhaps with one set bit among them. Only text can have raw zeros. */
+  /**
+   * Sends a command with a run of zeros that resembles a torn write, sometimes with a single set bit. It uses the
+   * text syntax, because JSON cannot contain raw zeros.
+   */
   sendZeros(node: SimNode): void {
-    const { prng, checks } = this.#parts;
+    const { prng, checks } = this.#options;
     const zeros = new Uint8Array(nextInteger(prng, 20, 1_800));
     if (nextChance(prng, 0.3)) zeros[nextInteger(prng, 0, zeros.length - 1)] = 1;
-    const end = nextChance(prng, 0.5) ? 'end' : '';
-    const command = concatBytes([encodeUtf8(`put zeros ${++this.#commands}`), zeros, encodeUtf8(end)]);
-    checks.requests.unique(command);
+    const suffix = nextChance(prng, 0.5) ? 'end' : '';
+    const command = concatBytes([encodeUtf8(`put zeros ${++this.#commandCount}`), zeros, encodeUtf8(suffix)]);
+    checks.requests.trackUnique(command);
     this.#send(node, command);
   }
 
-  /** Takes a lease, and renews it just as it runs out. The renewal may fail, but if it succeeds, it must hold. */
+  /**
+   * Creates a lease and renews it just as it expires. The renewal may fail, but if it succeeds, the lease must last.
+   */
   renewLate(node: SimNode): void {
-    this.#renewLate(node).catch(fateAfter).catch(this.#parts.unexpected);
+    this.#renewLate(node).catch(classifyFailure).catch(this.#options.onUnexpectedError);
   }
 
   async #renewLate(node: SimNode): Promise<void> {
-    const { cluster, prng, model } = this.#parts;
+    const { cluster, prng, model } = this.#options;
     const ttlMs = LEASE_TTL_MS_MIN;
-    const command = this.#unique((value) => ({
+    const command = this.#buildUniqueCommand((value) => ({
       op: 'txn',
       changes: [{ op: 'put', key: `brief/${value}`, value }],
       ttlMs,
     }));
-    const { index: lease } = await this.#ask(node, (server) => server.command(command));
-    await cluster.clock.sleep(ttlMs + nextInteger(prng, -EXPIRY_MS / 2, EXPIRY_MS));
+    const { index: lease } = await this.#request(node, (server) => server.command(command));
+    await cluster.clock.sleep(ttlMs + nextInteger(prng, -EXPIRY_DELAY_MS / 2, EXPIRY_DELAY_MS));
     const sentMs = cluster.clock.nowMs();
     const query = encodeUtf8(JSON.stringify({ op: 'renew', leases: [lease] }));
     const { ended } = JSON.parse(
-      decodeUtf8(await this.#ask(node, (server) => server.query(query, 'linearizable'))),
+      decodeUtf8(await this.#request(node, (server) => server.query(query, 'linearizable'))),
     );
-    if (ended?.length === 0) model?.renewed(lease, sentMs + ttlMs);
+    if (ended?.length === 0) model?.recordRenewal(lease, sentMs + ttlMs);
   }
 
   #send(node: SimNode, command: Uint8Array): void {
-    const { checks, unexpected } = this.#parts;
-    this.#ask(node, async (server) => checks.requests.answered(command, await server.command(command)))
-      .catch((error: unknown) => fateAfter(error) === 'not-done' && checks.requests.notDone(command))
-      .catch(unexpected);
+    const { checks, onUnexpectedError } = this.#options;
+    this.#request(node, async (server) => checks.requests.onResponse(command, await server.command(command)))
+      .catch((error: unknown) => classifyFailure(error) === 'not-done' && checks.requests.onRejected(command))
+      .catch(onUnexpectedError);
   }
 
-  #unique(fieldsWith: (value: string) => object): Uint8Array {
-    const command = encodeUtf8(JSON.stringify(fieldsWith(`awkward.${++this.#commands}`)));
-    this.#parts.checks.requests.unique(command);
+  #buildUniqueCommand(buildFields: (value: string) => object): Uint8Array {
+    const command = encodeUtf8(JSON.stringify(buildFields(`awkward.${++this.#commandCount}`)));
+    this.#options.checks.requests.trackUnique(command);
     return command;
   }
 
-  #ask<T>(node: SimNode, request: (server: Server) => Promise<T>): Promise<T> {
-    return askNode(this.#parts.cluster, node, this.#parts.load.timeoutMs, request);
+  #request<T>(node: SimNode, request: (server: Server) => Promise<T>): Promise<T> {
+    return sendToNode(this.#options.cluster, node, this.#options.load.timeoutMs, request);
   }
 }

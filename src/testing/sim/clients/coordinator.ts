@@ -6,35 +6,38 @@ import type { Server } from '../../../raft/server.ts';
 import type { CommandResult } from '../../../raft/service.ts';
 import type { SimCluster } from '../cluster.ts';
 import type { SimNode } from '../node.ts';
-import { askNode } from '../world/connection.ts';
+import { sendToNode } from '../world/connection.ts';
 
-/** In simulated milliseconds. */
+/** The request timeout, in simulated time. */
 const TIMEOUT_MS = 1_000;
 
-/** The leases and locks of the real client, on a simulated cluster. Each request goes once to the node that `choose` returns. */
+/**
+ * Runs the production client's lease and lock code against a simulated cluster. Each request is sent once, to the
+ * node that `chooseNode` returns.
+ */
 export class SimCoordinator extends Coordinator {
   readonly #cluster: SimCluster;
-  readonly #choose: () => SimNode | undefined;
+  readonly #chooseNode: () => SimNode | undefined;
 
-  constructor(cluster: SimCluster, choose: () => SimNode | undefined = () => cluster.leader()) {
+  constructor(cluster: SimCluster, chooseNode: () => SimNode | undefined = () => cluster.findLeader()) {
     super(cluster.clock, 'simulated');
     this.#cluster = cluster;
-    this.#choose = choose;
+    this.#chooseNode = chooseNode;
   }
 
   command(command: Uint8Array): Promise<CommandResult> {
-    return this.#ask((server) => server.command(command), TIMEOUT_MS);
+    return this.#send((server) => server.command(command), TIMEOUT_MS);
   }
 
   query(query: Uint8Array, { delayMs = 0 }: KvCallOptions = {}): Promise<Uint8Array> {
-    return this.#ask((server) => server.query(query, 'linearizable'), TIMEOUT_MS + delayMs);
+    return this.#send((server) => server.query(query, 'linearizable'), TIMEOUT_MS + delayMs);
   }
 
   protected async createUpgradeNeededError(): Promise<RaftError> {
     return createNotUpgradedError(['the leader']);
   }
 
-  #ask<T>(request: (server: Server) => Promise<T>, timeoutMs: number): Promise<T> {
-    return askNode(this.#cluster, this.#choose(), timeoutMs, request);
+  #send<T>(request: (server: Server) => Promise<T>, timeoutMs: number): Promise<T> {
+    return sendToNode(this.#cluster, this.#chooseNode(), timeoutMs, request);
   }
 }

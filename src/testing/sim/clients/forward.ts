@@ -15,62 +15,65 @@ import type { Clock, Forwarder } from '../../../raft/ports.ts';
 import type { Server } from '../../../raft/server.ts';
 import type { SendPacket } from '../world/streams.ts';
 
-export interface ForwardParts {
+export interface SimForwardOptions {
   readonly clusterId: string;
-  /** The address and the clock of the node that forwards. */
+  /** The address of the forwarding node. `clock` is that node's clock. */
   readonly from: string;
   readonly clock: Clock;
-  readonly carry: SendPacket;
+  readonly sendPacket: SendPacket;
   findMemberUrl(id: NodeId): string | undefined;
-  serverAt(url: string): Server | undefined;
+  findServer(url: string): Server | undefined;
 }
 
-const NEVER = new AbortController().signal;
+const NEVER_ABORTED = new AbortController().signal;
 
-const routesOf = new WeakMap<Server, readonly AnyRoute[]>();
+const routesByServer = new WeakMap<Server, readonly AnyRoute[]>();
 
-/** The production code that forwards requests, and the routes that take them. Only the bytes of HTTP are left out. */
-export function simulatedForward(parts: ForwardParts): Forwarder {
+/**
+ * Creates the `Forwarder` that passes client requests to the leader. It runs the production forwarding code and routes;
+ * only the HTTP encoding is skipped.
+ */
+export function createSimulatedForward(options: SimForwardOptions): Forwarder {
   return new HttpForward({
-    ...parts,
+    ...options,
     credentials: undefined,
-    exchange: (url, request) => exchange(parts, url, request),
+    exchange: (url, request) => simulateExchange(options, url, request),
   });
 }
 
-function exchange(
-  { clusterId, from, clock, carry, serverAt }: ForwardParts,
+function simulateExchange(
+  { clusterId, from, clock, sendPacket, findServer }: SimForwardOptions,
   to: string,
   request: ExchangeRequest,
 ): Promise<ExchangeResult> {
   return new Promise((resolve) => {
-    const end = (result: ExchangeResult): void => {
+    const settle = (result: ExchangeResult): void => {
       cancelTimer();
       request.signal?.removeEventListener('abort', giveUp);
       resolve(result);
     };
-    const giveUp = () => end({ type: 'failed', sent: true, cause: 'time', reason: 'no response' });
+    const giveUp = () => settle({ type: 'failed', sent: true, cause: 'time', reason: 'no response' });
     const cancelTimer = clock.after(request.timeoutMs, giveUp);
     request.signal?.addEventListener('abort', giveUp);
-    carry(from, to, request.body?.length ?? 0, async () => {
-      const server = serverAt(to);
+    sendPacket(from, to, request.body?.length ?? 0, async () => {
+      const server = findServer(to);
       const result: ExchangeResult = server?.isRunning
         ? await serve(server, clusterId, request)
         : { type: 'failed', sent: false, cause: 'connection', reason: 'connection refused' };
-      if (serverAt(to) === server) carry(to, from, 0, () => end(result));
+      if (findServer(to) === server) sendPacket(to, from, 0, () => settle(result));
     });
   });
 }
 
 async function serve(service: Server, clusterId: string, request: ExchangeRequest): Promise<ExchangeResult> {
   const node = { clusterId, incarnation: '', version: '', pid: 0, machine: 'simulated' };
-  const routes = routesOf.get(service) ?? createClientRoutes({ service, node });
-  routesOf.set(service, routes);
+  const routes = routesByServer.get(service) ?? createClientRoutes({ service, node });
+  routesByServer.set(service, routes);
   const route = requirePresent(
     routes.find(({ path }) => path === request.path),
     request.path,
   );
-  const response = await handle(route, request).catch((error: unknown) =>
+  const response = await callRoute(route, request).catch((error: unknown) =>
     buildErrorResponse(toRaftError(error)),
   );
   const { status } = response;
@@ -81,7 +84,7 @@ async function serve(service: Server, clusterId: string, request: ExchangeReques
   return { type: 'answered', status, headers: {}, body: concatBytes(chunks) };
 }
 
-async function handle(
+async function callRoute(
   route: AnyRoute,
   { headers, body = EMPTY_BYTES }: ExchangeRequest,
 ): Promise<RouteResponse | RouteStream> {
@@ -97,5 +100,5 @@ async function handle(
   const chunks = (async function* () {
     yield body;
   })();
-  return route.handleStream({ headers, caller: undefined, signal: NEVER, chunks });
+  return route.handleStream({ headers, caller: undefined, signal: NEVER_ABORTED, chunks });
 }

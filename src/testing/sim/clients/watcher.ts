@@ -4,58 +4,63 @@ import { nextInteger, type Prng, pickRandom } from '../../../lib/prng.ts';
 import { logIndex } from '../../../raft/model/brands.ts';
 import type { WatchNews } from '../../../raft/service.ts';
 import type { ModelChange, StoreModel } from '../checks/store-model.ts';
-import type { Fail } from '../checks/term-check.ts';
+import type { ReportViolation } from '../checks/term-check.ts';
 import type { SimCluster } from '../cluster.ts';
-import { askNode, fateAfter } from '../world/connection.ts';
+import { classifyFailure, sendToNode } from '../world/connection.ts';
 
-export interface WatcherParts {
+export interface SimWatcherOptions {
   readonly cluster: SimCluster;
   readonly model: Pick<StoreModel, 'changes'>;
   readonly prng: Prng;
-  readonly fail: Fail;
+  readonly fail: ReportViolation;
 }
 
-/** Watches keys on one node after the other. It must get each change once and in order, or `compacted`. */
+/**
+ * A simulated client that watches keys, moving from node to node. It must receive each change exactly once and in
+ * order, or else the error `compacted`.
+ */
 export class SimWatcher {
-  readonly #parts: WatcherParts;
+  readonly #options: SimWatcherOptions;
   readonly #prefix: string;
-  /** It has seen everything up to here. Undefined if it begins with the present. */
-  #index: number | undefined = 0;
+  /**
+   * The index up to which the watcher has seen all changes. Undefined if the next watch starts at the current index.
+   */
+  #seenThrough: number | undefined = 0;
 
-  constructor(parts: WatcherParts) {
-    this.#parts = parts;
-    this.#prefix = pickRandom(parts.prng, ['', '', 'key/', 'brief/']);
+  constructor(options: SimWatcherOptions) {
+    this.#options = options;
+    this.#prefix = pickRandom(options.prng, ['', '', 'key/', 'brief/']);
   }
 
   async run(stop: AbortSignal): Promise<void> {
-    const { cluster, prng } = this.#parts;
+    const { cluster, prng } = this.#options;
     while (!stop.aborted) {
-      await this.#follow(stop).catch((error: unknown) => {
-        if (toRaftError(error).code === 'compacted') this.#index = undefined;
-        else fateAfter(error);
+      await this.#watchRandomNode(stop).catch((error: unknown) => {
+        if (toRaftError(error).code === 'compacted') this.#seenThrough = undefined;
+        else classifyFailure(error);
       });
       await cluster.clock.sleep(nextInteger(prng, 1, 200));
     }
   }
 
-  async #follow(stop: AbortSignal): Promise<void> {
-    const { cluster, prng, model, fail } = this.#parts;
+  async #watchRandomNode(stop: AbortSignal): Promise<void> {
+    const { cluster, prng, model, fail } = this.#options;
     const node = pickRandom(prng, cluster.nodes);
-    const before = model.changes.at(-1)?.index ?? 0;
-    const from = this.#index === undefined ? {} : { from: logIndex(this.#index + 1) };
+    const lastIndexAtStart = model.changes.at(-1)?.index ?? 0;
+    const from = this.#seenThrough === undefined ? {} : { from: logIndex(this.#seenThrough + 1) };
     const selector = { type: 'prefix', prefix: this.#prefix } as const;
-    const watch = await askNode(cluster, node, WATCH_SILENCE_MS, (server) =>
+    const watch = await sendToNode(cluster, node, WATCH_SILENCE_MS, (server) =>
       server.watch(selector, { ...from, together: true }),
     );
     try {
       for (let pages = nextInteger(prng, 1, 15); pages > 0 && !stop.aborted; pages--) {
-        const news = await askNode(cluster, node, WATCH_SILENCE_MS, () => watch.next());
-        if (news === undefined) return;
-        const [first] = news.changes;
-        if (this.#index === undefined && first !== undefined && first.index <= before)
+        const update = await sendToNode(cluster, node, WATCH_SILENCE_MS, () => watch.next());
+        if (update === undefined) return;
+        const [first] = update.changes;
+        if (this.#seenThrough === undefined && first !== undefined && first.index <= lastIndexAtStart)
           fail('watches', `a new watch reports the old entry ${first.index}`);
-        this.#index ??= first && first.index - 1;
-        this.#compare(news);
+        this.#seenThrough ??= first && first.index - 1;
+        this.#compareWithModel(update);
         await cluster.clock.sleep(nextInteger(prng, 0, 300));
       }
     } finally {
@@ -63,20 +68,20 @@ export class SimWatcher {
     }
   }
 
-  #compare({ changes, index }: WatchNews): void {
-    const after = this.#index;
+  #compareWithModel({ changes, index }: WatchNews): void {
+    const after = this.#seenThrough;
     if (after === undefined) return;
-    const all = this.#parts.model.changes;
+    const all = this.#options.model.changes;
     const expected = all
       .slice(all.findLastIndex((change) => change.index <= after) + 1)
       .filter((change) => change.index <= index && change.key.startsWith(this.#prefix));
-    const words = (list: readonly ModelChange[]) =>
+    const formatChanges = (list: readonly ModelChange[]) =>
       list.map((each) => `${each.index} ${each.key}=${each.value}`).join(', ');
-    if (words(changes) !== words(expected))
-      this.#parts.fail(
+    if (formatChanges(changes) !== formatChanges(expected))
+      this.#options.fail(
         'watches',
-        `after index ${after}, a watch reports [${words(changes)}], not [${words(expected)}]`,
+        `after index ${after}, a watch reports [${formatChanges(changes)}], not [${formatChanges(expected)}]`,
       );
-    this.#index = Math.max(after, index);
+    this.#seenThrough = Math.max(after, index);
   }
 }

@@ -9,138 +9,144 @@ import type { SafetyChecks } from '../checks/safety.ts';
 import type { SimCluster } from '../cluster.ts';
 import { NEXT_RELEASE, OLD_RELEASE } from '../faults/releases.ts';
 import type { SimNode } from '../node.ts';
-import type { Load } from '../variety.ts';
-import { askNode, fateAfter, nodeChooser } from '../world/connection.ts';
+import type { ClientLoad } from '../variety.ts';
+import { classifyFailure, createNodeChooser, sendToNode } from '../world/connection.ts';
 
-/** In a session, a client sends a command at most this often. */
-const TRIES_MAX = 10;
+/** The maximum number of times that a client with a session sends one command. */
+const ATTEMPTS_MAX = 10;
 
-export interface ClientParts {
+export interface SimClientOptions {
   readonly cluster: SimCluster;
-  readonly load: Load;
+  readonly load: ClientLoad;
   readonly history: History;
-  readonly checks: Pick<SafetyChecks, 'requests' | 'reading'>;
+  readonly checks: Pick<SafetyChecks, 'requests' | 'beginRead'>;
   readonly prng: Prng;
-  /** For another machine than the key-value store: makes its commands. */
+  /** Generates commands for a user's state machine. Undefined for the key-value store. */
   readonly command?: ((prng: Prng) => Uint8Array) | undefined;
 }
 
-interface Sent {
+interface SentCommand {
   readonly command: Uint8Array;
   readonly place: SessionPlace | undefined;
 }
 
-type Fate = CommandResult | 'not-done' | 'unknown';
+type SendResult = CommandResult | 'not-done' | 'unknown';
 
-/** A client that sends one request after the other to any node, and notes what it sees. */
+/** A simulated client that sends requests, one at a time, to arbitrary nodes, and records them in the history. */
 export class SimClient {
-  readonly #number: number;
-  readonly #parts: ClientParts;
-  readonly #choose: () => SimNode | undefined;
-  readonly #seen = new Map<string, string | null>();
-  /** Some of its earlier commands. The network may deliver them once more, much later. */
-  readonly #earlier: Sent[] = [];
+  readonly #clientNumber: number;
+  readonly #options: SimClientOptions;
+  readonly #chooseNode: () => SimNode | undefined;
+  readonly #lastReadValues = new Map<string, string | null>();
+  /** Acknowledged commands that the client may resend, to simulate a duplicate that the network delivers much later. */
+  readonly #earlierCommands: SentCommand[] = [];
   #sequence = 0;
-  #values = 0;
+  #valueCount = 0;
   answered = 0;
-  /** When it sent the last command that was acknowledged. */
-  writtenMs = -1;
+  /** The time when the client sent its last acknowledged command; -1 if there is none. */
+  lastWriteSentMs = -1;
 
-  constructor(number: number, parts: ClientParts) {
-    this.#number = number;
-    this.#parts = parts;
-    this.#choose = nodeChooser(parts.cluster, parts.prng);
+  constructor(clientNumber: number, options: SimClientOptions) {
+    this.#clientNumber = clientNumber;
+    this.#options = options;
+    this.#chooseNode = createNodeChooser(options.cluster, options.prng);
   }
 
   async run(stop: AbortSignal): Promise<void> {
-    const { command, prng, load } = this.#parts;
+    const { command, prng, load } = this.#options;
     while (!stop.aborted) {
-      await (command === undefined ? this.#once() : this.#send(command(prng)));
+      await (command === undefined ? this.#sendRandomRequest() : this.#send(command(prng)));
       await this.#pause(load.pauseMsMax);
     }
   }
 
-  /** Reads every key, until each read is answered. */
-  async readAll(): Promise<void> {
-    for (let key = 0; key < this.#parts.load.keys; key++)
+  /** Reads every key, retrying each read until it succeeds. */
+  async readAllKeys(): Promise<void> {
+    for (let key = 0; key < this.#options.load.keys; key++)
       while (!(await this.#read(`key/${key}`))) await this.#pause(100);
   }
 
-  async #once(): Promise<unknown> {
-    const { prng, load } = this.#parts;
+  async #sendRandomRequest(): Promise<unknown> {
+    const { prng, load } = this.#options;
     const key = `key/${nextInteger(prng, 0, load.keys - 1)}`;
     const choice = nextInteger(prng, 0, 19);
     if (choice < 7) return await this.#read(key);
-    if (choice < 12) return await this.#write(key, { type: 'put', value: this.#value() });
+    if (choice < 12) return await this.#write(key, { type: 'put', value: this.#generateValue() });
     if (choice < 15)
       return await this.#write(key, {
         type: 'cas',
-        expect: this.#seen.get(key) ?? null,
-        value: this.#value(),
+        expect: this.#lastReadValues.get(key) ?? null,
+        value: this.#generateValue(),
       });
     if (choice < 17) return await this.#write(key, { type: 'delete' });
-    if (choice < 18) return await this.#series();
-    if (choice < 19) return await this.#repeatEarlier();
+    if (choice < 18) return await this.#sendSeries();
+    if (choice < 19) return await this.#resendEarlierCommand();
     const changes = ['a', 'b']
       .slice(nextInteger(prng, 0, 1))
-      .map((name) => ({ op: 'put', key: `brief/${name}`, value: this.#value() }));
+      .map((name) => ({ op: 'put', key: `brief/${name}`, value: this.#generateValue() }));
     return await this.#send(
       this.#encode({ op: 'txn', changes, ttlMs: nextInteger(prng, 0, 2) === 0 ? undefined : load.lockTtlMs }),
     );
   }
 
   async #read(key: string): Promise<boolean> {
-    const answer = this.#parts.history.recordCall(this.#number, key, { type: 'get' });
-    const checkRead = this.#parts.checks.reading();
+    const recordOutcome = this.#options.history.recordCall(this.#clientNumber, key, { type: 'get' });
+    const checkRead = this.#options.checks.beginRead();
     const query = encodeUtf8(JSON.stringify({ op: 'get', key }));
-    const response = await this.#ask((server) => server.query(query, 'linearizable')).catch(fateAfter);
+    const response = await this.#request((server) => server.query(query, 'linearizable')).catch(
+      classifyFailure,
+    );
     if (typeof response === 'string') return false;
     checkRead();
     const { value = null } = JSON.parse(decodeUtf8(response));
-    answer({ type: 'read', value });
-    this.#seen.set(key, value);
+    recordOutcome({ type: 'read', value });
+    this.#lastReadValues.set(key, value);
     this.answered++;
     return true;
   }
 
   async #write(key: string, action: Exclude<Action, { type: 'get' }>): Promise<void> {
-    const { cluster, history } = this.#parts;
+    const { cluster, history } = this.#options;
     const { type, ...fields } = action;
-    // `set` is the `put` of the next release. Clients try it as soon as a node runs that.
+    // `set` is the next release's synonym for `put`. Clients try it as soon as any node runs that release.
     const triesSet =
       type === 'put' &&
-      this.#values % 2 === 0 &&
-      cluster.nodes.some(({ program }) => program === NEXT_RELEASE);
-    const answer = history.recordCall(this.#number, key, action);
-    answer(outcomeOf(await this.#send(this.#encode({ op: triesSet ? 'set' : type, key, ...fields }))));
+      this.#valueCount % 2 === 0 &&
+      cluster.nodes.some(({ release }) => release === NEXT_RELEASE);
+    const recordOutcome = history.recordCall(this.#clientNumber, key, action);
+    recordOutcome(toOutcome(await this.#send(this.#encode({ op: triesSet ? 'set' : type, key, ...fields }))));
   }
 
-  /** Half of the clients have a session, in which they can repeat a command. */
-  async #send(command: Uint8Array): Promise<Fate> {
-    const { cluster, checks } = this.#parts;
-    const sent = { command, place: this.#nextPlace() };
+  /** Sends a command. Half of the clients have a session, which lets them retry safely. */
+  async #send(command: Uint8Array): Promise<SendResult> {
+    const { cluster, checks } = this.#options;
+    const sent = { command, place: this.#takeSessionPlace() };
     const sentMs = cluster.clock.nowMs();
-    let fate = await this.#try(sent);
-    for (let tries = 1; typeof fate === 'string' && sent.place !== undefined && tries < TRIES_MAX; tries++) {
+    let sendResult = await this.#sendOnce(sent);
+    for (
+      let tries = 1;
+      typeof sendResult === 'string' && sent.place !== undefined && tries < ATTEMPTS_MAX;
+      tries++
+    ) {
       await this.#pause(200);
-      const next = await this.#try(sent);
-      if (next !== 'not-done') fate = next;
+      const next = await this.#sendOnce(sent);
+      if (next !== 'not-done') sendResult = next;
     }
-    if (fate === 'not-done') checks.requests.notDone(command);
-    if (typeof fate === 'string') return fate;
-    if (sent.place !== undefined) this.#earlier.push(sent);
+    if (sendResult === 'not-done') checks.requests.onRejected(command);
+    if (typeof sendResult === 'string') return sendResult;
+    if (sent.place !== undefined) this.#earlierCommands.push(sent);
     this.answered++;
-    this.writtenMs = sentMs;
-    return fate;
+    this.lastWriteSentMs = sentMs;
+    return sendResult;
   }
 
-  #try({ command, place }: Sent): Promise<Fate> {
-    return this.#ask(async (server) => {
+  #sendOnce({ command, place }: SentCommand): Promise<SendResult> {
+    return this.#request(async (server) => {
       const result = await server.command(command, { place });
-      this.#parts.checks.requests.answered(command, result);
-      // In a session, this may be the response to an earlier attempt, which an old program let in.
+      this.#options.checks.requests.onResponse(command, result);
+      // In a session, this may be the cached response to an earlier attempt that the old release accepted.
       const isRefused =
-        this.#parts.command === undefined &&
+        this.#options.command === undefined &&
         place === undefined &&
         decodeUtf8(result.response).startsWith('{"ok":false');
       assert(
@@ -148,73 +154,77 @@ export class SimClient {
         'A node of the next release let in a command before the upgrade was finished',
       );
       return result;
-    }).catch(fateAfter);
+    }).catch(classifyFailure);
   }
 
-  async #repeatEarlier(): Promise<void> {
-    const sent = this.#earlier.at(-nextInteger(this.#parts.prng, 1, 30)) ?? this.#earlier[0];
-    if (sent !== undefined) await this.#try(sent);
+  async #resendEarlierCommand(): Promise<void> {
+    const sent =
+      this.#earlierCommands.at(-nextInteger(this.#options.prng, 1, 30)) ?? this.#earlierCommands[0];
+    if (sent !== undefined) await this.#sendOnce(sent);
   }
 
-  /** After a failure, the commands behind it have the same fate. */
-  async #series(): Promise<void> {
-    const { prng, checks } = this.#parts;
+  /** Sends several commands as one ordered series. If one fails, that failure also applies to all later commands. */
+  async #sendSeries(): Promise<void> {
+    const { prng, checks } = this.#options;
     const acknowledgedBelow = this.#sequence + 1;
     const series = Array.from({ length: nextInteger(prng, 2, 5) }, () => ({
-      command: this.#encode({ op: 'put', key: 'series', value: this.#value() }),
-      place: this.#nextPlace(acknowledgedBelow),
+      command: this.#encode({ op: 'put', key: 'series', value: this.#generateValue() }),
+      place: this.#takeSessionPlace(acknowledgedBelow),
     }));
-    const left = series.map(({ command }) => command);
-    const fate = await this.#ask(async (server) => {
+    const pending = series.map(({ command }) => command);
+    const sendResult = await this.#request(async (server) => {
       let last = 0;
       for await (const result of server.commands(series)) {
         assert(result.index > last, 'The commands of a series were applied in another order');
         last = result.index;
-        checks.requests.answered(requirePresent(left.shift(), 'a command for each result'), result);
+        checks.requests.onResponse(requirePresent(pending.shift(), 'a command for each result'), result);
         this.answered++;
       }
-      assert(left.length === 0, 'A series ended early without an error');
-    }).catch(fateAfter);
-    if (fate === 'not-done') for (const command of left) checks.requests.notDone(command);
+      assert(pending.length === 0, 'A series ended early without an error');
+    }).catch(classifyFailure);
+    if (sendResult === 'not-done') for (const command of pending) checks.requests.onRejected(command);
   }
 
-  #nextPlace(acknowledgedBelow = this.#sequence + 1): SessionPlace | undefined {
-    if (this.#number % 2 === 1) return undefined;
+  #takeSessionPlace(acknowledgedBelow = this.#sequence + 1): SessionPlace | undefined {
+    if (this.#clientNumber % 2 === 1) return undefined;
     return {
-      session: decodeSessionId(new Uint8Array(16).fill(this.#number + 1)),
+      session: decodeSessionId(new Uint8Array(16).fill(this.#clientNumber + 1)),
       sequence: ++this.#sequence,
       acknowledgedBelow,
       openedAt: 0,
     };
   }
 
-  /** A command with a value is unique, so it can be looked for among the applied ones. */
+  /**
+   * Encodes a command. A command that contains a value is unique, so it is registered to be tracked among the applied
+   * commands.
+   */
   #encode(fields: { readonly op: string; readonly [name: string]: unknown }): Uint8Array {
     const command = encodeUtf8(JSON.stringify(fields));
-    if (fields.op !== 'delete') this.#parts.checks.requests.unique(command);
+    if (fields.op !== 'delete') this.#options.checks.requests.trackUnique(command);
     return command;
   }
 
-  #value(): string {
-    const { prng, load } = this.#parts;
-    return `${this.#number}.${++this.#values}`.padEnd(
+  #generateValue(): string {
+    const { prng, load } = this.#options;
+    return `${this.#clientNumber}.${++this.#valueCount}`.padEnd(
       nextInteger(prng, 0, nextInteger(prng, 0, load.valueBytesMax)),
       '_',
     );
   }
 
-  #ask<T>(request: (server: Server) => Promise<T>): Promise<T> {
-    return askNode(this.#parts.cluster, this.#choose(), this.#parts.load.timeoutMs, request);
+  #request<T>(request: (server: Server) => Promise<T>): Promise<T> {
+    return sendToNode(this.#options.cluster, this.#chooseNode(), this.#options.load.timeoutMs, request);
   }
 
   #pause(msMax: number): Promise<void> {
-    return this.#parts.cluster.clock.sleep(nextInteger(this.#parts.prng, 1, msMax));
+    return this.#options.cluster.clock.sleep(nextInteger(this.#options.prng, 1, msMax));
   }
 }
 
-/** Undefined if it certainly had no effect. */
-function outcomeOf(fate: Fate): Outcome | undefined {
-  if (typeof fate === 'string') return fate === 'unknown' ? { type: 'unknown' } : undefined;
-  const { ok, swapped } = JSON.parse(decodeUtf8(fate.response));
+/** Converts a send result to an outcome for the history. Returns undefined if the command definitely had no effect. */
+function toOutcome(sendResult: SendResult): Outcome | undefined {
+  if (typeof sendResult === 'string') return sendResult === 'unknown' ? { type: 'unknown' } : undefined;
+  const { ok, swapped } = JSON.parse(decodeUtf8(sendResult.response));
   return ok ? { type: swapped === false ? 'refused' : 'done' } : undefined;
 }

@@ -1,71 +1,88 @@
+// Faults that destroy or roll back a node's data. A witness is a peer that remembers a later commit index of the
+// node, and so can detect the rollback.
+
 import { LOG_DIRECTORY } from '../../../raft/storage/layout.ts';
-import { rememberedIndex } from '../clients/operator.ts';
-import { type SimNode, statusOf } from '../node.ts';
-import type { Files } from '../world/data-directories.ts';
+import { readRememberedCommitIndex } from '../clients/operator.ts';
+import { getNodeStatus, type SimNode } from '../node.ts';
+import type { DiskFiles } from '../world/data-directories.ts';
 import type { FaultDefinition, FaultInjector } from './faults.ts';
 
-/** In simulated milliseconds: long enough for peers to remember what a node has written since it was copied. */
+/**
+ * The age of a restored disk copy, in simulated time: long enough for peers to remember what the node wrote after the
+ * copy.
+ */
 const COPY_AGE_MS = 3_000;
 
-/** The end of a log in which damage can pass for a torn write. */
+/** The size of the region at the end of a log in which corruption can be mistaken for a torn write. */
 const TAIL_BYTES = 1_500;
 
-/** A majority must keep all data, so only one node at a time may lose some. */
-export function isUnharmed({ operator }: FaultInjector, node: SimNode): boolean {
-  const { isIdle, members, inUse } = operator;
-  return isIdle && members.voters.length >= 3 && inUse.includes(node) && statusOf(node) !== undefined;
+/**
+ * Whether a fault may destroy this node's data now. A majority must keep all data, so only one node at a time may
+ * lose any.
+ */
+export function mayLoseData({ operator }: FaultInjector, node: SimNode): boolean {
+  const { isIdle, members, activeNodes } = operator;
+  return (
+    isIdle && members.voters.length >= 3 && activeNodes.includes(node) && getNodeStatus(node) !== undefined
+  );
 }
 
-/** Faults that take data from a node. The operator replaces it a while later. */
-export const DATA_KINDS = {
+/** Faults that make a node lose data. The operator replaces the node shortly afterwards. */
+export const DATA_FAULTS = {
   'old-copy': {
-    words: 'will come back with the disk that it has now',
-    isPossible: isUnharmed,
-    begin: (maker, node, { dice }) => restoreAfter(maker, node, dice % COPY_AGE_MS),
+    description: 'will come back with the disk that it has now',
+    isPossible: mayLoseData,
+    inject: (injector, node, { random }) => restoreOldCopyAfter(injector, node, random % COPY_AGE_MS),
   },
   wipe: {
-    words: 'comes back with an empty disk',
-    isPossible: (maker, node) =>
-      isUnharmed(maker, node) &&
-      // Nobody can keep the only initial member from beginning again (docs/GUARANTEES.md).
-      !(node.isInitial && maker.cluster.initialMembers.length === 1) &&
-      maker.operator.inUse.every((each) => each === node || rememberedIndex(each, node) > 0),
-    begin: (maker, node) => maker.impair(node, () => maker.cluster.replaceDisk(node)),
+    description: 'comes back with an empty disk',
+    isPossible: (injector, node) =>
+      mayLoseData(injector, node) &&
+      // Nothing can stop the sole initial member from bootstrapping again (docs/GUARANTEES.md).
+      !(node.isInitial && injector.cluster.initialMembers.length === 1) &&
+      injector.operator.activeNodes.every(
+        (each) => each === node || readRememberedCommitIndex(each, node) > 0,
+      ),
+    inject: (injector, node) => injector.damageAndRestart(node, () => injector.cluster.replaceDisk(node)),
   },
   'bit-flip': {
-    words: 'comes back with a wrong bit on its disk',
-    isPossible: isUnharmed,
-    begin: (maker, node, { dice }) =>
-      maker.impair(node, () => maker.cluster.damageDisk(node, flipAnyBit(node.disk.files(), dice))),
+    description: 'comes back with a wrong bit on its disk',
+    isPossible: mayLoseData,
+    inject: (injector, node, { random }) =>
+      injector.damageAndRestart(node, () =>
+        injector.cluster.damageDisk(node, flipRandomBit(node.disk.copyFiles(), random)),
+      ),
   },
   'last-entry': {
-    words: 'comes back with a wrong bit in its last entry',
-    isPossible: isUnharmed,
-    begin: (maker, node) => damageTail(maker, node, { before: 0, bit: 7 }),
+    description: 'comes back with a wrong bit in its last entry',
+    isPossible: mayLoseData,
+    inject: (injector, node) => corruptLogTail(injector, node, { before: 0, bit: 7 }),
   },
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
-/** The same losses in the circumstances that hide them best. */
-export const DATA_SEQUENCE_KINDS = {
+/** Data losses combined with the circumstances that make them hardest to detect. */
+export const DATA_SEQUENCE_FAULTS = {
   'hidden-copy': {
-    words: 'will come back with the disk that it has now, and those who know will refuse its connections',
-    isPossible: (maker, node) => isUnharmed(maker, node) && !node.hasOldRules,
-    begin: (maker, node, { dice }) => {
-      const { cluster, operator } = maker;
+    description:
+      'will come back with the disk that it has now, and those who know will refuse its connections',
+    isPossible: (injector, node) => mayLoseData(injector, node) && !node.hasOldRules,
+    inject: (injector, node, { random }) => {
+      const { cluster, operator } = injector;
       const { voters, learners } = operator.members;
       const others = voters.filter((each) => each !== node);
-      const unaware = others.splice(dice % others.length, Math.floor(others.length / 2));
-      maker.cutFor(COPY_AGE_MS, (from, to) => unaware.includes(from) !== unaware.includes(to));
-      if (dice & 0x100) {
-        // The copy will then know neither that the others are gone, nor the nodes that have seen its later data.
-        const spare = cluster.nodes.filter((each) => !operator.inUse.includes(each));
+      const unaware = others.splice(random % others.length, Math.floor(others.length / 2));
+      injector.blockLinksFor(COPY_AGE_MS, (from, to) => unaware.includes(from) !== unaware.includes(to));
+      if (random & 0x100) {
+        // Replace the other voters. The restored copy then knows neither that they were removed, nor the new members
+        // that saw its later data.
+        const spare = cluster.nodes.filter((each) => !operator.activeNodes.includes(each));
         const next = cluster.nodes.filter((each) => each === node || spare.includes(each));
         if (spare.length > 1) operator.goals.push({ voters: next, learners });
       }
-      restoreAfter(maker, node, COPY_AGE_MS, (witnesses) => {
+      restoreOldCopyAfter(injector, node, COPY_AGE_MS, (witnesses) => {
         const isWitness = (each: SimNode) => witnesses.includes(each);
-        maker.refuseConnectionsFor(COPY_AGE_MS, witnesses);
-        maker.cutFor(
+        injector.refuseConnectionsFor(COPY_AGE_MS, witnesses);
+        injector.blockLinksFor(
           COPY_AGE_MS,
           (from, to) => ![from, to].includes(node) && isWitness(from) !== isWitness(to),
         );
@@ -73,67 +90,74 @@ export const DATA_SEQUENCE_KINDS = {
     },
   },
   zeros: {
-    words: 'writes a command with sectors of zeros, and comes back after a crash',
-    isPossible: (maker, node) => maker.client.hasStore && isUnharmed(maker, node),
-    begin: (maker, node, { forMs, dice }) => {
-      maker.client.sendZeros(node);
-      maker.after(forMs % 60, () => {
-        if (dice % 2 === 0 && isUnharmed(maker, node))
-          damageTail(maker, node, { before: dice & 2 ? 0 : (dice >>> 5) % TAIL_BYTES, bit: dice >>> 2 });
-        else maker.restart(node);
+    description: 'writes a command with sectors of zeros, and comes back after a crash',
+    isPossible: (injector, node) => injector.client.hasStore && mayLoseData(injector, node),
+    inject: (injector, node, { forMs, random }) => {
+      injector.client.sendZeros(node);
+      injector.after(forMs % 60, () => {
+        if (random % 2 === 0 && mayLoseData(injector, node))
+          corruptLogTail(injector, node, {
+            before: random & 2 ? 0 : (random >>> 5) % TAIL_BYTES,
+            bit: random >>> 2,
+          });
+        else injector.restart(node);
       });
     },
   },
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
-/** Copies the disk of a node, and puts the copy back later. `restored` gets the nodes that can notice it. */
-function restoreAfter(
-  maker: FaultInjector,
+/**
+ * Copies a node's disk now and restores the copy after `delayMs`. Calls `onRestored` with the witnesses of the
+ * rollback.
+ */
+function restoreOldCopyAfter(
+  injector: FaultInjector,
   node: SimNode,
   delayMs: number,
-  restored?: (witnesses: readonly SimNode[]) => void,
+  onRestored?: (witnesses: readonly SimNode[]) => void,
 ): void {
-  const copy = node.disk.files();
-  const { lastIndex = 0 } = statusOf(node) ?? {};
-  const { births } = node;
-  maker.after(delayMs, () => {
-    const others = maker.operator.inUse.filter((each) => each !== node);
-    const witnesses = others.filter((each) => rememberedIndex(each, node) > lastIndex);
-    // By the old rules, a copy that was told so can still vote with those that do not know.
+  const copy = node.disk.copyFiles();
+  const { lastIndex = 0 } = getNodeStatus(node) ?? {};
+  const { diskWipes } = node;
+  injector.after(delayMs, () => {
+    const others = injector.operator.activeNodes.filter((each) => each !== node);
+    const witnesses = others.filter((each) => readRememberedCommitIndex(each, node) > lastIndex);
+    // Under the 0.2.0 rules, a node that was told of its rollback can still vote with peers that are unaware, so all
+    // peers must be witnesses.
     const needed = node.hasOldRules ? others.length : 1;
-    if (witnesses.length < needed || !isUnharmed(maker, node) || node.births !== births) return;
-    maker.impair(node, () => {
-      maker.cluster.replaceDisk(node, copy);
+    if (witnesses.length < needed || !mayLoseData(injector, node) || node.diskWipes !== diskWipes) return;
+    injector.damageAndRestart(node, () => {
+      injector.cluster.replaceDisk(node, copy);
       node.witnesses = witnesses;
     });
-    restored?.(witnesses);
+    onRestored?.(witnesses);
   });
 }
 
-/** Flips a bit in the byte that is `before` bytes from the last one of the log that is not zero. */
-function damageTail(
-  maker: FaultInjector,
+/** Flips one bit, `before` bytes ahead of the last non-zero byte of the log. */
+function corruptLogTail(
+  injector: FaultInjector,
   node: SimNode,
   { before, bit }: Readonly<Record<'before' | 'bit', number>>,
 ): void {
-  maker.impair(node, () => {
-    const files = node.disk.files();
+  injector.damageAndRestart(node, () => {
+    const files = node.disk.copyFiles();
     const segments = [...files.keys()].filter(
       (name) => name.startsWith(LOG_DIRECTORY) && name.endsWith('.log'),
     );
     const path = segments.sort().at(-1) ?? '';
     const last = files.get(path)?.findLastIndex((byte) => byte !== 0) ?? -1;
-    if (last >= 0) maker.cluster.damageDisk(node, flipBit(files, path, Math.max(0, last - before), bit));
+    if (last >= 0) injector.cluster.damageDisk(node, flipBit(files, path, Math.max(0, last - before), bit));
   });
 }
 
-function flipAnyBit(files: Files, dice: number): Files {
-  const full = [...files].filter(([, bytes]) => bytes.length > 0);
-  const [path = '', bytes = new Uint8Array(1)] = full[dice % full.length] ?? [];
-  return flipBit(files, path, Math.floor(dice / 64) % bytes.length, dice);
+function flipRandomBit(files: DiskFiles, random: number): DiskFiles {
+  const nonEmpty = [...files].filter(([, bytes]) => bytes.length > 0);
+  const [path = '', bytes = new Uint8Array(1)] = nonEmpty[random % nonEmpty.length] ?? [];
+  return flipBit(files, path, Math.floor(random / 64) % bytes.length, random);
 }
 
-function flipBit(files: Files, path: string, offset: number, bit: number): Files {
+function flipBit(files: DiskFiles, path: string, offset: number, bit: number): DiskFiles {
   const changed = Uint8Array.from(files.get(path) ?? []);
   changed[offset] = (changed[offset] ?? 0) ^ (1 << (bit % 8));
   return new Map([...files, [path, changed]]);

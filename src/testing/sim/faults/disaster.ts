@@ -1,3 +1,6 @@
+// Tests `raft recover` in the simulator. In a disaster, all nodes stop at once and only some disks survive. The
+// recovery plan for those disks is compared with what the survivors really can do.
+
 import { requirePresent } from '../../../lib/assert.ts';
 import { areBytesEqual, EMPTY_BYTES, encodeUtf8 } from '../../../lib/bytes.ts';
 import { toRaftError } from '../../../lib/errors.ts';
@@ -9,88 +12,96 @@ import { planRecovery, type RecoveryPlan } from '../../../operate/recovery/survi
 import { NODE_FILE } from '../../../raft/storage/layout.ts';
 import { AppliedCheck } from '../checks/applied-check.ts';
 import { describeNodes } from '../checks/liveness.ts';
-import type { Fail } from '../checks/term-check.ts';
-import { Operator } from '../clients/operator.ts';
+import type { ReportViolation } from '../checks/term-check.ts';
+import { SimOperator } from '../clients/operator.ts';
 import { SimCluster } from '../cluster.ts';
-import type { Applied, SimNode } from '../node.ts';
-import type { Variety } from '../variety.ts';
-import { askNode, fateAfter } from '../world/connection.ts';
-import { DataDirectories, type Files } from '../world/data-directories.ts';
-import { createMachineOf } from './releases.ts';
+import type { AppliedCommand, SimNode } from '../node.ts';
+import type { SimRunConfig } from '../variety.ts';
+import { classifyFailure, sendToNode } from '../world/connection.ts';
+import { DataDirectories, type DiskFiles } from '../world/data-directories.ts';
+import { createReleaseMachine } from './releases.ts';
 
-/** In simulated milliseconds: how long nodes have for what they owe, and how often they are looked at. */
-const PATIENCE_MS = 30_000;
-const STEP_MS = 250;
+/** The deadline for recovery, and the polling interval, in simulated milliseconds. */
+const RECOVERY_TIMEOUT_MS = 30_000;
+const POLL_INTERVAL_MS = 250;
 
-const WRITE = encodeUtf8('put disaster over');
+const PROBE_COMMAND = encodeUtf8('put disaster over');
 const NEW_CLUSTER_ID = 'recovered';
 const PROPERTY = 'recover';
 
-interface RemainingDisk extends Pick<SimNode, 'isInitial' | 'births'> {
-  readonly files: Files;
+interface CapturedDisk extends Pick<SimNode, 'isInitial' | 'diskWipes'> {
+  readonly files: DiskFiles;
   readonly survives: boolean;
 }
 
-/** What is left if all nodes stop at one moment, and only some come back. */
+/** The state of a cluster at the instant when all its nodes stop. */
 export interface Disaster {
-  /** For each node of the cluster. */
-  readonly disks: readonly RemainingDisk[];
-  /** What any node has applied until then, in log order. */
-  readonly applied: readonly Applied[];
+  /** One disk for each node of the cluster, including the disks that do not survive. */
+  readonly disks: readonly CapturedDisk[];
+  /** The commands that any node had applied before the disaster, in log order. */
+  readonly applied: readonly AppliedCommand[];
 }
 
 /**
- * `restarted`: the survivors were a majority. `recovered`: one of them began a new cluster. `refused`: their data is too
- * damaged. `skipped`: no temporary files could be made.
+ * How a disaster ended:
+ * - `restarted`: the survivors were a majority.
+ * - `recovered`: one survivor bootstrapped a new cluster.
+ * - `refused`: the survivors' data is too damaged.
+ * - `skipped`: the temporary files could not be written.
  */
 export type DisasterOutcome = 'restarted' | 'recovered' | 'refused' | 'skipped';
 
-export interface DisasterParts {
-  readonly variety: Variety;
-  readonly note: (text: string) => void;
-  readonly fail: Fail;
+export interface DisasterContext {
+  readonly config: SimRunConfig;
+  readonly log: (text: string) => void;
+  readonly fail: ReportViolation;
 }
 
-/** Copies the disks, so the cluster itself can go on. Undefined if no survivor has the data of a node. */
-export function disasterOf(
+/**
+ * Copies all disks, so that the original cluster can keep running. Returns undefined if no survivor has usable data.
+ */
+export function captureDisaster(
   { nodes }: SimCluster,
   survivors: readonly SimNode[],
-  applied: readonly Applied[],
+  applied: readonly AppliedCommand[],
 ): Disaster | undefined {
   const disks = nodes.map((node) => {
-    const files = node.disk.files();
-    const isNamed = decodeIdentity(files.get(NODE_FILE) ?? EMPTY_BYTES).type === 'value';
-    // No tool can recognize a copy if all that know of it are gone.
-    const isUnnoticed = node.witnesses?.some((each) => survivors.includes(each)) === false;
+    const files = node.disk.copyFiles();
+    const hasIdentity = decodeIdentity(files.get(NODE_FILE) ?? EMPTY_BYTES).type === 'value';
+    // No tool can detect a rolled-back disk if none of the peers that saw its later data survive.
+    const isUndetectableRollback = node.witnesses?.some((each) => survivors.includes(each)) === false;
     return {
       files,
       isInitial: node.isInitial,
-      births: node.births,
-      survives: isNamed && survivors.includes(node) && !isUnnoticed,
+      diskWipes: node.diskWipes,
+      survives: hasIdentity && survivors.includes(node) && !isUndetectableRollback,
     };
   });
   return disks.some(({ survives }) => survives) ? { disks, applied } : undefined;
 }
 
-/** Checks the verdict of `raft recover plan`, and what it promises of a new cluster. */
-export async function recoverFrom(disaster: Disaster, parts: DisasterParts): Promise<DisasterOutcome> {
+/** Checks the verdict of `raft recover plan`, and that a recovered cluster keeps the entries that the plan promises. */
+export async function checkDisasterRecovery(
+  disaster: Disaster,
+  context: DisasterContext,
+): Promise<DisasterOutcome> {
   using directories = DataDirectories.create();
   if (directories === undefined) return 'skipped';
   try {
-    const named = disaster.disks.flatMap(({ files, survives }, i) =>
+    const survivorDirectories = disaster.disks.flatMap(({ files, survives }, i) =>
       survives ? { name: `node${i + 1}`, directory: directories.write(`node${i + 1}`, files) } : [],
     );
-    parts.note(`only these disks are left: ${named.map(({ name }) => name).join(', ')}`);
-    const plan = await planRecovery(named);
-    await new Aftermath(disaster, parts).restart(plan);
+    context.log(`only these disks are left: ${survivorDirectories.map(({ name }) => name).join(', ')}`);
+    const plan = await planRecovery(survivorDirectories);
+    await new RecoveryTrial(disaster, context).checkRestart(plan);
     if (plan.isMajority) return 'restarted';
     if (plan.survivors[0].damage !== undefined) return 'refused';
-    await new Aftermath(disaster, parts).recover(plan, directories);
+    await new RecoveryTrial(disaster, context).checkForcedRecovery(plan, directories);
     return 'recovered';
   } catch (error) {
-    // The temporary files are on a real disk, whose limits say nothing about the recovery.
+    // The temporary files are on a real disk. If it is full, that is not a failure of the recovery.
     if (isDiskFull(error)) return 'skipped';
-    parts.fail(PROPERTY, directories.withoutRoot(toRaftError(error).message));
+    context.fail(PROPERTY, directories.stripRootPath(toRaftError(error).message));
     return 'refused';
   }
 }
@@ -99,62 +110,71 @@ function isDiskFull(error: unknown): boolean {
   return classifyDiskError(error) === 'disk-full' || toRaftError(error).code === 'disk-full';
 }
 
-/** A cluster with the disks of a disaster, and without further faults. */
-class Aftermath {
+/** A fault-free simulated cluster that starts from the disks of a disaster. */
+class RecoveryTrial {
   readonly #disaster: Disaster;
-  readonly #parts: DisasterParts;
+  readonly #context: DisasterContext;
   readonly #cluster: SimCluster;
   readonly #survivors: SimNode[] = [];
 
-  constructor(disaster: Disaster, parts: DisasterParts) {
-    const { variety, note } = parts;
+  constructor(disaster: Disaster, context: DisasterContext) {
+    const { config, log } = context;
     this.#disaster = disaster;
-    this.#parts = parts;
+    this.#context = context;
     this.#cluster = new SimCluster({
-      ...variety.cluster,
+      ...config.cluster,
       coreLimits: {},
       stateBytesMax: MACHINE_STATE_BYTES_MAX,
-      createMachine: (program) => createMachineOf(program, variety.history),
-      log: (node, text) => note(`node${node.id}: ${text}`),
+      createMachine: (release) => createReleaseMachine(release, config.history),
+      log: (node, text) => log(`node${node.id}: ${text}`),
     });
     for (const [i, node] of this.#cluster.nodes.entries()) {
-      const { files, isInitial, births, survives } = requirePresent(disaster.disks[i], 'the disk of a node');
+      const { files, isInitial, diskWipes, survives } = requirePresent(
+        disaster.disks[i],
+        'the disk of a node',
+      );
       this.#cluster.damageDisk(node, files);
       node.isInitial = isInitial;
-      node.births = births;
-      node.timing = requirePresent(variety.timings[i], 'the timing of a node');
+      node.diskWipes = diskWipes;
+      node.timing = requirePresent(config.timings[i], 'the timing of a node');
       if (survives) this.#survivors.push(node);
     }
   }
 
-  /** The survivors must serve if the plan says so. If it does not, it must not send anybody into a needless recovery. */
-  async restart({ isMajority, survivors }: RecoveryPlan): Promise<void> {
+  /**
+   * Restarts the survivors, and checks that they accept a write exactly if the plan calls them a majority. Otherwise
+   * the plan could send an operator into a needless recovery.
+   */
+  async checkRestart({ isMajority, survivors }: RecoveryPlan): Promise<void> {
     for (const node of this.#survivors) this.#cluster.start(node);
-    const hasServed = await this.#takesWrite();
-    const runs = (id: string) => this.#survivors.some((node) => node.id === id && node.failure === undefined);
-    const misjudged = survivors.find(({ identity, damage }) => damage !== undefined && runs(identity.id));
+    const hasServed = await this.#acceptsWrite();
+    const isRunning = (id: string) =>
+      this.#survivors.some((node) => node.id === id && node.failure === undefined);
+    const misjudged = survivors.find(
+      ({ identity, damage }) => damage !== undefined && isRunning(identity.id),
+    );
     if (misjudged !== undefined)
-      this.#parts.fail(PROPERTY, `the plan calls ${misjudged.name} damaged, but it starts`);
+      this.#context.fail(PROPERTY, `the plan calls ${misjudged.name} damaged, but it starts`);
     else if (hasServed !== isMajority)
-      this.#parts.fail(
+      this.#context.fail(
         PROPERTY,
         `the plan calls the survivors ${isMajority ? 'a majority, but they take no' : 'no majority, but they take a'} write. ${describeNodes(this.#survivors)}`,
       );
-    else if (hasServed) this.#checkKept(Number.POSITIVE_INFINITY);
+    else if (hasServed) this.#checkEntriesKept(Number.POSITIVE_INFINITY);
   }
 
-  /** `raft recover apply --force`. Then another node joins. */
-  async recover(
+  /** Runs the equivalent of `raft recover apply --force`, adds a second node, and checks the new cluster. */
+  async checkForcedRecovery(
     { survivors: [best], safeThrough }: RecoveryPlan,
     directories: DataDirectories,
   ): Promise<void> {
-    const { note, fail } = this.#parts;
+    const { log, fail } = this.#context;
     const cluster = this.#cluster;
     const first = requirePresent(
       cluster.nodes.find(({ id }) => id === best.identity.id),
       'the best survivor',
     );
-    note(`${best.name} begins a new cluster, which keeps all up to entry ${safeThrough}`);
+    log(`${best.name} begins a new cluster, which keeps all up to entry ${safeThrough}`);
     if (safeThrough < best.committedThrough)
       fail(PROPERTY, `the plan gives up committed entries of ${best.name}`);
     await recoverNode(best, first.address, NEW_CLUSTER_ID);
@@ -162,31 +182,36 @@ class Aftermath {
     cluster.damageDisk(first, directories.read(best.name));
     cluster.start(first);
     const voters = [first, ...cluster.nodes.filter((node) => node !== first).slice(0, 1)];
-    const operator = new Operator(cluster, note);
+    const operator = new SimOperator(cluster, log);
     operator.members = { voters: [first], learners: [] };
     operator.goals.push({ voters, learners: [] });
     const hasJoined = await this.#runUntil(() => {
       operator.changeMembers((error) => fail('assertions', toRaftError(error).message));
       return operator.isIdle;
     });
-    if (hasJoined && (await this.#takesWrite())) this.#checkKept(Number(safeThrough));
+    if (hasJoined && (await this.#acceptsWrite())) this.#checkEntriesKept(Number(safeThrough));
     else fail(PROPERTY, `the new cluster takes no write. ${describeNodes(voters)}`);
   }
 
-  #takesWrite(): Promise<boolean> {
+  #acceptsWrite(): Promise<boolean> {
     const cluster = this.#cluster;
     let isDone = false;
     return this.#runUntil(() => {
-      askNode(cluster, cluster.leader(), PATIENCE_MS, (server) => server.command(WRITE)).then(() => {
+      sendToNode(cluster, cluster.findLeader(), RECOVERY_TIMEOUT_MS, (server) =>
+        server.command(PROBE_COMMAND),
+      ).then(() => {
         isDone = true;
-      }, fateAfter);
+      }, classifyFailure);
       return isDone;
     });
   }
 
-  /** Up to an index, the nodes have applied what the old cluster had applied, or have it from a snapshot. */
-  #checkKept(through: number): void {
-    const { fail } = this.#parts;
+  /**
+   * Checks that the nodes have every command that the old cluster applied up to index `through`, from the log or from
+   * a snapshot.
+   */
+  #checkEntriesKept(through: number): void {
+    const { fail } = this.#context;
     const { applied } = this.#cluster;
     const promised = this.#disaster.applied.filter(({ index }) => index <= through);
     const check = new AppliedCheck();
@@ -195,7 +220,7 @@ class Aftermath {
       if (broken !== undefined) return fail(PROPERTY, broken.detail);
     }
     const { restoredAt = 0, restoredHash } = requirePresent(
-      applied.find(({ command }) => areBytesEqual(command, WRITE)),
+      applied.find(({ command }) => areBytesEqual(command, PROBE_COMMAND)),
       'the write',
     );
     const last = this.#disaster.applied.findLast(({ index }) => index <= restoredAt);
@@ -208,9 +233,9 @@ class Aftermath {
 
   async #runUntil(isDone: () => boolean): Promise<boolean> {
     const { clock } = this.#cluster;
-    for (let ms = 0; ms < PATIENCE_MS; ms += STEP_MS) {
+    for (let ms = 0; ms < RECOVERY_TIMEOUT_MS; ms += POLL_INTERVAL_MS) {
       if (isDone()) return true;
-      await clock.run(clock.nowMs() + STEP_MS);
+      await clock.run(clock.nowMs() + POLL_INTERVAL_MS);
     }
     return false;
   }

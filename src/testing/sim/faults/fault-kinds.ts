@@ -1,277 +1,304 @@
-import type { Members } from '../clients/operator.ts';
-import { type SimNode, statusOf } from '../node.ts';
-import { DATA_KINDS, DATA_SEQUENCE_KINDS, isUnharmed } from './data-faults.ts';
+// The catalogue of faults that the simulator can inject. Each description is printed after the name of the affected
+// node.
+
+import type { SimMembers } from '../clients/operator.ts';
+import { getNodeStatus, type SimNode } from '../node.ts';
+import { DATA_FAULTS, DATA_SEQUENCE_FAULTS, mayLoseData } from './data-faults.ts';
 import type { FaultDefinition, FaultInjector } from './faults.ts';
 import { NEXT_RELEASE, OLD_RELEASE } from './releases.ts';
 
-/** Everything that can go wrong. */
-export const KINDS = {
+/** The faults that any run can have: crashes, network and disk problems, membership changes and data loss. */
+export const BASIC_FAULTS = {
   'power-loss': {
-    words: 'loses power',
-    begin: (maker, node, { forMs }) => {
-      maker.cluster.powerLoss(node);
-      maker.restartAfter(forMs, node);
+    description: 'loses power',
+    inject: (injector, node, { forMs }) => {
+      injector.cluster.powerLoss(node);
+      injector.restartAfter(forMs, node);
     },
   },
   kill: {
-    words: 'is killed',
-    begin: (maker, node, { forMs }) => {
-      maker.cluster.kill(node);
-      maker.restartAfter(forMs, node);
+    description: 'is killed',
+    inject: (injector, node, { forMs }) => {
+      injector.cluster.kill(node);
+      injector.restartAfter(forMs, node);
     },
   },
   blackout: {
-    words: 'and all others lose power',
-    begin: (maker, _, { forMs, dice }) => {
-      for (const node of maker.operator.inUse) {
-        maker.cluster.powerLoss(node);
-        maker.restartAfter(maker.isInGroup(node, dice) ? forMs : 0, node);
+    description: 'and all others lose power',
+    inject: (injector, _, { forMs, random }) => {
+      for (const node of injector.operator.activeNodes) {
+        injector.cluster.powerLoss(node);
+        injector.restartAfter(injector.isInGroup(node, random) ? forMs : 0, node);
       }
     },
   },
   stop: {
-    words: 'is stopped cleanly',
+    description: 'is stopped cleanly',
     isPossible: (_, node) => isRunning(node),
-    begin: (maker, node, { forMs }) => {
+    inject: (injector, node, { forMs }) => {
       void node.server?.stop();
-      maker.doomed.add(node);
-      maker.after(forMs, () => maker.restart(node, 'kill'));
+      injector.awaitingCrash.add(node);
+      injector.after(forMs, () => injector.restart(node, 'kill'));
     },
   },
   repeat: {
-    words: 'gets its messages a second time, later',
-    begin: ({ repeatMs, after }, node, { forMs, dice }) => {
-      repeatMs.set(node, 1 + ((dice >>> 1) % (dice % 2 === 0 ? 100 : 2_000)));
+    description: 'gets its messages a second time, later',
+    inject: ({ repeatMs, after }, node, { forMs, random }) => {
+      repeatMs.set(node, 1 + ((random >>> 1) % (random % 2 === 0 ? 100 : 2_000)));
       after(forMs, () => repeatMs.delete(node));
     },
   },
   'other-members': {
-    words: 'and others shall be the members',
+    description: 'and others shall be the members',
     isPossible: ({ operator }) => operator.isIdle,
-    begin: (maker, node, { dice }) => {
-      const { members, goals } = maker.operator;
-      const voters = maker.cluster.nodes.filter((each) => each === node || maker.isInGroup(each, dice));
-      const learners = maker.cluster.nodes.filter(
-        (each) => !voters.includes(each) && maker.isInGroup(each, (dice >> 8) & (dice >> 16)),
+    inject: (injector, node, { random }) => {
+      const { members, goals } = injector.operator;
+      const voters = injector.cluster.nodes.filter(
+        (each) => each === node || injector.isInGroup(each, random),
       );
-      if (idsOf({ voters, learners }) !== idsOf(members)) goals.push({ voters, learners });
+      const learners = injector.cluster.nodes.filter(
+        (each) => !voters.includes(each) && injector.isInGroup(each, (random >> 8) & (random >> 16)),
+      );
+      if (formatMemberIds({ voters, learners }) !== formatMemberIds(members))
+        goals.push({ voters, learners });
     },
   },
   'crash-in-write': {
-    words: 'will crash during a write',
+    description: 'will crash during a write',
     isPossible: (_, node) => isRunning(node),
-    begin: (maker, node, { forMs, dice }) => {
-      node.disk.interrupt({
-        nth: 1 + ((dice >>> 1) % 12),
-        by: dice % 2 === 0 ? 'powerLoss' : 'processDeath',
+    inject: (injector, node, { forMs, random }) => {
+      node.disk.scheduleInterruption({
+        nth: 1 + ((random >>> 1) % 12),
+        by: random % 2 === 0 ? 'powerLoss' : 'processDeath',
       });
-      maker.doomed.add(node);
-      maker.after(forMs, () => maker.restart(node, 'kill'));
+      injector.awaitingCrash.add(node);
+      injector.after(forMs, () => injector.restart(node, 'kill'));
     },
   },
   pause: {
-    words: 'is paused',
-    begin: ({ cluster, after }, node, { forMs }) => {
-      const { life } = node;
+    description: 'is paused',
+    inject: ({ cluster, after }, node, { forMs }) => {
+      const { generation } = node;
       cluster.pause(node);
       after(forMs, () => {
-        if (node.life === life) cluster.resume(node);
+        if (node.generation === generation) cluster.resume(node);
       });
     },
   },
   isolate: {
-    words: 'is cut off',
-    begin: (maker, node, { forMs }) => maker.cutFor(forMs, (from, to) => from === node || to === node),
+    description: 'is cut off',
+    inject: (injector, node, { forMs }) =>
+      injector.blockLinksFor(forMs, (from, to) => from === node || to === node),
   },
   'one-way': {
-    words: 'can only send, or only receive',
-    begin: (maker, node, { forMs, dice }) =>
-      maker.cutFor(forMs, (from, to) => (dice % 2 === 0 ? from : to) === node),
+    description: 'can only send, or only receive',
+    inject: (injector, node, { forMs, random }) =>
+      injector.blockLinksFor(forMs, (from, to) => (random % 2 === 0 ? from : to) === node),
   },
   halves: {
-    words: 'is cut off together with others',
-    begin: (maker, _, { forMs, dice }) =>
-      maker.cutFor(forMs, (from, to) => maker.isInGroup(from, dice) !== maker.isInGroup(to, dice)),
+    description: 'is cut off together with others',
+    inject: (injector, _, { forMs, random }) =>
+      injector.blockLinksFor(
+        forMs,
+        (from, to) => injector.isInGroup(from, random) !== injector.isInGroup(to, random),
+      ),
   },
   bridge: {
-    words: 'is the only one that reaches both halves',
-    begin: (maker, node, { forMs, dice }) =>
-      maker.cutFor(
+    description: 'is the only one that reaches both halves',
+    inject: (injector, node, { forMs, random }) =>
+      injector.blockLinksFor(
         forMs,
         (from, to) =>
-          from !== node && to !== node && maker.isInGroup(from, dice) !== maker.isInGroup(to, dice),
+          from !== node && to !== node && injector.isInGroup(from, random) !== injector.isInGroup(to, random),
       ),
   },
   'bad-network': {
-    words: 'and all others have a slow network that loses packets',
-    begin: ({ cluster, after, calmNetwork }, _, { forMs, dice }) => {
-      cluster.network = { delayMsMin: 0, delayMsMax: 2 + (dice % 150), lossProbability: (dice % 30) / 100 };
+    description: 'and all others have a slow network that loses packets',
+    inject: ({ cluster, after, healthyNetwork }, _, { forMs, random }) => {
+      cluster.network = {
+        delayMsMin: 0,
+        delayMsMax: 2 + (random % 150),
+        lossProbability: (random % 30) / 100,
+      };
       after(forMs, () => {
-        cluster.network = calmNetwork;
+        cluster.network = healthyNetwork;
       });
     },
   },
   'slow-disk': {
-    words: 'has a slow disk',
-    begin: ({ after }, node, { forMs, dice }) => {
-      node.diskMsMax = 20 + (dice % 400);
+    description: 'has a slow disk',
+    inject: ({ after }, node, { forMs, random }) => {
+      node.diskMsMax = 20 + (random % 400);
       after(forMs, () => {
         node.diskMsMax = undefined;
       });
     },
   },
   'hung-disk': {
-    words: 'has a disk that no longer answers',
-    begin: (maker, node, { forMs }) => {
+    description: 'has a disk that no longer answers',
+    inject: (injector, node, { forMs }) => {
       node.isDiskHung = true;
-      maker.after(forMs, () => maker.restart(node));
+      injector.after(forMs, () => injector.restart(node));
     },
   },
   'disk-error': {
-    words: 'will have a disk error',
-    begin: (maker, node, { forMs, dice }) => {
-      node.disk.fail({ kind: dice % 2 === 0 ? 'pwrite' : 'fdatasync', nth: 1 + (dice % 5), error: 'EIO' });
-      maker.doomed.add(node);
-      maker.after(forMs, () => maker.restart(node));
+    description: 'will have a disk error',
+    inject: (injector, node, { forMs, random }) => {
+      node.disk.scheduleFault({
+        kind: random % 2 === 0 ? 'pwrite' : 'fdatasync',
+        nth: 1 + (random % 5),
+        error: 'EIO',
+      });
+      injector.awaitingCrash.add(node);
+      injector.after(forMs, () => injector.restart(node));
     },
   },
   'full-disk': {
-    words: 'has a full disk',
-    begin: (maker, node, { forMs, dice }) => {
-      node.disk.limitSpace(node.disk.usedBytes() + (dice % 4_096));
-      maker.after(forMs, () => {
+    description: 'has a full disk',
+    inject: (injector, node, { forMs, random }) => {
+      node.disk.limitSpace(node.disk.getUsedBytes() + (random % 4_096));
+      injector.after(forMs, () => {
         node.disk.limitSpace(Number.POSITIVE_INFINITY);
-        if (node.failure !== undefined) maker.restart(node);
+        if (node.failure !== undefined) injector.restart(node);
       });
     },
   },
   'clock-jump': {
-    words: 'has a wall clock that jumps',
-    begin: (_, node, { dice }) => {
-      node.wallOffsetMs += (dice % 7_200_000) - 3_600_000;
+    description: 'has a wall clock that jumps',
+    inject: (_, node, { random }) => {
+      node.wallOffsetMs += (random % 7_200_000) - 3_600_000;
     },
   },
   transfer: {
-    words: 'shall lead',
-    isPossible: ({ cluster }) => cluster.leader() !== undefined,
-    begin: transferTo,
+    description: 'shall lead',
+    isPossible: ({ cluster }) => cluster.findLeader() !== undefined,
+    inject: tryTransferLeadership,
   },
   leave: {
-    words: 'leaves the cluster, and returns',
-    isPossible: isUnharmed,
-    begin: (maker, node) => maker.operator.replace(node),
+    description: 'leaves the cluster, and returns',
+    isPossible: mayLoseData,
+    inject: (injector, node) => injector.operator.replace(node),
   },
-  ...DATA_KINDS,
+  ...DATA_FAULTS,
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
-/** What happens while a cluster is upgraded. */
-export const UPGRADE_KINDS = {
+/** The faults of runs that simulate an upgrade. */
+export const UPGRADE_FAULTS = {
   'other-release': {
-    words: 'restarts with the other release',
-    begin: (maker, node, { forMs }) =>
-      maker.replaceProgram(node, node.program === OLD_RELEASE ? NEXT_RELEASE : OLD_RELEASE, forMs),
+    description: 'restarts with the other release',
+    inject: (injector, node, { forMs }) =>
+      injector.restartWithRelease(node, node.release === OLD_RELEASE ? NEXT_RELEASE : OLD_RELEASE, forMs),
   },
   'rolling-upgrade': {
-    words: 'is the first to be upgraded; the others follow, and shall finish the upgrade',
-    begin: (maker, node, { forMs, dice }) => {
-      const nodes = maker.operator.inUse;
+    description: 'is the first to be upgraded; the others follow, and shall finish the upgrade',
+    inject: (injector, node, { forMs, random }) => {
+      const nodes = injector.operator.activeNodes;
       const first = nodes.indexOf(node);
       for (const [i, each] of [...nodes.slice(first), ...nodes.slice(0, first)].entries())
-        maker.after(i * forMs, () => {
-          if (each.program !== NEXT_RELEASE) maker.replaceProgram(each, NEXT_RELEASE, dice % 500);
+        injector.after(i * forMs, () => {
+          if (each.release !== NEXT_RELEASE) injector.restartWithRelease(each, NEXT_RELEASE, random % 500);
         });
-      maker.after(nodes.length * forMs + 1_000, () => finishUpgrade(maker));
+      injector.after(nodes.length * forMs + 1_000, () => tryFinishUpgrade(injector));
     },
   },
   'late-downgrade': {
-    words: 'returns to the old release, while all others shall finish the upgrade',
-    begin: (maker, node, { forMs }) => {
-      maker.replaceProgram(node, OLD_RELEASE, forMs);
-      finishUpgrade(maker);
+    description: 'returns to the old release, while all others shall finish the upgrade',
+    inject: (injector, node, { forMs }) => {
+      injector.restartWithRelease(node, OLD_RELEASE, forMs);
+      tryFinishUpgrade(injector);
     },
   },
   'finish-upgrade': {
-    words: 'and all others shall finish the upgrade',
-    isPossible: ({ cluster }) => cluster.leader() !== undefined,
-    begin: finishUpgrade,
+    description: 'and all others shall finish the upgrade',
+    isPossible: ({ cluster }) => cluster.findLeader() !== undefined,
+    inject: tryFinishUpgrade,
   },
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
 /**
- * Rare faults, and sequences that single faults hardly ever add up to. A run that has one of them has it many times. They are
- * drawn last, so a new kind here leaves most seeds as they are.
+ * Rare faults, and sequences that single faults almost never produce by chance. A run that has one of them has it
+ * many times. They are drawn last, so adding a kind here leaves most seeds unchanged.
  */
-export const SEQUENCE_KINDS = {
+export const SEQUENCE_FAULTS = {
   flood: {
-    words: 'is cut off, and gets many commands that it cannot commit',
+    description: 'is cut off, and gets many commands that it cannot commit',
     moment: 'heartbeat',
-    begin: (maker, node, { forMs, dice }) => {
-      const { cluster, client } = maker;
-      const count = 20 + (dice % 200);
-      maker.cutFor(2_500 + forMs, (from, to) => from === node || to === node);
+    inject: (injector, node, { forMs, random }) => {
+      const { cluster, client } = injector;
+      const count = 20 + (random % 200);
+      injector.blockLinksFor(2_500 + forMs, (from, to) => from === node || to === node);
       client.flood(node, count);
-      // The next leader gets fewer, so that its snapshots end within the entries of this one.
+      // Send fewer commands to the next leader, so that its snapshots end within the isolated node's uncommitted
+      // entries.
       for (let step = 0; step < 6; step++)
-        maker.after(1_200 + 200 * step, () => client.flood(cluster.leader() ?? node, Math.ceil(count / 10)));
+        injector.after(1_200 + 200 * step, () =>
+          client.flood(cluster.findLeader() ?? node, Math.ceil(count / 10)),
+        );
     },
   },
   'hand-overs': {
-    words: 'is cut off, while each node in turn shall lead',
-    begin: (maker, node, { dice }) => {
-      const nodes = maker.operator.inUse;
-      const stepMs = 100 + (dice % 500);
+    description: 'is cut off, while each node in turn shall lead',
+    inject: (injector, node, { random }) => {
+      const nodes = injector.operator.activeNodes;
+      const stepMs = 100 + (random % 500);
       const turns = [...nodes, ...nodes];
-      maker.cutFor(turns.length * stepMs, (from, to) => from === node || to === node);
-      for (const [i, each] of turns.entries()) maker.after(i * stepMs, () => transferTo(maker, each));
+      injector.blockLinksFor(turns.length * stepMs, (from, to) => from === node || to === node);
+      for (const [i, each] of turns.entries())
+        injector.after(i * stepMs, () => tryTransferLeadership(injector, each));
     },
   },
   'late-renewal': {
-    words: 'has a client that renews a lease just as it runs out',
+    description: 'has a client that renews a lease just as it runs out',
     isPossible: ({ client }) => client.hasStore,
-    begin: ({ client }, node) => client.renewLate(node),
+    inject: ({ client }, node) => client.renewLate(node),
   },
-  ...DATA_SEQUENCE_KINDS,
+  ...DATA_SEQUENCE_FAULTS,
   firewall: {
-    words: 'refuses new connections',
-    begin: (maker, node, { forMs }) => maker.refuseConnectionsFor(forMs, [node]),
+    description: 'refuses new connections',
+    inject: (injector, node, { forMs }) => injector.refuseConnectionsFor(forMs, [node]),
   },
   'other-rules': {
-    words: 'restarts with the other rules for lost data',
-    // Only the present rules keep a node from voting that knows of its loss.
+    description: 'restarts with the other rules for lost data',
+    // Only the current rules stop a node from voting once it knows that it lost data.
     isPossible: (_, node) => !node.hasLostData,
-    begin: (maker, node, { forMs }) => {
+    inject: (injector, node, { forMs }) => {
       node.hasOldRules = !node.hasOldRules;
-      maker.replaceProgram(node, node.program, forMs);
+      injector.restartWithRelease(node, node.release, forMs);
     },
   },
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
-export type FaultKind = keyof typeof KINDS | keyof typeof UPGRADE_KINDS | keyof typeof SEQUENCE_KINDS;
+export type FaultKind =
+  | keyof typeof BASIC_FAULTS
+  | keyof typeof UPGRADE_FAULTS
+  | keyof typeof SEQUENCE_FAULTS;
 
-export const ALL_KINDS: Readonly<Record<FaultKind, FaultDefinition>> = {
-  ...KINDS,
-  ...UPGRADE_KINDS,
-  ...SEQUENCE_KINDS,
+export const ALL_FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
+  ...BASIC_FAULTS,
+  ...UPGRADE_FAULTS,
+  ...SEQUENCE_FAULTS,
 };
 
-/** It may refuse: the node may be down. */
-function transferTo({ cluster }: FaultInjector, node: SimNode): void {
-  const leader = cluster.leader();
+/** Asks the leader to transfer leadership to `node`. Ignores a rejection, because the node may be down. */
+function tryTransferLeadership({ cluster }: FaultInjector, node: SimNode): void {
+  const leader = cluster.findLeader();
   leader?.server?.transferLeadership(leader === node ? null : node.id).catch(() => {});
 }
 
-/** It may refuse: a node may be down, or run the old release. */
-function finishUpgrade({ cluster }: FaultInjector): void {
+/**
+ * Asks the leader to finish the upgrade. Ignores a rejection, because a node may be down or may run the old release.
+ */
+function tryFinishUpgrade({ cluster }: FaultInjector): void {
   cluster
-    .leader()
+    .findLeader()
     ?.server?.finishUpgrade()
     .catch(() => {});
 }
 
 function isRunning(node: SimNode): boolean {
-  return statusOf(node) !== undefined;
+  return getNodeStatus(node) !== undefined;
 }
 
-function idsOf({ voters, learners }: Members): string {
+function formatMemberIds({ voters, learners }: SimMembers): string {
   return [voters, learners].map((nodes) => nodes.map(({ id }) => id)).join(' ');
 }

@@ -1,48 +1,56 @@
 import { createPrng, nextChance, nextInteger, nextUint32, type Prng, pickRandom } from '../../../lib/prng.ts';
-import { ALL_KINDS, type FaultKind, KINDS, SEQUENCE_KINDS, UPGRADE_KINDS } from './fault-kinds.ts';
-import { MOMENTS, type Moment } from './moments.ts';
+import { ALL_FAULTS, BASIC_FAULTS, type FaultKind, SEQUENCE_FAULTS, UPGRADE_FAULTS } from './fault-kinds.ts';
+import { CRITICAL_MOMENTS, type CriticalMoment } from './moments.ts';
 
-/** A planned fault. The same plan always has the same effect. */
-export interface Fault {
+/** One fault in a run's plan. The same plan always has the same effect. */
+export interface PlannedFault {
   readonly number: number;
   readonly kind: FaultKind;
   readonly atMs: number;
   readonly forMs: number;
-  /** From `atMs` on, it waits for the first node that has this moment. */
-  readonly moment: Moment | undefined;
-  /** Otherwise this number chooses a member. */
+  /** If set, the fault waits from `atMs` on, and hits the first node that reaches this moment. */
+  readonly moment: CriticalMoment | undefined;
+  /** A random number that selects the target member if there is no `moment`. */
   readonly node: number;
-  /** For further choices. */
-  readonly dice: number;
+  /** A random 32-bit integer from which the fault derives its remaining choices. */
+  readonly random: number;
 }
 
-type Unnumbered = Omit<Fault, 'number'>;
+type UnnumberedFault = Omit<PlannedFault, 'number'>;
 
-/** These are in most plans: nearly every bug of the protocol needs a change of leader to show. */
-const USUAL: readonly FaultKind[] = ['power-loss', 'isolate'];
+/** The kinds that most plans include: almost every protocol bug needs a leader change to appear. */
+const COMMON_FAULT_KINDS: readonly FaultKind[] = ['power-loss', 'isolate'];
 
-/** Plans faults at random. Each plan has its own mix: some kinds and moments often, others never. */
-export function planFaults(seed: number, durationMs: number, hasUpgrades: boolean): readonly Fault[] {
+/**
+ * Creates the random fault plan of a seed. Each plan has its own mix, in which some kinds and moments are frequent
+ * and others never occur.
+ */
+export function planFaults(seed: number, durationMs: number, hasUpgrades: boolean): readonly PlannedFault[] {
   const prng = createPrng(`faults ${seed}`);
-  const some = <T>(all: readonly T[], part: number) => all.filter(() => nextChance(prng, part));
+  const sample = <T>(all: readonly T[], probability: number) =>
+    all.filter(() => nextChance(prng, probability));
   const kinds = [
-    ...some(USUAL, 0.8),
-    ...some(Object.keys(KINDS) as FaultKind[], pickRandom(prng, [0.1, 0.2, 0.5])),
+    ...sample(COMMON_FAULT_KINDS, 0.8),
+    ...sample(Object.keys(BASIC_FAULTS) as FaultKind[], pickRandom(prng, [0.1, 0.2, 0.5])),
   ];
-  const changes = nextChance(prng, 0.4);
-  const moments: readonly Moment[] = [
+  const hasMembershipChanges = nextChance(prng, 0.4);
+  const moments: readonly CriticalMoment[] = [
     'heartbeat',
-    ...some(Object.keys(MOMENTS) as Moment[], 0.25),
-    ...(changes ? (['change'] as const) : []),
+    ...sample(Object.keys(CRITICAL_MOMENTS) as CriticalMoment[], 0.25),
+    ...(hasMembershipChanges ? (['change'] as const) : []),
   ];
   const draw = (from: readonly FaultKind[], gapMsMax: number) => drawFaults(prng, from, gapMsMax, durationMs);
-  const aim = (fault: Unnumbered) =>
+  const maybeAddMoment = (fault: UnnumberedFault) =>
     nextChance(prng, 0.7) ? { ...fault, moment: pickRandom(prng, moments) } : fault;
   return [
-    ...draw(kinds.length === 0 ? USUAL : kinds, nextInteger(prng, 400, 3_000)).map(aim),
-    ...(changes ? draw(['other-members'], nextInteger(prng, 1_000, 6_000)) : []),
-    ...(hasUpgrades ? draw(Object.keys(UPGRADE_KINDS) as FaultKind[], nextInteger(prng, 1_000, 10_000)) : []),
-    ...some(Object.keys(SEQUENCE_KINDS) as FaultKind[], 0.1).flatMap((kind) => draw([kind], 5_000)),
+    ...draw(kinds.length === 0 ? COMMON_FAULT_KINDS : kinds, nextInteger(prng, 400, 3_000)).map(
+      maybeAddMoment,
+    ),
+    ...(hasMembershipChanges ? draw(['other-members'], nextInteger(prng, 1_000, 6_000)) : []),
+    ...(hasUpgrades
+      ? draw(Object.keys(UPGRADE_FAULTS) as FaultKind[], nextInteger(prng, 1_000, 10_000))
+      : []),
+    ...sample(Object.keys(SEQUENCE_FAULTS) as FaultKind[], 0.1).flatMap((kind) => draw([kind], 5_000)),
   ]
     .sort((a, b) => a.atMs - b.atMs)
     .map((fault, i) => ({ ...fault, number: i + 1 }));
@@ -53,8 +61,8 @@ function drawFaults(
   kinds: readonly FaultKind[],
   gapMsMax: number,
   durationMs: number,
-): readonly Unnumbered[] {
-  const faults: Unnumbered[] = [];
+): readonly UnnumberedFault[] {
+  const faults: UnnumberedFault[] = [];
   for (
     let atMs = nextInteger(prng, 0, gapMsMax);
     atMs <= durationMs;
@@ -66,9 +74,9 @@ function drawFaults(
       kind,
       atMs,
       forMs,
-      moment: ALL_KINDS[kind].moment,
+      moment: ALL_FAULTS[kind].moment,
       node: nextUint32(prng),
-      dice: nextUint32(prng),
+      random: nextUint32(prng),
     });
   }
   return faults;

@@ -1,141 +1,149 @@
 import type { Request } from '../../../raft/core/messages.ts';
-import type { AwkwardClient } from '../clients/awkward-client.ts';
-import type { Operator } from '../clients/operator.ts';
+import type { EdgeCaseClient } from '../clients/awkward-client.ts';
+import type { SimOperator } from '../clients/operator.ts';
 import type { SimCluster } from '../cluster.ts';
 import type { SimNode } from '../node.ts';
 import type { Tap } from '../taps.ts';
-import type { Moment } from './moments.ts';
+import type { CriticalMoment } from './moments.ts';
 
-/** Whether packets from one node to another get lost. */
-type Cut = (from: SimNode, to: SimNode) => boolean;
+/** Whether packets from one node to another are dropped. */
+type LinkFilter = (from: SimNode, to: SimNode) => boolean;
 
 interface FaultParameters {
   readonly forMs: number;
-  /** For further choices. */
-  readonly dice: number;
+  /** A random 32-bit integer from which the fault derives its remaining choices. */
+  readonly random: number;
 }
 
 export interface FaultDefinition {
-  /** A description of the fault, which follows the name of the node. */
-  readonly words: string;
-  /** It always waits for this moment. */
-  readonly moment?: Moment;
-  /** Always unless given. */
-  readonly isPossible?: (maker: FaultInjector, node: SimNode) => boolean;
-  readonly begin: (maker: FaultInjector, node: SimNode, place: FaultParameters) => void;
+  /** The text that follows the node's name in the transcript, such as "loses power". */
+  readonly description: string;
+  /** If set, the fault always waits for this moment. */
+  readonly moment?: CriticalMoment;
+  /** Whether the fault can hit this node now. By default it always can. */
+  readonly isPossible?: (injector: FaultInjector, node: SimNode) => boolean;
+  readonly inject: (injector: FaultInjector, node: SimNode, params: FaultParameters) => void;
 }
 
-/** What faults are made of. */
+/** The building blocks of simulated faults: restarts, partitions, disk damage and timers, and `heal` to undo them. */
 export class FaultInjector {
   readonly cluster: SimCluster;
-  readonly operator: Operator;
-  readonly client: AwkwardClient;
-  readonly calmNetwork: SimCluster['network'];
-  /** By node, how much later its requests arrive a second time. */
+  readonly operator: SimOperator;
+  readonly client: EdgeCaseClient;
+  readonly healthyNetwork: SimCluster['network'];
+  /** For each node that receives duplicate requests, the delay of the duplicate. */
   readonly repeatMs = new Map<SimNode, number>();
-  /** Nodes whose disk has an error or a crash ahead. */
-  readonly doomed = new Set<SimNode>();
-  readonly #cuts = new Set<Cut>();
+  /** Nodes with a pending disk error, crash or shutdown. `heal` restarts them. */
+  readonly awaitingCrash = new Set<SimNode>();
+  readonly #linkFilters = new Set<LinkFilter>();
   readonly #repeated = new WeakSet<Request>();
-  #healings = 0;
+  #healCount = 0;
 
   constructor(
     cluster: SimCluster,
-    operator: Operator,
-    client: AwkwardClient,
-    isTold: (node: SimNode) => boolean,
+    operator: SimOperator,
+    client: EdgeCaseClient,
+    knowsOfDataLoss: (node: SimNode) => boolean,
   ) {
     this.cluster = cluster;
     this.operator = operator;
     this.client = client;
-    this.calmNetwork = cluster.network;
-    // No rule can stop a copy that meets only nodes that do not know (docs/GUARANTEES.md). So it meets them once it is told.
-    const isHidden: Cut = (copy, from) =>
-      copy.witnesses?.includes(from) === false && copy !== from && !isTold(copy);
+    this.healthyNetwork = cluster.network;
+    // No rule can stop a rolled-back node that reaches only peers unaware of the rollback (docs/GUARANTEES.md). So
+    // block its links to those peers until it has been told of its loss.
+    const isHiddenFromPeer: LinkFilter = (copy, from) =>
+      copy.witnesses?.includes(from) === false && copy !== from && !knowsOfDataLoss(copy);
     cluster.isCut = (from, to) =>
-      isHidden(from, to) ||
-      isHidden(to, from) ||
-      (this.#cuts.size > 0 && [...this.#cuts].some((cut) => cut(from, to)));
+      isHiddenFromPeer(from, to) ||
+      isHiddenFromPeer(to, from) ||
+      (this.#linkFilters.size > 0 && [...this.#linkFilters].some((isBlocked) => isBlocked(from, to)));
   }
 
-  /** Ends all faults, also those that have more steps. */
+  /** Undoes all faults, and cancels the remaining steps of multi-step faults. */
   heal(): void {
     const { cluster, operator } = this;
-    this.#healings++;
-    this.#cuts.clear();
+    this.#healCount++;
+    this.#linkFilters.clear();
     this.repeatMs.clear();
-    cluster.network = this.calmNetwork;
+    cluster.network = this.healthyNetwork;
     for (const node of cluster.nodes) {
       node.diskMsMax = undefined;
       node.refusesConnections = false;
       node.disk.limitSpace(Number.POSITIVE_INFINITY);
       cluster.resume(node);
-      const isDown = node.server === undefined && operator.inUse.includes(node);
-      if (this.doomed.delete(node) || node.isDiskHung || isDown) this.restart(node);
+      const isDown = node.server === undefined && operator.activeNodes.includes(node);
+      if (this.awaitingCrash.delete(node) || node.isDiskHung || isDown) this.restart(node);
     }
   }
 
+  /** Runs `action` after `delayMs`, unless `heal` is called first. */
   readonly after = (delayMs: number, action: () => void): void => {
-    const healings = this.#healings;
+    const healCount = this.#healCount;
     this.cluster.clock.after(delayMs, () => {
-      if (healings === this.#healings) action();
+      if (healCount === this.#healCount) action();
     });
   };
 
   restart(node: SimNode, by: 'powerLoss' | 'kill' = 'powerLoss'): void {
-    this.doomed.delete(node);
+    this.awaitingCrash.delete(node);
     this.cluster[by](node);
     this.cluster.start(node);
   }
 
-  /** Starts a node that is down, unless somebody else did it before. */
+  /** Starts a stopped node after `delayMs`, unless something else has restarted it by then. */
   restartAfter(delayMs: number, node: SimNode): void {
-    const { life } = node;
+    const { generation } = node;
     this.after(delayMs, () => {
-      if (node.life === life) this.cluster.start(node);
+      if (node.generation === generation) this.cluster.start(node);
     });
   }
 
-  /** Ends the process of a node, and starts one of this release after a while. */
-  replaceProgram(node: SimNode, program: number, delayMs: number): void {
+  /** Kills a node, and starts it with `release` after `delayMs`. */
+  restartWithRelease(node: SimNode, release: number, delayMs: number): void {
     this.cluster.kill(node);
-    node.program = program;
+    node.release = release;
     this.restartAfter(delayMs, node);
   }
 
-  cutFor(delayMs: number, cut: Cut): void {
-    this.#cuts.add(cut);
-    this.after(delayMs, () => this.#cuts.delete(cut));
+  blockLinksFor(durationMs: number, isBlocked: LinkFilter): void {
+    this.#linkFilters.add(isBlocked);
+    this.after(durationMs, () => this.#linkFilters.delete(isBlocked));
   }
 
-  refuseConnectionsFor(delayMs: number, nodes: readonly SimNode[]): void {
+  refuseConnectionsFor(durationMs: number, nodes: readonly SimNode[]): void {
     for (const node of nodes) node.refusesConnections = true;
-    this.after(delayMs, () => {
+    this.after(durationMs, () => {
       for (const node of nodes) node.refusesConnections = false;
     });
   }
 
-  /** Divides the nodes into two groups. */
-  isInGroup(node: SimNode, dice: number): boolean {
-    return ((dice >> this.cluster.nodes.indexOf(node)) & 1) === 1;
+  /** Whether the node's bit is set in `random`. This splits the nodes into two random groups. */
+  isInGroup(node: SimNode, random: number): boolean {
+    return ((random >> this.cluster.nodes.indexOf(node)) & 1) === 1;
   }
 
-  /** Changes the data of a node and restarts it. The operator replaces it a while later. */
-  impair(node: SimNode, change: () => void): void {
+  /**
+   * Cuts a node's power, calls `change` to damage its data, and restarts it. The operator replaces the node shortly
+   * afterwards.
+   */
+  damageAndRestart(node: SimNode, change: () => void): void {
     this.operator.replace(node);
     this.cluster.powerLoss(node);
     change();
     this.cluster.start(node);
   }
 
-  /** A connection keeps the order of its messages. But one on an old connection can arrive after those on the next. */
-  tapOf(node: SimNode): Tap {
+  /**
+   * Creates a tap that delivers a node's requests again after its delay in `repeatMs`. A connection preserves order,
+   * but a message on an old connection can arrive after those on a newer one.
+   */
+  createDuplicatingTap(node: SimNode): Tap {
     return {
-      received: (request, repeat) => {
+      onRequestReceived: (request, repeat) => {
         const delayMs = this.repeatMs.get(node);
         if (delayMs === undefined || this.#repeated.has(request)) return undefined;
         this.#repeated.add(request);
-        this.cluster.clockOf(node).after(delayMs, () => node.server?.isRunning === true && repeat());
+        this.cluster.createNodeClock(node).after(delayMs, () => node.server?.isRunning === true && repeat());
         return undefined;
       },
     };

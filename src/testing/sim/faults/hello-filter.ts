@@ -6,32 +6,32 @@ import type { Tap } from '../taps.ts';
 type Receive = (parcel: WireMessage, reply: (reply: WireReply) => void) => void;
 
 /**
- * Stands between the transport of one process and the network. It shows the taps each finding of a loss that arrives. With the old
- * rules, it makes the process look to its peers like 0.2.0, which knows neither `atStart` nor `isOutdated`, and ignores a loss
- * that it is told of without having asked.
+ * Sits between a process's transport and the network, and reports to the taps whenever a peer says that this process
+ * lost data. With `hasOldRules`, the process looks like release 0.2.0 to its peers: its hellos lack `atStart` and
+ * `isOutdated`, and it ignores unsolicited reports of data loss.
  */
 export class HelloFilter {
-  readonly #run: string;
+  readonly #runId: string;
   readonly #hasOldRules: boolean;
-  readonly #taps: () => readonly Tap[];
-  /** A connection sends a hello again whenever it is another object. */
-  readonly #stripped = new WeakMap<Hello, Hello>();
+  readonly #getTaps: () => readonly Tap[];
+  /** Cached, because a connection resends the hello whenever its object identity changes. */
+  readonly #strippedHellos = new WeakMap<Hello, Hello>();
 
-  constructor(run: string, hasOldRules: boolean, taps: () => readonly Tap[]) {
-    this.#run = run;
+  constructor(runId: string, hasOldRules: boolean, getTaps: () => readonly Tap[]) {
+    this.#runId = runId;
     this.#hasOldRules = hasOldRules;
-    this.#taps = taps;
+    this.#getTaps = getTaps;
   }
 
   wrapWire(wire: Wire): Wire {
     return {
       retain: (addresses) => wire.retain(addresses),
       stop: () => wire.stop(),
-      send: (to, parcel, answered) =>
-        wire.send(to, this.#strip(parcel), (reply) => {
+      send: (to, parcel, onReply) =>
+        wire.send(to, this.#stripNewFields(parcel), (reply) => {
           if (reply.type === 'refused' && isDataLoss(reply.problem))
-            for (const tap of this.#taps()) tap.told?.(reply.hello.id, reply.problem);
-          answered(this.#strip(reply));
+            for (const tap of this.#getTaps()) tap.onDataLossReported?.(reply.hello.id, reply.problem);
+          onReply(this.#stripNewFields(reply));
         }),
     };
   }
@@ -39,19 +39,19 @@ export class HelloFilter {
   wrapReceive(receive: Receive): Receive {
     return (parcel, reply) => {
       const { comparison, ...hello } = parcel.hello;
-      const isLoss = comparison?.run === this.#run && isDataLoss(comparison.finding);
+      const isLoss = comparison?.run === this.#runId && isDataLoss(comparison.finding);
       if (isLoss && !this.#hasOldRules)
-        for (const tap of this.#taps()) tap.told?.(hello.id, comparison.finding);
+        for (const tap of this.#getTaps()) tap.onDataLossReported?.(hello.id, comparison.finding);
       const passed = isLoss && this.#hasOldRules ? { ...parcel, hello } : parcel;
-      receive(this.#strip(passed), (own) => reply(this.#strip(own)));
+      receive(this.#stripNewFields(passed), (ownReply) => reply(this.#stripNewFields(ownReply)));
     };
   }
 
-  #strip<Message extends WireMessage | WireReply>(message: Message): Message {
+  #stripNewFields<Message extends WireMessage | WireReply>(message: Message): Message {
     if (!this.#hasOldRules || message.hello === undefined) return message;
     const { atStart: _atStart, isOutdated: _isOutdated, ...old } = message.hello;
-    const hello = this.#stripped.get(message.hello) ?? old;
-    this.#stripped.set(message.hello, hello);
+    const hello = this.#strippedHellos.get(message.hello) ?? old;
+    this.#strippedHellos.set(message.hello, hello);
     return { ...message, hello };
   }
 }

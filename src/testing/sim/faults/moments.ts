@@ -1,9 +1,12 @@
-import { configurationsIn } from '../checks/durable-state.ts';
+import { collectLoggedConfigurations } from '../checks/durable-state.ts';
 import type { SimNode } from '../node.ts';
-import type { Batch, Tap } from '../taps.ts';
+import type { PersistBatch, Tap } from '../taps.ts';
 
-/** Moments at which a fault does the most harm. Each lasts for milliseconds, so a fault at a random time hardly ever meets one. */
-export const MOMENTS = {
+/**
+ * The points in a node's work at which a fault does the most harm, with their descriptions. Each lasts only
+ * milliseconds, so a randomly timed fault almost never hits one.
+ */
+export const CRITICAL_MOMENTS = {
   heartbeat: 'while it leads',
   vote: 'between a vote and its disk',
   voted: 'just after a vote',
@@ -20,39 +23,41 @@ export const MOMENTS = {
   start: 'just after its start',
 } as const;
 
-export type Moment = keyof typeof MOMENTS;
+export type CriticalMoment = keyof typeof CRITICAL_MOMENTS;
 
-/** Waits for moments on all nodes. */
-export class Moments {
-  readonly #waiting = new Map<Moment, ((node: SimNode) => void)[]>();
+/** Detects when any node reaches a critical moment, and runs the action that is waiting for that moment. */
+export class MomentDetector {
+  readonly #waiting = new Map<CriticalMoment, ((node: SimNode) => void)[]>();
 
-  /** Calls `action` with the next node that has this moment, in the middle of its work. */
-  when(moment: Moment, action: (node: SimNode) => void): void {
+  /**
+   * Calls `action` once, with the next node that reaches `moment`. The call interrupts the node's work synchronously.
+   */
+  onNext(moment: CriticalMoment, action: (node: SimNode) => void): void {
     this.#waiting.set(moment, [...(this.#waiting.get(moment) ?? []), action]);
   }
 
-  tapOf(node: SimNode): Tap {
-    const meet = (moment: Moment) => this.#waiting.get(moment)?.shift()?.(node);
-    let ledTerm = 0;
+  createTap(node: SimNode): Tap {
+    const trigger = (moment: CriticalMoment) => this.#waiting.get(moment)?.shift()?.(node);
+    let lastLeaderTerm = 0;
     return {
-      opened: () => meet('start'),
-      writing: (batch) => meet(momentOf(batch)),
-      written: ({ hardState }) => meet(hardState?.votedFor == null ? 'synced' : 'voted'),
-      received: ({ type }) => void (type === 'installSnapshot' && meet('snapshot')),
-      sent: (_, { message }) => {
-        if (message.type === 'timeoutNow') meet('hand-over');
+      onStoreOpened: () => trigger('start'),
+      onWriteStarted: (batch) => trigger(classifyBatch(batch)),
+      onWriteDurable: ({ hardState }) => trigger(hardState?.votedFor == null ? 'synced' : 'voted'),
+      onRequestReceived: ({ type }) => void (type === 'installSnapshot' && trigger('snapshot')),
+      onRequestSent: (_, { message }) => {
+        if (message.type === 'timeoutNow') trigger('hand-over');
         if (message.type !== 'appendEntries') return;
-        if (message.term > ledTerm) meet('election');
-        ledTerm = message.term;
-        meet('heartbeat');
+        if (message.term > lastLeaderTerm) trigger('election');
+        lastLeaderTerm = message.term;
+        trigger('heartbeat');
         if (message.entries.length > 0)
-          meet(configurationsIn(message.entries).length > 0 ? 'change' : 'append');
+          trigger(collectLoggedConfigurations(message.entries).length > 0 ? 'change' : 'append');
       },
     };
   }
 }
 
-function momentOf({ snapshot, truncateFrom, compactThrough, hardState }: Batch): Moment {
+function classifyBatch({ snapshot, truncateFrom, compactThrough, hardState }: PersistBatch): CriticalMoment {
   if (snapshot !== undefined) return 'installation';
   if (truncateFrom !== undefined) return 'truncation';
   if (compactThrough !== undefined) return 'compaction';

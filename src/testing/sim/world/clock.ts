@@ -2,7 +2,7 @@ import { requirePresent } from '../../../lib/assert.ts';
 import { sleepOnClock } from '../../../lib/time.ts';
 import type { Clock } from '../../../raft/ports.ts';
 
-interface Event {
+interface ScheduledEvent {
   readonly atMs: number;
   /** Breaks ties: the event that was scheduled first runs first. */
   readonly sequence: number;
@@ -10,10 +10,10 @@ interface Event {
   isCancelled: boolean;
 }
 
-/** A simulated clock. Time advances only in `run`, from event to event. */
+/** A simulated clock. Time advances only in `run`, which jumps from one scheduled event to the next. */
 export class SimClock implements Clock {
-  /** A binary heap with the next event first. */
-  readonly #events: Event[] = [];
+  /** A binary min-heap: the next event is at index 0. */
+  readonly #events: ScheduledEvent[] = [];
   #nowMs = 0;
   #sequence = 0;
 
@@ -26,7 +26,7 @@ export class SimClock implements Clock {
   }
 
   after(delayMs: number, callback: () => void): () => void {
-    const event: Event = {
+    const event: ScheduledEvent = {
       atMs: this.#nowMs + delayMs,
       sequence: this.#sequence++,
       callback,
@@ -47,8 +47,8 @@ export class SimClock implements Clock {
   }
 
   /**
-   * Runs all events until `untilMs`, or until `isDone`. After each event, it waits for all promises that the event
-   * settled, so that the order of events determines the order of everything else.
+   * Runs events until `untilMs`, or until `isDone` returns true. After each event it lets all pending promise
+   * callbacks run, so the order of events determines the order of everything else.
    */
   async run(untilMs: number, isDone: () => boolean = () => false): Promise<void> {
     // Let pending promises run first: with a disk that takes no time, they have not scheduled their events yet.
@@ -60,12 +60,12 @@ export class SimClock implements Clock {
       if (next.isCancelled) continue;
       this.#nowMs = next.atMs;
       next.callback();
-      await settled();
+      await flushMicrotasks();
     }
     if (!isDone() && this.#nowMs < untilMs) this.#nowMs = untilMs;
   }
 
-  #push(event: Event): void {
+  #push(event: ScheduledEvent): void {
     const heap = this.#events;
     let position = heap.length;
     heap.push(event);
@@ -99,11 +99,14 @@ export class SimClock implements Clock {
   }
 }
 
-function isBefore(a: Event, b: Event): boolean {
+function isBefore(a: ScheduledEvent, b: ScheduledEvent): boolean {
   return a.atMs !== b.atMs ? a.atMs < b.atMs : a.sequence < b.sequence;
 }
 
-/** Resolves when all pending promise callbacks have run. A tick that one of them queues comes after them all. */
-function settled(): Promise<void> {
+/**
+ * Resolves after all pending promise callbacks have run. A `nextTick` callback queued from a microtask runs only once
+ * the microtask queue is empty.
+ */
+function flushMicrotasks(): Promise<void> {
   return new Promise((resolve) => process.nextTick(resolve));
 }

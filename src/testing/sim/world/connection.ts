@@ -1,11 +1,13 @@
+// How simulated clients choose a node, send it a request, and interpret a failure.
+
 import { RaftError, type RaftErrorCode } from '../../../lib/errors.ts';
 import { nextChance, type Prng, pickRandom } from '../../../lib/prng.ts';
 import type { Server } from '../../../raft/server.ts';
 import type { SimCluster } from '../cluster.ts';
 import type { SimNode } from '../node.ts';
 
-/** After these errors, a command certainly had no effect. */
-const NOT_DONE = new Set<RaftErrorCode>([
+/** Errors that guarantee that a command had no effect. */
+const NOT_APPLIED_CODES = new Set<RaftErrorCode>([
   'no-leader',
   'not-leader',
   'too-many',
@@ -16,45 +18,51 @@ const NOT_DONE = new Set<RaftErrorCode>([
   'stopping',
 ]);
 
-/** Made once, because a stack trace takes longer than a request. */
-const NO_NODE = new RaftError('unreachable', 'The node does not run.');
-const NO_RESPONSE = new RaftError('outcome-unknown', 'The node did not respond.');
+/** These errors are created once, because capturing a stack trace costs more than a simulated request. */
+const NODE_DOWN_ERROR = new RaftError('unreachable', 'The node does not run.');
+const NO_RESPONSE_ERROR = new RaftError('outcome-unknown', 'The node did not respond.');
 
-/** Whether a failed command was not done, or may have been. Throws what no fault explains. */
-export function fateAfter(error: unknown): 'not-done' | 'unknown' {
+/**
+ * Returns `not-done` if the failed command definitely had no effect, and `unknown` if it may have been applied.
+ * Rethrows an error that no injected fault explains.
+ */
+export function classifyFailure(error: unknown): 'not-done' | 'unknown' {
   if (!(error instanceof RaftError) || error.code === 'unexpected') throw error;
-  return NOT_DONE.has(error.code) ? 'not-done' : 'unknown';
+  return NOT_APPLIED_CODES.has(error.code) ? 'not-done' : 'unknown';
 }
 
-/** Sends a client's request to a node. A paused one takes it when it continues. */
-export function askNode<T>(
+/** Sends a client request to a node. A paused node handles it after it resumes. */
+export function sendToNode<T>(
   cluster: SimCluster,
   node: SimNode | undefined,
   timeoutMs: number,
   request: (server: Server) => Promise<T>,
 ): Promise<T> {
   const server = node?.server;
-  if (node === undefined || server?.isRunning !== true) return Promise.reject(NO_NODE);
+  if (node === undefined || server?.isRunning !== true) return Promise.reject(NODE_DOWN_ERROR);
   return new Promise((resolve, reject) => {
-    const cancel = cluster.clock.after(timeoutMs, () => reject(NO_RESPONSE));
-    cluster.clockOf(node).soon(() => void request(server).then(resolve, reject).finally(cancel));
+    const cancel = cluster.clock.after(timeoutMs, () => reject(NO_RESPONSE_ERROR));
+    cluster.createNodeClock(node).soon(() => void request(server).then(resolve, reject).finally(cancel));
   });
 }
 
-/** Chooses the node for each request of a client. It stays with one for a while, also if that is deposed or cut off. */
-export function nodeChooser(cluster: SimCluster, prng: Prng): () => SimNode | undefined {
-  const leaderPart = pickRandom(prng, [0.3, 0.9, 1]);
-  const movePart = pickRandom(prng, [0.1, 0.3, 0.6]);
+/**
+ * Returns a function that chooses the node for a client's next request. It sticks with one node for a while, even if
+ * that node is deposed or partitioned.
+ */
+export function createNodeChooser(cluster: SimCluster, prng: Prng): () => SimNode | undefined {
+  const leaderProbability = pickRandom(prng, [0.3, 0.9, 1]);
+  const switchProbability = pickRandom(prng, [0.1, 0.3, 0.6]);
   let node: SimNode | undefined;
   const isUsable = (each: SimNode) => each.server?.isRunning === true && !cluster.avoided.includes(each);
   return () => {
-    if (node !== undefined && isUsable(node) && !nextChance(prng, movePart)) return node;
+    if (node !== undefined && isUsable(node) && !nextChance(prng, switchProbability)) return node;
     const running = cluster.nodes.filter(isUsable);
-    const leading = nextChance(prng, leaderPart)
+    const leading = nextChance(prng, leaderProbability)
       ? running.filter(({ server }) => server?.status().role === 'leader')
       : [];
-    const from = leading.length > 0 ? leading : running;
-    node = from.length === 0 ? undefined : pickRandom(prng, from);
+    const candidates = leading.length > 0 ? leading : running;
+    node = candidates.length === 0 ? undefined : pickRandom(prng, candidates);
     return node;
   };
 }

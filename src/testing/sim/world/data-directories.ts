@@ -2,10 +2,12 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, wr
 import { tmpdir } from 'node:os';
 import { dirname, join, sep } from 'node:path';
 
-/** The content of a simulated disk, by path. */
-export type Files = ReadonlyMap<string, Uint8Array>;
+/** The files of a simulated disk, by path. */
+export type DiskFiles = ReadonlyMap<string, Uint8Array>;
 
-/** Real copies of simulated disks, for the tools that work on the data of stopped nodes. */
+/**
+ * Copies of simulated disks in a real temporary directory, for the offline tools that read the data of stopped nodes.
+ */
 export class DataDirectories implements Disposable {
   readonly #root: string;
 
@@ -13,7 +15,7 @@ export class DataDirectories implements Disposable {
     this.#root = root;
   }
 
-  /** Undefined if there is no place for temporary files. */
+  /** Returns undefined if no temporary directory can be created. */
   static create(): DataDirectories | undefined {
     try {
       return new DataDirectories(mkdtempSync(join(tmpdir(), 'raft-simulate-')));
@@ -22,8 +24,8 @@ export class DataDirectories implements Disposable {
     }
   }
 
-  /** Returns the path of the new directory. */
-  write(name: string, files: Files): string {
+  /** Writes `files` into the subdirectory `name`, and returns its path. */
+  write(name: string, files: DiskFiles): string {
     const directory = join(this.#root, name);
     for (const [path, bytes] of files) {
       mkdirSync(dirname(join(directory, path)), { recursive: true });
@@ -32,7 +34,7 @@ export class DataDirectories implements Disposable {
     return directory;
   }
 
-  read(name: string): Files {
+  read(name: string): DiskFiles {
     const directory = join(this.#root, name);
     const paths = readdirSync(directory, { recursive: true, encoding: 'utf8' });
     return new Map(
@@ -43,8 +45,8 @@ export class DataDirectories implements Disposable {
     );
   }
 
-  /** The same text in every run. */
-  withoutRoot(text: string): string {
+  /** Removes the random temporary path from `text`, so that a seed always produces the same output. */
+  stripRootPath(text: string): string {
     return text.replaceAll(`${this.#root}${sep}`, '');
   }
 

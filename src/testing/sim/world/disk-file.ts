@@ -1,28 +1,28 @@
 import { nextChance, nextInteger, type Prng } from '../../../lib/prng.ts';
 
-/** A disk writes a sector completely or not at all. */
+/** The unit of atomic writes: a disk writes a sector completely or not at all. */
 export const SECTOR_BYTES = 512;
 
-type Change =
+type FileChange =
   | { readonly type: 'write'; readonly position: number; readonly bytes: Uint8Array }
   | { readonly type: 'truncate'; readonly size: number };
 
 /**
- * The content of one file: what readers see (the page cache), what the medium has, and the changes in between. After a
- * power loss, each sector has its content from some moment since the last sync, independently of the others, and the
- * file has one of its sizes since then.
+ * A simulated file: the content that readers see (the page cache), the durable content, and the unsynced changes
+ * between them. After a power loss, each sector independently has its content from some point since the last sync,
+ * and the file has one of the sizes that it had since that sync.
  */
 export class FakeFileContent {
-  #cached = new Extent();
-  #durable = new Extent();
-  #changes: Change[] = [];
+  #cached = new GrowableBytes();
+  #durable = new GrowableBytes();
+  #changes: FileChange[] = [];
   #syncedCount = 0;
 
   get size(): number {
     return this.#cached.size;
   }
 
-  /** The number of changes so far. A sync that starts now makes these durable. */
+  /** The total number of changes so far. A sync that starts now makes exactly these durable. */
   get changeCount(): number {
     return this.#syncedCount + this.#changes.length;
   }
@@ -32,34 +32,34 @@ export class FakeFileContent {
   }
 
   write(position: number, bytes: Uint8Array): void {
-    if (bytes.length > 0) this.#change({ type: 'write', position, bytes: bytes.slice() });
+    if (bytes.length > 0) this.#recordChange({ type: 'write', position, bytes: bytes.slice() });
   }
 
   truncate(size: number): void {
-    this.#change({ type: 'truncate', size });
+    this.#recordChange({ type: 'truncate', size });
   }
 
-  /** Makes the first `changeCount` changes durable: those from before the sync started. */
+  /** Makes the first `changeCount` changes durable, which are the ones made before the sync started. */
   syncThrough(changeCount: number): void {
     const synced = this.#changes.splice(0, Math.max(0, changeCount - this.#syncedCount));
-    for (const change of synced) apply(change, this.#durable);
+    for (const change of synced) applyFileChange(change, this.#durable);
     this.#syncedCount += synced.length;
   }
 
   /**
-   * Simulates a failed sync: the size is durable, but some of the written pages are lost forever, while readers still
-   * see them and the next sync finds nothing to do (fsyncgate).
+   * Simulates a failed sync ("fsyncgate"): the size becomes durable, but some written pages never reach the disk.
+   * Readers still see those pages, and the next sync finds nothing to write.
    */
   failSync(prng: Prng): void {
-    const survivor = this.#survivor(prng);
-    survivor.truncate(this.#cached.size);
-    this.#durable = survivor;
+    const surviving = this.#buildSurvivingContent(prng);
+    surviving.truncate(this.#cached.size);
+    this.#durable = surviving;
     this.#forgetChanges();
   }
 
-  /** Drops, keeps or tears each change that was not synced. Readers then see only what the medium has. */
+  /** Drops, keeps or tears each unsynced change. Afterwards, readers see only the durable content. */
   losePower(prng: Prng): void {
-    this.#durable = this.#survivor(prng);
+    this.#durable = this.#buildSurvivingContent(prng);
     this.#cached = this.#durable.copy();
     this.#forgetChanges();
   }
@@ -69,28 +69,28 @@ export class FakeFileContent {
     this.#changes = [];
   }
 
-  #change(change: Change): void {
+  #recordChange(change: FileChange): void {
     this.#changes.push(change);
-    apply(change, this.#cached);
+    applyFileChange(change, this.#cached);
   }
 
-  #survivor(prng: Prng): Extent {
-    const whole = this.#changes.length;
-    const choose = survivalRule(prng, whole);
-    const sizes = this.#sizes();
-    const survivor = this.#durable.copy();
-    for (const sector of this.#changedSectors(Math.max(...sizes))) {
+  #buildSurvivingContent(prng: Prng): GrowableBytes {
+    const changeCount = this.#changes.length;
+    const chooseKeptCount = createSurvivalRule(prng, changeCount);
+    const sizes = this.#listSizes();
+    const surviving = this.#durable.copy();
+    for (const sector of this.#findChangedSectors(Math.max(...sizes))) {
       const start = sector * SECTOR_BYTES;
       const content = this.#durable.copySector(start);
-      for (const change of this.#changes.slice(0, choose())) applyWithin(change, content, start);
-      survivor.write(start, content);
+      for (const change of this.#changes.slice(0, chooseKeptCount())) applyToSector(change, content, start);
+      surviving.write(start, content);
     }
-    survivor.truncate(sizes[choose()] ?? 0);
-    return survivor;
+    surviving.truncate(sizes[chooseKeptCount()] ?? 0);
+    return surviving;
   }
 
-  /** The size on the medium, followed by the size after each change. */
-  #sizes(): number[] {
+  /** Returns the durable size, followed by the size after each unsynced change. */
+  #listSizes(): number[] {
     const sizes = [this.#durable.size];
     for (const change of this.#changes) {
       const before = sizes.at(-1) ?? 0;
@@ -101,7 +101,7 @@ export class FakeFileContent {
     return sizes;
   }
 
-  #changedSectors(sizeMax: number): ReadonlySet<number> {
+  #findChangedSectors(sizeMax: number): ReadonlySet<number> {
     const sectors = new Set<number>();
     for (const change of this.#changes) {
       const from = change.type === 'truncate' ? change.size : change.position;
@@ -114,24 +114,24 @@ export class FakeFileContent {
 }
 
 /**
- * Returns a function that chooses how many of `whole` changes reached the medium, for each sector and for the size.
- * Some power losses lose everything, some nothing, and most tear.
+ * Returns a function that chooses how many of `changeCount` changes reached the disk. It is called for each sector
+ * and for the file size. Some power losses lose everything, some lose nothing, and most tear the writes.
  */
-function survivalRule(prng: Prng, whole: number): () => number {
+function createSurvivalRule(prng: Prng, changeCount: number): () => number {
   const kind = nextInteger(prng, 0, 5);
   if (kind === 0) return () => 0;
-  if (kind === 1) return () => whole;
-  const likelihood = nextInteger(prng, 1, 9) / 10;
-  return () => (nextChance(prng, likelihood) ? whole : nextInteger(prng, 0, whole));
+  if (kind === 1) return () => changeCount;
+  const keepAllProbability = nextInteger(prng, 1, 9) / 10;
+  return () => (nextChance(prng, keepAllProbability) ? changeCount : nextInteger(prng, 0, changeCount));
 }
 
-function apply(change: Change, extent: Extent): void {
-  if (change.type === 'truncate') extent.truncate(change.size);
-  else extent.write(change.position, change.bytes);
+function applyFileChange(change: FileChange, content: GrowableBytes): void {
+  if (change.type === 'truncate') content.truncate(change.size);
+  else content.write(change.position, change.bytes);
 }
 
-/** Applies a change to the sector at `start`. */
-function applyWithin(change: Change, sector: Uint8Array, start: number): void {
+/** Applies the part of a change that falls into the sector at byte offset `start`. */
+function applyToSector(change: FileChange, sector: Uint8Array, start: number): void {
   if (change.type === 'truncate') {
     if (change.size < start + SECTOR_BYTES) sector.fill(0, Math.max(0, change.size - start));
     return;
@@ -142,8 +142,8 @@ function applyWithin(change: Change, sector: Uint8Array, start: number): void {
     sector.set(change.bytes.subarray(from - change.position, to - change.position), from - start);
 }
 
-/** A growing array of bytes, initially zero. */
-class Extent {
+/** A growable byte array. Bytes that were never written are zero. */
+class GrowableBytes {
   #bytes = new Uint8Array(0);
   #size = 0;
 
@@ -173,8 +173,8 @@ class Extent {
     return sector;
   }
 
-  copy(): Extent {
-    const copy = new Extent();
+  copy(): GrowableBytes {
+    const copy = new GrowableBytes();
     copy.write(0, this.#bytes.subarray(0, this.#size));
     return copy;
   }

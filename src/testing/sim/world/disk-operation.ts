@@ -1,5 +1,5 @@
 import type { Prng } from '../../../lib/prng.ts';
-import type { FakeNode } from './disk-directory.ts';
+import type { FakeInode } from './disk-directory.ts';
 
 /** The operations of a `Disk` and of its files. */
 export type DiskOperationKind =
@@ -23,25 +23,26 @@ export interface DiskOperation {
   readonly bytes: number;
 }
 
-/** What an operation does, and when. */
+/** The phases of one simulated disk operation. */
 export interface OperationSteps<T> {
-  /** Changes the page cache when the operation starts. */
+  /** Updates the page cache when the operation starts. */
   readonly effect: () => T;
-  /** Changes the medium when the operation completes. */
+  /** Updates the durable state when the operation completes. */
   readonly finish?: () => void;
   /** Applies the partial effect of a failed operation. */
   readonly fail?: (prng: Prng) => void;
-  /** How much the file grows. */
-  readonly growthBytes?: () => number;
+  /** Returns by how many bytes the operation grows the file. */
+  readonly getGrowthBytes?: () => number;
 }
 
-/** A simulated disk, as a `MountedDisk` uses it. */
-export interface Medium {
+/** The interface through which a `MountedDisk` uses the simulated disk. */
+export interface DiskDevice {
   /**
-   * Runs one operation of the view `mount`: `effect` on the page cache, then the delay, then `finish` on the medium.
+   * Runs one operation for the mount `mountId`: first `effect` on the page cache, then the simulated delay, then
+   * `finish` on the durable state.
    */
-  operate<T>(mount: number, operation: DiskOperation, steps: OperationSteps<T>): Promise<T>;
-  /** The file or directory at a path; undefined if there is none. */
-  find(path: string): FakeNode | undefined;
-  freeBytes(): number;
+  runOperation<T>(mountId: number, operation: DiskOperation, steps: OperationSteps<T>): Promise<T>;
+  /** Returns the file or directory at `path`, if there is one. */
+  find(path: string): FakeInode | undefined;
+  getFreeBytes(): number;
 }

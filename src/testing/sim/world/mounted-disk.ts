@@ -3,145 +3,145 @@ import { RaftError } from '../../../lib/errors.ts';
 import { nextInteger } from '../../../lib/prng.ts';
 import type { Disk, DiskFile } from '../../../raft/storage/disk.ts';
 import { assertSameDirectory, ROOT_DIRECTORY, splitDiskPath } from '../../../raft/storage/disk-path.ts';
-import { FakeDirectory, type FakeNode } from './disk-directory.ts';
+import { FakeDirectory, type FakeInode } from './disk-directory.ts';
 import { FakeFileContent, SECTOR_BYTES } from './disk-file.ts';
-import type { DiskOperationKind, Medium, OperationSteps } from './disk-operation.ts';
+import type { DiskDevice, DiskOperationKind, OperationSteps } from './disk-operation.ts';
 
-/** The `Disk` of one process. It fails after a power loss or the death of that process. */
+/** One process's view of a simulated disk. All its operations fail after a power loss or the death of that process. */
 export class MountedDisk implements Disk {
-  readonly #medium: Medium;
-  readonly #mount: number;
+  readonly #device: DiskDevice;
+  readonly #mountId: number;
 
-  constructor(medium: Medium, mount: number) {
-    this.#medium = medium;
-    this.#mount = mount;
+  constructor(device: DiskDevice, mountId: number) {
+    this.#device = device;
+    this.#mountId = mountId;
   }
 
   async open(path: string, options: { readonly create: boolean }): Promise<DiskFile | undefined> {
-    const creates = options.create && this.#medium.find(path) === undefined;
+    const creates = options.create && this.#device.find(path) === undefined;
     const effect = (): DiskFile | undefined => {
-      const content = creates ? this.#create(path) : this.#medium.find(path);
+      const content = creates ? this.#create(path) : this.#device.find(path);
       return content instanceof FakeFileContent
-        ? new MountedFile(this.#medium, this.#mount, path, content)
+        ? new MountedFile(this.#device, this.#mountId, path, content)
         : undefined;
     };
-    return await this.#operate(creates ? 'create' : 'open', path, { effect });
+    return await this.#runOperation(creates ? 'create' : 'open', path, { effect });
   }
 
   async rename(from: string, to: string): Promise<void> {
     assertSameDirectory(from, to);
     const effect = (): void => {
-      const { directory, name, node } = this.#existing('rename', from);
+      const { directory, name, node } = this.#resolveExisting('rename', from);
       directory.rename(name, splitDiskPath(to).at(-1) ?? '', node);
     };
-    await this.#operate('rename', from, { effect });
+    await this.#runOperation('rename', from, { effect });
   }
 
   async unlink(path: string): Promise<void> {
     const effect = (): void => {
-      const { directory, name } = this.#existing('unlink', path);
+      const { directory, name } = this.#resolveExisting('unlink', path);
       directory.remove(name);
     };
-    await this.#operate('unlink', path, { effect });
+    await this.#runOperation('unlink', path, { effect });
   }
 
   async list(directory: string): Promise<readonly string[]> {
     const effect = (): readonly string[] => {
-      const node = this.#medium.find(directory);
+      const node = this.#device.find(directory);
       return node instanceof FakeDirectory ? node.names : [];
     };
-    return await this.#operate('list', directory, { effect });
+    return await this.#runOperation('list', directory, { effect });
   }
 
   async mkdir(directory: string): Promise<void> {
     const effect = (): void => {
-      if (this.#medium.find(directory) !== undefined) return;
-      const { parent, name } = this.#parentOf('mkdir', directory);
+      if (this.#device.find(directory) !== undefined) return;
+      const { parent, name } = this.#resolveParent('mkdir', directory);
       parent.set(name, new FakeDirectory());
     };
-    await this.#operate('mkdir', directory, { effect });
+    await this.#runOperation('mkdir', directory, { effect });
   }
 
   async fsyncDir(directory: string): Promise<void> {
     let node: FakeDirectory | undefined;
     let changeCount = 0;
     const effect = (): void => {
-      const found = this.#medium.find(directory);
-      if (!(found instanceof FakeDirectory)) throw missing('fsyncDir', directory);
+      const found = this.#device.find(directory);
+      if (!(found instanceof FakeDirectory)) throw createNotFoundError('fsyncDir', directory);
       node = found;
       changeCount = found.changeCount;
     };
-    await this.#operate('fsyncDir', directory, { effect, finish: () => node?.syncThrough(changeCount) });
+    await this.#runOperation('fsyncDir', directory, { effect, finish: () => node?.syncThrough(changeCount) });
   }
 
   async freeBytes(): Promise<number> {
-    return this.#medium.freeBytes();
+    return this.#device.getFreeBytes();
   }
 
   #create(path: string): FakeFileContent {
-    const { parent, name } = this.#parentOf('create', path);
+    const { parent, name } = this.#resolveParent('create', path);
     const content = new FakeFileContent();
     parent.set(name, content);
     return content;
   }
 
-  #parentOf(
+  #resolveParent(
     kind: DiskOperationKind,
     path: string,
   ): { readonly parent: FakeDirectory; readonly name: string } {
     const names = splitDiskPath(path);
-    const parent = this.#medium.find(names.slice(0, -1).join('/') || ROOT_DIRECTORY);
-    if (!(parent instanceof FakeDirectory)) throw missing(kind, path);
+    const parent = this.#device.find(names.slice(0, -1).join('/') || ROOT_DIRECTORY);
+    if (!(parent instanceof FakeDirectory)) throw createNotFoundError(kind, path);
     return { parent, name: names.at(-1) ?? '' };
   }
 
-  #existing(
+  #resolveExisting(
     kind: DiskOperationKind,
     path: string,
-  ): { readonly directory: FakeDirectory; readonly name: string; readonly node: FakeNode } {
-    const { parent, name } = this.#parentOf(kind, path);
+  ): { readonly directory: FakeDirectory; readonly name: string; readonly node: FakeInode } {
+    const { parent, name } = this.#resolveParent(kind, path);
     const node = parent.get(name);
-    if (node === undefined) throw missing(kind, path);
+    if (node === undefined) throw createNotFoundError(kind, path);
     return { directory: parent, name, node };
   }
 
-  #operate<T>(kind: DiskOperationKind, path: string, steps: OperationSteps<T>): Promise<T> {
-    return this.#medium.operate(this.#mount, { kind, path, bytes: 0 }, steps);
+  #runOperation<T>(kind: DiskOperationKind, path: string, steps: OperationSteps<T>): Promise<T> {
+    return this.#device.runOperation(this.#mountId, { kind, path, bytes: 0 }, steps);
   }
 }
 
 class MountedFile implements DiskFile {
-  readonly #medium: Medium;
-  readonly #mount: number;
+  readonly #device: DiskDevice;
+  readonly #mountId: number;
   readonly #path: string;
   readonly #content: FakeFileContent;
   #isClosed = false;
 
-  constructor(medium: Medium, mount: number, path: string, content: FakeFileContent) {
-    this.#medium = medium;
-    this.#mount = mount;
+  constructor(device: DiskDevice, mountId: number, path: string, content: FakeFileContent) {
+    this.#device = device;
+    this.#mountId = mountId;
     this.#path = path;
     this.#content = content;
   }
 
   async size(): Promise<number> {
-    return await this.#operate('size', 0, { effect: () => this.#content.size });
+    return await this.#runOperation('size', 0, { effect: () => this.#content.size });
   }
 
   async pread(position: number, length: number): Promise<Uint8Array> {
-    return await this.#operate('pread', length, { effect: () => this.#content.read(position, length) });
+    return await this.#runOperation('pread', length, { effect: () => this.#content.read(position, length) });
   }
 
   async pwrite(position: number, bytes: Uint8Array): Promise<void> {
-    await this.#operate('pwrite', bytes.length, {
+    await this.#runOperation('pwrite', bytes.length, {
       effect: () => this.#content.write(position, bytes),
-      // A failed write has often written a part of the data, which ends with a sector.
+      // A failed write has often written part of the data, up to a sector boundary.
       fail: (prng) => {
         const end = position + nextInteger(prng, 0, bytes.length);
         const written = Math.max(0, end - (end % SECTOR_BYTES) - position);
         if (written > 0) this.#content.write(position, bytes.subarray(0, written));
       },
-      growthBytes: () => Math.max(0, position + bytes.length - this.#content.size),
+      getGrowthBytes: () => Math.max(0, position + bytes.length - this.#content.size),
     });
   }
 
@@ -152,7 +152,7 @@ class MountedFile implements DiskFile {
 
   async fdatasync(): Promise<void> {
     let changeCount = 0;
-    await this.#operate('fdatasync', 0, {
+    await this.#runOperation('fdatasync', 0, {
       effect: () => {
         changeCount = this.#content.changeCount;
       },
@@ -162,23 +162,23 @@ class MountedFile implements DiskFile {
   }
 
   async truncate(size: number): Promise<void> {
-    await this.#operate('truncate', 0, { effect: () => this.#content.truncate(size) });
+    await this.#runOperation('truncate', 0, { effect: () => this.#content.truncate(size) });
   }
 
   async isStillAtPath(): Promise<boolean> {
-    return this.#medium.find(this.#path) === this.#content;
+    return this.#device.find(this.#path) === this.#content;
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
   }
 
-  async #operate<T>(kind: DiskOperationKind, bytes: number, steps: OperationSteps<T>): Promise<T> {
+  async #runOperation<T>(kind: DiskOperationKind, bytes: number, steps: OperationSteps<T>): Promise<T> {
     assert(!this.#isClosed, `${this.#path} is closed`);
-    return await this.#medium.operate(this.#mount, { kind, path: this.#path, bytes }, steps);
+    return await this.#device.runOperation(this.#mountId, { kind, path: this.#path, bytes }, steps);
   }
 }
 
-function missing(kind: DiskOperationKind, path: string): RaftError {
+function createNotFoundError(kind: DiskOperationKind, path: string): RaftError {
   return new RaftError('disk-failed', `Cannot ${kind} ${path}: no such file or directory.`);
 }

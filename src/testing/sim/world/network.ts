@@ -2,18 +2,18 @@
 export interface SimNetworkOptions {
   readonly delayMsMin: number;
   readonly delayMsMax: number;
-  /** For each message, from 0 to 1. */
+  /** The probability that a packet is lost, from 0 to 1. */
   readonly lossProbability: number;
-  /** How much each node can send in a millisecond; unlimited by default. */
+  /** The outgoing bandwidth of each node; unlimited by default. */
   readonly bytesPerMs?: number;
 }
 
-/** Each node sends its packets one after the other. */
+/** Models limited bandwidth: each node transmits its packets one at a time. */
 export class Uplinks {
-  /** Until when each address is busy with what it has to send. */
+  /** For each address, the time when its queued packets will have been transmitted. */
   readonly #busyUntilMs = new Map<string, number>();
 
-  /** Returns after how long a packet has left, if it takes `sendMs`. */
+  /** Queues a packet that takes `sendMs` to transmit. Returns the delay until it has left the sender. */
   send(from: string, sendMs: number, nowMs: number): number {
     const sentMs = Math.max(nowMs, this.#busyUntilMs.get(from) ?? 0) + sendMs;
     this.#busyUntilMs.set(from, sentMs);

@@ -1,87 +1,90 @@
 import type { Clock } from '../../../raft/ports.ts';
 import type { Accept, Dial, Stream, StreamEvents } from '../../../raft/transport/stream.ts';
 
-/** Sends a packet from one address to another. Calls `arrive` later, or never if the packet is lost. */
-export type SendPacket = (from: string, to: string, bytes: number, arrive: () => void) => void;
+/** Sends a packet from one address to another. Calls `onArrival` later, or never if the packet is lost. */
+export type SendPacket = (from: string, to: string, bytes: number, onArrival: () => void) => void;
 
 /** One direction of a connection. */
 interface Direction {
   readonly to: string;
   readonly waiting: Uint8Array[];
-  /** How many packets have arrived. */
+  /** The number of packets delivered to the receiver. */
   arrived: number;
-  /** How many may arrive, in their order. */
-  due: number;
-  /** Of the receiver; undefined before it has accepted the connection. */
+  /** The highest sequence number that has crossed the network. All packets up to it can be delivered, in order. */
+  deliverable: number;
+  /** The receiver's event handlers; undefined until it has accepted the connection. */
   events: StreamEvents | undefined;
 }
 
 interface Connection {
-  readonly there: Direction;
-  readonly back: Direction;
-  /** `broken`: one of the nodes has died. The other one learns it from its next packet, unless that is lost. */
+  readonly outbound: Direction;
+  readonly inbound: Direction;
+  /**
+   * `broken` means that one of the nodes has died. The other node finds out with its next packet, unless that packet
+   * is lost.
+   */
   state: 'open' | 'broken' | 'closed';
 }
 
 /**
- * Connections between simulated nodes, as TCP gives them: bytes arrive late and in pieces, but in order, or not at all.
- * After a loss, bytes wait for the next packet, as they wait for a repetition in a real network.
+ * TCP-like connections between simulated nodes: bytes arrive late and in pieces, but either in order or not at all.
+ * Lost bytes are delivered with the next packet that arrives, which stands in for retransmission.
  */
 export class SimStreams {
   readonly #clock: Pick<Clock, 'soon'>;
-  readonly #carry: SendPacket;
+  readonly #sendPacket: SendPacket;
   readonly #listeners = new Map<string, (accept: Accept) => void>();
   readonly #connections = new Set<Connection>();
   /** Whether a firewall rejects new connections to an address. */
-  readonly #refuses: (address: string) => boolean;
+  readonly #isRefusing: (address: string) => boolean;
 
-  constructor(clock: Pick<Clock, 'soon'>, carry: SendPacket, refuses = (_address: string) => false) {
-    this.#refuses = refuses;
+  constructor(clock: Pick<Clock, 'soon'>, sendPacket: SendPacket, isRefusing = (_address: string) => false) {
+    this.#isRefusing = isRefusing;
     this.#clock = clock;
-    this.#carry = carry;
+    this.#sendPacket = sendPacket;
   }
 
-  /** Calls `accept` for each connection to this address, until `disconnect`. */
+  /** Calls `accept` for each connection to `address`, until `disconnect` is called. */
   listen(address: string, accept: (accept: Accept) => void): void {
     this.#listeners.set(address, accept);
   }
 
-  /** The node at this address has died. */
+  /** Stops listening and breaks all connections of the node at `address`, which has died. */
   disconnect(address: string): void {
     this.#listeners.delete(address);
     for (const connection of this.#connections) {
-      const { there, back } = connection;
-      if (there.to === address || back.to === address) connection.state = 'broken';
+      const { outbound, inbound } = connection;
+      if (outbound.to === address || inbound.to === address) connection.state = 'broken';
     }
   }
 
-  /** Makes connections from an address. */
+  /** Returns a function that opens connections from the address `from`. */
   dial(from: string): Dial {
     return (to, events) => {
-      const there: Direction = { to, waiting: [], arrived: 0, due: 0, events: undefined };
-      const back: Direction = { to: from, waiting: [], arrived: 0, due: 0, events };
-      const connection: Connection = { there, back, state: 'open' };
+      const outbound: Direction = { to, waiting: [], arrived: 0, deliverable: 0, events: undefined };
+      const inbound: Direction = { to: from, waiting: [], arrived: 0, deliverable: 0, events };
+      const connection: Connection = { outbound, inbound, state: 'open' };
       this.#connections.add(connection);
-      this.#carry(from, to, 0, () => this.#accept(connection));
-      return this.#stream(connection, there);
+      this.#sendPacket(from, to, 0, () => this.#accept(connection));
+      return this.#createStream(connection, outbound);
     };
   }
 
   #accept(connection: Connection): void {
-    const listener = this.#listeners.get(connection.there.to);
-    if (listener === undefined || this.#refuses(connection.there.to) || connection.state !== 'open') {
+    const listener = this.#listeners.get(connection.outbound.to);
+    if (listener === undefined || this.#isRefusing(connection.outbound.to) || connection.state !== 'open') {
       this.#close(connection);
       return;
     }
     listener((events) => {
-      connection.there.events = events;
-      return this.#stream(connection, connection.back);
+      connection.outbound.events = events;
+      return this.#createStream(connection, connection.inbound);
     });
-    this.#deliver(connection, connection.there, connection.there.due);
+    this.#deliver(connection, connection.outbound, connection.outbound.deliverable);
   }
 
-  #stream(connection: Connection, direction: Direction): Stream {
-    const from = direction === connection.there ? connection.back.to : connection.there.to;
+  #createStream(connection: Connection, direction: Direction): Stream {
+    const from = direction === connection.outbound ? connection.inbound.to : connection.outbound.to;
     let sent = 0;
     return {
       waitingBytes: 0,
@@ -89,21 +92,23 @@ export class SimStreams {
       write: (bytes) => {
         if (connection.state === 'closed') return;
         direction.waiting.push(bytes);
-        const number = ++sent;
-        this.#carry(from, direction.to, bytes.length, () => this.#deliver(connection, direction, number));
+        const sequence = ++sent;
+        this.#sendPacket(from, direction.to, bytes.length, () =>
+          this.#deliver(connection, direction, sequence),
+        );
       },
       close: () => this.#close(connection),
     };
   }
 
-  /** Delivers the packets up to a number, in order. */
-  #deliver(connection: Connection, direction: Direction, number: number): void {
+  /** Delivers all packets up to `sequence`, in order. */
+  #deliver(connection: Connection, direction: Direction, sequence: number): void {
     if (connection.state === 'broken') this.#close(connection);
     const { events, waiting } = direction;
-    direction.due = Math.max(direction.due, number);
-    // The listener takes them when it has accepted the connection.
+    direction.deliverable = Math.max(direction.deliverable, sequence);
+    // Keep the packets buffered until the listener has accepted the connection.
     if (events === undefined) return;
-    while (direction.arrived < direction.due && connection.state === 'open') {
+    while (direction.arrived < direction.deliverable && connection.state === 'open') {
       direction.arrived++;
       const bytes = waiting.shift() ?? new Uint8Array(0);
       const middle = bytes.length >> 1;
@@ -116,6 +121,7 @@ export class SimStreams {
     if (connection.state === 'closed') return;
     connection.state = 'closed';
     this.#connections.delete(connection);
-    for (const { events } of [connection.there, connection.back]) this.#clock.soon(() => events?.onClose());
+    for (const { events } of [connection.outbound, connection.inbound])
+      this.#clock.soon(() => events?.onClose());
   }
 }
