@@ -14,7 +14,7 @@ import {
   type ServerFlags,
   serverVariable,
 } from './cluster/cluster-flags.ts';
-import { type Failure, failureJson, failureOf, failureText, requestedExitCode } from './failure.ts';
+import { type Failure, getRequestedExitCode, renderFailure, toFailure, toFailureJson } from './failure.ts';
 import { refuseBrokenText } from './flags/values.ts';
 import { type EndingSignal, onEndingSignal, signalExitCode } from './io/signals.ts';
 import { withUsage } from './unknown-command.ts';
@@ -22,44 +22,48 @@ import { withUsage } from './unknown-command.ts';
 /** Flags or arguments by name, as oclif parses them. */
 type Parsed = Readonly<Record<string, unknown>>;
 
-const INTERRUPTED =
+const INTERRUPTED_MESSAGE =
   'Interrupted before the response. The command may have been applied: check before you repeat it.';
 
 /**
  * The base class of all commands:
  *
- * - With `--json`, a failure is `{"error":{"code","message","suggestions"}}` on standard output. The exit code is the
- *   same.
+ * - With `--json`, a failure is printed as `{"error":{"code","message","suggestions"}}` on standard output. The exit
+ *   code does not change.
  * - Commands print their results instead of returning them, so that oclif does not drop falsy values and bigints.
  * - Suggested commands repeat the `--dir`, `--server` or `--join` that the user gave.
- * - If the reader of standard output closes it (`| head`), the command ends quietly, unless it calls `continueWithoutOutput`.
- * - SIGINT, SIGTERM and SIGHUP end it with 130, 143 and 129, unless it calls `takeSignals`.
+ * - If the reader closes standard output (`| head`), the command exits quietly, unless it calls
+ *   `continueWithoutOutput`.
+ * - On SIGINT, SIGTERM and SIGHUP, the command exits with 130, 143 and 129, unless it calls `setSignalHandler`.
  */
 export abstract class BaseCommand extends Command {
   static override enableJsonFlag = true;
-  /** oclif leaves this undefined in a command without flags of its own. */
+  /** An empty default, because oclif leaves `flags` undefined in a command that declares none. */
   static override flags: FlagInput = {};
 
   #onSignal: (signal: EndingSignal) => void = (signal) => process.exit(signalExitCode(signal));
   #releaseSignals: () => void = () => {};
-  /** The flags that find the cluster, as the user gave them. */
+  /** The flags that select the cluster, as the user gave them. */
   #clusterFlags: ServerFlags = {};
-  /** Whether the nodes are named by their addresses, so that `raft cluster` does not work on them. */
+  /**
+   * Whether the cluster was selected by node addresses. Most `raft cluster` commands need a directory, so they are
+   * not suggested.
+   */
   #hasNoDirectory = false;
   #runsWithoutOutput = false;
-  /** Whether standard output is closed or full. Nothing more is written to it. */
+  /** Whether standard output is closed or full. Further output is dropped. */
   #isOutputClosed = false;
-  /** The exit code of a failure that is already being printed. */
-  #failedWith = 0;
+  /** The exit code of the failure that is being reported, or 0 if there is none. */
+  #failureExitCode = 0;
 
   abstract override run(): Promise<void>;
 
   protected override async init(): Promise<void> {
     await super.init();
-    // One listener for the whole run: a signal could get lost between two.
+    // Keep one listener for the entire run: a signal could get lost while listeners are swapped.
     this.#releaseSignals = onEndingSignal((signal) => this.#onSignal(signal));
     // oclif's listener handles only EPIPE, and throws if the terminal is gone.
-    process.stdout.removeAllListeners('error').on('error', (error) => this.#outputBroken(error));
+    process.stdout.removeAllListeners('error').on('error', (error) => this.#handleOutputError(error));
     process.stderr.on('error', () => {});
   }
 
@@ -68,142 +72,146 @@ export abstract class BaseCommand extends Command {
     argv?: string[],
   ): Promise<ParserOutput<F, B, A>> {
     refuseBrokenText(argv ?? this.argv);
-    // The rest of the command line may be wrong.
+    // Extract the cluster flags first, so that suggestions include them even if parsing fails.
     this.#setClusterFlags(clusterFlagsInArgv(argv ?? this.argv));
     const parsed = await super.parse<F, B, A>(options, argv);
     this.#setClusterFlags(clusterFlagsIn(parsed.flags));
     return parsed;
   }
 
-  #setClusterFlags(place: ServerFlags): void {
+  #setClusterFlags(clusterFlags: ServerFlags): void {
     const { flags } = this.ctor;
-    const hasVariable = serverVariable(place) !== undefined;
-    // A command without --server ignores RAFT_SERVER. A command that it suggests must do so too.
+    const hasVariable = serverVariable(clusterFlags) !== undefined;
+    // A command without `--server` ignores `RAFT_SERVER`, so the commands that it suggests must ignore it too.
     const isLocal = 'dir' in flags && !('server' in flags);
-    this.#clusterFlags = isLocal && hasVariable ? { dir: DEFAULT_CLUSTER_DIR } : place;
-    this.#hasNoDirectory = place.server !== undefined || ('server' in flags && hasVariable);
+    this.#clusterFlags = isLocal && hasVariable ? { dir: DEFAULT_CLUSTER_DIR } : clusterFlags;
+    this.#hasNoDirectory = clusterFlags.server !== undefined || ('server' in flags && hasVariable);
   }
 
   protected override async finally(error: Error | undefined): Promise<void> {
     this.#releaseSignals();
-    // oclif would wait until standard output is flushed.
-    if (this.#isOutputClosed) process.exit(requestedExitCode(error) ?? this.#failedWith);
+    // Exit directly, because oclif would wait for the closed standard output to be flushed.
+    if (this.#isOutputClosed) process.exit(getRequestedExitCode(error) ?? this.#failureExitCode);
     await super.finally(error);
   }
 
-  /** Prints the failure as text or JSON, then ends with its exit code. */
+  /** Prints the failure as text or JSON, then exits with its exit code. */
   protected override async catch(error: unknown): Promise<never> {
-    if (requestedExitCode(error) !== undefined) throw error;
-    const explained = await this.#withDirectory(error);
-    const failure = this.#withClusterFlags(withUsage(failureOf(explained), error, this.ctor));
-    this.#failedWith = failure.exitCode;
-    if (this.jsonEnabled()) this.printJson(failureJson(failure));
-    else process.stderr.write(failureText(failure));
+    if (getRequestedExitCode(error) !== undefined) throw error;
+    const explained = await this.#explainOtherCluster(error);
+    const failure = this.#withClusterFlags(withUsage(toFailure(explained), error, this.ctor));
+    this.#failureExitCode = failure.exitCode;
+    if (this.jsonEnabled()) this.printJson(toFailureJson(failure));
+    else process.stderr.write(renderFailure(failure));
     if (process.env.DEBUG !== undefined && error instanceof Error) process.stderr.write(`${error.stack}\n`);
     throw new ExitError(failure.exitCode);
   }
 
-  #outputBroken(error: Error): void {
+  #handleOutputError(error: Error): void {
     if (this.#isOutputClosed) return;
     this.#isOutputClosed = true;
     const code = 'code' in error ? String(error.code) : '';
     const isClosed = code === 'EPIPE' || code === 'ECONNRESET' || (code === 'EIO' && process.stdout.isTTY);
     if (!isClosed) {
-      this.#failedWith = getExitCode(classifyDiskError(error));
+      this.#failureExitCode = getExitCode(classifyDiskError(error));
       this.note(`Error: Could not write the output: ${error.message}.`);
     }
-    if (!this.#runsWithoutOutput) this.outputClosed();
+    if (!this.#runsWithoutOutput) this.onOutputClosed();
   }
 
-  /** Names the cluster that the command has found without the usual flags, for commands that it suggests. */
-  protected foundBy(place: ServerFlags): void {
-    this.#clusterFlags = place;
+  /** Sets the cluster flags for suggested commands. For commands that locate their cluster without the usual flags. */
+  protected overrideClusterFlags(clusterFlags: ServerFlags): void {
+    this.#clusterFlags = clusterFlags;
   }
 
-  /** Called when standard output is closed or full. */
-  protected outputClosed(): void {
-    process.exit(this.#failedWith);
+  /** Called when standard output is closed or full. Exits by default. */
+  protected onOutputClosed(): void {
+    process.exit(this.#failureExitCode);
   }
 
-  /** From here on, the command changes something, and must finish even if standard output is closed or full. */
+  /**
+   * Keeps the command running even if standard output is closed or full. Call it before a change that must be
+   * completed.
+   */
   protected continueWithoutOutput(): void {
     this.#runsWithoutOutput = true;
   }
 
-  /** Replaces the handler of ending signals. */
-  protected takeSignals(handler: (signal: EndingSignal) => void): void {
+  /** Replaces the handler for SIGINT, SIGTERM and SIGHUP. */
+  protected setSignalHandler(handler: (signal: EndingSignal) => void): void {
     this.#onSignal = handler;
   }
 
-  /** From now on, a signal ends the process without any of its code. */
+  /** Removes the signal handlers, so that a signal kills the process without running any JavaScript. */
   protected releaseSignals(): void {
     this.#releaseSignals();
   }
 
   /**
-   * Sends a write. If a signal ends the command meanwhile, it prints what `interrupted` returns: what may have been applied.
+   * Sends a write. If a signal arrives before the response, prints `describeInterruption()`, which tells the user
+   * what may have been applied, and exits.
    */
-  protected async whileSent<T>(
+  protected async sendWithInterruptNotice<T>(
     send: () => Promise<T>,
-    interrupted: () => string | undefined = () => INTERRUPTED,
+    describeInterruption: () => string | undefined = () => INTERRUPTED_MESSAGE,
   ): Promise<T> {
-    const before = this.#onSignal;
+    const previousHandler = this.#onSignal;
     this.#onSignal = (signal) => {
-      const text = interrupted();
+      const text = describeInterruption();
       if (text !== undefined) this.note(text);
       process.exit(signalExitCode(signal));
     };
     try {
       return await send();
     } finally {
-      this.#onSignal = before;
+      this.#onSignal = previousHandler;
     }
   }
 
   /** Prints text, unless the user asked for JSON. */
   protected print(text: string): void {
-    if (!this.jsonEnabled()) this.#put(`${text}\n`);
+    if (!this.jsonEnabled()) this.#writeStdout(`${text}\n`);
   }
 
-  protected printResult(document: unknown, text: () => string): void {
+  protected printResult(document: unknown, renderText: () => string): void {
     if (this.jsonEnabled()) this.printJson(document);
-    else this.print(text());
+    else this.print(renderText());
   }
 
   protected printJson(value: unknown): void {
-    this.#put(formatJsonLine(value));
+    this.#writeStdout(formatJsonLine(value));
   }
 
-  /** Writes to standard output. Waits while its reader is slower, so that a long stream takes little memory. */
+  /** Writes to standard output with backpressure, so that a long stream uses little memory. */
   protected async write(chunk: string | Uint8Array): Promise<void> {
-    // If the reader closes it instead, `#outputBroken` handles that.
-    if (!this.#put(chunk)) await once(process.stdout, 'drain').catch(() => {});
+    // If the reader closes the pipe instead of draining it, `#handleOutputError` takes over.
+    if (!this.#writeStdout(chunk)) await once(process.stdout, 'drain').catch(() => {});
   }
 
-  #put(chunk: string | Uint8Array): boolean {
+  #writeStdout(chunk: string | Uint8Array): boolean {
     return this.#isOutputClosed || process.stdout.write(chunk);
   }
 
-  /** `printJson` for a stream of documents. */
+  /** Like `printJson`, but with backpressure, for a stream of documents. */
   protected async writeJson(value: unknown): Promise<void> {
     await this.write(formatJsonLine(value));
   }
 
-  /** Prints a message on standard error, with commands that can be pasted. */
+  /** Prints a message on standard error, after applying `makePasteable` to it. */
   protected note(text: string): void {
-    process.stderr.write(`${this.pasteable(text)}\n`);
+    process.stderr.write(`${this.makePasteable(text)}\n`);
   }
 
-  protected noteIf(text: string | undefined): void {
+  protected noteIfDefined(text: string | undefined): void {
     if (text !== undefined) this.note(text);
   }
 
-  /** The text with commands that can be pasted: they start like this one, and find the same cluster. */
-  protected pasteable(text: string): string {
+  /** Rewrites the `raft` commands in `text` to use the same program name and cluster flags as the running command. */
+  protected makePasteable(text: string): string {
     return withProgramName(repeatClusterFlags(text, this.#clusterFlags));
   }
 
-  async #withDirectory(error: unknown): Promise<unknown> {
+  async #explainOtherCluster(error: unknown): Promise<unknown> {
     if (!(error instanceof OtherClusterError) || this.#hasNoDirectory) return error;
     const { withDirectory } = await import('./cluster/other-cluster.ts');
     return withDirectory(error, this.#clusterFlags.dir);

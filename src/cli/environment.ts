@@ -1,11 +1,14 @@
-let given: NodeJS.ProcessEnv | undefined;
+let savedEnvironment: NodeJS.ProcessEnv | undefined;
 
-/** Keeps the variables with which the program was started. It changes some of them for its libraries, such as NODE_ENV. */
-export function keepUserEnvironment(environment: NodeJS.ProcessEnv): void {
-  given = { ...environment };
+/**
+ * Saves the environment that the program was started with. The program changes some variables for its libraries, such
+ * as `NODE_ENV`.
+ */
+export function saveUserEnvironment(environment: NodeJS.ProcessEnv): void {
+  savedEnvironment = { ...environment };
 }
 
-/** The variables for a command of the user. */
-export function userEnvironment(): NodeJS.ProcessEnv {
-  return given ?? process.env;
+/** Returns the unmodified environment, for running a user's command. */
+export function getUserEnvironment(): NodeJS.ProcessEnv {
+  return savedEnvironment ?? process.env;
 }

@@ -3,7 +3,7 @@ import { getExitCode, type LeaderHint, RaftError, type RaftErrorCode } from '../
 import { withProgramName } from '../operate/local/names.ts';
 import { linesFor } from './io/terminal.ts';
 
-/** How a failed command is reported. */
+/** The error of a failed command, as it is reported to the user. */
 export interface Failure {
   readonly code: RaftErrorCode;
   readonly message: string;
@@ -13,56 +13,56 @@ export interface Failure {
   readonly exitCode: number;
 }
 
-/** oclif's errors. Exit code 2 means a mistake in the command line. */
+/** An error thrown by oclif. Exit code 2 means a usage error. */
 interface OclifError extends Error {
   readonly oclif: { readonly exit?: number };
 }
 
-/** `withUsage` replaces it by the usage of the command. */
+/** A generic suggestion that `withUsage` replaces with the usage of the command. */
 export const SEE_HELP = 'Add --help for usage.';
 
-export function failureOf(error: unknown): Failure {
+export function toFailure(error: unknown): Failure {
   if (error instanceof RaftError) {
     return {
       code: error.code,
-      message: withoutOclifFrame(error.message),
+      message: rewordOclifMessage(error.message),
       suggestions: error.suggestions,
       ...(error.leader === undefined ? {} : { leader: error.leader }),
       exitCode: getExitCode(error.code),
     };
   }
   if (isOclifError(error)) {
-    const message = sentence(withoutOclifFrame(error.message));
+    const message = toSentence(rewordOclifMessage(error.message));
     return { code: 'usage', message, suggestions: [SEE_HELP], exitCode: getExitCode('usage') };
   }
   const message = error instanceof Error ? error.message : inspect(error);
   return {
     code: 'unexpected',
-    message: sentence(`Unexpected error: ${message}`),
+    message: toSentence(`Unexpected error: ${message}`),
     suggestions: ['Run the command again with DEBUG=* to see a stack trace.'],
     exitCode: getExitCode('unexpected'),
   };
 }
 
-/** The failure as `--json` prints it. */
-export function failureJson(failure: Failure): unknown {
+/** Returns the failure in the form that `--json` prints. */
+export function toFailureJson(failure: Failure): unknown {
   const { exitCode: _, ...error } = failure;
   return { error };
 }
 
-/** The failure as text, without control characters that keys and values may contain. */
-export function failureText(failure: Failure): string {
+/** Renders the failure for standard error. On a terminal, control characters from keys and values are escaped. */
+export function renderFailure(failure: Failure): string {
   const suggestions = failure.suggestions.map((suggestion) => `  ${withProgramName(suggestion)}\n`);
   return linesFor(`Error: ${failure.message}\n${suggestions.join('')}`, process.stderr);
 }
 
-/** The exit code of oclif's ExitError, or undefined for other errors. */
-export function requestedExitCode(error: unknown): number | undefined {
+/** Returns the exit code of oclif's `ExitError`, or undefined for other errors. */
+export function getRequestedExitCode(error: unknown): number | undefined {
   if (!isOclifError(error) || !('code' in error) || error.code !== 'EEXIT') return undefined;
   return error.oclif.exit ?? 0;
 }
 
-/** Whether oclif found no such command. */
+/** Whether `error` is oclif's "command not found" error. */
 export function isUnknownCommand(error: unknown): boolean {
   return isOclifError(error) && /^command .* not found$/s.test(error.message);
 }
@@ -73,8 +73,8 @@ function isOclifError(error: unknown): error is OclifError {
   );
 }
 
-/** Removes what oclif wraps around an error of the command line. */
-function withoutOclifFrame(message: string): string {
+/** Strips oclif's boilerplate from a usage error, and simplifies its wording. */
+function rewordOclifMessage(message: string): string {
   return (
     message
       .replace(/^Parsing (--\S+) \n\t/, '$1: ')
@@ -89,6 +89,6 @@ function withoutOclifFrame(message: string): string {
   );
 }
 
-function sentence(text: string): string {
+function toSentence(text: string): string {
   return /[.!?)]$/.test(text) || text.includes('\n') ? text : `${text}.`;
 }

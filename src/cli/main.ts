@@ -3,62 +3,76 @@ import type { Interfaces } from '@oclif/core';
 import { flush } from '@oclif/core/flush';
 import { run } from '@oclif/core/run';
 import { formatJsonLine } from '../lib/text/json-line.ts';
-import { keepUserEnvironment } from './environment.ts';
-import { failureJson, failureOf, failureText, isUnknownCommand, requestedExitCode } from './failure.ts';
-import { commandNames, unknownCommand } from './unknown-command.ts';
+import { saveUserEnvironment } from './environment.ts';
+import {
+  getRequestedExitCode,
+  isUnknownCommand,
+  renderFailure,
+  toFailure,
+  toFailureJson,
+} from './failure.ts';
+import { createUnknownCommandError, readCommandNames } from './unknown-command.ts';
 
 export interface Program {
   /** The directory of package.json, as a file URL. */
   readonly root: URL;
-  /** The variables of the process, before any was changed. */
+  /** The process environment, before the program changed any variable. */
   readonly environment?: NodeJS.ProcessEnv;
   /** Replaces package.json and the manifest, to run from the sources. */
   readonly plugins?: Map<string, Interfaces.Plugin>;
 }
 
-/** Runs the command line. Commands report their own failures; this reports those before a command runs. */
+/**
+ * Runs the command line. Commands report their own failures; this reports failures that occur before a command
+ * starts.
+ */
 export async function main(args: readonly string[], program: Program): Promise<void> {
-  keepUserEnvironment(program.environment ?? process.env);
-  respectNoColor();
+  saveUserEnvironment(program.environment ?? process.env);
+  applyNoColor();
   try {
-    await run(asFlags(args), loadOptions(program));
+    await run(expandHelpAndVersion(args), toLoadOptions(program));
     // If the reader has closed standard output, it is never flushed.
     if (process.stdout.writable) await flush();
   } catch (error) {
-    const exitCode = requestedExitCode(error) ?? report(await explained(error, args, program), args);
-    // Ending the process at once would cut off output to a pipe.
+    const exitCode =
+      getRequestedExitCode(error) ?? reportFailure(await explainUnknownCommand(error, args, program), args);
+    // Flush first: exiting at once would truncate output to a pipe.
     if (process.stdout.writable) await flush().catch(() => {});
     process.exit(exitCode);
   }
 }
 
-/** `raft help kv put` and `raft version` are what people try first. */
-function asFlags(args: readonly string[]): string[] {
+/** Rewrites `raft help kv put` and `raft version`, which people try first, to `--help` and `--version`. */
+function expandHelpAndVersion(args: readonly string[]): string[] {
   if (args[0] === 'help') return [...args.slice(1), '--help'];
   return args.length === 1 && args[0] === 'version' ? ['--version'] : [...args];
 }
 
-function loadOptions(program: Program): Interfaces.LoadOptions {
+function toLoadOptions(program: Program): Interfaces.LoadOptions {
   const { root, plugins } = program;
   return { root: fileURLToPath(root), plugins };
 }
 
-/** Replaces oclif's error for an unknown command by one with a suggestion. */
-async function explained(error: unknown, args: readonly string[], { root }: Program): Promise<unknown> {
-  return isUnknownCommand(error) ? unknownCommand(args, await commandNames(root)) : error;
+/** Replaces oclif's error for an unknown command with one that suggests a correction. */
+async function explainUnknownCommand(
+  error: unknown,
+  args: readonly string[],
+  { root }: Program,
+): Promise<unknown> {
+  return isUnknownCommand(error) ? createUnknownCommandError(args, await readCommandNames(root)) : error;
 }
 
 /** Prints the failure as text or JSON, and returns its exit code. */
-function report(error: unknown, args: readonly string[]): number {
-  const failure = failureOf(error);
-  if (args.includes('--json')) process.stdout.write(formatJsonLine(failureJson(failure)));
-  else process.stderr.write(failureText(failure));
+function reportFailure(error: unknown, args: readonly string[]): number {
+  const failure = toFailure(error);
+  if (args.includes('--json')) process.stdout.write(formatJsonLine(toFailureJson(failure)));
+  else process.stderr.write(renderFailure(failure));
   if (process.env.DEBUG !== undefined && error instanceof Error) process.stderr.write(`${error.stack}\n`);
   return failure.exitCode;
 }
 
-/** Some libraries know only FORCE_COLOR, not https://no-color.org. */
-function respectNoColor(): void {
+/** Translates `NO_COLOR` (https://no-color.org) to `FORCE_COLOR=0`, because some libraries check only the latter. */
+function applyNoColor(): void {
   const { NO_COLOR } = process.env;
   if (NO_COLOR !== undefined && NO_COLOR !== '') process.env.FORCE_COLOR = '0';
 }

@@ -1,3 +1,5 @@
+// Builds "Did you mean" suggestions for unknown commands and flags.
+
 import { readFile } from 'node:fs/promises';
 import type { Command } from '@oclif/core/command';
 import { distance as editDistance } from 'fastest-levenshtein';
@@ -6,16 +8,15 @@ import { quoteShellArg } from '../lib/text/shell-word.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { type Failure, SEE_HELP } from './failure.ts';
 
-/** A suggested name differs from the typed one by at most this many letters. */
-const DISTANCE_MAX = 2;
+const EDIT_DISTANCE_MAX = 2;
 
-/** A longer text is not a misspelled name. It is shortened in messages. */
+/** Longer input is not treated as a misspelled name, and is truncated in messages. */
 const NAME_LENGTH_MAX = 64;
 
-/** Longer arguments are not repeated. */
+/** Longer arguments are omitted from the suggested command. */
 const ARGUMENTS_LENGTH_MAX = 1_000;
 
-/** Names from other tools, by the command that does the same here. */
+/** For each command, the names that other tools use for the same action. */
 const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   status: ['stats', 'state', 'health', 'nodes'],
   'kv put': ['set', 'write', 'store', 'insert'],
@@ -37,119 +38,127 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   'node run': ['start', 'up', 'serve'],
 };
 
-/** What a command line probably means. */
-interface Guess {
+/** The command that the user probably meant. */
+interface CommandGuess {
   /** The name of a command or of a topic. */
   readonly name: string;
-  /** How many of the typed words it replaces. */
+  /** How many of the typed words `name` replaces. */
   readonly replaces: number;
 }
 
-/** The error if oclif finds no command. `commands` are the names of all commands, such as `kv put`. */
-export function unknownCommand(args: readonly string[], commands: readonly string[]): RaftError {
-  const flag = args.findIndex((arg) => arg.startsWith('-'));
-  const words = args.slice(0, flag === -1 ? args.length : Math.max(flag, 1));
+/** Creates the error for a command that oclif cannot find. `commands` lists all command names, such as `kv put`. */
+export function createUnknownCommandError(args: readonly string[], commands: readonly string[]): RaftError {
+  const firstFlagIndex = args.findIndex((arg) => arg.startsWith('-'));
+  const words = args.slice(0, firstFlagIndex === -1 ? args.length : Math.max(firstFlagIndex, 1));
   const known = commands.find((name) => `${words.join(' ')} `.startsWith(`${name} `));
   if (known !== undefined) {
     const rest = words.slice(known.split(' ').length).join(' ');
-    return new RaftError('usage', `Unexpected argument: ${shortened(rest)}.`, {
+    return new RaftError('usage', `Unexpected argument: ${truncateName(rest)}.`, {
       suggestions: [`raft ${known} --help   # explains its arguments and flags`],
     });
   }
   const [first = ''] = words;
-  const ofTopic = commands.filter((name) => name.startsWith(`${first} `));
-  const typed = words.slice(0, ofTopic.length > 0 ? 2 : 1).join(' ');
-  const meant = sameMeaning(words, commands) ?? misspelled(words, ofTopic.length > 0 ? ofTopic : commands);
-  return new RaftError('usage', `Unknown command: ${JSON.stringify(shortened(typed))}.`, {
+  const topicCommands = commands.filter((name) => name.startsWith(`${first} `));
+  const typed = words.slice(0, topicCommands.length > 0 ? 2 : 1).join(' ');
+  const guess =
+    guessBySynonym(words, commands) ??
+    guessBySpelling(words, topicCommands.length > 0 ? topicCommands : commands);
+  return new RaftError('usage', `Unknown command: ${JSON.stringify(truncateName(typed))}.`, {
     suggestions: [
-      ...(meant === undefined ? [] : [`Did you mean: ${corrected(args, meant)}`]),
-      `raft ${ofTopic.length > 0 ? `${first} ` : ''}--help   # lists the commands`,
+      ...(guess === undefined ? [] : [`Did you mean: ${formatCorrectedCommand(args, guess)}`]),
+      `raft ${topicCommands.length > 0 ? `${first} ` : ''}--help   # lists the commands`,
     ],
   });
 }
 
-/** The names of all commands, from the manifest beside package.json. */
-export async function commandNames(root: URL): Promise<readonly string[]> {
+/** Reads the names of all commands from the oclif manifest next to package.json. */
+export async function readCommandNames(root: URL): Promise<readonly string[]> {
   const manifest = await readFile(new URL('oclif.manifest.json', root)).catch(() => new Uint8Array());
   return Object.keys(getField(tryParseJsonBytes(manifest), 'commands') ?? {}).map((id) =>
     id.replaceAll(':', ' '),
   );
 }
 
-/** The command line with the right name, unless it is long. */
-function corrected(args: readonly string[], { name, replaces }: Guess): string {
+/** Returns the command line with the guessed name substituted. Very long arguments are omitted. */
+function formatCorrectedCommand(args: readonly string[], { name, replaces }: CommandGuess): string {
   const rest = args.slice(replaces).map((arg) => ` ${quoteShellArg(arg)}`);
   return `raft ${name}${rest.join('').length > ARGUMENTS_LENGTH_MAX ? '' : rest.join('')}`;
 }
 
-/** `kv set` means `kv put`, and so does `put` or `set` alone. */
-function sameMeaning(
+/** Guesses the command from `SYNONYMS` or from a missing topic: `kv set`, `set` and `put` all mean `kv put`. */
+function guessBySynonym(
   [first = '', second]: readonly string[],
   commands: readonly string[],
-): Guess | undefined {
+): CommandGuess | undefined {
   if (SYNONYMS.status?.includes(first) === true) return { name: 'status', replaces: 1 };
-  const ofTopic = commands.filter((name) => name.startsWith(`${first} `));
-  const word = ofTopic.length > 0 ? second : first;
+  const topicCommands = commands.filter((name) => name.startsWith(`${first} `));
+  const word = topicCommands.length > 0 ? second : first;
   if (word === undefined) return undefined;
-  // It is spelled almost like `remove`, and its arguments would mean something else to `config set`.
+  // `demote` would be taken for a misspelled `remove`. Suggest only the help, because its arguments would mean
+  // something else to `config set`.
   if (word === 'demote') return { name: 'config set --help', replaces: Number.POSITIVE_INFINITY };
-  const matching = (ofTopic.length > 0 ? ofTopic : commands).filter(
+  const matching = (topicCommands.length > 0 ? topicCommands : commands).filter(
     (name) => name.split(' ')[1] === word || SYNONYMS[name]?.includes(word) === true,
   );
-  // The topics that are used most go first.
+  // Prefer the most frequently used topics.
   const name = ['kv ', 'log ', '']
     .map((topic) => matching.find((each) => each.startsWith(topic)))
     .find((each) => each !== undefined);
-  return name === undefined ? undefined : { name, replaces: ofTopic.length > 0 ? 2 : 1 };
+  return name === undefined ? undefined : { name, replaces: topicCommands.length > 0 ? 2 : 1 };
 }
 
-function misspelled(words: readonly string[], commands: readonly string[]): Guess | undefined {
+function guessBySpelling(words: readonly string[], commands: readonly string[]): CommandGuess | undefined {
   const topics = commands.map((name) => name.split(' ')[0] ?? '');
-  const both = similar(words.slice(0, 2).join(' '), commands);
-  if (both !== undefined) return { name: both, replaces: 2 };
-  const name = similar(words[0] ?? '', [...commands, ...topics]);
+  const twoWordMatch = findSimilarName(words.slice(0, 2).join(' '), commands);
+  if (twoWordMatch !== undefined) return { name: twoWordMatch, replaces: 2 };
+  const name = findSimilarName(words[0] ?? '', [...commands, ...topics]);
   if (name === undefined) return undefined;
-  // A topic alone lists its commands.
+  // For a topic, drop the remaining words: a topic alone lists its commands.
   return { name, replaces: commands.includes(name) ? 1 : Number.POSITIVE_INFINITY };
 }
 
-/** The flag that an unknown flag probably means, both without dashes. */
-function similarFlag(typed: string, flags: readonly string[]): string | undefined {
+/** Returns the flag that the user probably meant by `typed`. Both are without leading dashes. */
+function findSimilarFlag(typed: string, flags: readonly string[]): string | undefined {
   const containing = flags.find((name) => name.split('-').includes(typed) || typed.split('-').includes(name));
-  return containing ?? similar(typed, flags);
+  return containing ?? findSimilarName(typed, flags);
 }
 
-/** The name that is spelled most like `typed`, if one is close. */
-function similar(typed: string, names: readonly string[]): string | undefined {
-  if (typed.length <= DISTANCE_MAX || typed.length > NAME_LENGTH_MAX) return undefined;
+/** Returns the name that is spelled most like `typed`, if one is close enough. */
+function findSimilarName(typed: string, names: readonly string[]): string | undefined {
+  if (typed.length <= EDIT_DISTANCE_MAX || typed.length > NAME_LENGTH_MAX) return undefined;
   const near = names
     .map((name) => ({ name, distance: editDistance(typed, name) }))
-    .filter(({ distance }) => distance > 0 && distance <= DISTANCE_MAX);
+    .filter(({ distance }) => distance > 0 && distance <= EDIT_DISTANCE_MAX);
   return near.toSorted((a, b) => a.distance - b.distance)[0]?.name;
 }
 
-function shortened(text: string): string {
+function truncateName(text: string): string {
   return text.length <= NAME_LENGTH_MAX ? text : `${text.slice(0, NAME_LENGTH_MAX)}…`;
 }
 
 type CommandClass = Pick<typeof Command, 'id' | 'args' | 'flags'>;
 
-/** Replaces the general advice in a usage error by how this command is used. */
+/**
+ * Replaces the generic `SEE_HELP` suggestion with the command's usage line, or with the flag that the user probably
+ * meant.
+ */
 export function withUsage(failure: Failure, error: unknown, command: CommandClass): Failure {
   if (!failure.suggestions.includes(SEE_HELP)) return failure;
   const flags = Object.keys(command.flags).filter((name) => command.flags[name]?.hidden !== true);
-  const unknown = unknownFlagOf(error);
-  const meant = unknown === undefined ? undefined : similarFlag(unknown, flags);
+  const unknown = findUnknownFlag(error);
+  const suggestedFlag = unknown === undefined ? undefined : findSimilarFlag(unknown, flags);
   const name = `raft ${command.id.replaceAll(':', ' ')}`;
   const suggestions = [
-    meant === undefined ? `Usage: ${name}${parametersOf(command)}` : `Did you mean --${meant}?`,
+    suggestedFlag === undefined
+      ? `Usage: ${name}${formatUsageParameters(command)}`
+      : `Did you mean --${suggestedFlag}?`,
     `${name} --help   # explains its arguments and flags`,
   ];
   return { ...failure, suggestions };
 }
 
-/** ` KEY VALUE`, ` --data-dir DIR [NODE]` */
-function parametersOf({ args, flags }: CommandClass): string {
+/** Formats the required flags and the arguments for a usage line, as in ` KEY VALUE` or ` --data-dir DIR [NODE]`. */
+function formatUsageParameters({ args, flags }: CommandClass): string {
   const required = Object.entries(flags).filter(([, flag]) => flag.required === true);
   const words = [
     ...required.map(([name, flag]) => `--${name} ${'helpValue' in flag ? flag.helpValue : 'VALUE'}`),
@@ -160,8 +169,8 @@ function parametersOf({ args, flags }: CommandClass): string {
   return words.map((word) => ` ${word}`).join('');
 }
 
-/** The first flag that oclif did not know, without dashes. */
-function unknownFlagOf(error: unknown): string | undefined {
+/** Returns the first flag that oclif did not recognize, without leading dashes. */
+function findUnknownFlag(error: unknown): string | undefined {
   const flags = getField(error, 'flags');
   const first: unknown = Array.isArray(flags) ? flags[0] : undefined;
   return typeof first === 'string' ? first.replace(/^-+/, '').replace(/=.*$/s, '') : undefined;

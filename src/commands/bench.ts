@@ -100,7 +100,7 @@ latency of a request includes its wait for a free connection. To measure a leade
     work: () => Promise<T>,
   ): Promise<T> {
     return withLiveBar(what, shown, (bar) => {
-      this.takeSignals((signal) => {
+      this.setSignalHandler((signal) => {
         bar.clear();
         this.note(main.interrupted());
         process.exit(signalExitCode(signal));

@@ -85,7 +85,7 @@ Ctrl-C ends the faults early.`;
         );
       },
     });
-    this.takeSignals(() => stop.abort());
+    this.setSignalHandler(() => stop.abort());
     this.continueWithoutOutput();
     const timer = setInterval(() => {
       const { elapsedMs, answered } = chaos.getProgress();
@@ -110,7 +110,7 @@ Ctrl-C ends the faults early.`;
       ? run()
       : writeHistory(flags.history, chaos, run)
     ).finally(() => over.abort());
-    this.printResult(report, () => this.pasteable(chaosSummary(report)));
+    this.printResult(report, () => this.makePasteable(chaosSummary(report)));
     const failure = await problem;
     if (failure === undefined && flags.record !== undefined) this.note(recorder.summary());
     if (report.violation !== null) this.exit(VIOLATION_EXIT_CODE[report.violation.kind]);

@@ -66,7 +66,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
     const result = await withClient(flags, async (client) => {
       const read = await this.#inputFor(client, flags.timeout).read(command);
       if (read === undefined) throw usage('The command is empty.');
-      return this.whileSent(() => client.command(read));
+      return this.sendWithInterruptNotice(() => client.command(read));
     });
     throwIfKvError(result.response);
     await this.#show(result);
@@ -91,7 +91,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
         bar.clear();
         return lines.interrupted();
       };
-      await this.whileSent(send, interrupted).catch((error) => {
+      await this.sendWithInterruptNotice(send, interrupted).catch((error) => {
         throw lines.failure(toRaftError(error));
       });
     });

@@ -13,7 +13,7 @@ export class GuardCommand extends BaseCommand {
   async run(): Promise<void> {
     await this.parse(GuardCommand);
     // A service manager signals all processes at once. This one has to be the last.
-    this.takeSignals(() => {});
+    this.setSignalHandler(() => {});
     if (!process.stdin.isTTY) await standGuard(process.stdin);
   }
 }

@@ -2,7 +2,7 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base-command.ts';
 import { clusterVariables, withClient } from '../cli/cluster/find-cluster.ts';
-import { failureOf } from '../cli/failure.ts';
+import { toFailure } from '../cli/failure.ts';
 import { leaseTime, longTime, serverFlags, timeoutFlags, wholeNumber } from '../cli/flags/flags.ts';
 import { usage } from '../cli/flags/values.ts';
 import { prose } from '../cli/io/prose.ts';
@@ -80,7 +80,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
       flags,
     } = await this.parse(LockCommand, this.argv.slice(0, end)).catch((error: unknown) => {
       throw command.length === 0 && /Nonexistent flag/.test(String(error))
-        ? usage(`${failureOf(error).message} ${NO_DASHES}`)
+        ? usage(`${toFailure(error).message} ${NO_DASHES}`)
         : error;
     });
     if (argv.length > 1) throw usage(NO_DASHES);
@@ -118,7 +118,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
   /** After a signal, it leaves the queue and returns that. */
   async #acquire(client: RaftClient, name: string, options: LockOptions): Promise<Lock | NodeJS.Signals> {
     const waiting = new AbortController();
-    this.takeSignals((signal) => waiting.abort(signal));
+    this.setSignalHandler((signal) => waiting.abort(signal));
     const onWait = (lock: LockState): void => {
       // A script may be waiting for the lock that it holds itself.
       if (process.stderr.isTTY || process.env.RAFT_LOCK_NAME === name)

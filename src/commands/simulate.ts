@@ -131,7 +131,7 @@ shows the shortest list of faults that was found, and the command that reproduce
     const seeds = new SeedProgress(request);
     const progress = () => (this.jsonEnabled() ? undefined : seeds.progress());
     await withLiveBar('Simulating', { progress, detail: seeds.detail }, async (bar) => {
-      this.takeSignals((signal) => {
+      this.setSignalHandler((signal) => {
         bar.clear();
         if (!this.jsonEnabled()) this.note(`Interrupted: ${seeds.rest()}`);
         process.exit(signalExitCode(signal));

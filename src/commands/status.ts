@@ -49,8 +49,8 @@ If all members are down, give their data directories, or copies of them: it says
     const { argv, flags } = await this.parse(Status);
     if (argv.length > 0) return this.#compare(argv.map(String));
     const found = await findAnyCluster(flags);
-    const overview = withCommands(await fetchClusterOverview(found), (text) => this.pasteable(text));
-    const text = this.pasteable(await textOf(overview, found));
+    const overview = withCommands(await fetchClusterOverview(found), (text) => this.makePasteable(text));
+    const text = this.makePasteable(await textOf(overview, found));
     this.printResult(overview, () => linesFor(text));
     this.exit(overview.leader === null ? getExitCode('no-leader') : 0);
   }

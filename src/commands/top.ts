@@ -65,7 +65,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
     const recorder = new Recorder({ record, html }, headerNow(intervalMs));
     const ending = new AbortController();
     // A recording ends in no other way.
-    if (isRecorded) this.takeSignals(() => ending.abort());
+    if (isRecorded) this.setSignalHandler(() => ending.abort());
     const samples = this.#samples({ ...found, signal: ending.signal, intervalMs }, recorder);
     let end = 'quit' as TopEnd;
     try {
@@ -103,13 +103,13 @@ recording has the names and addresses of the nodes, but no keys and values.`;
   async *#samples(options: WatchClusterOptions, recorder: Recorder): AsyncGenerator<ClusterOverview> {
     for await (const overview of watchCluster(options)) {
       recorder.add(overview);
-      yield withCommands(overview, (text) => this.pasteable(text));
+      yield withCommands(overview, (text) => this.makePasteable(text));
     }
   }
 
   async #replay(file: string, html: string | undefined): Promise<void> {
     const recording = await readRecording(file);
-    this.noteIf(recording.damage);
+    this.noteIfDefined(recording.damage);
     const { header, overviews } = recording;
     if (html !== undefined) {
       await writePage(html, header, overviews);

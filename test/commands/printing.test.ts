@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { failureJson, failureOf, failureText } from '../../src/cli/failure.ts';
+import { renderFailure, toFailure, toFailureJson } from '../../src/cli/failure.ts';
 import { prose } from '../../src/cli/io/prose.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { createLineLogger } from '../../src/lib/sys/line-logger.ts';
@@ -23,23 +23,23 @@ describe('JSON', () => {
 describe('a failure', () => {
   it('has the code, suggestions and leader of the error, and its exit code', () => {
     const leader = { id: '18446744073709551615', url: 'http://127.0.0.1:7600' };
-    const failure = failureOf(
+    const failure = toFailure(
       new RaftError('not-leader', 'Not me.', { suggestions: ['raft leader show'], leader }),
     );
 
     expect(failure.exitCode).toBe(69);
-    expect(failureJson(failure)).toEqual({
+    expect(toFailureJson(failure)).toEqual({
       error: { code: 'not-leader', message: 'Not me.', suggestions: ['raft leader show'], leader },
     });
-    expect(failureText(failure)).toBe('Error: Not me.\n  raft leader show\n');
+    expect(renderFailure(failure)).toBe('Error: Not me.\n  raft leader show\n');
   });
 
   it('that is unexpected has exit code 1, and tells how to see more', () => {
     for (const thrown of [new TypeError('x is not a function'), 'text', undefined]) {
-      const failure = failureOf(thrown);
+      const failure = toFailure(thrown);
 
       expect(failure).toMatchObject({ code: 'unexpected', exitCode: 1 });
-      expect(failureText(failure)).toMatch(
+      expect(renderFailure(failure)).toMatch(
         /^Error: Unexpected error: .*\.\n {2}Run the command again with DEBUG=\*/,
       );
     }

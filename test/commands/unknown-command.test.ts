@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { commandNames, unknownCommand } from '../../src/cli/unknown-command.ts';
+import { createUnknownCommandError, readCommandNames } from '../../src/cli/unknown-command.ts';
 
 const ROOT = new URL('../../', import.meta.url);
 
@@ -17,33 +17,33 @@ describe('an unknown command', () => {
     [['inspect', 'x.log'], 'Unknown command: "inspect".', 'Did you mean: raft log inspect x.log'],
     [['cluster', 'list'], 'Unknown command: "cluster list".', 'Did you mean: raft cluster status'],
   ])('gets a suggestion: %j', async (words, message, meant) => {
-    const error = unknownCommand(words, await commandNames(ROOT));
+    const error = createUnknownCommandError(words, await readCommandNames(ROOT));
 
     expect(error).toMatchObject({ code: 'usage', message });
     expect(error.suggestions[0]).toBe(meant);
   });
 
   it('can be a known one with unexpected arguments', async () => {
-    const commands = await commandNames(ROOT);
+    const commands = await readCommandNames(ROOT);
 
-    expect(unknownCommand(['status', 'nonsense'], commands)).toMatchObject({
+    expect(createUnknownCommandError(['status', 'nonsense'], commands)).toMatchObject({
       message: 'Unexpected argument: nonsense.',
       suggestions: ['raft status --help   # explains its arguments and flags'],
     });
-    expect(unknownCommand(['cluster', 'status', 'a', 'b c'], commands).message).toBe(
+    expect(createUnknownCommandError(['cluster', 'status', 'a', 'b c'], commands).message).toBe(
       'Unexpected argument: a b c.',
     );
   });
 
   it('gets no suggestion if no name is similar', async () => {
-    const commands = await commandNames(ROOT);
+    const commands = await readCommandNames(ROOT);
 
-    expect(unknownCommand(['nonsense'], commands).suggestions).toEqual([
+    expect(createUnknownCommandError(['nonsense'], commands).suggestions).toEqual([
       'raft --help   # lists the commands',
     ]);
-    expect(unknownCommand(['log', 'nonsense'], commands).suggestions).toEqual([
+    expect(createUnknownCommandError(['log', 'nonsense'], commands).suggestions).toEqual([
       'raft log --help   # lists the commands',
     ]);
-    expect(unknownCommand(['x'.repeat(100_000)], commands).message.length).toBeLessThan(100);
+    expect(createUnknownCommandError(['x'.repeat(100_000)], commands).message.length).toBeLessThan(100);
   });
 });

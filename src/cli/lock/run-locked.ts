@@ -5,7 +5,7 @@ import type { Lock } from '../../client/coordination/types.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { describeSystemError, isNotFoundError, isPermissionError } from '../../lib/fs-errors.ts';
 import { JOB_VARIABLE } from '../../operate/local/names.ts';
-import { userEnvironment } from '../environment.ts';
+import { getUserEnvironment } from '../environment.ts';
 import { Guard, ORDER_MS } from './guard.ts';
 import { isInForeground, Job } from './job.ts';
 
@@ -72,7 +72,7 @@ export async function runLocked(
 
 function environmentOf({ name, token, slot }: Lock, mark: string): NodeJS.ProcessEnv {
   return {
-    ...userEnvironment(),
+    ...getUserEnvironment(),
     RAFT_LOCK_NAME: name,
     RAFT_LOCK_TOKEN: String(token),
     RAFT_LOCK_SLOT: String(slot),

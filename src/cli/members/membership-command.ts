@@ -43,7 +43,7 @@ export abstract class MembershipCommand extends BaseCommand {
   protected readonly withProgress: WithProgress = async (client, view, change) => {
     const area = new LiveArea(process.stderr);
     const ended = new AbortController();
-    this.takeSignals((signal) => {
+    this.setSignalHandler((signal) => {
       area.clear();
       this.note('If the change has begun, it continues. To see its progress: raft config get');
       process.exit(signalExitCode(signal));
@@ -56,7 +56,7 @@ export abstract class MembershipCommand extends BaseCommand {
       ended.abort();
       await following;
       area.clear();
-      this.takeSignals((signal) => process.exit(signalExitCode(signal)));
+      this.setSignalHandler((signal) => process.exit(signalExitCode(signal)));
     }
   };
 

@@ -38,7 +38,7 @@ Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 mea
   async run(): Promise<void> {
     const { args, flags } = await this.parse(BackupCommand);
     const stop = new AbortController();
-    this.takeSignals((signal) =>
+    this.setSignalHandler((signal) =>
       stop.signal.aborted || flags.once ? process.exit(signalExitCode(signal)) : stop.abort(),
     );
     this.continueWithoutOutput();

@@ -21,7 +21,7 @@ export class ClusterDown extends BaseCommand {
     await stopNodes(cluster.nodes);
     const document = await readClusterDocument(cluster, cluster.nodes);
     this.printResult(document, () =>
-      this.pasteable('All nodes have stopped. To continue with their data: raft cluster up'),
+      this.makePasteable('All nodes have stopped. To continue with their data: raft cluster up'),
     );
   }
 }

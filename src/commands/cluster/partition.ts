@@ -33,7 +33,7 @@ until raft cluster heal, or until the cluster is started again with raft cluster
     const faults = { cuts, delayMs: 0 };
     await setLinkFaults(cluster, faults);
     this.printResult({ dir: cluster.dir, network: faults }, () =>
-      this.pasteable(networkLines(cluster, faults).join('\n')),
+      this.makePasteable(networkLines(cluster, faults).join('\n')),
     );
   }
 }

@@ -55,7 +55,7 @@ last. The nodes start with this program, so this also upgrades them.`;
 
   #interruption(): AbortSignal {
     const interrupted = new AbortController();
-    this.takeSignals((signal) => {
+    this.setSignalHandler((signal) => {
       // timeout(1) sends its signal twice.
       if (interrupted.signal.aborted) return;
       this.#signalCode = signalExitCode(signal);

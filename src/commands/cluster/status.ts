@@ -23,9 +23,10 @@ export class ClusterStatus extends BaseCommand {
     const document = await readClusterDocument(cluster, cluster.nodes);
     const network = await readLinkFaults(cluster);
     this.printResult({ ...document, network }, () =>
-      [clusterTable(document), ...networkLines(cluster, network).map((line) => this.pasteable(line))].join(
-        '\n',
-      ),
+      [
+        clusterTable(document),
+        ...networkLines(cluster, network).map((line) => this.makePasteable(line)),
+      ].join('\n'),
     );
   }
 }

@@ -82,7 +82,7 @@ nodes keep running.`;
   #source: string | undefined;
 
   /** Stops the nodes even if the terminal is closed. */
-  protected override outputClosed(): void {
+  protected override onOutputClosed(): void {
     this.#stop.abort();
   }
 
@@ -115,7 +115,7 @@ nodes keep running.`;
   /** Starts all nodes and waits for a leader. If that fails, it stops them. */
   async #start(cluster: Cluster, attachment: LaunchMode): Promise<readonly LaunchedNode[]> {
     let exitCode = 1;
-    this.takeSignals((signal) => {
+    this.setSignalHandler((signal) => {
       exitCode = signalExitCode(signal);
       // Supervised nodes stop by themselves when this process ends.
       if (this.#stop.signal.aborted) process.exit(exitCode);
@@ -124,7 +124,7 @@ nodes keep running.`;
     const children = await launchNodes(cluster, cluster.nodes, attachment);
     try {
       const ready = await waitForLeader(children, this.#stop.signal, ({ message, suggestions }) => {
-        this.note([message, ...suggestions.map((line) => `  ${this.pasteable(line)}`)].join('\n'));
+        this.note([message, ...suggestions.map((line) => `  ${this.makePasteable(line)}`)].join('\n'));
       });
       await markEstablished(cluster);
       await this.#printReady(cluster, ready, attachment);
@@ -178,7 +178,7 @@ nodes keep running.`;
         suggestions: ['raft cluster logs   # shows their last output'],
       });
     }
-    this.print(this.pasteable('All nodes have stopped. To continue with their data: raft cluster up'));
+    this.print(this.makePasteable('All nodes have stopped. To continue with their data: raft cluster up'));
   }
 
   /** A removed node stops by itself, with exit code 0. */

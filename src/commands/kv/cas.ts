@@ -52,7 +52,7 @@ and the key must not exist.`;
       throw usage('Give KEY EXPECTED VALUE, or --absent KEY VALUE.', [SEE_HELP]);
     const expect = isAbsent ? null : args.expected;
     const value = await valueFrom(args.value ?? args.expected);
-    const { answer, index } = await this.whileSent(() =>
+    const { answer, index } = await this.sendWithInterruptNotice(() =>
       withClient(flags, (client) => sendKv(client, { op: 'cas', key, expect, value })),
     );
     if (getField(answer, 'swapped') !== true) {

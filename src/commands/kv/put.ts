@@ -50,7 +50,7 @@ export class KvPut extends BaseCommand {
     if (flags['keep-alive'])
       return await withClient(flags, (client) => this.#keep(client, key, value, ttlMs));
     const put = { op: 'put', key, value } as const;
-    const { index } = await this.whileSent(() =>
+    const { index } = await this.sendWithInterruptNotice(() =>
       withClient(flags, (client) =>
         ttlMs === undefined ? sendKv(client, put) : transact(client, { changes: [put], ttlMs }),
       ),
@@ -59,7 +59,7 @@ export class KvPut extends BaseCommand {
   }
 
   async #keep(client: RaftClient, key: string, value: string, ttlMs: number | undefined): Promise<void> {
-    const signalled = new Promise((resolve) => this.takeSignals(resolve));
+    const signalled = new Promise((resolve) => this.setSignalHandler(resolve));
     this.continueWithoutOutput();
     const onChange = (state: 'lost' | 'written', reason?: Error): void =>
       this.note(

@@ -62,7 +62,7 @@ is read only if FILE is -.`;
     if (file === undefined && isInputPiped())
       this.note('Standard input is not read. To read a transaction from it, add "-".');
     const transaction = { conditions, changes, ttlMs: flags.ttl ?? given?.ttlMs, lease: given?.lease };
-    const { index } = await this.whileSent(() =>
+    const { index } = await this.sendWithInterruptNotice(() =>
       withClient(flags, (client) => transact(client, transaction)),
     );
     this.printResult({ index }, () =>

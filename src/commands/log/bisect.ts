@@ -64,7 +64,7 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
     this.printResult({ ...row, change: changes[0] ?? null, changes, keys }, () =>
       [inspectHeading(), inspectLine(row), ...changes.map(changeLine)].join('\n'),
     );
-    this.noteIf(secretsNote(flags, secrets));
+    this.noteIfDefined(secretsNote(flags, secrets));
   }
 }
 

@@ -62,7 +62,7 @@ writing.`;
       }
       return found;
     });
-    this.noteIf(secretsNote(flags, secrets));
+    this.noteIfDefined(secretsNote(flags, secrets));
     if (isChanged) return;
     const item = history.getCurrent();
     const held = history.listHeldLocks();

@@ -71,7 +71,7 @@ common. The command is read-only and works while nodes are writing.`;
     await throwIfDifferentClusters(locations);
     const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
     const summary = await this.#compare(logs, flags.entries ? secrets : undefined);
-    this.noteIf(secretsNote(flags, secrets));
+    this.noteIfDefined(secretsNote(flags, secrets));
     if (!this.jsonEnabled() && flags.entries && summary.divergeAt !== null) await this.write('\n');
     const verify = (log: NamedLog) => withProgressBar('Checking', (bar) => verifyNamedLog(log, bar.update));
     const remaining = await chooseRecoverySource(logs, summary, verify, withoutLog);
@@ -82,7 +82,7 @@ common. The command is read-only and works while nodes are writing.`;
   }
 
   #nextLines({ best, unfit }: RecoveryChoice): readonly string[] {
-    const checks = unfit.map((log) => `  ${this.pasteable(`raft log verify ${quoteShellArg(log)}`)}`);
+    const checks = unfit.map((log) => `  ${this.makePasteable(`raft log verify ${quoteShellArg(log)}`)}`);
     if (best === undefined)
       return unfit.length === 0
         ? []
@@ -93,7 +93,7 @@ common. The command is read-only and works while nodes are writing.`;
       isRestore
         ? `If most members are lost, restore the state of ${log}, the newest that is whole:`
         : `If most members are lost, continue with ${log}:`,
-      ...command.split('\n').map((line) => `  ${this.pasteable(line)}`),
+      ...command.split('\n').map((line) => `  ${this.makePasteable(line)}`),
       ...(unfit.length === 0 ? [] : [`Something is wrong with ${unfit.join(', ')}. What it is:`, ...checks]),
     ];
   }

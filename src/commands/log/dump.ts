@@ -37,7 +37,7 @@ Index and term are strings, so that no reader rounds them. The command is read-o
     const secrets = secretsFor(flags, 'exact');
     for await (const row of dumpLog(location, { writer, selection, matches, secrets }))
       await this.writeJson(row);
-    this.noteIf(secretsNote(flags, secrets));
-    this.noteIf(noMatchLine(flags, matches));
+    this.noteIfDefined(secretsNote(flags, secrets));
+    this.noteIfDefined(noMatchLine(flags, matches));
   }
 }

@@ -93,7 +93,7 @@ directory that records it. The command is read-only and works while a node is wr
       await this.#write(await piecesOf(location, { format, committed }, count, options), output);
     });
     this.#noteCount(location, count);
-    this.noteIf(secretsNote(flags, secrets));
+    this.noteIfDefined(secretsNote(flags, secrets));
   }
 
   async #write(pieces: AsyncIterable<string | Uint8Array>, path: string | undefined): Promise<void> {

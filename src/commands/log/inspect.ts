@@ -68,7 +68,7 @@ and works while a node is writing: an unfinished write does not count as damage.
     }
     this.print(inspectHeading());
     const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
-    const noteSecrets = () => this.noteIf(secretsNote(flags, secrets));
+    const noteSecrets = () => this.noteIfDefined(secretsNote(flags, secrets));
     if (flags.follow) {
       const selector = new Selector(selection, location, { isFollowing: true });
       await this.#follow(location, selector, { secrets, noteSecrets });
@@ -84,7 +84,7 @@ and works while a node is writing: an unfinished write does not count as damage.
     }))
       await this.#show(row);
     noteSecrets();
-    this.noteIf(noMatchLine(flags, matches));
+    this.noteIfDefined(noMatchLine(flags, matches));
   }
 
   /** Text is only cut to fit a terminal. In JSON, `log dump` has all of it. */

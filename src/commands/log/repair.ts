@@ -115,7 +115,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
   async #show(plan: RepairPlan): Promise<void> {
     const directory = getDataDirectory(plan.survey.location);
     const report = await withDonor(toPlanReport(plan), directory);
-    this.printResult(report, () => this.pasteable(planLines(report, directory !== undefined)));
+    this.printResult(report, () => this.makePasteable(planLines(report, directory !== undefined)));
     const loss: Loss = { entries: 0, damages: 0, from: undefined, to: undefined };
     for await (const row of readLostRows(plan)) {
       if (loss.entries + loss.damages === 0) this.print('this would be lost:');

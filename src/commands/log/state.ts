@@ -76,19 +76,19 @@ command is read-only and works while a node is writing.`;
       if (this.jsonEnabled()) await this.writeJson({ type: 'item', ...jsonItem(item, value) });
       else await this.write(itemLine(item, value));
     }
-    this.noteIf(secretsNote(flags, secrets));
+    this.noteIfDefined(secretsNote(flags, secrets));
   }
 
   async #replay(log: string, { at, dir }: StateFlags, isWanted: (key: string) => boolean) {
     const { location, writer } = await findLog(log, dir, (text) => this.note(text));
     await requireLog(location);
-    this.noteIf(describeTimeFlags({ at }));
+    this.noteIfDefined(describeTimeFlags({ at }));
     const source = createLogSource(location);
     const committed = await source.readCommitIndex();
     const state = await withProgressBar('Replaying', async ({ update }) =>
       readKeyState(source, { at, writer, isWanted, progress: await createLogProgress(location, update) }),
     );
-    this.noteIf(state.note);
+    this.noteIfDefined(state.note);
     if (typeof at === 'bigint' && state.index < at)
       throw usage(`--at ${at} is after the last index, ${state.index}.`);
     return { ...state, committed };

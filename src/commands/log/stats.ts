@@ -86,6 +86,6 @@ writing.`;
       const lines = statsLines(stats, process.stdout.columns);
       return space === undefined ? lines : `${lines}\n\n${spaceLines(space)}`;
     });
-    this.noteIf(secretsNote(flags, secrets));
+    this.noteIfDefined(secretsNote(flags, secrets));
   }
 }

@@ -56,7 +56,7 @@ The command is read-only and works while a node is writing: an unfinished write 
     for (const state of states) this.printResult(stateJson(state), () => stateLines(state));
     if (summary !== undefined) this.printResult(summaryJson(summary, verdict), () => summaryLine(summary));
     if (failure !== undefined) this.print(failure);
-    for (const line of advice) this.print(this.pasteable(line));
+    for (const line of advice) this.print(this.makePasteable(line));
     if (!ok) this.exit(getExitCode('damaged'));
   }
 

@@ -87,7 +87,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     const cluster = await readCluster(dirname(resolve(dataDir))).catch(() => undefined);
     const own = cluster?.nodes.find((node) => node.dataDir === resolve(dataDir));
     if (cluster !== undefined && own !== undefined) {
-      this.foundBy({ dir: cluster.dir });
+      this.overrideClusterFlags({ dir: cluster.dir });
       return this.#rejoinLocal(own.name, cluster.dir);
     }
     const startup = await readStartupSettings(dataDir);
@@ -123,7 +123,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     });
     this.note(`The old data is in ${kept}.`);
     // From here on, a signal stops the node, and not this command under it.
-    this.takeSignals(() => {});
+    this.setSignalHandler(() => {});
     await NodeRun.run(['--data-dir', dataDir], this.config);
   }
 }

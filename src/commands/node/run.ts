@@ -172,7 +172,7 @@ if the configuration is inconsistent.`;
   };
 
   /** A node keeps running without its output. */
-  protected override outputClosed(): void {}
+  protected override onOutputClosed(): void {}
 
   async run(): Promise<void> {
     const { flags } = await this.parse(NodeRun);
@@ -257,7 +257,7 @@ if the configuration is inconsistent.`;
   #whenAskedToStop(isSupervised: boolean): Promise<string> {
     return new Promise((resolve) => {
       let asked = false;
-      this.takeSignals((signal) => {
+      this.setSignalHandler((signal) => {
         if (signal === 'SIGINT' && isSupervised) return;
         // When a terminal closes, a supervised node gets its SIGHUP and the supervisor's SIGTERM.
         if (asked && !isSupervised) process.exit(signalExitCode(signal));

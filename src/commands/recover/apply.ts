@@ -94,7 +94,7 @@ refused.`;
     this.printResult({ startFrom: best.name, clusterId, safeThrough: String(plan.safeThrough), kept }, () =>
       [
         `${best.name} is the only member of a new cluster. Its old data is in ${kept}.`,
-        ...nextSteps(best, url, cluster).map((line) => this.pasteable(line)),
+        ...nextSteps(best, url, cluster).map((line) => this.makePasteable(line)),
       ].join('\n'),
     );
   }

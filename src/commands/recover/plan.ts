@@ -37,7 +37,7 @@ has the newest entry, up to which entry nothing can be missing, and how the logs
     this.printResult(planJson(plan), () =>
       [
         planText(plan),
-        ...(next.length > 0 ? ['', 'Next:', ...next.map((line) => `  ${this.pasteable(line)}`)] : []),
+        ...(next.length > 0 ? ['', 'Next:', ...next.map((line) => `  ${this.makePasteable(line)}`)] : []),
       ].join('\n'),
     );
   }

@@ -89,7 +89,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
         SEE_HELP,
       ]);
     const cluster = clusterNamed(to, flags.tls);
-    this.foundBy(cluster);
+    this.overrideClusterFlags(cluster);
     const found = await findCluster(cluster);
     const saved = await state();
     const timeoutMs = flags.timeout ?? CLIENT_TIMEOUT_MS;
@@ -111,12 +111,12 @@ empty prefix and the backup of another cluster get a warning with the number of 
     this.continueWithoutOutput();
     for (const change of changes) this.print(differenceLine(change));
     if (leased.length > 0) this.print(`Left alone: ${pluralize(leased.length, 'key')} with a lease.`);
-    this.noteIf(formatWarning(comparison, prefix === ''));
+    this.noteIfDefined(formatWarning(comparison, prefix === ''));
     const transaction = buildRestoreTransaction(changes);
     const written =
       isDryRun || changes.length === 0
         ? undefined
-        : await this.whileSent(() => sendRestoreTransaction(client, transaction));
+        : await this.sendWithInterruptNotice(() => sendRestoreTransaction(client, transaction));
     const what = `${pluralize(changes.length, 'key')} to the state after ${momentWords(snapshot)}`;
     this.printResult(
       { index: snapshot.info.index, changes, leased, writtenAt: written?.index ?? null },
@@ -144,7 +144,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
     for (const node of nodes) await restoreNode({ snapshot, clusterId, members, node });
     const certificates = certificateCommands(nodes);
     this.printResult({ clusterId, index: snapshot.info.index, nodes }, () =>
-      this.pasteable(
+      this.makePasteable(
         [
           `Created the data of ${pluralize(nodes.length, 'node')}, with the state after ${momentWords(snapshot)}.${certificates.length === 0 ? '' : ' Create certificates:'}`,
           ...certificates.map((command) => `  ${command}`),
