@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFailed } from 'vitest';
-import { planText } from '../../src/cli/backup/recovery.ts';
+import { renderRecoveryPlan } from '../../src/cli/backup/recovery.ts';
 import { createServer, KvMachine, LocalHub, localPeer, type Server } from '../../src/index.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
@@ -222,7 +222,7 @@ it('does not start from a node that has lost its disk and gone on with another h
     strayed: [{ name: '1' }],
     safeThrough: 2n,
   });
-  expect(planText(plan)).toMatch(
+  expect(renderRecoveryPlan(plan)).toMatch(
     /Only the writes in 2's log are preserved\.\nTo keep the writes of 1 instead.*\n {2}raft recover plan 1\n/,
   );
 });

@@ -4,7 +4,7 @@ import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { requireState } from '../../src/cli/backup/snapshot-argument.ts';
+import { loadSnapshotArgument } from '../../src/cli/backup/snapshot-argument.ts';
 import { Replay } from '../../src/inspect/replay/replay.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { toRaftError } from '../../src/lib/errors.ts';
@@ -110,7 +110,7 @@ async function follow(): Promise<{ outcome: Promise<string>; stop: () => Promise
 }
 
 async function restoreKeys(): Promise<string> {
-  const snapshot = await requireState(dir, { at: undefined, index: undefined }, () => {});
+  const snapshot = await loadSnapshotArgument(dir, { at: undefined, index: undefined }, () => {});
   return [...new Replay(snapshot).values.keys()].sort().join('');
 }
 

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { parseKeep } from '../../src/cli/backup/arguments.ts';
-import { eventText } from '../../src/cli/backup/backup-lines.ts';
-import { requireState } from '../../src/cli/backup/snapshot-argument.ts';
+import { parseRetention } from '../../src/cli/backup/arguments.ts';
+import { describeBackupEvent } from '../../src/cli/backup/backup-lines.ts';
+import { loadSnapshotArgument } from '../../src/cli/backup/snapshot-argument.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
@@ -190,7 +190,7 @@ describe('a backup', () => {
   });
 
   it('refuses a time in the future', async () => {
-    const state = (ms: number) => requireState(dir, { at: new Date(ms), index: undefined }, () => {});
+    const state = (ms: number) => loadSnapshotArgument(dir, { at: new Date(ms), index: undefined }, () => {});
     await expect(state(Date.now() + HOUR_MS)).rejects.toThrow('in the future');
     expect((await state(Date.now())).info.index).toBe(1);
   });
@@ -295,7 +295,7 @@ describe('retention', () => {
 
   it('keeps what it takes to go back as far as promised, and says what it deletes', async () => {
     await saveHistory();
-    expect((await prune({ localMs: NOW_MS, clusterMs: NOW_MS })).map(eventText)).toEqual([
+    expect((await prune({ localMs: NOW_MS, clusterMs: NOW_MS })).map(describeBackupEvent)).toEqual([
       expect.stringMatching(/^Deleted the history before index 5 of 1970-02-11 14:50:00.*: 4 files/),
     ]);
     expect(await verdict()).toMatchObject({ ok: true, ranges: ['5-9'], files: 4 });
@@ -380,11 +380,13 @@ describe('retention', () => {
     ['6mo', '186 days'],
     ['12mo', '372 days'],
   ])('says that %s is %s', (text, words) => {
-    expect(eventText({ type: 'keeping', keepMs: parseKeep(text) })).toContain(`Keeping ${words} of history`);
+    expect(describeBackupEvent({ type: 'keeping', keepMs: parseRetention(text) })).toContain(
+      `Keeping ${words} of history`,
+    );
   });
 
   it.each(['7', '1M', '0s'])('refuses to keep %s', (text) => {
-    expect(() => parseKeep(text)).toThrow('with a unit');
+    expect(() => parseRetention(text)).toThrow('with a unit');
   });
 });
 

@@ -16,15 +16,21 @@ export const backupArgument = {
 
 const KEEP_MS_MIN = 1_000;
 
-/** In milliseconds. Other flags read a bare number as seconds, which here would delete nearly everything. */
-export function parseKeep(text: string): number {
+/**
+ * Parses `--keep` to milliseconds. The unit is required: other flags read a bare number as seconds, which here would
+ * delete nearly the entire backup.
+ */
+export function parseRetention(text: string): number {
   const keepMs = durationMs(text.trim()) ?? 0;
   if (keepMs >= KEEP_MS_MIN && Number.isSafeInteger(keepMs)) return keepMs;
   throw usage(`Expected a time of at least 1s with a unit, such as 12h, 7d, 2w or 6mo, not "${text}".`);
 }
 
-/** A cluster by its directory or by addresses, which have a colon. */
-export function clusterNamed(text: string, tls: ServerFlags['tls']): ServerFlags {
+/**
+ * Parses a cluster directory or a list of node addresses. Text that contains a colon and is not an existing path
+ * counts as addresses.
+ */
+export function parseClusterTarget(text: string, tls: ServerFlags['tls']): ServerFlags {
   if (existsSync(text) || !text.includes(':')) return { dir: parseDirectory(text), tls };
   return { server: parseNodeUrls(text, getDefaultScheme(tls ?? tlsVariable())), tls };
 }

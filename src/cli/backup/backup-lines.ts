@@ -1,3 +1,5 @@
+// Text output of the `raft backup` commands.
+
 import { formatTextPreview } from '../../inspect/entry/preview.ts';
 import { assertNever } from '../../lib/assert.ts';
 import { formatZonedTime } from '../../lib/sys/time-text.ts';
@@ -19,10 +21,10 @@ const COLUMNS: readonly Column[] = [
   { title: 'last index', align: 'right' },
 ];
 
-/** `--json` has the whole values. */
+/** Longer values are truncated in text output. `--json` prints them in full. */
 const VALUE_CHARACTERS_MAX = 200;
 
-export function eventText(event: BackupEvent): string {
+export function describeBackupEvent(event: BackupEvent): string {
   switch (event.type) {
     case 'snapshot':
       return `Saved a snapshot of the state after index ${event.index}.`;
@@ -49,7 +51,7 @@ export function eventText(event: BackupEvent): string {
   }
 }
 
-export function contentsText({
+export function renderBackupContents({
   clusterId,
   ranges,
   lastIndex,
@@ -58,30 +60,35 @@ export function contentsText({
   bytes,
 }: BackupContents): string {
   if (clusterId === null) return 'No snapshot is intact, so nothing can be restored.';
-  const when = ({ time }: RestorePoint) => (time === null ? '?' : formatZonedTime(Date.parse(time)));
+  const formatTime = ({ time }: RestorePoint) => (time === null ? '?' : formatZonedTime(Date.parse(time)));
   const rows = ranges.flatMap(({ from, to }, at) => {
     const next = ranges[at + 1]?.from ?? { index: lastIndex + 1, time: null };
-    const row = ['restorable', when(from), when(to), String(from.index), String(to.index)];
+    const row = ['restorable', formatTime(from), formatTime(to), String(from.index), String(to.index)];
     return next.index > to.index + 1
-      ? [row, ['MISSING', when(to), when(next), String(to.index + 1), String(next.index - 1)]]
+      ? [row, ['MISSING', formatTime(to), formatTime(next), String(to.index + 1), String(next.index - 1)]]
       : [row];
   });
   const summary = `Cluster ${escapeControlCharacters(clusterId)}: ${pluralize(files, 'file')} with ${pluralize(snapshots.length, 'snapshot')}, ${formatBytes(bytes, 'binary')}.`;
   return `${renderTable(COLUMNS, rows)}\n${summary}`;
 }
 
-export function verdictText(verdict: BackupVerifyResult): string {
+export function renderBackupVerdict(verdict: BackupVerifyResult): string {
   const { ok, problems, hashes } = verdict;
   if (!ok)
-    return [...problems.map(escapeControlCharacters), '', 'This is left:', contentsText(verdict)].join('\n');
+    return [
+      ...problems.map(escapeControlCharacters),
+      '',
+      'This is left:',
+      renderBackupContents(verdict),
+    ].join('\n');
   const state =
     hashes === 0
       ? 'No state was compared with that of a node.'
       : `The replayed state equals that of the nodes at ${pluralize(hashes, 'index', 'indexes')}.`;
-  return `${contentsText(verdict)}\nAll files are intact. ${state}`;
+  return `${renderBackupContents(verdict)}\nAll files are intact. ${state}`;
 }
 
-export function differenceLine({ key, now, restored }: KeyDifference): string {
+export function formatKeyDifference({ key, now, restored }: KeyDifference): string {
   const [before, after] = [now, restored].map((value) =>
     formatTextPreview(valueText(value), VALUE_CHARACTERS_MAX),
   );

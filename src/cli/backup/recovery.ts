@@ -1,3 +1,5 @@
+// Plans the recovery from a loss of quorum for the `raft recover` commands, and renders the plan.
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { findNode } from '../../lib/find-node.ts';
@@ -11,14 +13,20 @@ import { parseDirectory, usage } from '../flags/values.ts';
 import { renderTable } from '../io/table.ts';
 import { diffSummaryLines } from '../log/diff-lines.ts';
 
-export interface FoundPlan {
+export interface LoadedRecoveryPlan {
   readonly plan: RecoveryPlan;
-  /** The local cluster that the survivors belong to, if they do. */
+  /** The local cluster that the survivors belong to, if any. */
   readonly cluster: Cluster | undefined;
 }
 
-/** Plans with the named nodes or directories; by default, with all nodes of the local cluster that have data. */
-export async function findPlan(names: readonly string[], dir: string | undefined): Promise<FoundPlan> {
+/**
+ * Plans a recovery from the named nodes or directories. By default, uses all nodes of the local cluster that have
+ * data.
+ */
+export async function loadRecoveryPlan(
+  names: readonly string[],
+  dir: string | undefined,
+): Promise<LoadedRecoveryPlan> {
   const cluster = await readCluster(dir ?? DEFAULT_CLUSTER_DIR).catch(() => undefined);
   if (names.length === 0 && cluster === undefined)
     throw usage('Name the data directories of the surviving nodes, or a local cluster with --dir DIR.', [
@@ -34,12 +42,12 @@ export async function findPlan(names: readonly string[], dir: string | undefined
           .filter(({ dataDir }) => existsSync(join(dataDir, 'node.json')))
           .map(({ name, dataDir }) => ({ name, directory: dataDir }));
   const plan = await planRecovery(chosen);
-  const isOwn = names.length === 0 || cluster?.clusterId === plan.survivors[0].identity.clusterId;
-  return { plan, cluster: isOwn ? cluster : undefined };
+  const isLocalCluster = names.length === 0 || cluster?.clusterId === plan.survivors[0].identity.clusterId;
+  return { plan, cluster: isLocalCluster ? cluster : undefined };
 }
 
-/** `raft recover plan --json`. Every uint64 is a decimal string. */
-export function planJson(plan: RecoveryPlan): object {
+/** Returns the output of `raft recover plan --json`. Every uint64 is a decimal string. */
+export function toRecoveryPlanJson(plan: RecoveryPlan): object {
   const { survivors, safeThrough, isMajority, repairable, strayed, differences } = plan;
   return {
     startFrom: survivors[0].name,
@@ -59,7 +67,7 @@ export function planJson(plan: RecoveryPlan): object {
   };
 }
 
-export function planText(plan: RecoveryPlan): string {
+export function renderRecoveryPlan(plan: RecoveryPlan): string {
   const { survivors, voting, isMajority, repairable, differences } = plan;
   const table = renderTable(
     [
@@ -82,15 +90,21 @@ export function planText(plan: RecoveryPlan): string {
     ? ['These nodes are a majority of the voters, so no recovery is needed. Start them, and nothing is lost.']
     : repairable.length > 0
       ? [
-          `${listed(repairable)} can be repaired with the log of ${survivors[0].name}. Then a majority can vote again, and nothing is lost.`,
+          `${formatSurvivorNames(repairable)} can be repaired with the log of ${survivors[0].name}. Then a majority can vote again, and nothing is lost.`,
         ]
-      : [...whyBest(plan), ...whatIsKept(plan)];
+      : [...explainBestSurvivor(plan), ...describePreservedWrites(plan)];
   const isCompared = differences.logs.length > 1;
   return [table, '', ...advice, ...(isCompared ? ['', diffSummaryLines(differences)] : [])].join('\n');
 }
 
-/** The commands with which the cluster goes on; none if it only has to be started, or nothing is left to start from. */
-export function nextCommands({ plan, cluster }: FoundPlan, names: readonly string[]): readonly string[] {
+/**
+ * Returns the commands that execute the plan. Returns none if the cluster only has to be started, or no intact log is
+ * left.
+ */
+export function suggestRecoveryCommands(
+  { plan, cluster }: LoadedRecoveryPlan,
+  names: readonly string[],
+): readonly string[] {
   const { survivors, voting, isMajority, repairable } = plan;
   const [best] = survivors;
   if (isMajority || best.damage !== undefined) return [];
@@ -103,15 +117,15 @@ export function nextCommands({ plan, cluster }: FoundPlan, names: readonly strin
   );
   if (cluster === undefined) return repairs;
   const lost = survivors.filter((each) => !voting.includes(each) && !repairable.includes(each));
-  const nameOf = ({ identity, name }: Survivor) => findNode(cluster.nodes, identity.id)?.name ?? name;
+  const getNodeName = ({ identity, name }: Survivor) => findNode(cluster.nodes, identity.id)?.name ?? name;
   const rejoins = lost.map(
-    (each) => `raft node rejoin ${quoteShellArg(nameOf(each))}${formatDirFlagIfNeeded(cluster.dir)}`,
+    (each) => `raft node rejoin ${quoteShellArg(getNodeName(each))}${formatDirFlagIfNeeded(cluster.dir)}`,
   );
   return [...down, ...repairs, 'raft cluster start', ...rejoins];
 }
 
-/** How to get at what a damaged directory still has. */
-export function salvageCommands({
+/** Returns the commands that extract the data that is still readable in a damaged directory. */
+export function suggestSalvageCommands({
   directory,
   location,
   snapshotPath,
@@ -125,11 +139,11 @@ export function salvageCommands({
       ];
 }
 
-function listed(survivors: readonly Survivor[]): string {
+function formatSurvivorNames(survivors: readonly Survivor[]): string {
   return survivors.map(({ name }) => name).join(', ');
 }
 
-function whyBest({ survivors: [best, ...others], strayed }: RecoveryPlan): readonly string[] {
+function explainBestSurvivor({ survivors: [best, ...others], strayed }: RecoveryPlan): readonly string[] {
   if (best.damage !== undefined) return [];
   const longer = others.filter(({ damage, lastIndex }) => damage !== undefined && lastIndex > best.lastIndex);
   return [
@@ -145,14 +159,14 @@ function whyBest({ survivors: [best, ...others], strayed }: RecoveryPlan): reado
   ];
 }
 
-function whatIsKept(plan: RecoveryPlan): readonly string[] {
+function describePreservedWrites(plan: RecoveryPlan): readonly string[] {
   const { survivors, safeThrough, committedThrough, strayed } = plan;
   const [best] = survivors;
   const { name, lastIndex, damage } = best;
   if (damage !== undefined)
     return [
       `${name} has the best log, but it is damaged and cannot start a new cluster. Use a backup (raft snapshot restore).`,
-      ...salvageCommands(best).map((command) => `  ${command}`),
+      ...suggestSalvageCommands(best).map((command) => `  ${command}`),
     ];
   return [
     plan.differences.conflicts > 0
@@ -160,7 +174,7 @@ function whatIsKept(plan: RecoveryPlan): readonly string[] {
       : `All acknowledged writes up to entry ${safeThrough} are preserved.`,
     ...(plan.differences.conflicts > 0 && strayed.length > 0
       ? [
-          `To keep the writes of ${listed(strayed)} instead, as for a cluster that was set up again on purpose:`,
+          `To keep the writes of ${formatSurvivorNames(strayed)} instead, as for a cluster that was set up again on purpose:`,
           `  raft recover plan ${strayed.map((each) => quoteShellArg(each.name)).join(' ')}`,
         ]
       : []),

@@ -1,3 +1,5 @@
+// Loads the state that a command's FILE argument names: a snapshot, or a backup at a point in time.
+
 import { stat } from 'node:fs/promises';
 import * as Args from '@oclif/core/args';
 import { loadSnapshot } from '../../inspect/source/snapshot-file.ts';
@@ -23,7 +25,7 @@ export const snapshotArgument = {
   }),
 };
 
-export const momentFlags = {
+export const pointInTimeFlags = {
   at: indexOrTimeFlag('Of a backup, take the state at this time or index. Default: the last one.'),
   index: wholeNumber({
     min: 1,
@@ -34,65 +36,71 @@ export const momentFlags = {
   }),
 };
 
-export interface MomentFlags {
+export interface PointInTimeFlags {
   readonly at: bigint | Date | undefined;
   readonly index: number | undefined;
 }
 
-/** The state in a snapshot, or in a backup at a moment. */
-export async function requireState(
+/** Loads a snapshot file, or the state of a backup directory at the given index or time (by default the latest). */
+export async function loadSnapshotArgument(
   path: string,
-  { index, at }: MomentFlags,
+  { index, at }: PointInTimeFlags,
   note: (text: string) => void,
 ): Promise<Snapshot> {
-  const moment = index ?? at;
+  const pointInTime = index ?? at;
   const found = path === STREAM ? undefined : await stat(path).catch(() => undefined);
   if (found?.isDirectory() !== true) {
     const snapshot = await requireSnapshot(path);
-    if (moment === undefined) return snapshot;
+    if (pointInTime === undefined) return snapshot;
     throw usage(`${path} has one state only. --at and --index need a directory from raft backup.`);
   }
-  if (moment instanceof Date) refuseFuture(moment.getTime());
-  const understood = describeTimeFlags({ at });
-  if (understood !== undefined) note(understood);
+  if (pointInTime instanceof Date) rejectFutureTime(pointInTime.getTime());
+  const timeNote = describeTimeFlags({ at });
+  if (timeNote !== undefined) note(timeNote);
   const { getLastBackupIndex, withBackup } = await import('../../operate/backup/directory.ts');
   const { findBackupIndexAt, restoreStateAt } = await import('../../operate/backup/state-at.ts');
   const { snapshot, last } = await withBackup(path, async (backup) => {
     const last = getLastBackupIndex(backup);
     const wanted =
-      moment instanceof Date ? await findBackupIndexAt(backup, moment.getTime()) : Number(moment ?? last);
+      pointInTime instanceof Date
+        ? await findBackupIndexAt(backup, pointInTime.getTime())
+        : Number(pointInTime ?? last);
     return { snapshot: await restoreStateAt(backup, wanted), last };
   });
-  if (moment instanceof Date && snapshot.info.index === last)
-    note(`The backup ends with ${momentWords(snapshot)}. It cannot show whether anything was written later.`);
+  if (pointInTime instanceof Date && snapshot.info.index === last)
+    note(
+      `The backup ends with ${formatSnapshotPosition(snapshot)}. It cannot show whether anything was written later.`,
+    );
   return snapshot;
 }
 
-function refuseFuture(timeMs: number): void {
-  // A time with seconds stands for the end of that second.
+function rejectFutureTime(timeMs: number): void {
+  // Allow one second, because a time with seconds stands for the end of that second.
   if (timeMs < Date.now() + 1_000) return;
   throw usage(`${formatZonedTime(timeMs)} is in the future.`, [
     'Name the day, as in --at "yesterday 23:59", or leave out --at for the last state.',
   ]);
 }
 
-/** `index 12 of 2026-12-21 14:05:00 +01:00` */
-export function momentWords({ info: { index, timeMs } }: Snapshot): string {
+/** Formats the index and time of a snapshot, as in `index 12 of 2026-12-21 14:05:00 +01:00`. */
+export function formatSnapshotPosition({ info: { index, timeMs } }: Snapshot): string {
   return `index ${index}${timeMs === null ? '' : ` of ${formatZonedTime(timeMs)}`}`;
 }
 
-/** A snapshot from a file or from standard input. Errors: `damaged`, and those of `unreadable`. */
+/** Reads a snapshot from a file or from standard input. Errors: `no-such-file` and other read errors, `damaged`. */
 async function requireSnapshot(path: string): Promise<Snapshot> {
-  const snapshot = await (path === STREAM ? fromInput() : loadSnapshot(path)).catch((cause: unknown) => {
-    throw cause instanceof RaftError ? cause : createReadError(path, cause);
-  });
+  const snapshot = await (path === STREAM ? readStdinSnapshot() : loadSnapshot(path)).catch(
+    (cause: unknown) => {
+      throw cause instanceof RaftError ? cause : createReadError(path, cause);
+    },
+  );
   if (snapshot !== undefined) return snapshot;
   throw new RaftError('damaged', `${path} is not a snapshot, or it is damaged.`, {
     suggestions: ['raft snapshot save FILE   # saves the state of a running cluster'],
   });
 }
 
-async function fromInput(): Promise<Snapshot | undefined> {
+async function readStdinSnapshot(): Promise<Snapshot | undefined> {
   requireRedirected('A snapshot');
   return await readSnapshot(createStreamReader(standardInput()));
 }

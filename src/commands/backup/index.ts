@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
-import { backupArgument, parseKeep } from '../../cli/backup/arguments.ts';
-import { eventText } from '../../cli/backup/backup-lines.ts';
+import { backupArgument, parseRetention } from '../../cli/backup/arguments.ts';
+import { describeBackupEvent } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags } from '../../cli/flags/flags.ts';
@@ -29,7 +29,7 @@ Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 mea
       description:
         'Delete what is not needed to go back this far, such as 12h, 7d, 2w or 6mo. Default: keep everything.',
       helpValue: 'TIME',
-      parse: async (text) => parseKeep(text),
+      parse: async (text) => parseRetention(text),
     })(),
     once: Flags.boolean({ description: 'Exit when the backup has caught up.' }),
     ...serverFlags,
@@ -50,7 +50,7 @@ Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 mea
       report: (event) =>
         this.printResult(
           { atMs: Date.now(), ...event },
-          () => `${formatLocalTime(Date.now())}  ${eventText(event)}`,
+          () => `${formatLocalTime(Date.now())}  ${describeBackupEvent(event)}`,
         ),
     });
   }

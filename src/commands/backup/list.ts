@@ -1,5 +1,5 @@
 import { backupArgument } from '../../cli/backup/arguments.ts';
-import { contentsText } from '../../cli/backup/backup-lines.ts';
+import { renderBackupContents } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { getExitCode } from '../../lib/errors.ts';
@@ -20,7 +20,7 @@ backup verify. The exit code is 65 if no snapshot is intact.`;
   async run(): Promise<void> {
     const { args } = await this.parse(BackupList);
     const contents = await withBackup(args.backup, readBackupContents);
-    this.printResult(contents, () => contentsText(contents));
+    this.printResult(contents, () => renderBackupContents(contents));
     if (contents.ranges.length === 0) this.exit(getExitCode('damaged'));
   }
 }

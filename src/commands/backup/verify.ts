@@ -1,5 +1,5 @@
 import { backupArgument } from '../../cli/backup/arguments.ts';
-import { verdictText } from '../../cli/backup/backup-lines.ts';
+import { renderBackupVerdict } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
@@ -24,7 +24,7 @@ missing, but are no damage.`;
     const verdict = await withProgressBar('Replaying', (bar) =>
       withBackup(args.backup, (backup) => verifyBackup(backup, bar.update)),
     );
-    this.printResult(verdict, () => verdictText(verdict));
+    this.printResult(verdict, () => renderBackupVerdict(verdict));
     if (!verdict.ok) this.exit(getExitCode('damaged'));
   }
 }

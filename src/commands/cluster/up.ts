@@ -1,5 +1,9 @@
 import * as Flags from '@oclif/core/flags';
-import { momentFlags, momentWords, requireState } from '../../cli/backup/snapshot-argument.ts';
+import {
+  formatSnapshotPosition,
+  loadSnapshotArgument,
+  pointInTimeFlags,
+} from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { clusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags, wholeNumber } from '../../cli/flags/flags.ts';
@@ -65,8 +69,8 @@ nodes keep running.`;
         'Start a new cluster with the state of this snapshot or backup, or with - from standard input.',
       helpValue: 'FILE',
     }),
-    at: { ...momentFlags.at, dependsOn: ['restore'] },
-    index: { ...momentFlags.index, dependsOn: ['restore'] },
+    at: { ...pointInTimeFlags.at, dependsOn: ['restore'] },
+    index: { ...pointInTimeFlags.index, dependsOn: ['restore'] },
     tls: Flags.boolean({
       description: 'Encrypt all connections of a new cluster, and accept only requests with a certificate.',
     }),
@@ -91,7 +95,7 @@ nodes keep running.`;
     const snapshot =
       flags.restore === undefined
         ? undefined
-        : await requireState(flags.restore, flags, (text) => this.note(text));
+        : await loadSnapshotArgument(flags.restore, flags, (text) => this.note(text));
     const size = { count: flags.nodes, basePort: flags['base-port'] };
     const prepared = await prepareCluster({
       ...size,
@@ -104,7 +108,7 @@ nodes keep running.`;
     if (ignored !== undefined) this.note(ignored);
     if (snapshot !== undefined) {
       await restoreAll(prepared, snapshot);
-      this.#source = `the state of ${flags.restore === STREAM ? 'the snapshot' : flags.restore} after ${momentWords(snapshot)}`;
+      this.#source = `the state of ${flags.restore === STREAM ? 'the snapshot' : flags.restore} after ${formatSnapshotPosition(snapshot)}`;
     }
     const cluster = await markEstablished(prepared);
     await clearLinkFaults(cluster);

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { findPlan, salvageCommands } from '../../cli/backup/recovery.ts';
+import { loadRecoveryPlan, suggestSalvageCommands } from '../../cli/backup/recovery.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
@@ -49,7 +49,7 @@ refused.`;
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(RecoverApply);
-    const { plan, cluster } = await findPlan(argv.map(String), flags.dir);
+    const { plan, cluster } = await loadRecoveryPlan(argv.map(String), flags.dir);
     if (plan.isMajority && !flags.force)
       throw new RaftError(
         'answered-no',
@@ -74,7 +74,7 @@ refused.`;
         `The log of ${best.name} is damaged: ${best.damage}. Nothing was changed.`,
         {
           suggestions: [
-            ...salvageCommands(best),
+            ...suggestSalvageCommands(best),
             'raft snapshot restore --help   # starts a new cluster from a backup',
           ],
         },

@@ -1,5 +1,10 @@
 import * as Args from '@oclif/core/args';
-import { findPlan, nextCommands, planJson, planText } from '../../cli/backup/recovery.ts';
+import {
+  loadRecoveryPlan,
+  renderRecoveryPlan,
+  suggestRecoveryCommands,
+  toRecoveryPlanJson,
+} from '../../cli/backup/recovery.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
@@ -31,12 +36,12 @@ has the newest entry, up to which entry nothing can be missing, and how the logs
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(RecoverPlan);
     const names = argv.map(String);
-    const found = await findPlan(names, flags.dir);
+    const found = await loadRecoveryPlan(names, flags.dir);
     const { plan } = found;
-    const next = nextCommands(found, names);
-    this.printResult(planJson(plan), () =>
+    const next = suggestRecoveryCommands(found, names);
+    this.printResult(toRecoveryPlanJson(plan), () =>
       [
-        planText(plan),
+        renderRecoveryPlan(plan),
         ...(next.length > 0 ? ['', 'Next:', ...next.map((line) => `  ${this.makePasteable(line)}`)] : []),
       ].join('\n'),
     );

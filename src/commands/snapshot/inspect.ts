@@ -1,4 +1,8 @@
-import { momentFlags, requireState, snapshotArgument } from '../../cli/backup/snapshot-argument.ts';
+import {
+  loadSnapshotArgument,
+  pointInTimeFlags,
+  snapshotArgument,
+} from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { renderTable } from '../../cli/io/table.ts';
 import { computeSnapshotStats, type SnapshotStats } from '../../inspect/report/snapshot-stats.ts';
@@ -15,11 +19,13 @@ export class SnapshotInspect extends BaseCommand {
 
   static override args = snapshotArgument;
 
-  static override flags = momentFlags;
+  static override flags = pointInTimeFlags;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SnapshotInspect);
-    const stats = computeSnapshotStats(await requireState(args.file, flags, (text) => this.note(text)));
+    const stats = computeSnapshotStats(
+      await loadSnapshotArgument(args.file, flags, (text) => this.note(text)),
+    );
     this.printResult({ file: args.file, ...stats }, () => statsText(args.file, stats));
   }
 }

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
-import { clusterNamed } from '../../cli/backup/arguments.ts';
-import { differenceLine } from '../../cli/backup/backup-lines.ts';
+import { parseClusterTarget } from '../../cli/backup/arguments.ts';
+import { formatKeyDifference } from '../../cli/backup/backup-lines.ts';
 import {
-  momentFlags,
-  momentWords,
-  requireState,
+  formatSnapshotPosition,
+  loadSnapshotArgument,
+  pointInTimeFlags,
   snapshotArgument,
 } from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
@@ -63,7 +63,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
       description: 'Create the data directories in this directory.',
       exclusive: ['to'],
     }),
-    ...momentFlags,
+    ...pointInTimeFlags,
     prefix: Flags.string({
       description: 'Restore the keys with this prefix.',
       helpValue: 'PREFIX',
@@ -81,14 +81,14 @@ empty prefix and the backup of another cluster get a warning with the number of 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SnapshotRestore);
     const { peers, output, prefix, to } = flags;
-    const state = () => requireState(args.file, flags, (text) => this.note(text));
+    const state = () => loadSnapshotArgument(args.file, flags, (text) => this.note(text));
     if (peers !== undefined && output !== undefined)
       return await this.#createNodes(await state(), peers, output);
     if (prefix === undefined || to === undefined)
       throw usage('Give --peers and --output for a new cluster, or --prefix and --to for a running one.', [
         SEE_HELP,
       ]);
-    const cluster = clusterNamed(to, flags.tls);
+    const cluster = parseClusterTarget(to, flags.tls);
     this.overrideClusterFlags(cluster);
     const found = await findCluster(cluster);
     const saved = await state();
@@ -109,7 +109,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
   ): Promise<void> {
     const { changes, leased, hasKeys } = comparison;
     this.continueWithoutOutput();
-    for (const change of changes) this.print(differenceLine(change));
+    for (const change of changes) this.print(formatKeyDifference(change));
     if (leased.length > 0) this.print(`Left alone: ${pluralize(leased.length, 'key')} with a lease.`);
     this.noteIfDefined(formatWarning(comparison, prefix === ''));
     const transaction = buildRestoreTransaction(changes);
@@ -117,14 +117,14 @@ empty prefix and the backup of another cluster get a warning with the number of 
       isDryRun || changes.length === 0
         ? undefined
         : await this.sendWithInterruptNotice(() => sendRestoreTransaction(client, transaction));
-    const what = `${pluralize(changes.length, 'key')} to the state after ${momentWords(snapshot)}`;
+    const what = `${pluralize(changes.length, 'key')} to the state after ${formatSnapshotPosition(snapshot)}`;
     this.printResult(
       { index: snapshot.info.index, changes, leased, writtenAt: written?.index ?? null },
       () => {
         if (!hasKeys)
-          return `There are no keys with this prefix, either now or after ${momentWords(snapshot)}.`;
+          return `There are no keys with this prefix, either now or after ${formatSnapshotPosition(snapshot)}.`;
         if (changes.length === 0)
-          return `No key with this prefix has to change for the state after ${momentWords(snapshot)}.`;
+          return `No key with this prefix has to change for the state after ${formatSnapshotPosition(snapshot)}.`;
         return written === undefined
           ? `Without --dry-run, this restores ${what}.`
           : `Restored ${what}, at index ${written.index}.`;
@@ -146,7 +146,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
     this.printResult({ clusterId, index: snapshot.info.index, nodes }, () =>
       this.makePasteable(
         [
-          `Created the data of ${pluralize(nodes.length, 'node')}, with the state after ${momentWords(snapshot)}.${certificates.length === 0 ? '' : ' Create certificates:'}`,
+          `Created the data of ${pluralize(nodes.length, 'node')}, with the state after ${formatSnapshotPosition(snapshot)}.${certificates.length === 0 ? '' : ' Create certificates:'}`,
           ...certificates.map((command) => `  ${command}`),
           'Start each node on its machine:',
           ...nodes.map((node) => `  ${startCommand(node)}`),
