@@ -8,11 +8,11 @@ import { classifyDiskError } from '../lib/fs-errors.ts';
 import { formatJsonLine } from '../lib/text/json-line.ts';
 import { DEFAULT_CLUSTER_DIR, withProgramName } from '../operate/local/names.ts';
 import {
-  clusterFlagsIn,
-  clusterFlagsInArgv,
+  getServerVariable,
+  parseClusterFlags,
+  pickClusterFlags,
   repeatClusterFlags,
   type ServerFlags,
-  serverVariable,
 } from './cluster/cluster-flags.ts';
 import { type Failure, getRequestedExitCode, renderFailure, toFailure, toFailureJson } from './failure.ts';
 import { refuseBrokenText } from './flags/values.ts';
@@ -73,15 +73,15 @@ export abstract class BaseCommand extends Command {
   ): Promise<ParserOutput<F, B, A>> {
     refuseBrokenText(argv ?? this.argv);
     // Extract the cluster flags first, so that suggestions include them even if parsing fails.
-    this.#setClusterFlags(clusterFlagsInArgv(argv ?? this.argv));
+    this.#setClusterFlags(parseClusterFlags(argv ?? this.argv));
     const parsed = await super.parse<F, B, A>(options, argv);
-    this.#setClusterFlags(clusterFlagsIn(parsed.flags));
+    this.#setClusterFlags(pickClusterFlags(parsed.flags));
     return parsed;
   }
 
   #setClusterFlags(clusterFlags: ServerFlags): void {
     const { flags } = this.ctor;
-    const hasVariable = serverVariable(clusterFlags) !== undefined;
+    const hasVariable = getServerVariable(clusterFlags) !== undefined;
     // A command without `--server` ignores `RAFT_SERVER`, so the commands that it suggests must ignore it too.
     const isLocal = 'dir' in flags && !('server' in flags);
     this.#clusterFlags = isLocal && hasVariable ? { dir: DEFAULT_CLUSTER_DIR } : clusterFlags;
@@ -213,8 +213,8 @@ export abstract class BaseCommand extends Command {
 
   async #explainOtherCluster(error: unknown): Promise<unknown> {
     if (!(error instanceof OtherClusterError) || this.#hasNoDirectory) return error;
-    const { withDirectory } = await import('./cluster/other-cluster.ts');
-    return withDirectory(error, this.#clusterFlags.dir);
+    const { explainOtherClusterError } = await import('./cluster/other-cluster.ts');
+    return explainOtherClusterError(error, this.#clusterFlags.dir);
   }
 
   #withClusterFlags(failure: Failure): Failure {

@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base-command.ts';
-import { headerNow, Recorder, recordingFile } from '../cli/cluster/recording.ts';
+import { createRecordingHeader, Recorder, recordingFileFlag } from '../cli/cluster/recording.ts';
 import { dirFlags, seconds, wholeNumber } from '../cli/flags/flags.ts';
 import { STREAM, usage } from '../cli/flags/values.ts';
 import { LiveArea } from '../cli/io/live-area.ts';
@@ -57,7 +57,7 @@ Ctrl-C ends the faults early.`;
       helpValue: 'FILE',
       parse: async (text) => parseHistoryFile(text),
     })(),
-    record: recordingFile({ description: 'Write what is seen to a new file, for raft top --replay.' }),
+    record: recordingFileFlag({ description: 'Write what is seen to a new file, for raft top --replay.' }),
     ...dirFlags,
   };
 
@@ -66,7 +66,7 @@ Ctrl-C ends the faults early.`;
     const cluster = await requireHealthyCluster(await requireCluster(flags.dir));
     const durationMs = flags.duration ?? DURATION_MS;
     const stop = new AbortController();
-    const recorder = new Recorder({ record: flags.record }, headerNow(RECORDED_MS));
+    const recorder = new Recorder({ record: flags.record }, createRecordingHeader(RECORDED_MS));
     const faults: InjectedFault[] = [];
     const area = process.stderr.isTTY && !this.jsonEnabled() ? new LiveArea(process.stderr) : undefined;
     const chaos = new ChaosRun({
@@ -103,7 +103,7 @@ Ctrl-C ends the faults early.`;
       const seen = watchCluster({ ...toFoundCluster(cluster), intervalMs: RECORDED_MS, signal: over.signal });
       for await (const overview of seen) recorder.add(withFaultEvents(overview, faults));
     };
-    const watching = flags.record === undefined ? undefined : recorder.during(watch);
+    const watching = flags.record === undefined ? undefined : recorder.recordWhile(watch);
     // The nodes are repaired first, whatever happens to the recording.
     const problem = watching?.then(() => undefined, toRaftError);
     const report = await (flags.history === undefined
@@ -112,7 +112,7 @@ Ctrl-C ends the faults early.`;
     ).finally(() => over.abort());
     this.printResult(report, () => this.makePasteable(chaosSummary(report)));
     const failure = await problem;
-    if (failure === undefined && flags.record !== undefined) this.note(recorder.summary());
+    if (failure === undefined && flags.record !== undefined) this.note(recorder.renderSummary());
     if (report.violation !== null) this.exit(VIOLATION_EXIT_CODE[report.violation.kind]);
     if (failure !== undefined) throw failure;
   }

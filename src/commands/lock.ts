@@ -1,7 +1,7 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base-command.ts';
-import { clusterVariables, withClient } from '../cli/cluster/find-cluster.ts';
+import { buildClusterEnvironment, withClient } from '../cli/cluster/find-cluster.ts';
 import { toFailure } from '../cli/failure.ts';
 import { leaseTime, longTime, serverFlags, timeoutFlags, wholeNumber } from '../cli/flags/flags.ts';
 import { usage } from '../cli/flags/values.ts';
@@ -96,7 +96,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
       owner: flags.owner,
       waitMs: flags.try ? 0 : flags.wait,
     };
-    const variables = await clusterVariables(flags);
+    const variables = await buildClusterEnvironment(flags);
     const ending = await withClient(flags, async (client) => {
       const lock = await this.#acquire(client, name, options);
       if (typeof lock === 'string') return lock;

@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base-command.ts';
-import { recordingFile } from '../cli/cluster/recording.ts';
+import { recordingFileFlag } from '../cli/cluster/recording.ts';
 import { seconds, wholeNumber } from '../cli/flags/flags.ts';
 import { parseRange, usage } from '../cli/flags/values.ts';
 import { type LiveBar, withLiveBar } from '../cli/io/progress-bar.ts';
@@ -74,7 +74,7 @@ shows the shortest list of faults that was found, and the command that reproduce
         'Check that your own state machine is deterministic: a module that exports createMachine() and command(random).',
       helpValue: 'FILE',
     }),
-    record: recordingFile({
+    record: recordingFileFlag({
       description: 'Write what happens in the run of one seed to a new file, for raft top --replay.',
     }),
   };

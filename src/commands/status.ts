@@ -1,8 +1,8 @@
 import * as Args from '@oclif/core/args';
 import { BaseCommand } from '../cli/base-command.ts';
 import { etcdFlags, findAnyCluster } from '../cli/cluster/find-etcd.ts';
-import { networkLines } from '../cli/cluster/network-lines.ts';
-import { statusText, withCommands } from '../cli/cluster/status-report.ts';
+import { renderNetworkFaults } from '../cli/cluster/network-lines.ts';
+import { renderClusterStatus, rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { serverFlags } from '../cli/flags/flags.ts';
 import { usage } from '../cli/flags/values.ts';
 import { prose } from '../cli/io/prose.ts';
@@ -49,7 +49,9 @@ If all members are down, give their data directories, or copies of them: it says
     const { argv, flags } = await this.parse(Status);
     if (argv.length > 0) return this.#compare(argv.map(String));
     const found = await findAnyCluster(flags);
-    const overview = withCommands(await fetchClusterOverview(found), (text) => this.makePasteable(text));
+    const overview = rewriteSuggestions(await fetchClusterOverview(found), (text) =>
+      this.makePasteable(text),
+    );
     const text = this.makePasteable(await textOf(overview, found));
     this.printResult(overview, () => linesFor(text));
     this.exit(overview.leader === null ? getExitCode('no-leader') : 0);
@@ -67,11 +69,11 @@ If all members are down, give their data directories, or copies of them: it says
 }
 
 async function textOf(overview: ClusterOverview, { cluster }: FoundCluster): Promise<string> {
-  const text = statusText(overview);
+  const text = renderClusterStatus(overview);
   if (cluster === undefined) return text;
   const more = [
     ...renderRemovedNodes(removedNodes(overview), cluster.dir),
-    ...networkLines(cluster, await readLinkFaults(cluster)),
+    ...renderNetworkFaults(cluster, await readLinkFaults(cluster)),
   ];
   return [text, ...(more.length === 0 ? [] : ['', ...more])].join('\n');
 }

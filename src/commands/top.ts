@@ -1,8 +1,13 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base-command.ts';
 import { etcdFlags, findAnyCluster } from '../cli/cluster/find-etcd.ts';
-import { headerNow, Recorder, recordingFile, writePage } from '../cli/cluster/recording.ts';
-import { withCommands } from '../cli/cluster/status-report.ts';
+import {
+  createRecordingHeader,
+  Recorder,
+  recordingFileFlag,
+  writeRecordingPage,
+} from '../cli/cluster/recording.ts';
+import { rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { seconds, serverFlags } from '../cli/flags/flags.ts';
 import { usage } from '../cli/flags/values.ts';
 import { prose } from '../cli/io/prose.ts';
@@ -41,13 +46,13 @@ recording has the names and addresses of the nodes, but no keys and values.`;
     once: Flags.boolean({ description: 'Print one frame, or one object with --json, and exit.' }),
     interval: seconds({ description: `Seconds between refreshes. Default: ${INTERVAL_MS / 1000}.` }),
     'read-only': Flags.boolean({ description: 'Disable the keys that stop, start and kill nodes.' }),
-    record: recordingFile({
+    record: recordingFileFlag({
       description: 'Write what is seen to a new file until Ctrl-C.',
     }),
-    replay: recordingFile({
+    replay: recordingFileFlag({
       description: 'Play a recording, or the output of --json, instead of watching a cluster.',
     }),
-    html: recordingFile({
+    html: recordingFileFlag({
       description: 'Make a page for a browser: of the recording, or of what is seen until Ctrl-C.',
     }),
     ...serverFlags,
@@ -62,14 +67,14 @@ recording has the names and addresses of the nodes, but no keys and values.`;
     const intervalMs = flags.interval ?? INTERVAL_MS;
     const { record, html } = flags;
     const isRecorded = record !== undefined || html !== undefined;
-    const recorder = new Recorder({ record, html }, headerNow(intervalMs));
+    const recorder = new Recorder({ record, html }, createRecordingHeader(intervalMs));
     const ending = new AbortController();
     // A recording ends in no other way.
     if (isRecorded) this.setSignalHandler(() => ending.abort());
     const samples = this.#samples({ ...found, signal: ending.signal, intervalMs }, recorder);
     let end = 'quit' as TopEnd;
     try {
-      await recorder.during(async () => {
+      await recorder.recordWhile(async () => {
         if (hasFullScreen() && !this.jsonEnabled() && !flags.once) {
           // Ink takes long to load.
           const { topOnScreen } = await import('../cli/tui/top/top-on-screen.ts');
@@ -86,7 +91,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
     } finally {
       ending.abort();
     }
-    if (isRecorded) this.note(recorder.summary());
+    if (isRecorded) this.note(recorder.renderSummary());
     else if (end === 'interrupted') this.exit(signalExitCode('SIGINT'));
   }
 
@@ -103,7 +108,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
   async *#samples(options: WatchClusterOptions, recorder: Recorder): AsyncGenerator<ClusterOverview> {
     for await (const overview of watchCluster(options)) {
       recorder.add(overview);
-      yield withCommands(overview, (text) => this.makePasteable(text));
+      yield rewriteSuggestions(overview, (text) => this.makePasteable(text));
     }
   }
 
@@ -112,7 +117,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
     this.noteIfDefined(recording.damage);
     const { header, overviews } = recording;
     if (html !== undefined) {
-      await writePage(html, header, overviews);
+      await writeRecordingPage(html, header, overviews);
       this.printResult({ html }, () => `Wrote ${html}. Open it in a browser.`);
       return;
     }

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { clusterFlagsIn, repeatClusterFlags } from '../../src/cli/cluster/cluster-flags.ts';
+import { pickClusterFlags, repeatClusterFlags } from '../../src/cli/cluster/cluster-flags.ts';
 import { commands } from '../support/calls.ts';
 
 describe('a suggested command', () => {
@@ -77,12 +77,12 @@ describe('a suggested command', () => {
   });
 
   it('uses the addresses in --join', () => {
-    const place = clusterFlagsIn({ 'data-dir': 'node6', join: SERVER.server });
+    const place = pickClusterFlags({ 'data-dir': 'node6', join: SERVER.server });
     expect(repeatClusterFlags('See which nodes answer: raft status', place)).toBe(
       'See which nodes answer: raft status --server http://127.0.0.1:1,http://127.0.0.1:2',
     );
-    expect(clusterFlagsIn({ dir: '/clusters/one', timeout: 3 })).toEqual(DIR);
-    expect(clusterFlagsIn({ json: true })).toEqual({});
+    expect(pickClusterFlags({ dir: '/clusters/one', timeout: 3 })).toEqual(DIR);
+    expect(pickClusterFlags({ json: true })).toEqual({});
   });
 
   it('repeats it in every line of a text', () => {

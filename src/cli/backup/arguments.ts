@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import { getDefaultScheme } from '../../lib/node-url.ts';
-import { type ServerFlags, tlsVariable } from '../cluster/cluster-flags.ts';
+import { getTlsVariable, type ServerFlags } from '../cluster/cluster-flags.ts';
 import { durationMs } from '../flags/duration.ts';
 import { parseDirectory, parseNodeUrls, usage } from '../flags/values.ts';
 
@@ -32,5 +32,5 @@ export function parseRetention(text: string): number {
  */
 export function parseClusterTarget(text: string, tls: ServerFlags['tls']): ServerFlags {
   if (existsSync(text) || !text.includes(':')) return { dir: parseDirectory(text), tls };
-  return { server: parseNodeUrls(text, getDefaultScheme(tls ?? tlsVariable())), tls };
+  return { server: parseNodeUrls(text, getDefaultScheme(tls ?? getTlsVariable())), tls };
 }

@@ -1,8 +1,13 @@
+// The process states of the nodes of a local cluster, as the `raft cluster` commands print them.
+
 import { type ClusterDocument, renderRemovedNodes } from '../../operate/local/cluster-status.ts';
 import { type Column, renderTable } from '../io/table.ts';
 
-/** The document as text. `roles`, by node id, replace the states; `title` is the title of that column. */
-export function clusterTable(
+/**
+ * Renders the nodes as a table. If `roles` (by node id) is given, it replaces the state column, under the heading
+ * `title`.
+ */
+export function renderClusterTable(
   document: ClusterDocument,
   roles?: ReadonlyMap<string, string>,
   title = 'role',

@@ -8,36 +8,39 @@ import type { Credentials } from '../../net/tls/credentials.ts';
 import { type FoundCluster, toFoundCluster } from '../../operate/found-cluster.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
 import { parseNodeUrls, usage } from '../flags/values.ts';
-import { type ServerFlags, serverVariable, tlsVariable } from './cluster-flags.ts';
+import { getServerVariable, getTlsVariable, type ServerFlags } from './cluster-flags.ts';
 
 /**
  * Finds the cluster by `--server`, `--dir`, RAFT_SERVER or the default directory, in this order. Throws `no-such-file`
  * if there is none.
  */
 export async function findCluster(flags: ServerFlags): Promise<FoundCluster> {
-  const variable = serverVariable(flags);
-  const tls = flags.tls ?? tlsVariable();
+  const variable = getServerVariable(flags);
+  const tls = flags.tls ?? getTlsVariable();
   const servers =
-    flags.server ?? (variable === undefined ? undefined : urlsOfVariable(variable, getDefaultScheme(tls)));
-  if (servers !== undefined) return { servers, cluster: undefined, credentials: await credentialsIn(tls) };
+    flags.server ??
+    (variable === undefined ? undefined : parseServerVariable(variable, getDefaultScheme(tls)));
+  if (servers !== undefined) return { servers, cluster: undefined, credentials: await loadCredentials(tls) };
   const cluster = await requireCluster(
     flags.dir,
     'Or choose another one: --dir DIR, or --server URL if it has no cluster directory.',
   );
   const found = toFoundCluster(cluster);
-  return flags.tls === undefined ? found : { ...found, credentials: await credentialsIn(flags.tls) };
+  return flags.tls === undefined ? found : { ...found, credentials: await loadCredentials(flags.tls) };
 }
 
-/** Reads a certificate. Errors: `no-such-file`, `not-permitted`, `configuration`. */
-export async function credentialsIn(files: readonly string[] | undefined): Promise<Credentials | undefined> {
+/** Loads a client certificate from PEM files. Errors: `no-such-file`, `not-permitted`, `configuration`. */
+export async function loadCredentials(
+  files: readonly string[] | undefined,
+): Promise<Credentials | undefined> {
   if (files === undefined) return undefined;
-  // Most commands do without TLS.
+  // Imported lazily, because most runs do not use TLS.
   const { Credentials } = await import('../../net/tls/credentials.ts');
   return new Credentials(files);
 }
 
-/** The addresses in RAFT_SERVER. Errors: `usage`. */
-export function urlsOfVariable(text: string, scheme: Scheme): readonly string[] {
+/** Parses the addresses in `RAFT_SERVER`. Errors: `usage`. */
+export function parseServerVariable(text: string, scheme: Scheme): readonly string[] {
   try {
     return parseNodeUrls(text, scheme);
   } catch (error) {
@@ -45,8 +48,8 @@ export function urlsOfVariable(text: string, scheme: Scheme): readonly string[] 
   }
 }
 
-/** The variables with which another process finds the cluster that these flags name. */
-export async function clusterVariables(flags: ServerFlags): Promise<NodeJS.ProcessEnv> {
+/** Returns the environment variables that point a child process at the cluster that `flags` select. */
+export async function buildClusterEnvironment(flags: ServerFlags): Promise<NodeJS.ProcessEnv> {
   if ((flags.dir ?? flags.server ?? flags.tls) === undefined) return {};
   const { servers, credentials } = await findCluster(flags);
   return {

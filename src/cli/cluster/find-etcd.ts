@@ -1,3 +1,5 @@
+// Finds the cluster for commands that also work with etcd, honoring the flags and environment variables of `etcdctl`.
+
 import * as Flags from '@oclif/core/flags';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
@@ -7,8 +9,8 @@ import { readCluster } from '../../operate/local/cluster-file.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { serverFlags } from '../flags/flags.ts';
 import { parseNodeUrls, usage } from '../flags/values.ts';
-import { type ServerFlags, serverVariable, tlsVariable } from './cluster-flags.ts';
-import { credentialsIn, findCluster, urlsOfVariable } from './find-cluster.ts';
+import { getServerVariable, getTlsVariable, type ServerFlags } from './cluster-flags.ts';
+import { findCluster, loadCredentials, parseServerVariable } from './find-cluster.ts';
 
 /** The flags of `etcdctl`, for commands that also work with etcd. */
 export const etcdFlags = {
@@ -17,9 +19,9 @@ export const etcdFlags = {
     aliases: ['endpoints'],
     description: `${serverFlags.server.description} Also those of etcd: by default $ETCDCTL_ENDPOINTS.`,
   },
-  cacert: pemFlag('Certificate authority of an etcd cluster. Default: $ETCDCTL_CACERT.'),
-  cert: pemFlag('Client certificate for etcd. Default: $ETCDCTL_CERT.'),
-  key: pemFlag('Key of this certificate. Default: $ETCDCTL_KEY.'),
+  cacert: createPemFlag('Certificate authority of an etcd cluster. Default: $ETCDCTL_CACERT.'),
+  cert: createPemFlag('Client certificate for etcd. Default: $ETCDCTL_CERT.'),
+  key: createPemFlag('Key of this certificate. Default: $ETCDCTL_KEY.'),
   user: Flags.string({
     description:
       'Log in to etcd. This writes one entry to its log. The password can also be in $ETCDCTL_PASSWORD.',
@@ -27,7 +29,7 @@ export const etcdFlags = {
   }),
 };
 
-function pemFlag(description: string) {
+function createPemFlag(description: string) {
   return Flags.string({ description, helpValue: 'FILE' });
 }
 
@@ -40,26 +42,27 @@ interface EtcdFlags extends ServerFlags {
 
 /** Finds a cluster of any system that `raft status` and `raft top` can show. */
 export async function findAnyCluster(flags: EtcdFlags): Promise<FoundCluster> {
-  const { endpoints, isEtcd } = await endpointsIn(flags);
+  const { endpoints, isEtcd } = await resolveEndpoints(flags);
   if (endpoints === undefined) {
-    refuseEtcdFlags(flags);
+    rejectEtcdFlags(flags);
     return findCluster(flags);
   }
   const files = { cacert: flags.cacert, cert: flags.cert, key: flags.key };
-  const found = await tlsIn(flags, files).catch(toRaftError);
-  // Variables for etcd may be wrong, and do not matter to nodes of this program.
-  const tls = found instanceof RaftError ? await tlsOfNodes(flags) : found;
+  const tlsOrError = await loadEtcdTls(flags, files).catch(toRaftError);
+  // Invalid etcd TLS settings must not block access to native nodes, so defer the error.
+  const tls = tlsOrError instanceof RaftError ? await loadNativeTls(flags) : tlsOrError;
   const { detectEtcd } = await import('../../operate/etcd/recognise.ts');
-  // --cacert is also what users of Consul and Vault give. All other failures, the watcher explains better.
-  if (flags.cacert !== undefined && !(found instanceof RaftError)) {
-    const answer = await detectEtcd(endpoints, tls).catch(toRaftError);
-    if (answer instanceof RaftError && answer.code === 'unsupported') throw answer;
+  // Users of Consul and Vault also pass `--cacert`, so reject unsupported systems here. The watcher explains all
+  // other failures better.
+  if (flags.cacert !== undefined && !(tlsOrError instanceof RaftError)) {
+    const probeResult = await detectEtcd(endpoints, tls).catch(toRaftError);
+    if (probeResult instanceof RaftError && probeResult.code === 'unsupported') throw probeResult;
   }
   const urls = isEtcd ? endpoints : await detectEtcd(endpoints, tls);
   if (urls === undefined) return findCluster(flags);
-  if (found instanceof RaftError) throw found;
+  if (tlsOrError instanceof RaftError) throw tlsOrError;
   const { EtcdWatcher } = await import('../../operate/etcd/etcd-watcher.ts');
-  const login = flags.user === undefined ? undefined : loginIn(flags.user);
+  const login = flags.user === undefined ? undefined : parseLogin(flags.user);
   const given = { ...files, user: login?.name };
   const watcher = new EtcdWatcher({
     urls,
@@ -69,7 +72,7 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<FoundCluster> {
       flags: Object.fromEntries(
         Object.entries(given).flatMap(([name, value]) => (value ? [[name, value]] : [])),
       ),
-      variables: ['endpoints', ...Object.keys(given)].filter((name) => etcdVariable(name) !== undefined),
+      variables: ['endpoints', ...Object.keys(given)].filter((name) => getEtcdVariable(name) !== undefined),
     },
   });
   return { servers: urls, cluster: undefined, credentials: undefined, watcher };
@@ -77,8 +80,11 @@ export async function findAnyCluster(flags: EtcdFlags): Promise<FoundCluster> {
 
 const ETCD_FLAGS = ['cacert', 'cert', 'key', 'user'] as const;
 
-/** Without an address, these flags would have no effect on the local cluster that is shown. */
-function refuseEtcdFlags(flags: EtcdFlags): void {
+/**
+ * Throws `usage` if an etcd flag is given. Without endpoints, the local cluster is shown, and the flag would have no
+ * effect.
+ */
+function rejectEtcdFlags(flags: EtcdFlags): void {
   const name = ETCD_FLAGS.find((each) => flags[each] !== undefined);
   if (name === undefined) return;
   throw usage(`--${name} is only for etcd, and needs the addresses of its members.`, [
@@ -86,62 +92,62 @@ function refuseEtcdFlags(flags: EtcdFlags): void {
   ]);
 }
 
-/** The addresses to ask, and whether the user has said that they are those of etcd. */
-async function endpointsIn(
+/** Returns the addresses to query, and whether the user's flags or variables identify them as etcd members. */
+async function resolveEndpoints(
   flags: EtcdFlags,
 ): Promise<{ readonly endpoints: readonly string[] | undefined; readonly isEtcd: boolean }> {
   const isEtcd = ETCD_FLAGS.some((name) => flags[name] !== undefined);
-  const variable = serverVariable(flags);
+  const variable = getServerVariable(flags);
   if (flags.server !== undefined) return { endpoints: flags.server, isEtcd };
-  const hasTls = (flags.cacert ?? etcdVariable('cacert')) !== undefined;
+  const hasTls = (flags.cacert ?? getEtcdVariable('cacert')) !== undefined;
   if (variable !== undefined) {
-    const scheme = isEtcd && hasTls ? 'https' : getDefaultScheme(flags.tls ?? tlsVariable());
-    return { endpoints: urlsOfVariable(variable, scheme), isEtcd };
+    const scheme = isEtcd && hasTls ? 'https' : getDefaultScheme(flags.tls ?? getTlsVariable());
+    return { endpoints: parseServerVariable(variable, scheme), isEtcd };
   }
-  const endpoints = etcdVariable('endpoints');
+  const endpoints = getEtcdVariable('endpoints');
   if (flags.dir !== undefined || endpoints === undefined) return { endpoints: undefined, isEtcd };
-  // A cluster in this directory is closer than a variable that is always set.
+  // Prefer a cluster in the default directory to `ETCDCTL_ENDPOINTS`, which may be set permanently.
   if (!isEtcd && (await readCluster(DEFAULT_CLUSTER_DIR)) !== undefined)
     return { endpoints: undefined, isEtcd };
   return { endpoints: parseNodeUrls(endpoints, hasTls ? 'https' : 'http'), isEtcd: true };
 }
 
-/** The certificates in the flags for etcd, else those that `--tls` gives, else those in the variables of etcd. */
-async function tlsIn(
+/** Loads the certificates from the etcd flags, `--tls` or the `ETCDCTL_*` variables, in this order. */
+async function loadEtcdTls(
   flags: EtcdFlags,
   files: Readonly<Record<'cacert' | 'cert' | 'key', string | undefined>>,
 ): Promise<MemberTls> {
   if (flags.tls !== undefined && Object.values(files).every((file) => file === undefined))
-    return tlsOfNodes(flags);
-  const cacert = files.cacert ?? etcdVariable('cacert');
-  const cert = files.cert ?? etcdVariable('cert');
-  const key = files.key ?? etcdVariable('key');
+    return loadNativeTls(flags);
+  const cacert = files.cacert ?? getEtcdVariable('cacert');
+  const cert = files.cert ?? getEtcdVariable('cert');
+  const key = files.key ?? getEtcdVariable('key');
   if ((cert === undefined) !== (key === undefined))
     throw usage('A client certificate for etcd needs both --cert and --key.');
-  if (cacert === undefined && cert === undefined) return tlsOfNodes(flags);
+  if (cacert === undefined && cert === undefined) return loadNativeTls(flags);
   const { readPem } = await import('../../net/tls/pem.ts');
-  const textOf = (file: string | undefined) => (file === undefined ? undefined : readPem(file).text);
-  return { ca: textOf(cacert), cert: textOf(cert), key: textOf(key) };
+  const readPemText = (file: string | undefined) => (file === undefined ? undefined : readPem(file).text);
+  return { ca: readPemText(cacert), cert: readPemText(cert), key: readPemText(key) };
 }
 
-/** The certificates in `--tls` or RAFT_TLS. */
-async function tlsOfNodes(flags: EtcdFlags): Promise<MemberTls> {
-  const credentials = await credentialsIn(flags.tls ?? tlsVariable());
+/** Loads the certificates from `--tls` or `RAFT_TLS`. */
+async function loadNativeTls(flags: EtcdFlags): Promise<MemberTls> {
+  const credentials = await loadCredentials(flags.tls ?? getTlsVariable());
   const { ca, cert, key } = credentials?.identity.pem ?? {};
   return { ca, cert, key };
 }
 
-/** `NAME:PASSWORD`, as `etcdctl` reads it. */
-function loginIn(text: string): { readonly name: string; readonly password: string } {
+/** Parses `NAME[:PASSWORD]` as `etcdctl` does. The password defaults to `ETCDCTL_PASSWORD`. */
+function parseLogin(text: string): { readonly name: string; readonly password: string } {
   const [, name = text, password] = /^([^:]*):(.*)$/s.exec(text) ?? [];
-  const found = password ?? etcdVariable('password');
+  const found = password ?? getEtcdVariable('password');
   if (found !== undefined) return { name, password: found };
   throw new RaftError('usage', `The password of ${name} is missing.`, {
     suggestions: [`Set ETCDCTL_PASSWORD, or give it here: --user ${name}:PASSWORD`],
   });
 }
 
-/** A variable of `etcdctl`, unless it is empty. */
-function etcdVariable(name: string): string | undefined {
+/** Returns the variable `ETCDCTL_<NAME>`, or undefined if it is empty. */
+function getEtcdVariable(name: string): string | undefined {
   return process.env[`ETCDCTL_${name.toUpperCase()}`] || undefined;
 }

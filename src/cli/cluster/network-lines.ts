@@ -1,8 +1,10 @@
 import type { LinkFaults } from '../../lib/link-faults.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 
-/** The network faults of a local cluster, and how to remove them. Empty if there are none. */
-export function networkLines({ nodes }: Cluster, { cuts, delayMs }: LinkFaults): readonly string[] {
+/**
+ * Lists the network faults injected into a local cluster, and the command that removes them. Empty if there are none.
+ */
+export function renderNetworkFaults({ nodes }: Cluster, { cuts, delayMs }: LinkFaults): readonly string[] {
   const lines = nodes.flatMap(({ name, url }) => {
     const lost = nodes.filter((to) => cuts.some((cut) => cut.from === url && cut.to === to.url));
     return lost.length === 0 ? [] : [`${name} does not reach ${lost.map((to) => to.name).join(', ')}.`];

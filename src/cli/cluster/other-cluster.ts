@@ -6,17 +6,24 @@ import { readCluster } from '../../operate/local/cluster-file.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { findNodeProcess } from '../../operate/local/node-process.ts';
 
-/** The same error, with what is known about the cluster of a directory: usually it is stopped, and its ports are reused. */
-export async function withDirectory(error: OtherClusterError, dir = DEFAULT_CLUSTER_DIR): Promise<RaftError> {
+/**
+ * Explains the usual cause of an `OtherClusterError`: the cluster in `dir` is stopped, and another cluster reuses its
+ * ports. Returns the error unchanged if that is not the case.
+ */
+export async function explainOtherClusterError(
+  error: OtherClusterError,
+  dir = DEFAULT_CLUSTER_DIR,
+): Promise<RaftError> {
   const cluster = await readCluster(dir).catch(() => undefined);
   if (cluster === undefined) return error;
   const processes = await Promise.all(cluster.nodes.map((node) => findNodeProcess(node)));
   if (processes.some(({ state }) => state !== 'stopped')) return error;
   const [other] = await fetchNodeStatuses([error.server], { credentials: cluster.credentials });
-  const who = other === undefined ? 'a node' : `${other.name || `node ${other.id}`}, process ${other.pid},`;
+  const responder =
+    other === undefined ? 'a node' : `${other.name || `node ${other.id}`}, process ${other.pid},`;
   return new RaftError(
     'configuration',
-    `The cluster in ${resolve(dir)} is stopped, and another one uses its addresses: ${who} answers at ${error.server}. Nothing was changed.`,
+    `The cluster in ${resolve(dir)} is stopped, and another one uses its addresses: ${responder} answers at ${error.server}. Nothing was changed.`,
     {
       suggestions: [
         ...(other === undefined

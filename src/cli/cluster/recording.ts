@@ -1,3 +1,5 @@
+// Implements `--record` and `--html`, which save the cluster overviews that a command observes.
+
 import * as Flags from '@oclif/core/flags';
 import { RaftError } from '../../lib/errors.ts';
 import { getLocalZone } from '../../lib/sys/time-zone.ts';
@@ -15,8 +17,8 @@ import { RecordingWriter } from '../../operate/recording/write-recording.ts';
 import { STREAM, usage } from '../flags/values.ts';
 import { writeNewFile } from '../io/new-file.ts';
 
-/** A file for what was seen. Standard output has the screen or the report. */
-export const recordingFile = Flags.custom<string>({
+/** A flag for the file of a recording. It rejects `-`, because standard output carries the screen or the report. */
+export const recordingFileFlag = Flags.custom<string>({
   helpValue: 'FILE',
   parse: async (text) => {
     if (text !== STREAM) return text;
@@ -24,7 +26,7 @@ export const recordingFile = Flags.custom<string>({
   },
 });
 
-export function headerNow(intervalMs: number): RecordingHeader {
+export function createRecordingHeader(intervalMs: number): RecordingHeader {
   return { version: VERSION, intervalMs, utcOffsetMinutes: getLocalZone().offsetAt(Date.now()) / 60_000 };
 }
 
@@ -33,8 +35,8 @@ export interface RecordingFiles {
   readonly html?: string | undefined;
 }
 
-/** Makes a page of a recording. Errors: those of `writeNewFile`. */
-export async function writePage(
+/** Writes a recording as an HTML page. Errors: those of `writeNewFile`. */
+export async function writeRecordingPage(
   file: string,
   header: RecordingHeader,
   overviews: readonly ClusterOverview[],
@@ -42,18 +44,18 @@ export async function writePage(
   await writeNewFile(file, [renderRecordingPage(buildPageData(header, overviews))]);
 }
 
-/** Writes what a command sees to the files that the user has named, if any. */
+/** Writes cluster overviews to the recording file and the HTML page that the user asked for, if any. */
 export class Recorder {
   readonly #files: RecordingFiles;
   readonly #header: RecordingHeader;
   #writer: RecordingWriter | undefined;
-  /** For the page. Lines take less memory than what they tell. */
+  /** Overviews for the HTML page are buffered as encoded lines, which take less memory than the objects. */
   readonly #encoder = new OverviewEncoder();
   readonly #lines: Buffer[] = [];
   #firstMs: number | undefined;
   #lastMs = 0;
   #count = 0;
-  #isOver = false;
+  #isClosed = false;
 
   constructor(files: RecordingFiles, header: RecordingHeader) {
     this.#files = files;
@@ -61,30 +63,30 @@ export class Recorder {
   }
 
   /**
-   * Records while `run` does. The page gets its name afterwards, but a wrong one is noticed before anything is created. Errors:
-   * `cannot-create`.
+   * Records while `run` runs. The HTML page is completed afterwards, but an invalid path for it fails before anything
+   * is created. Errors: `cannot-create`.
    */
-  async during(run: () => Promise<void>): Promise<void> {
+  async recordWhile(run: () => Promise<void>): Promise<void> {
     const { html, record } = this.#files;
-    const work = async () => {
+    const runAndRecord = async () => {
       if (record !== undefined) this.#writer = new RecordingWriter(record, this.#header);
       await run();
     };
-    const page = async function* (this: Recorder) {
-      await work();
-      yield this.#page();
+    const generatePage = async function* (this: Recorder) {
+      await runAndRecord();
+      yield this.#renderPage();
     };
     try {
-      await (html === undefined ? work() : writeNewFile(html, page.call(this)));
+      await (html === undefined ? runAndRecord() : writeNewFile(html, generatePage.call(this)));
     } finally {
-      this.#isOver = true;
+      this.#isClosed = true;
       this.#writer?.close();
     }
   }
 
-  /** The last overview may come when everything is written. */
+  /** Records an overview. Ignores one that arrives after the files are closed. */
   add(overview: ClusterOverview): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     this.#writer?.add(overview);
     if (this.#files.html !== undefined) this.#lines.push(Buffer.from(this.#encoder.encode(overview)));
     this.#firstMs ??= overview.atMs;
@@ -92,8 +94,8 @@ export class Recorder {
     this.#count++;
   }
 
-  /** What to do with the files. */
-  summary(): string {
+  /** Tells the user which files were written and how to view them. */
+  renderSummary(): string {
     const { record, html } = this.#files;
     const seen = `${pluralize(this.#count, 'overview')} in ${formatDuration(this.#lastMs - (this.#firstMs ?? 0))}`;
     return [
@@ -102,7 +104,7 @@ export class Recorder {
     ].join('\n');
   }
 
-  #page(): string {
+  #renderPage(): string {
     const decoder = new OverviewDecoder();
     const overviews = this.#lines.flatMap((line) => decoder.decode(tryParseJsonBytes(line)) ?? []);
     if (overviews.length === 0)

@@ -19,8 +19,8 @@ const COLUMNS: readonly Column[] = [
   { title: 'address' },
 ];
 
-/** The text of `raft status`: a table of the nodes, whether writes are possible, and the problems. */
-export function statusText(overview: ClusterOverview): string {
+/** Renders the output of `raft status`: a table of the nodes, whether writes are possible, and any problems. */
+export function renderClusterStatus(overview: ClusterOverview): string {
   const rows = overview.nodes.map((node) => {
     const numbers = [node.term, node.lastIndex, node.commitIndex, node.lastApplied, node.lagEntries];
     return [
@@ -35,32 +35,32 @@ export function statusText(overview: ClusterOverview): string {
     describeWriteAvailability(overview),
     ...(overview.canWrite ? [describeFaultTolerance(overview)] : []),
   ].join(' ');
-  const problems = overview.problems.flatMap(problemLines);
-  const more = [...configurationLine(overview), ...describeUpgrade(overview), ...problems];
+  const problems = overview.problems.flatMap(renderProblem);
+  const more = [...renderConfiguration(overview), ...describeUpgrade(overview), ...problems];
   const title = overview.system === undefined ? [] : [overview.system.title];
   return [...title, renderTable(COLUMNS, rows), health, ...more].join('\n');
 }
 
-/** The overview with suggested commands as `pasteable` writes them. */
-export function withCommands(
+/** Returns the overview with `rewrite` applied to each suggested command. */
+export function rewriteSuggestions(
   overview: ClusterOverview,
-  pasteable: (text: string) => string,
+  rewrite: (text: string) => string,
 ): ClusterOverview {
   const problems = overview.problems.map((problem) => ({
     ...problem,
-    suggestions: problem.suggestions.map(pasteable),
+    suggestions: problem.suggestions.map(rewrite),
   }));
   return { ...overview, problems };
 }
 
-function problemLines({ message, suggestions }: Problem): readonly string[] {
+function renderProblem({ message, suggestions }: Problem): readonly string[] {
   return ['', message, ...suggestions.map((suggestion) => `  ${suggestion}`)];
 }
 
-function configurationLine({ configuration, nodes }: ClusterOverview): readonly string[] {
+function renderConfiguration({ configuration, nodes }: ClusterOverview): readonly string[] {
   if (configuration === null) return [];
   const { index, phase, waitsFor } = configuration;
-  const counts = PARTS.map(([part, word]) => ({
+  const counts = MEMBER_LABELS.map(([part, word]) => ({
     word,
     count: nodes.filter((node) => node.part === part).length,
   }))
@@ -73,7 +73,7 @@ function configurationLine({ configuration, nodes }: ClusterOverview): readonly 
   return [`Configuration ${index}, ${phase}: ${counts.join(', ')}.${waiting}`];
 }
 
-const PARTS: readonly (readonly [part: MemberStatus['part'], word: string])[] = [
+const MEMBER_LABELS: readonly (readonly [part: MemberStatus['part'], word: string])[] = [
   ['voter', 'voter'],
   ['learner', 'learner'],
   ['joining', 'joining voter'],

@@ -3,7 +3,7 @@ import * as Flags from '@oclif/core/flags';
 import { CLIENT_TIMEOUT_MS, LEASE_TTL_MS_MIN } from '../../lib/limits.ts';
 import type { Scheme } from '../../lib/node-url.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
-import { tlsVariable } from '../cluster/cluster-flags.ts';
+import { getTlsVariable } from '../cluster/cluster-flags.ts';
 import { parseLongTime, parseSeconds } from './duration.ts';
 import { parseSize } from './size.ts';
 import { parseDirectory, parseNodeUrls, parseTlsFiles, parseWholeNumber } from './values.ts';
@@ -74,7 +74,7 @@ export const serverFlags = {
     description: 'Addresses of nodes, instead of --dir. Default: $RAFT_SERVER.',
     helpValue: 'URL[,URL]',
     parse: async (text, command) =>
-      parseNodeUrls(text, tlsVariable() === undefined ? schemeIn(command) : 'https'),
+      parseNodeUrls(text, getTlsVariable() === undefined ? schemeIn(command) : 'https'),
   })(),
   tls: tlsFlag('Certificate for nodes with TLS. Default: $RAFT_TLS, or that of the cluster directory.'),
 };

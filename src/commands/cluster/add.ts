@@ -1,6 +1,6 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { clusterTable } from '../../cli/cluster/cluster-rows.ts';
+import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags, wholeNumber } from '../../cli/flags/flags.ts';
 import { usage } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
@@ -62,7 +62,7 @@ another terminal, it shows their output and stops them with the others.`;
     }
     const document = await readClusterDocument(cluster, added);
     this.printResult(document, () =>
-      clusterTable(document, new Map(added.map(({ id }) => [id, joins])), 'part'),
+      renderClusterTable(document, new Map(added.map(({ id }) => [id, joins])), 'part'),
     );
   }
 }

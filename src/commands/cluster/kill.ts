@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { clusterTable } from '../../cli/cluster/cluster-rows.ts';
+import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { namesFrom, someNodes } from '../../cli/node/arguments.ts';
@@ -20,6 +20,6 @@ export class ClusterKill extends BaseCommand {
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterKill);
     const document = await signalNodes(flags.dir, namesFrom(argv), 'SIGKILL');
-    this.printResult(document, () => clusterTable(document));
+    this.printResult(document, () => renderClusterTable(document));
   }
 }

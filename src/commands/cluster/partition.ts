@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { networkLines } from '../../cli/cluster/network-lines.ts';
+import { renderNetworkFaults } from '../../cli/cluster/network-lines.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { usage } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
@@ -33,7 +33,7 @@ until raft cluster heal, or until the cluster is started again with raft cluster
     const faults = { cuts, delayMs: 0 };
     await setLinkFaults(cluster, faults);
     this.printResult({ dir: cluster.dir, network: faults }, () =>
-      this.makePasteable(networkLines(cluster, faults).join('\n')),
+      this.makePasteable(renderNetworkFaults(cluster, faults).join('\n')),
     );
   }
 }

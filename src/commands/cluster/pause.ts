@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { clusterTable } from '../../cli/cluster/cluster-rows.ts';
+import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { namesFrom, someNodes } from '../../cli/node/arguments.ts';
@@ -21,6 +21,6 @@ continues it.`;
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterPause);
     const document = await signalNodes(flags.dir, namesFrom(argv), 'SIGSTOP');
-    this.printResult(document, () => clusterTable(document));
+    this.printResult(document, () => renderClusterTable(document));
   }
 }

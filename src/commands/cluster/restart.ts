@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { clusterTable } from '../../cli/cluster/cluster-rows.ts';
+import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags, seconds } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { signalExitCode } from '../../cli/io/signals.ts';
@@ -50,7 +50,7 @@ last. The nodes start with this program, so this also upgrades them.`;
     }
     if (signal.aborted) this.exit(this.#signalCode);
     const document = await readClusterDocument(cluster, nodes);
-    this.printResult(document, () => clusterTable(document));
+    this.printResult(document, () => renderClusterTable(document));
   }
 
   #interruption(): AbortSignal {

@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { clusterTable } from '../../cli/cluster/cluster-rows.ts';
+import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
@@ -24,6 +24,6 @@ are already running, and nodes that were removed from the cluster.`;
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterStart);
     const document = await startStoppedNodes(flags.dir, namesFrom(argv));
-    this.printResult(document, () => clusterTable(document));
+    this.printResult(document, () => renderClusterTable(document));
   }
 }

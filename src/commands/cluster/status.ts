@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { clusterTable } from '../../cli/cluster/cluster-rows.ts';
-import { networkLines } from '../../cli/cluster/network-lines.ts';
+import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
+import { renderNetworkFaults } from '../../cli/cluster/network-lines.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
@@ -24,8 +24,8 @@ export class ClusterStatus extends BaseCommand {
     const network = await readLinkFaults(cluster);
     this.printResult({ ...document, network }, () =>
       [
-        clusterTable(document),
-        ...networkLines(cluster, network).map((line) => this.makePasteable(line)),
+        renderClusterTable(document),
+        ...renderNetworkFaults(cluster, network).map((line) => this.makePasteable(line)),
       ].join('\n'),
     );
   }

@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.ts';
-import { clusterTable } from '../../cli/cluster/cluster-rows.ts';
+import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
@@ -28,6 +28,6 @@ export class ClusterStop extends BaseCommand {
     const nodes = selectNodes(cluster, namesFrom(argv));
     await stopNodes(nodes);
     const document = await readClusterDocument(cluster, nodes);
-    this.printResult(document, () => clusterTable(document));
+    this.printResult(document, () => renderClusterTable(document));
   }
 }

@@ -5,7 +5,7 @@ import {
   pointInTimeFlags,
 } from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { clusterTable } from '../../cli/cluster/cluster-rows.ts';
+import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags, wholeNumber } from '../../cli/flags/flags.ts';
 import { STREAM } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
@@ -158,7 +158,7 @@ nodes keep running.`;
     const isContinued = cluster.nodes.some(({ established }) => established);
     this.printResult({ leader: leader.id, ...document }, () =>
       [
-        clusterTable(document, roles),
+        renderClusterTable(document, roles),
         ...(isContinued
           ? [`The nodes continue with ${this.#source ?? `their data in ${cluster.dir}`}.`]
           : []),

@@ -1,8 +1,8 @@
 import { dirname, resolve } from 'node:path';
 import * as Args from '@oclif/core/args';
 import type { ServerFlags } from '../../cli/cluster/cluster-flags.ts';
-import { clusterTable } from '../../cli/cluster/cluster-rows.ts';
-import { credentialsIn, findCluster } from '../../cli/cluster/find-cluster.ts';
+import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
+import { findCluster, loadCredentials } from '../../cli/cluster/find-cluster.ts';
 import { directory, serverFlags } from '../../cli/flags/flags.ts';
 import { usage } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
@@ -62,7 +62,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     const [node] = selectNodes(cluster, [name]);
     if (node === undefined) return;
     const found = toFoundCluster(cluster);
-    const certificate = await credentialsIn(
+    const certificate = await loadCredentials(
       isTlsNode(node) ? [getLocalCertificatePath(cluster, node)] : undefined,
     );
     await requireCanRejoin(found, { id: node.id, machine: cluster.machine, certificate });
@@ -80,7 +80,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
       withProgress: this.withProgress,
     });
     const document = await readClusterDocument(after, [blank]);
-    this.printResult(document, () => clusterTable(document, new Map([[node.id, part]]), 'part'));
+    this.printResult(document, () => renderClusterTable(document, new Map([[node.id, part]]), 'part'));
   }
 
   async #rejoinHere(dataDir: string, flags: ServerFlags): Promise<void> {
@@ -98,8 +98,8 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
       ]);
     }
     const peers = flags.server === undefined ? await initialPeers(dataDir, startup.id) : [];
-    const certificate = await credentialsIn(startup.tls?.files);
-    const credentials = flags.tls === undefined ? certificate : await credentialsIn(flags.tls);
+    const certificate = await loadCredentials(startup.tls?.files);
+    const credentials = flags.tls === undefined ? certificate : await loadCredentials(flags.tls);
     const { servers } = peers.length > 0 ? { servers: peers } : await othersOf(dataDir, flags);
     const running = await readLiveLock(dataDir, createSystemProcessTable());
     if (running !== undefined) {

@@ -2,7 +2,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { credentialsIn } from '../../../src/cli/cluster/find-cluster.ts';
+import { loadCredentials } from '../../../src/cli/cluster/find-cluster.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { MemberClient } from '../../../src/operate/etcd/member-client.ts';
 import { ETCD_REQUESTS } from '../../../src/operate/etcd/requests.ts';
@@ -12,7 +12,7 @@ it('a renewed certificate is seen after a minute', async () => {
   const authority = await CertificateAuthority.create(join(temporaryDirectory(), 'tls'));
   const issue = async (name: string, days: number) => {
     const file = await authority.issueFile(name, { name, role: 'peer', hosts: ['127.0.0.1'], days });
-    const { ca, cert, key } = (await credentialsIn([file]))?.identity.pem ?? {};
+    const { ca, cert, key } = (await loadCredentials([file]))?.identity.pem ?? {};
     return { ca, cert, key };
   };
   const [old, renewed] = [await issue('old', 2), await issue('new', 90)];
