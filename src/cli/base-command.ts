@@ -15,7 +15,7 @@ import {
   type ServerFlags,
 } from './cluster/cluster-flags.ts';
 import { type Failure, getRequestedExitCode, renderFailure, toFailure, toFailureJson } from './failure.ts';
-import { refuseBrokenText } from './flags/values.ts';
+import { rejectInvalidUtf8 } from './flags/values.ts';
 import { type EndingSignal, onEndingSignal, signalExitCode } from './io/signals.ts';
 import { withUsage } from './unknown-command.ts';
 
@@ -71,7 +71,7 @@ export abstract class BaseCommand extends Command {
     options?: Input<F, B, A>,
     argv?: string[],
   ): Promise<ParserOutput<F, B, A>> {
-    refuseBrokenText(argv ?? this.argv);
+    rejectInvalidUtf8(argv ?? this.argv);
     // Extract the cluster flags first, so that suggestions include them even if parsing fails.
     this.#setClusterFlags(parseClusterFlags(argv ?? this.argv));
     const parsed = await super.parse<F, B, A>(options, argv);

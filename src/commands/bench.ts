@@ -1,7 +1,7 @@
 import { BaseCommand } from '../cli/base-command.ts';
 import { findCluster, withClient } from '../cli/cluster/find-cluster.ts';
-import { seconds, serverFlags, size, wholeNumber } from '../cli/flags/flags.ts';
-import { usage } from '../cli/flags/values.ts';
+import { integerFlag, secondsFlag, serverFlags, sizeFlag } from '../cli/flags/flags.ts';
+import { createUsageError } from '../cli/flags/values.ts';
 import { withLiveBar } from '../cli/io/progress-bar.ts';
 import { prose } from '../cli/io/prose.ts';
 import { signalExitCode } from '../cli/io/signals.ts';
@@ -30,28 +30,28 @@ latency of a request includes its wait for a free connection. To measure a leade
   ];
 
   static override flags = {
-    connections: wholeNumber({
+    connections: integerFlag({
       char: 'c',
       description: `Number of concurrent requests. Default: ${CONNECTIONS}.`,
       helpValue: 'N',
       min: 1,
       max: 1_000,
     }),
-    duration: seconds({ char: 'd', description: `Default: ${DURATION_MS / 1000}.` }),
-    keys: wholeNumber({ description: `Number of keys. Default: ${KEYS}.`, helpValue: 'N', min: 1, max: 1e9 }),
-    rate: wholeNumber({
+    duration: secondsFlag({ char: 'd', description: `Default: ${DURATION_MS / 1000}.` }),
+    keys: integerFlag({ description: `Number of keys. Default: ${KEYS}.`, helpValue: 'N', min: 1, max: 1e9 }),
+    rate: integerFlag({
       description: 'Requests per second. Default: as many as possible.',
       helpValue: 'N',
       min: 1,
       max: 1e6,
     }),
-    reads: wholeNumber({
+    reads: integerFlag({
       description: 'Percentage of linearizable reads. Default: 0.',
       helpValue: 'PERCENT',
       min: 0,
       max: 100,
     }),
-    size: size({
+    size: sizeFlag({
       description: `Length of a value in bytes, or with a unit: 16k and 16KiB are 16384, 16KB is 16000. Default: ${VALUE_BYTES}.`,
       min: 0,
       max: COMMAND_BYTES_MAX / 2,
@@ -63,9 +63,9 @@ latency of a request includes its wait for a free connection. To measure a leade
     const { flags } = await this.parse(Bench);
     const { credentials } = await findCluster(flags);
     const { url, name } = await withClient(flags, (client) => client.leader());
-    if (url === null) throw usage('The leader has no address.');
+    if (url === null) throw createUsageError('The leader has no address.');
     if (flags.server === undefined && !isLoopbackUrl(url))
-      throw usage(`The leader runs on another machine. To measure it, add --server ${url}`);
+      throw createUsageError(`The leader runs on another machine. To measure it, add --server ${url}`);
     const measured = {
       url,
       connections: flags.connections ?? CONNECTIONS,

@@ -1,8 +1,8 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base-command.ts';
 import { createRecordingHeader, Recorder, recordingFileFlag } from '../cli/cluster/recording.ts';
-import { dirFlags, seconds, wholeNumber } from '../cli/flags/flags.ts';
-import { STREAM, usage } from '../cli/flags/values.ts';
+import { dirFlags, integerFlag, secondsFlag } from '../cli/flags/flags.ts';
+import { createUsageError, STDIO_PATH } from '../cli/flags/values.ts';
 import { LiveArea } from '../cli/io/live-area.ts';
 import { writeNewFile } from '../cli/io/new-file.ts';
 import { prose } from '../cli/io/prose.ts';
@@ -41,11 +41,11 @@ Ctrl-C ends the faults early.`;
   ];
 
   static override flags = {
-    duration: seconds({
+    duration: secondsFlag({
       char: 'd',
       description: `How long faults happen. Default: ${DURATION_MS / 1_000}.`,
     }),
-    'lock-clients': wholeNumber({
+    'lock-clients': integerFlag({
       min: 0,
       max: 1_000,
       description: `How many clients compete for one lock. Default: ${LOCK_CLIENTS}.`,
@@ -119,8 +119,8 @@ Ctrl-C ends the faults early.`;
 }
 
 function parseHistoryFile(text: string): string {
-  if (text !== STREAM) return text;
-  throw usage('The history needs a file, because the report goes to standard output.', [
+  if (text !== STDIO_PATH) return text;
+  throw createUsageError('The history needs a file, because the report goes to standard output.', [
     'raft chaos --history history.ndjson',
   ]);
 }

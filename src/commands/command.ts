@@ -4,7 +4,7 @@ import { BaseCommand } from '../cli/base-command.ts';
 import { withClient } from '../cli/cluster/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../cli/flags/flags.ts';
 import { onceFlag } from '../cli/flags/old-flags.ts';
-import { STREAM, usage } from '../cli/flags/values.ts';
+import { createUsageError, STDIO_PATH } from '../cli/flags/values.ts';
 import { withLiveBar } from '../cli/io/progress-bar.ts';
 import { prose } from '../cli/io/prose.ts';
 import { fileContent, standardInputLines } from '../cli/io/standard-input.ts';
@@ -53,19 +53,19 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
     const { args, flags } = await this.parse(SendCommand);
     const { text } = args;
     if ((text === undefined) === (flags.file === undefined)) {
-      throw usage('Give one command: a TEXT, - for standard input, or --file FILE.', [
+      throw createUsageError('Give one command: a TEXT, - for standard input, or --file FILE.', [
         "raft command 'put greeting hello'",
       ]);
     }
-    if (text === STREAM) {
+    if (text === STDIO_PATH) {
       await withClient(flags, (client) => this.#sendLines(client, this.#inputFor(client, flags.timeout)));
       return;
     }
     const command = flags.file === undefined ? encodeUtf8(text ?? '') : await fileContent(flags.file);
-    if (command.length === 0) throw usage('The command is empty.');
+    if (command.length === 0) throw createUsageError('The command is empty.');
     const result = await withClient(flags, async (client) => {
       const read = await this.#inputFor(client, flags.timeout).read(command);
-      if (read === undefined) throw usage('The command is empty.');
+      if (read === undefined) throw createUsageError('The command is empty.');
       return this.sendWithInterruptNotice(() => client.command(read));
     });
     throwIfKvError(result.response);

@@ -3,8 +3,14 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base-command.ts';
 import { buildClusterEnvironment, withClient } from '../cli/cluster/find-cluster.ts';
 import { toFailure } from '../cli/failure.ts';
-import { leaseTime, longTime, serverFlags, timeoutFlags, wholeNumber } from '../cli/flags/flags.ts';
-import { usage } from '../cli/flags/values.ts';
+import {
+  integerFlag,
+  leaseTtlFlag,
+  longDurationFlag,
+  serverFlags,
+  timeoutFlags,
+} from '../cli/flags/flags.ts';
+import { createUsageError } from '../cli/flags/values.ts';
 import { prose } from '../cli/io/prose.ts';
 import { signalExitCode } from '../cli/io/signals.ts';
 import { lineFor } from '../cli/io/terminal.ts';
@@ -49,14 +55,14 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
 
   static override flags = {
     try: Flags.boolean({ description: 'Do not wait if others hold the lock.', exclusive: ['wait'] }),
-    wait: longTime({ description: 'Wait at most this long. Default: for ever.' }),
-    slots: wholeNumber({
+    wait: longDurationFlag({ description: 'Wait at most this long. Default: for ever.' }),
+    slots: integerFlag({
       min: 1,
       max: LOCK_SLOTS_MAX,
       description: 'Allow this many holders at once. Default: 1.',
       helpValue: 'N',
     }),
-    ttl: leaseTime({
+    ttl: leaseTtlFlag({
       description: `The lock is free this long after its holder has died. Default: ${LEASE_TTL_MS / 1_000}s.`,
     }),
     owner: Flags.string({
@@ -80,14 +86,14 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
       flags,
     } = await this.parse(LockCommand, this.argv.slice(0, end)).catch((error: unknown) => {
       throw command.length === 0 && /Nonexistent flag/.test(String(error))
-        ? usage(`${toFailure(error).message} ${NO_DASHES}`)
+        ? createUsageError(`${toFailure(error).message} ${NO_DASHES}`)
         : error;
     });
-    if (argv.length > 1) throw usage(NO_DASHES);
-    if (flags.list && command.length > 0) throw usage('--list runs no command.');
+    if (argv.length > 1) throw createUsageError(NO_DASHES);
+    if (flags.list && command.length > 0) throw createUsageError('--list runs no command.');
     if (flags.list) return await withClient(flags, (client) => this.#list(client, name));
     if (!name || !command[0])
-      throw usage(`Give the name of a lock and a command (${FORM}).`, [
+      throw createUsageError(`Give the name of a lock and a command (${FORM}).`, [
         'raft lock --list   # shows the locks',
       ]);
     const options = {

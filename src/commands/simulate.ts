@@ -2,8 +2,8 @@ import { availableParallelism } from 'node:os';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base-command.ts';
 import { recordingFileFlag } from '../cli/cluster/recording.ts';
-import { seconds, wholeNumber } from '../cli/flags/flags.ts';
-import { parseRange, usage } from '../cli/flags/values.ts';
+import { integerFlag, secondsFlag } from '../cli/flags/flags.ts';
+import { createUsageError, parseRange } from '../cli/flags/values.ts';
 import { type LiveBar, withLiveBar } from '../cli/io/progress-bar.ts';
 import { prose } from '../cli/io/prose.ts';
 import { signalExitCode } from '../cli/io/signals.ts';
@@ -48,17 +48,17 @@ shows the shortest list of faults that was found, and the command that reproduce
       helpValue: 'SEED[..SEED]',
       default: '1..20',
     }),
-    nodes: wholeNumber({
+    nodes: integerFlag({
       description: `The most nodes that a cluster has. The seed decides how many are members at first. Default: ${NODES}.`,
       helpValue: 'N',
       min: 1,
       max: 7,
     }),
-    duration: seconds({
+    duration: secondsFlag({
       char: 'd',
       description: `Simulated time with faults. Default: ${DURATION_MS / 1_000}.`,
     }),
-    jobs: wholeNumber({
+    jobs: integerFlag({
       char: 'j',
       description: 'Seeds to run in parallel. Default: the number of processors.',
       helpValue: 'N',
@@ -84,7 +84,7 @@ shows the shortest list of faults that was found, and the command that reproduce
     const [from, to] = parseRange(flags.seeds, { min: 0, max: SEEDS_MAX });
     const { record } = flags;
     if (record !== undefined && from !== to)
-      throw usage('--record needs one seed.', [
+      throw createUsageError('--record needs one seed.', [
         `raft simulate --seeds ${from} --record ${quoteShellArg(record)}`,
       ]);
     const machine = flags.machine === undefined ? undefined : await openMachine(flags.machine);

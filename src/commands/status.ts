@@ -4,7 +4,7 @@ import { etcdFlags, findAnyCluster } from '../cli/cluster/find-etcd.ts';
 import { renderNetworkFaults } from '../cli/cluster/network-lines.ts';
 import { renderClusterStatus, rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { serverFlags } from '../cli/flags/flags.ts';
-import { usage } from '../cli/flags/values.ts';
+import { createUsageError } from '../cli/flags/values.ts';
 import { prose } from '../cli/io/prose.ts';
 import { linesFor } from '../cli/io/terminal.ts';
 import { getExitCode } from '../lib/errors.ts';
@@ -61,7 +61,7 @@ If all members are down, give their data directories, or copies of them: it says
   async #compare(directories: readonly string[]): Promise<void> {
     const url = directories.find((each) => /^https?:/.test(each));
     if (url !== undefined)
-      throw usage(`${url} is not a directory.`, [`raft status --server ${quoteShellArg(url)}`]);
+      throw createUsageError(`${url} is not a directory.`, [`raft status --server ${quoteShellArg(url)}`]);
     const argv = [...directories, ...(this.jsonEnabled() ? ['--json'] : [])];
     if (directories.length === 1) await (await import('./log/verify.ts')).LogVerify.run(argv, this.config);
     else await (await import('./log/diff.ts')).LogDiff.run(argv, this.config);

@@ -8,8 +8,8 @@ import {
   writeRecordingPage,
 } from '../cli/cluster/recording.ts';
 import { rewriteSuggestions } from '../cli/cluster/status-report.ts';
-import { seconds, serverFlags } from '../cli/flags/flags.ts';
-import { usage } from '../cli/flags/values.ts';
+import { secondsFlag, serverFlags } from '../cli/flags/flags.ts';
+import { createUsageError } from '../cli/flags/values.ts';
 import { prose } from '../cli/io/prose.ts';
 import { signalExitCode } from '../cli/io/signals.ts';
 import { hasFullScreen } from '../cli/io/terminal.ts';
@@ -44,7 +44,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
 
   static override flags = {
     once: Flags.boolean({ description: 'Print one frame, or one object with --json, and exit.' }),
-    interval: seconds({ description: `Seconds between refreshes. Default: ${INTERVAL_MS / 1000}.` }),
+    interval: secondsFlag({ description: `Seconds between refreshes. Default: ${INTERVAL_MS / 1000}.` }),
     'read-only': Flags.boolean({ description: 'Disable the keys that stop, start and kill nodes.' }),
     record: recordingFileFlag({
       description: 'Write what is seen to a new file until Ctrl-C.',
@@ -152,8 +152,8 @@ const WATCHING = [
 function refuseUseless(flags: Readonly<Record<string, unknown>>): void {
   const watching = WATCHING.find((name) => flags[name] !== undefined);
   if (flags.replay !== undefined && watching !== undefined)
-    throw usage(`--replay plays a file, so --${watching} has no effect.`);
+    throw createUsageError(`--replay plays a file, so --${watching} has no effect.`);
   const kept = ['record', 'html'].find((name) => flags[name] !== undefined);
   if (flags.once === true && kept !== undefined)
-    throw usage(`--${kept} needs more than one moment: omit --once.`);
+    throw createUsageError(`--${kept} needs more than one moment: omit --once.`);
 }

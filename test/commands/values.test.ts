@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest';
 import {
   parseHostPort,
   parseHosts,
-  parseId,
   parseMemberUrl,
   parseNodeUrl,
   parseNodeUrls,
   parsePeers,
   parseWholeNumber,
+  requireNodeId,
 } from '../../src/cli/flags/values.ts';
 import { MEMBERS_MAX } from '../../src/lib/limits.ts';
 
@@ -25,9 +25,9 @@ describe('a value on the command line', () => {
 
   it('that is an id must be a uint64, and is kept exactly', () => {
     for (const text of ['1', '13529762455909600464', '18446744073709551615'])
-      expect(parseId(text)).toBe(text);
+      expect(requireNodeId(text)).toBe(text);
     for (const text of ['0', '01', '-1', '18446744073709551616', 'node1', '']) {
-      expect(() => parseId(text), text).toThrow(expect.objectContaining(refused));
+      expect(() => requireNodeId(text), text).toThrow(expect.objectContaining(refused));
     }
   });
 

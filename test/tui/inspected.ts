@@ -1,4 +1,4 @@
-import { timeNear } from '../../src/cli/flags/time-flag.ts';
+import { parseTimeNear } from '../../src/cli/flags/time-flag.ts';
 import { reduce } from '../../src/cli/tui/inspector/inspector-reducer.ts';
 import {
   type InspectorEvent,
@@ -134,7 +134,7 @@ export class Inspected {
           ? await findRowByTime(
               this.#location,
               this.#rows.rows,
-              { timeMs: (near) => timeNear(search.time, near), fromRow: search.fromRow },
+              { timeMs: (near) => parseTimeNear(search.time, near), fromRow: search.fromRow },
               signal,
             )
           : await findNearestMatch(this.#rows.rows, search, { signal }).then((row) =>

@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import { getDefaultScheme } from '../../lib/node-url.ts';
 import { getTlsVariable, type ServerFlags } from '../cluster/cluster-flags.ts';
-import { durationMs } from '../flags/duration.ts';
-import { parseDirectory, parseNodeUrls, usage } from '../flags/values.ts';
+import { parseDurationMs } from '../flags/duration.ts';
+import { createUsageError, parseDirectory, parseNodeUrls } from '../flags/values.ts';
 
 export const backupArgument = {
   backup: Args.string({
@@ -21,9 +21,11 @@ const KEEP_MS_MIN = 1_000;
  * delete nearly the entire backup.
  */
 export function parseRetention(text: string): number {
-  const keepMs = durationMs(text.trim()) ?? 0;
+  const keepMs = parseDurationMs(text.trim()) ?? 0;
   if (keepMs >= KEEP_MS_MIN && Number.isSafeInteger(keepMs)) return keepMs;
-  throw usage(`Expected a time of at least 1s with a unit, such as 12h, 7d, 2w or 6mo, not "${text}".`);
+  throw createUsageError(
+    `Expected a time of at least 1s with a unit, such as 12h, 7d, 2w or 6mo, not "${text}".`,
+  );
 }
 
 /**

@@ -9,7 +9,7 @@ import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import type { Survivor } from '../../operate/recovery/read-survivor.ts';
 import { planRecovery, type RecoveryPlan } from '../../operate/recovery/survivors.ts';
-import { parseDirectory, usage } from '../flags/values.ts';
+import { createUsageError, parseDirectory } from '../flags/values.ts';
 import { renderTable } from '../io/table.ts';
 import { diffSummaryLines } from '../log/diff-lines.ts';
 
@@ -29,9 +29,10 @@ export async function loadRecoveryPlan(
 ): Promise<LoadedRecoveryPlan> {
   const cluster = await readCluster(dir ?? DEFAULT_CLUSTER_DIR).catch(() => undefined);
   if (names.length === 0 && cluster === undefined)
-    throw usage('Name the data directories of the surviving nodes, or a local cluster with --dir DIR.', [
-      'raft recover plan /var/lib/raft',
-    ]);
+    throw createUsageError(
+      'Name the data directories of the surviving nodes, or a local cluster with --dir DIR.',
+      ['raft recover plan /var/lib/raft'],
+    );
   const chosen =
     names.length > 0
       ? names.map(parseDirectory).map((name) => ({

@@ -10,9 +10,9 @@ import { formatZonedTime } from '../../lib/sys/time-text.ts';
 import { createStreamReader } from '../../logfmt/read-stream.ts';
 import { readSnapshot } from '../../logfmt/snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
-import { wholeNumber } from '../flags/flags.ts';
+import { integerFlag } from '../flags/flags.ts';
 import { describeTimeFlags } from '../flags/time-flag.ts';
-import { STREAM, usage } from '../flags/values.ts';
+import { createUsageError, STDIO_PATH } from '../flags/values.ts';
 import { standardInput } from '../io/standard-input.ts';
 import { requireRedirected } from '../io/standard-streams.ts';
 import { indexOrTimeFlag } from '../log/selection.ts';
@@ -27,7 +27,7 @@ export const snapshotArgument = {
 
 export const pointInTimeFlags = {
   at: indexOrTimeFlag('Of a backup, take the state at this time or index. Default: the last one.'),
-  index: wholeNumber({
+  index: integerFlag({
     min: 1,
     max: INDEX_MAX,
     description: 'Of a backup, take the state after this index.',
@@ -48,11 +48,11 @@ export async function loadSnapshotArgument(
   note: (text: string) => void,
 ): Promise<Snapshot> {
   const pointInTime = index ?? at;
-  const found = path === STREAM ? undefined : await stat(path).catch(() => undefined);
+  const found = path === STDIO_PATH ? undefined : await stat(path).catch(() => undefined);
   if (found?.isDirectory() !== true) {
     const snapshot = await requireSnapshot(path);
     if (pointInTime === undefined) return snapshot;
-    throw usage(`${path} has one state only. --at and --index need a directory from raft backup.`);
+    throw createUsageError(`${path} has one state only. --at and --index need a directory from raft backup.`);
   }
   if (pointInTime instanceof Date) rejectFutureTime(pointInTime.getTime());
   const timeNote = describeTimeFlags({ at });
@@ -77,7 +77,7 @@ export async function loadSnapshotArgument(
 function rejectFutureTime(timeMs: number): void {
   // Allow one second, because a time with seconds stands for the end of that second.
   if (timeMs < Date.now() + 1_000) return;
-  throw usage(`${formatZonedTime(timeMs)} is in the future.`, [
+  throw createUsageError(`${formatZonedTime(timeMs)} is in the future.`, [
     'Name the day, as in --at "yesterday 23:59", or leave out --at for the last state.',
   ]);
 }
@@ -89,7 +89,7 @@ export function formatSnapshotPosition({ info: { index, timeMs } }: Snapshot): s
 
 /** Reads a snapshot from a file or from standard input. Errors: `no-such-file` and other read errors, `damaged`. */
 async function requireSnapshot(path: string): Promise<Snapshot> {
-  const snapshot = await (path === STREAM ? readStdinSnapshot() : loadSnapshot(path)).catch(
+  const snapshot = await (path === STDIO_PATH ? readStdinSnapshot() : loadSnapshot(path)).catch(
     (cause: unknown) => {
       throw cause instanceof RaftError ? cause : createReadError(path, cause);
     },

@@ -7,7 +7,7 @@ import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { type FoundCluster, toFoundCluster } from '../../operate/found-cluster.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
-import { parseNodeUrls, usage } from '../flags/values.ts';
+import { createUsageError, parseNodeUrls } from '../flags/values.ts';
 import { getServerVariable, getTlsVariable, type ServerFlags } from './cluster-flags.ts';
 
 /**
@@ -44,7 +44,7 @@ export function parseServerVariable(text: string, scheme: Scheme): readonly stri
   try {
     return parseNodeUrls(text, scheme);
   } catch (error) {
-    throw usage(`RAFT_SERVER: ${toRaftError(error).message}`, ['unset RAFT_SERVER']);
+    throw createUsageError(`RAFT_SERVER: ${toRaftError(error).message}`, ['unset RAFT_SERVER']);
   }
 }
 

@@ -8,7 +8,7 @@ import type { FoundCluster } from '../../operate/found-cluster.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { serverFlags } from '../flags/flags.ts';
-import { parseNodeUrls, usage } from '../flags/values.ts';
+import { createUsageError, parseNodeUrls } from '../flags/values.ts';
 import { getServerVariable, getTlsVariable, type ServerFlags } from './cluster-flags.ts';
 import { findCluster, loadCredentials, parseServerVariable } from './find-cluster.ts';
 
@@ -87,7 +87,7 @@ const ETCD_FLAGS = ['cacert', 'cert', 'key', 'user'] as const;
 function rejectEtcdFlags(flags: EtcdFlags): void {
   const name = ETCD_FLAGS.find((each) => flags[each] !== undefined);
   if (name === undefined) return;
-  throw usage(`--${name} is only for etcd, and needs the addresses of its members.`, [
+  throw createUsageError(`--${name} is only for etcd, and needs the addresses of its members.`, [
     'Give them: --endpoints http://HOST:2379',
   ]);
 }
@@ -123,7 +123,7 @@ async function loadEtcdTls(
   const cert = files.cert ?? getEtcdVariable('cert');
   const key = files.key ?? getEtcdVariable('key');
   if ((cert === undefined) !== (key === undefined))
-    throw usage('A client certificate for etcd needs both --cert and --key.');
+    throw createUsageError('A client certificate for etcd needs both --cert and --key.');
   if (cacert === undefined && cert === undefined) return loadNativeTls(flags);
   const { readPem } = await import('../../net/tls/pem.ts');
   const readPemText = (file: string | undefined) => (file === undefined ? undefined : readPem(file).text);

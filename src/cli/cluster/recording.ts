@@ -14,15 +14,17 @@ import { OverviewDecoder, OverviewEncoder } from '../../operate/recording/format
 import { renderRecordingPage } from '../../operate/recording/page/page.ts';
 import { buildPageData } from '../../operate/recording/page/page-data.ts';
 import { RecordingWriter } from '../../operate/recording/write-recording.ts';
-import { STREAM, usage } from '../flags/values.ts';
+import { createUsageError, STDIO_PATH } from '../flags/values.ts';
 import { writeNewFile } from '../io/new-file.ts';
 
 /** A flag for the file of a recording. It rejects `-`, because standard output carries the screen or the report. */
 export const recordingFileFlag = Flags.custom<string>({
   helpValue: 'FILE',
   parse: async (text) => {
-    if (text !== STREAM) return text;
-    throw usage('Expected a file, not - (standard input or output).', ['For a file with this name: ./-']);
+    if (text !== STDIO_PATH) return text;
+    throw createUsageError('Expected a file, not - (standard input or output).', [
+      'For a file with this name: ./-',
+    ]);
   },
 });
 

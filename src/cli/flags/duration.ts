@@ -1,6 +1,6 @@
 import { LEASE_TTL_MS_MAX } from '../../lib/limits.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../../lib/time.ts';
-import { usage } from './values.ts';
+import { createUsageError } from './values.ts';
 
 /** Each unit as it can be written, and its length in milliseconds. */
 const UNITS: readonly (readonly [pattern: string, milliseconds: number])[] = [
@@ -14,41 +14,49 @@ const UNITS: readonly (readonly [pattern: string, milliseconds: number])[] = [
   ['(?:ms|milliseconds?)', 1],
 ];
 
-/** `1h30m`: each unit at most once, the largest first. */
+/** Matches a duration such as `1h30m`: each unit at most once, the largest first. */
 const DURATION = new RegExp(
   `^${UNITS.map(([unit]) => String.raw`(?:(\d+(?:\.\d+)?) ?${unit} ?)?`).join('')}$`,
 );
 
-/** `PT1H30M` (ISO 8601). There, an M before the T is a month, which has no fixed length. */
+/**
+ * Matches an ISO 8601 duration such as `PT1H30M`. Months (an M before the T) are excluded, because they have no fixed
+ * length.
+ */
 const ISO_DURATION = /^P(?=[\dT])(?:\d+D)?(?:T(?=\d)(?:\d+H)?(?:\d+M)?(?:[\d.]+S)?)?$/;
 
 const SECONDS_MAX = 3600;
 
-/** A duration such as `90s`, `1h30m` or `250ms` in milliseconds; undefined for other texts. */
-export function durationMs(text: string): number | undefined {
+/**
+ * Parses a duration such as `90s`, `1h30m` or `250ms` to milliseconds. Returns undefined if the text is not a
+ * duration.
+ */
+export function parseDurationMs(text: string): number | undefined {
   const given = ISO_DURATION.test(text) ? text.replace(/[PT]/g, '').toLowerCase() : text;
   const [, ...counts] = given === '' ? [] : (DURATION.exec(given) ?? []);
   if (counts.length === 0) return undefined;
   return Math.round(counts.reduce((sum, count = '0', at) => sum + Number(count) * (UNITS[at]?.[1] ?? 0), 0));
 }
 
-/** A duration above 0 in milliseconds. A number without a unit is in seconds. */
+/** Parses a positive duration of up to an hour to milliseconds. A number without a unit is in seconds. */
 export function parseSeconds(text: string): number {
-  const milliseconds = secondsOrDurationMs(text) ?? 0;
+  const milliseconds = parseSecondsOrDuration(text) ?? 0;
   if (milliseconds >= 1 && milliseconds <= SECONDS_MAX * 1000) return milliseconds;
-  throw usage(
+  throw createUsageError(
     `Expected a number of seconds above 0, at most ${SECONDS_MAX}, or a time such as 1m30s, not "${text}".`,
   );
 }
 
-/** As `parseSeconds`, but from `minMs` up to a year. */
-export function parseLongTime(text: string, minMs = 0): number {
-  const milliseconds = secondsOrDurationMs(text) ?? -1;
+/** Like `parseSeconds`, but accepts durations from `minMs` up to a year. */
+export function parseLongDuration(text: string, minMs = 0): number {
+  const milliseconds = parseSecondsOrDuration(text) ?? -1;
   if (milliseconds >= minMs && milliseconds <= LEASE_TTL_MS_MAX) return milliseconds;
-  throw usage(`Expected a time from ${minMs / 1_000}s to 365d, such as 30s or 1h30m, not "${text}".`);
+  throw createUsageError(
+    `Expected a time from ${minMs / 1_000}s to 365d, such as 30s or 1h30m, not "${text}".`,
+  );
 }
 
-function secondsOrDurationMs(text: string): number | undefined {
+function parseSecondsOrDuration(text: string): number | undefined {
   const given = text.trim();
-  return durationMs(/^\d+(\.\d{1,3})?$/.test(given) ? `${given}s` : given);
+  return parseDurationMs(/^\d+(\.\d{1,3})?$/.test(given) ? `${given}s` : given);
 }

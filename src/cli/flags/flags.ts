@@ -1,57 +1,64 @@
+// Flag types and flags that several commands share.
+
 import type { Command } from '@oclif/core/command';
 import * as Flags from '@oclif/core/flags';
 import { CLIENT_TIMEOUT_MS, LEASE_TTL_MS_MIN } from '../../lib/limits.ts';
 import type { Scheme } from '../../lib/node-url.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { getTlsVariable } from '../cluster/cluster-flags.ts';
-import { parseLongTime, parseSeconds } from './duration.ts';
+import { parseLongDuration, parseSeconds } from './duration.ts';
 import { parseSize } from './size.ts';
 import { parseDirectory, parseNodeUrls, parseTlsFiles, parseWholeNumber } from './values.ts';
 
-export const wholeNumber = Flags.custom<number, { readonly min: number; readonly max: number }>({
+export const integerFlag = Flags.custom<number, { readonly min: number; readonly max: number }>({
   parse: async (text, _context, { min, max }) => parseWholeNumber(text, { min, max }),
 });
 
 /** A size, parsed to bytes. */
-export const size = Flags.custom<number, { readonly min: number; readonly max: number }>({
+export const sizeFlag = Flags.custom<number, { readonly min: number; readonly max: number }>({
   helpValue: 'SIZE',
   parse: async (text, _context, { min, max }) => parseSize(text, { min, max }),
 });
 
 /** A directory to read or to create. */
-export const directory = Flags.custom<string>({
+export const directoryFlag = Flags.custom<string>({
   helpValue: 'DIR',
   parse: async (text) => parseDirectory(text),
 });
 
 export const dirFlags = {
-  dir: directory({ description: `Cluster directory. Default: ./${DEFAULT_CLUSTER_DIR}.` }),
+  dir: directoryFlag({ description: `Cluster directory. Default: ./${DEFAULT_CLUSTER_DIR}.` }),
 };
 
 /** A duration, parsed to milliseconds. */
-export const seconds = Flags.custom<number>({
+export const secondsFlag = Flags.custom<number>({
   helpValue: 'SECONDS',
   parse: async (text) => parseSeconds(text),
 });
 
 /** A duration of up to a year, parsed to milliseconds. */
-export const longTime = Flags.custom<number>({
+export const longDurationFlag = Flags.custom<number>({
   helpValue: 'TIME',
-  parse: async (text) => parseLongTime(text),
+  parse: async (text) => parseLongDuration(text),
 });
 
-/** The same for the time of a lease. */
-export const leaseTime = Flags.custom<number>({
+/** The TTL of a lease, from `LEASE_TTL_MS_MIN` up to a year, parsed to milliseconds. */
+export const leaseTtlFlag = Flags.custom<number>({
   helpValue: 'TIME',
-  parse: async (text) => parseLongTime(text, LEASE_TTL_MS_MIN),
+  parse: async (text) => parseLongDuration(text, LEASE_TTL_MS_MIN),
 });
 
 export const timeoutFlags = {
-  timeout: seconds({ description: `Give up after this many seconds. Default: ${CLIENT_TIMEOUT_MS / 1000}.` }),
+  timeout: secondsFlag({
+    description: `Give up after this many seconds. Default: ${CLIENT_TIMEOUT_MS / 1000}.`,
+  }),
 };
 
-/** A certificate in one PEM file, as `raft tls issue` creates it, or in several: `tls.key,tls.crt,ca.crt`. */
-export function tlsFlag(description: string) {
+/**
+ * Creates a flag for a certificate: one PEM file, as `raft tls issue` writes it, or several, as in
+ * `tls.key,tls.crt,ca.crt`.
+ */
+export function createTlsFlag(description: string) {
   return Flags.custom<readonly string[]>({
     description,
     helpValue: 'FILE',
@@ -60,21 +67,21 @@ export function tlsFlag(description: string) {
 }
 
 /**
- * The scheme of an address that is given without one. oclif parses each flag by itself, so this looks for --tls, or
- * the --cacert of etcd, in the command line.
+ * Returns the scheme for addresses that have none. oclif parses each flag in isolation, so this searches the raw
+ * command line for `--tls` or etcd's `--cacert`.
  */
-export function schemeIn({ argv }: Pick<Command, 'argv'>): Scheme {
+export function inferDefaultScheme({ argv }: Pick<Command, 'argv'>): Scheme {
   return argv.some((word) => /^--(tls|cacert)(=|$)/.test(word)) ? 'https' : 'http';
 }
 
-/** The flags that find a cluster. */
+/** The flags that select a cluster. */
 export const serverFlags = {
   ...dirFlags,
   server: Flags.custom<readonly string[]>({
     description: 'Addresses of nodes, instead of --dir. Default: $RAFT_SERVER.',
     helpValue: 'URL[,URL]',
     parse: async (text, command) =>
-      parseNodeUrls(text, getTlsVariable() === undefined ? schemeIn(command) : 'https'),
+      parseNodeUrls(text, getTlsVariable() === undefined ? inferDefaultScheme(command) : 'https'),
   })(),
-  tls: tlsFlag('Certificate for nodes with TLS. Default: $RAFT_TLS, or that of the cluster directory.'),
+  tls: createTlsFlag('Certificate for nodes with TLS. Default: $RAFT_TLS, or that of the cluster directory.'),
 };

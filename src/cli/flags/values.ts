@@ -19,10 +19,10 @@ export interface HostPort {
   readonly port: number;
 }
 
-/** As a file, this is standard input for something to read, and standard output for something to write. */
-export const STREAM = '-';
+/** The file name that stands for standard input when reading, and for standard output when writing. */
+export const STDIO_PATH = '-';
 
-// The parsers throw `usage` (exit code 2) for an invalid value.
+// The parsers in this file throw `usage` (exit code 2) for an invalid value.
 
 export function parseWholeNumber(
   text: string,
@@ -30,34 +30,36 @@ export function parseWholeNumber(
 ): number {
   const value = /^-?\d+$/.test(text) ? Number(text) : Number.NaN;
   if (Number.isSafeInteger(value) && value >= min && value <= max) return value;
-  throw expected(`a whole number from ${min} to ${max}`, text);
+  throw createExpectedError(`a whole number from ${min} to ${max}`, text);
 }
 
-/** The path of a directory, which a stream cannot be. */
+/** Parses the path of a directory. Rejects `-`, because a stream cannot be a directory. */
 export function parseDirectory(text: string): string {
-  if (text !== STREAM) return text;
-  throw usage('Expected a directory, not - (standard input or output).', [
+  if (text !== STDIO_PATH) return text;
+  throw createUsageError('Expected a directory, not - (standard input or output).', [
     'For a directory with this name: ./-',
   ]);
 }
 
-/** `FILE[,FILE…]`: the files of a certificate. */
+/** Parses `FILE[,FILE…]`, the PEM files of a certificate. */
 export function parseTlsFiles(text: string): readonly string[] {
   const files = text.split(',');
-  if (!files.includes(STREAM)) return files;
-  throw usage('A certificate cannot come from standard input, because it is reloaded when it changes.', [
-    'Save it to a file, and pass that: --tls FILE',
-  ]);
+  if (!files.includes(STDIO_PATH)) return files;
+  throw createUsageError(
+    'A certificate cannot come from standard input, because it is reloaded when it changes.',
+    ['Save it to a file, and pass that: --tls FILE'],
+  );
 }
 
-/** A node's id: a uint64 in decimal, at least 1. */
-export function parseId(text: string): NodeId {
+/** Parses a node id: a decimal uint64 of at least 1. */
+export function requireNodeId(text: string): NodeId {
   const id = parseNodeId(text);
-  if (id === undefined) throw expected('a node id, a whole number from 1 to 18446744073709551615', text);
+  if (id === undefined)
+    throw createExpectedError('a node id, a whole number from 1 to 18446744073709551615', text);
   return id;
 }
 
-/** `HOST:PORT`, with an IPv6 address in brackets. */
+/** Parses `HOST:PORT`. An IPv6 address must be in brackets. */
 export function parseHostPort(text: string): HostPort {
   const given = cleanAddress(text);
   throwIfAmbiguousIp(given);
@@ -65,26 +67,32 @@ export function parseHostPort(text: string): HostPort {
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3]);
   if (host === undefined || port > 65_535)
-    throw expected(`HOST:PORT, such as ${suggestAddress(given)}`, text);
+    throw createExpectedError(`HOST:PORT, such as ${suggestAddress(given)}`, text);
   return { host, port };
 }
 
-/** The host and port of a base URL. */
-export function hostPortOf(url: string): HostPort {
+/** Returns the host and port of a base URL. */
+export function toHostPort(url: string): HostPort {
   const { protocol, hostname, port } = new URL(url);
   const host = hostname.replace(/^\[(.*)\]$/, '$1');
   return { host, port: Number(port || (protocol === 'https:' ? 443 : 80)) };
 }
 
-/** The base URL of a node. `scheme` is for an address without one. */
+/**
+ * Parses the address of a node to a base URL. `scheme` applies if the address has none, and `what` describes the
+ * expected value in the error.
+ */
 export function parseNodeUrl(text: string, scheme: Scheme = 'http', what?: string): string {
   const full = tryParseBaseUrl(text, scheme);
   const url = full === undefined ? undefined : new URL(full);
   if (url?.pathname === '/') return url.origin;
-  throw expected(what ?? `the address of a node, such as ${suggestAddress(text)}`, text);
+  throw createExpectedError(what ?? `the address of a node, such as ${suggestAddress(text)}`, text);
 }
 
-/** `HOST[,HOST…]`: names and IP addresses for a certificate, without duplicates. Of a URL, only the host counts. */
+/**
+ * Parses `HOST[,HOST…]` to the names and IP addresses for a certificate, without duplicates. A URL contributes only
+ * its host.
+ */
 export function parseHosts(text: string): readonly string[] {
   return [...new Set(text.split(',').map((each) => parseHost(each.trim())))];
 }
@@ -96,66 +104,73 @@ function parseHost(text: string): string {
   return `${wildcard}${new URL(url).hostname.replace(/^\[(.*)\]$/, '$1')}`;
 }
 
-/** The base URL at which other nodes find a member: not a wildcard address. */
+/** Parses the base URL at which other nodes reach a member. Rejects wildcard addresses. */
 export function parseMemberUrl(text: string, scheme?: Scheme): string {
   const url = parseNodeUrl(text, scheme);
   throwIfWildcardUrl(url);
   return url;
 }
 
-/** `URL[,URL…]`, without duplicates. Extra commas are ignored. */
+/** Parses `URL[,URL…]`, dropping duplicates. Extra commas are ignored. */
 export function parseNodeUrls(text: string, scheme?: Scheme, parseUrl = parseNodeUrl): readonly string[] {
   const given = splitAddresses(text).filter((each) => each !== '');
   return [...new Set((given.length === 0 ? [text] : given).map((each) => parseUrl(each, scheme)))];
 }
 
-/** `ID=URL[,ID=URL…]`: the members of a cluster, sorted by id. */
+/** Parses `ID=URL[,ID=URL…]` to the members of a cluster, sorted by id. */
 export function parsePeers(text: string, scheme?: Scheme): readonly PeerAddress[] {
   const peers = splitAddresses(text).map((each) => parsePeer(each, scheme));
   if (peers.length > MEMBERS_MAX)
-    throw usage(`A cluster has at most ${MEMBERS_MAX} members, not ${peers.length}.`);
+    throw createUsageError(`A cluster has at most ${MEMBERS_MAX} members, not ${peers.length}.`);
   for (const field of ['id', 'url'] as const) {
     const values = peers.map((peer) => peer[field]);
     const repeated = values.find((value, position) => values.indexOf(value) !== position);
-    if (repeated !== undefined) throw usage(`Two members have the same ${field}: ${repeated}.`);
+    if (repeated !== undefined) throw createUsageError(`Two members have the same ${field}: ${repeated}.`);
   }
   return peers.toSorted((a, b) => compareNodeIds(a.id, b.id));
 }
 
-/** Refuses addresses without TLS if --tls is given. */
-export function refusePlain(urls: readonly string[]): void {
+/** Throws `usage` for an `http:` URL. Call it if `--tls` is given. */
+export function rejectPlaintextUrls(urls: readonly string[]): void {
   const plain = urls.find((url) => url.startsWith('http:'));
   if (plain === undefined) return;
-  throw usage(`${plain} does not use TLS, but --tls is given.`, [
+  throw createUsageError(`${plain} does not use TLS, but --tls is given.`, [
     `Use ${plain.replace('http:', 'https:')}, or omit --tls.`,
   ]);
 }
 
-/** Refuses arguments that are not UTF-8. Node replaces their bytes by U+FFFD, so another text would be stored. */
-export function refuseBrokenText(argv: readonly string[]): void {
+/**
+ * Throws `usage` for an argument that is not UTF-8. Node replaces invalid bytes with U+FFFD, so a different text
+ * would be stored.
+ */
+export function rejectInvalidUtf8(argv: readonly string[]): void {
   const broken = argv.find((word) => word.includes('\uFFFD'));
   if (broken === undefined) return;
-  throw usage(`"${broken}" is not UTF-8.`, [
+  throw createUsageError(`"${broken}" is not UTF-8.`, [
     'Convert it, or pass it on standard input (-) or with --file if the command takes one.',
   ]);
 }
 
-/** An error in the command line: exit code 2. */
-export function usage(message: string, suggestions: readonly string[] = []): RaftError {
+/** Creates the error for a mistake in the command line (exit code 2). */
+export function createUsageError(message: string, suggestions: readonly string[] = []): RaftError {
   return new RaftError('usage', message, { suggestions });
 }
 
 function parsePeer(text: string, scheme: Scheme | undefined): PeerAddress {
   const separator = text.indexOf('=');
-  if (separator < 1) throw expected('ID=URL for each member, such as 1=http://127.0.0.1:7600', text);
-  return { id: parseId(text.slice(0, separator)), url: parseMemberUrl(text.slice(separator + 1), scheme) };
+  if (separator < 1)
+    throw createExpectedError('ID=URL for each member, such as 1=http://127.0.0.1:7600', text);
+  return {
+    id: requireNodeId(text.slice(0, separator)),
+    url: parseMemberUrl(text.slice(separator + 1), scheme),
+  };
 }
 
-function expected(what: string, text: string): RaftError {
-  return usage(`Expected ${what}, not "${text}".`);
+function createExpectedError(what: string, text: string): RaftError {
+  return createUsageError(`Expected ${what}, not "${text}".`);
 }
 
-/** A whole number, or two with `..` between: the first and the last. */
+/** Parses `N` or `FIRST..LAST` to an inclusive range. */
 export function parseRange(
   text: string,
   limits: { readonly min: number; readonly max: number },
@@ -163,5 +178,5 @@ export function parseRange(
   const [first = '', last = first, ...more] = text.split('..');
   const range = [parseWholeNumber(first, limits), parseWholeNumber(last, limits)] as const;
   if (more.length === 0 && range[0] <= range[1]) return range;
-  throw expected('a range such as 1..20', text);
+  throw createExpectedError('a range such as 1..20', text);
 }

@@ -17,7 +17,7 @@ import { readLineBatches } from '../../lib/text/lines.ts';
 import { detectEncoding } from '../../lib/text/saved-text.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { SAVE_AS_UTF8 } from '../../raft/kv/typed-command.ts';
-import { STREAM, usage } from '../flags/values.ts';
+import { createUsageError, STDIO_PATH } from '../flags/values.ts';
 
 const CARRIAGE_RETURN = 0x0d;
 const LINE_FEED = 0x0a;
@@ -34,7 +34,7 @@ export function readStandardInput(): Promise<Uint8Array> {
 
 /** The content of a file, or of standard input if that is `-`. Errors: `no-such-file`, `not-permitted`, `too-large` if it does not fit in a command. */
 export async function fileContent(path: string): Promise<Uint8Array> {
-  if (path === STREAM) return await readStandardInput();
+  if (path === STDIO_PATH) return await readStandardInput();
   try {
     return await readAll(createReadStream(path), path);
   } catch (cause) {
@@ -176,7 +176,7 @@ async function* inUtf8(chunks: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8
     yield encodeUtf8(decoder.decode());
   } catch (cause) {
     if (!(cause instanceof TypeError)) throw cause;
-    throw usage('Standard input begins as UTF-16, but is not valid UTF-16.', [SAVE_AS_UTF8]);
+    throw createUsageError('Standard input begins as UTF-16, but is not valid UTF-16.', [SAVE_AS_UTF8]);
   }
 }
 

@@ -3,17 +3,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createWriteError } from '../../lib/fs-errors.ts';
-import { usage } from '../flags/values.ts';
+import { createUsageError } from '../flags/values.ts';
 
 /** Errors: `usage` if binary data would go to a terminal. `command` writes it to a file. */
 export function refuseTerminal(what: string, command: string): void {
-  if (process.stdout.isTTY) throw usage(`${what} is binary and cannot be written to a terminal.`, [command]);
+  if (process.stdout.isTTY)
+    throw createUsageError(`${what} is binary and cannot be written to a terminal.`, [command]);
 }
 
 /** Errors: `usage` if binary data would be read from a terminal. */
 export function requireRedirected(what: string): void {
   if (!process.stdin.isTTY) return;
-  throw usage(`${what} cannot be read from a terminal.`, [
+  throw createUsageError(`${what} cannot be read from a terminal.`, [
     'Add < FILE, or give the path of the file instead of -',
   ]);
 }

@@ -10,7 +10,7 @@ import { encodeKvRequest, type KvAnswer, type KvRequest } from '../../raft/kv/pr
 import { SAVE_AS_UTF8 } from '../../raft/kv/typed-command.ts';
 import { describeCondition, type Transaction } from '../../raft/model/transaction.ts';
 import type { Consistency } from '../../raft/service.ts';
-import { STREAM, usage } from '../flags/values.ts';
+import { createUsageError, STDIO_PATH } from '../flags/values.ts';
 import { readStandardInput } from '../io/standard-input.ts';
 
 export const keyArgument = Args.string({ description: 'The key.', required: true, ignoreStdin: true });
@@ -51,12 +51,12 @@ export async function askKv<Query extends KvRequest>(
 
 /** A value from the command line, or all of standard input if it is `-`. */
 export async function valueFrom(argument: string): Promise<string> {
-  if (argument !== STREAM) return argument;
+  if (argument !== STDIO_PATH) return argument;
   const bytes = await readStandardInput();
   const text = tryDecodeUtf8(bytes);
   if (text !== undefined) return text;
-  if (detectEncoding(bytes) !== 'utf-8') throw usage('Standard input is UTF-16.', [SAVE_AS_UTF8]);
-  throw usage('Standard input is not UTF-8. The key-value store holds text only.', [
+  if (detectEncoding(bytes) !== 'utf-8') throw createUsageError('Standard input is UTF-16.', [SAVE_AS_UTF8]);
+  throw createUsageError('Standard input is not UTF-8. The key-value store holds text only.', [
     'Convert the text (iconv -f LATIN1 -t UTF-8), or encode binary data (base64).',
   ]);
 }

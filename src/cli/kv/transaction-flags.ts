@@ -5,7 +5,7 @@ import { decodeTextFile } from '../../lib/text/saved-text.ts';
 import { tryParseJsonBytes } from '../../net/http/json.ts';
 import { parseTxn } from '../../raft/kv/txn-command.ts';
 import type { Condition, Transaction, Write } from '../../raft/model/transaction.ts';
-import { parseWholeNumber, usage } from '../flags/values.ts';
+import { createUsageError, parseWholeNumber } from '../flags/values.ts';
 import { peekAtInput } from '../io/standard-input.ts';
 
 const REPEATED = { multiple: true, multipleNonGreedy: true } as const;
@@ -43,9 +43,10 @@ export function transactionIn(bytes: Uint8Array): Transaction {
   const json = tryParseJsonBytes(encodeUtf8(decodeTextFile(bytes)?.trim() ?? ''));
   const parsed = typeof json === 'object' ? parseTxn({ ...json }) : undefined;
   if (parsed?.ok === true) return parsed.command;
-  throw usage(`Invalid transaction: ${parsed?.problem.message ?? 'it is not an object in JSON'}.`, [
-    'For example: {"conditions":[{"key":"a","value":"1"}],"changes":[{"op":"put","key":"a","value":"2"}]}',
-  ]);
+  throw createUsageError(
+    `Invalid transaction: ${parsed?.problem.message ?? 'it is not an object in JSON'}.`,
+    ['For example: {"conditions":[{"key":"a","value":"1"}],"changes":[{"op":"put","key":"a","value":"2"}]}'],
+  );
 }
 
 /** A transaction in JSON, even an invalid one, or a first line that `etcdctl txn` takes as a comparison or a request. */
@@ -54,14 +55,15 @@ const TRANSACTION_START = /^\s*(\{.*"(changes|conditions)"\s*:|[a-z]+\(".*?"\) *
 /** Errors: `usage` if a transaction was redirected to a command that does not read it. */
 export function refuseUnreadTransaction(): void {
   if (!TRANSACTION_START.test(peekAtInput())) return;
-  throw usage('Standard input has a transaction, but is read only with "-". Nothing was changed.', [
-    'raft kv txn -   # reads a transaction in JSON, and adds the flags to it',
-  ]);
+  throw createUsageError(
+    'Standard input has a transaction, but is read only with "-". Nothing was changed.',
+    ['raft kv txn -   # reads a transaction in JSON, and adds the flags to it'],
+  );
 }
 
 /** The key ends at the first `=`. */
 function pairIn(text: string, at = text.indexOf('=')): { readonly key: string; readonly value: string } {
-  if (at < 1) throw usage(`Expected a name, "=" and a value, not "${text}".`);
+  if (at < 1) throw createUsageError(`Expected a name, "=" and a value, not "${text}".`);
   return { key: text.slice(0, at), value: text.slice(at + 1) };
 }
 

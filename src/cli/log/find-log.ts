@@ -12,7 +12,7 @@ import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import { LOCK_FILE } from '../../raft/storage/layout.ts';
-import { STREAM } from '../flags/values.ts';
+import { STDIO_PATH } from '../flags/values.ts';
 import { copyOfInput, requireRedirected } from '../io/standard-streams.ts';
 
 const LOG_DESCRIPTION =
@@ -48,7 +48,7 @@ export async function findLog(
   dir: string | undefined,
   note: (text: string) => void,
 ): Promise<FoundLog> {
-  if (name === STREAM) return { location: await locateInput(), writer: 'none' };
+  if (name === STDIO_PATH) return { location: await locateInput(), writer: 'none' };
   const location = await locate(await pathOf(name, dir), dir);
   return { location, writer: await writerOf(location, note) };
 }
@@ -57,7 +57,7 @@ async function locateInput(): Promise<LogLocation> {
   requireRedirected('A log');
   const location = await locateAnyLog(await copyOfInput());
   const [segment] = location.segments;
-  return { ...location, path: STREAM, segments: [{ ...segment, name: STREAM, shownAs: STREAM }] };
+  return { ...location, path: STDIO_PATH, segments: [{ ...segment, name: STDIO_PATH, shownAs: STDIO_PATH }] };
 }
 
 /** Like `findLog`, but refuses the logs of other systems: `unsupported`. */

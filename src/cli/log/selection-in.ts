@@ -5,7 +5,7 @@ import { createLogProgress } from '../../inspect/source/progress.ts';
 import { createLogSource } from '../../inspect/source/source-of.ts';
 import { formatZonedTime } from '../../lib/sys/time-text.ts';
 import { describeTimeFlags } from '../flags/time-flag.ts';
-import { usage } from '../flags/values.ts';
+import { createUsageError } from '../flags/values.ts';
 import { withProgressBar } from './progress.ts';
 
 /**
@@ -27,7 +27,7 @@ export async function selectionIn(
   );
   if (times === undefined) return selection;
   if (!times.areKnown)
-    throw usage('Nothing in this log says when its entries were written.', [
+    throw createUsageError('Nothing in this log says when its entries were written.', [
       'Select them by index: --from, --to',
     ]);
   const dated = await Selection.create(flags, times);

@@ -3,8 +3,8 @@ import type { MatchCount, SelectionLabel, SelectionRequest } from '../../inspect
 import { pluralize } from '../../lib/text/counted.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
-import { parseTime, timeFlag } from '../flags/time-flag.ts';
-import { usage } from '../flags/values.ts';
+import { createTimeFlag, parseTime } from '../flags/time-flag.ts';
+import { createUsageError } from '../flags/values.ts';
 
 const UINT64_MAX = 2n ** 64n - 1n;
 
@@ -30,8 +30,8 @@ export const indexOrTimeFlag = (description: string) =>
 export const selectionFlags = {
   from: indexFlag('Start at this index.'),
   to: indexFlag('Stop after this index.'),
-  since: timeFlag('Only entries since this time: 2026-12-21T14:05:00Z, 14:05 (today) or 15m (ago).'),
-  until: timeFlag('Only entries until this time.', { isEnd: true }),
+  since: createTimeFlag('Only entries since this time: 2026-12-21T14:05:00Z, 14:05 (today) or 15m (ago).'),
+  until: createTimeFlag('Only entries until this time.', { isEnd: true }),
   term: uint64({ description: 'Only entries of this term.', helpValue: 'TERM', what: 'a term' }),
   kind: Flags.string({
     description: 'Only entries of this kind; several may be given.',
@@ -82,5 +82,5 @@ export function noMatchLine(flags: SelectionRequest, { read, shown }: MatchCount
 function parseUint64(text: string, what: string): bigint {
   const value = /^\d{1,20}$/.test(text) ? BigInt(text) : -1n;
   if (value >= 0n && value <= UINT64_MAX) return value;
-  throw usage(`Expected ${what}, a whole number from 0 to ${UINT64_MAX}, not "${text}".`);
+  throw createUsageError(`Expected ${what}, a whole number from 0 to ${UINT64_MAX}, not "${text}".`);
 }

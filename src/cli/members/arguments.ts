@@ -7,7 +7,7 @@ import { findNode } from '../../lib/find-node.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
 import { type NodeId, nodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
-import { parseMemberUrl, usage } from '../flags/values.ts';
+import { createUsageError, parseMemberUrl } from '../flags/values.ts';
 import { namesFrom } from '../node/arguments.ts';
 
 /** The ids of the nodes that the user gives, each once. Throws `usage` for an unknown one. */
@@ -28,7 +28,7 @@ export function refuseRepeated(view: ClusterView, { voters, learners }: Membersh
   const ids = [...voters, ...learners].map(({ id }) => id);
   const repeated = ids.find((id, at) => ids.indexOf(id) !== at);
   if (repeated === undefined) return;
-  throw usage(`${getNodeNameOrId(view, repeated)} is listed twice. Nothing was changed.`, [
+  throw createUsageError(`${getNodeNameOrId(view, repeated)} is listed twice. Nothing was changed.`, [
     'List each member once. To see the current members: raft config get',
   ]);
 }
@@ -51,14 +51,16 @@ export async function resolveAddress(view: ClusterView, text: string): Promise<P
   const known = findNode(view.known, node);
   if (separator === -1) {
     if (known !== undefined && known.url !== '') return { id: nodeId(known.id), url: known.url };
-    throw usage(`The address of "${node}" is not known.`, [`Add it: ${node}=${scheme}://HOST:PORT`]);
+    throw createUsageError(`The address of "${node}" is not known.`, [
+      `Add it: ${node}=${scheme}://HOST:PORT`,
+    ]);
   }
   const url = parseMemberUrl(text.slice(separator + 1), scheme);
   const id = known?.id ?? parseNodeId(node);
   if (id !== undefined) return { id: nodeId(id), url };
   const [status] = await fetchNodeStatuses([url], { credentials: view.credentials });
   if (status?.name === node) return { id: nodeId(status.id), url };
-  throw usage(`No node is named "${node}".`, [`Give only its address: ${url}`]);
+  throw createUsageError(`No node is named "${node}".`, [`Give only its address: ${url}`]);
 }
 
 /** The id of the node at an address. If it is down, the leader may know which member has this address. */

@@ -15,7 +15,7 @@ import { getField } from '../../net/http/json.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import { BaseCommand } from '../base-command.ts';
 import { findCluster } from '../cluster/find-cluster.ts';
-import { seconds, serverFlags, wholeNumber } from '../flags/flags.ts';
+import { integerFlag, secondsFlag, serverFlags } from '../flags/flags.ts';
 import { LiveArea } from '../io/live-area.ts';
 import { signalExitCode } from '../io/signals.ts';
 import { linesFor } from '../io/terminal.ts';
@@ -23,7 +23,7 @@ import { changePhases, followChange } from './change-progress.ts';
 
 /** The flags of the `raft config` commands that change members. */
 export const changeFlags = {
-  expect: wholeNumber({
+  expect: integerFlag({
     min: 0,
     max: INDEX_MAX,
     description: 'Change the members only if the current configuration has this index.',
@@ -31,7 +31,9 @@ export const changeFlags = {
   }),
   force: Flags.boolean({ description: 'Allow the change even if the new voters have no live majority.' }),
   'dry-run': Flags.boolean({ description: 'Check whether the leader would accept the change.' }),
-  timeout: seconds({ description: `Wait at most this many seconds. Default: ${CHANGE_TIMEOUT_MS / 1000}.` }),
+  timeout: secondsFlag({
+    description: `Wait at most this many seconds. Default: ${CHANGE_TIMEOUT_MS / 1000}.`,
+  }),
   ...serverFlags,
 };
 

@@ -2,7 +2,7 @@ import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { NodeNames } from '../../operate/local/node-names.ts';
 import { readRecentLines } from '../../operate/local/output.ts';
-import { timeNear } from '../flags/time-flag.ts';
+import { parseTimeNear } from '../flags/time-flag.ts';
 import { type FoundLog, findLog } from '../log/find-log.ts';
 import { withLocalTime } from './output-line.ts';
 
@@ -17,9 +17,9 @@ export function lookUpIn({ dir }: Cluster) {
       const lines = await Promise.all(nodes.map(({ output }) => readRecentLines(output)));
       return Promise.all(lines.flat().map(async (line) => withLocalTime(await names.replaceIds(line))));
     },
-    async log(name: string): Promise<FoundLog & { readonly timeNear: typeof timeNear }> {
+    async log(name: string): Promise<FoundLog & { readonly timeNear: typeof parseTimeNear }> {
       const [node] = await find(name);
-      return { ...(await findLog(node?.dataDir ?? name, dir, () => {})), timeNear };
+      return { ...(await findLog(node?.dataDir ?? name, dir, () => {})), timeNear: parseTimeNear };
     },
   };
 }

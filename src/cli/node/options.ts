@@ -10,7 +10,7 @@ import type { NodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { DEFAULT_TIMING } from '../../raft/timing.ts';
-import { type HostPort, hostPortOf, refusePlain, usage } from '../flags/values.ts';
+import { createUsageError, type HostPort, rejectPlaintextUrls, toHostPort } from '../flags/values.ts';
 
 /** `advertise` is undefined if it was not given. */
 type Settings = StartupSettings & Pick<NodeOptions, 'peers'>;
@@ -21,7 +21,7 @@ export type NodeFlags = { readonly [Key in keyof Settings]?: Settings[Key] | und
 /** Completes the flags of a node by those of its last start. Errors: `usage`, `configuration`. */
 export function nodeSettings(flags: NodeFlags, last: StartupSettings | undefined, dataDir: string): Settings {
   const id = flags.id ?? last?.id;
-  if (id === undefined) throw usage('A new node needs an id.', ['Add --id 1, or another number.']);
+  if (id === undefined) throw createUsageError('A new node needs an id.', ['Add --id 1, or another number.']);
   const machine = flags.machine ?? last?.machine ?? MACHINE_NAMES[0];
   if (last !== undefined && machine !== last.machine) {
     throw new RaftError(
@@ -31,7 +31,7 @@ export function nodeSettings(flags: NodeFlags, last: StartupSettings | undefined
     );
   }
   if (flags.join !== undefined && flags.peers !== undefined)
-    throw usage('Give --peers to start a new cluster, or --join to join a running one, not both.');
+    throw createUsageError('Give --peers to start a new cluster, or --join to join a running one, not both.');
   // An old address is no longer valid if the node listens elsewhere.
   const isMoved = flags.listen !== undefined && !isDeepStrictEqual(flags.listen, last?.listen);
   const advertise = flags.advertise ?? (isMoved ? undefined : last?.advertise);
@@ -42,7 +42,7 @@ export function nodeSettings(flags: NodeFlags, last: StartupSettings | undefined
   if (tls === undefined && !insecure) requireLoopback(listen);
   // Later, the directory knows the members. Their cluster may have moved to TLS since, but not the flags of a service.
   const isNew = !existsSync(joinPath(dataDir, NODE_FILE));
-  if (isNew && flags.tls?.acceptsPlain === false) refusePlain(urlsIn(flags));
+  if (isNew && flags.tls?.acceptsPlain === false) rejectPlaintextUrls(urlsIn(flags));
   const settings = {
     id,
     name: flags.name ?? last?.name ?? `node-${id}`,
@@ -76,7 +76,7 @@ function timing(
   const lastHeartbeatMs = flags.electionTimeoutMs === undefined ? last?.heartbeatMs : undefined;
   const heartbeatMs = flags.heartbeatMs ?? lastHeartbeatMs ?? Math.max(1, Math.floor(electionTimeoutMs / 10));
   if (heartbeatMs < electionTimeoutMs) return { electionTimeoutMs, heartbeatMs };
-  throw usage(
+  throw createUsageError(
     `The heartbeat interval (${heartbeatMs} ms) must be shorter than the election timeout (${electionTimeoutMs} ms).`,
     [`Use a tenth of it: --heartbeat-ms ${Math.max(1, Math.floor(electionTimeoutMs / 10))}`],
   );
@@ -91,16 +91,16 @@ function urlAmong(
   if (peers === undefined) return undefined;
   const own = peers.find((peer) => peer.id === id);
   if (own === undefined)
-    throw usage(`--peers does not include this node (${id}).`, [`Add it: ${id}=http://HOST:PORT`]);
+    throw createUsageError(`--peers does not include this node (${id}).`, [`Add it: ${id}=http://HOST:PORT`]);
   if (advertise !== undefined && advertise !== own.url)
-    throw usage(`--advertise is ${advertise}, but --peers has this node at ${own.url}.`);
+    throw createUsageError(`--advertise is ${advertise}, but --peers has this node at ${own.url}.`);
   return own.url;
 }
 
 /** Without TLS, everybody who can connect to a node may read and change everything. */
 function requireLoopback({ host, port }: HostPort): void {
   if (isLoopback(host)) return;
-  throw usage(`Other machines can connect to ${host}:${port}, so the node needs a certificate.`, [
+  throw createUsageError(`Other machines can connect to ${host}:${port}, so the node needs a certificate.`, [
     'Add --tls FILE. To create certificates: raft tls init',
     'Or add --insecure, if you trust everyone on this network.',
   ]);
@@ -113,10 +113,11 @@ export function isLoopback(host: string): boolean {
 
 /** Without --listen, a node accepts connections from this machine only. */
 function listenAt(url: string | undefined): HostPort {
-  if (url === undefined) throw usage('A new node needs an address.', ['Add --listen 127.0.0.1:7600']);
-  const own = hostPortOf(url);
+  if (url === undefined)
+    throw createUsageError('A new node needs an address.', ['Add --listen 127.0.0.1:7600']);
+  const own = toHostPort(url);
   if (isLoopback(own.host)) return own;
-  throw usage(`To accept connections at ${url}, the node needs --listen.`, [
+  throw createUsageError(`To accept connections at ${url}, the node needs --listen.`, [
     `Add --listen 0.0.0.0:${own.port}`,
   ]);
 }
@@ -125,7 +126,7 @@ function urlOf({ host, port }: HostPort, isSecure: boolean): string {
   const scheme = isSecure ? 'https' : 'http';
   const url = new URL(`${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`).origin;
   if (port !== 0 && !isWildcardUrl(url)) return url;
-  throw usage(`Other nodes cannot reach this node at ${host}:${port}.`, [
+  throw createUsageError(`Other nodes cannot reach this node at ${host}:${port}.`, [
     `Add the address that they should use: --advertise ${scheme}://HOST:PORT`,
   ]);
 }

@@ -1,5 +1,5 @@
 import type { NodeOptions } from '../../node/start-node.ts';
-import { usage } from '../flags/values.ts';
+import { createUsageError } from '../flags/values.ts';
 import { certificateCommands, certificateOfNode, isEncrypted } from './start.ts';
 
 interface PlainStart {
@@ -23,7 +23,7 @@ export function checkPlainAddress({ settings, url, hasRun, command }: PlainStart
   const sentence = `The address of this node is ${url}, but it has no certificate`;
   if (hasRun)
     return `${sentence}, and serves without TLS. Restart it with --tls FILE, or with --insecure if a proxy in front of it terminates TLS.`;
-  throw usage(`${sentence}.`, [
+  throw createUsageError(`${sentence}.`, [
     ...certificateCommands([{ id, url }]),
     `${command} --tls ${certificateOfNode(id)}`,
     'Or add --insecure, if a proxy in front of the node terminates TLS.',

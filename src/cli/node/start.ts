@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
-import { hostPortOf } from '../flags/values.ts';
+import { toHostPort } from '../flags/values.ts';
 import { authorityDirectory } from './certificates.ts';
 import { isLoopback } from './options.ts';
 
@@ -18,7 +18,7 @@ export function isEncrypted(url: string): boolean {
 
 /** The command that starts a node for the first time. Like the data directory, its certificate has a full path. */
 export function startCommand({ id, url, dataDir }: NewNode & { readonly dataDir: string }): string {
-  const { host, port } = hostPortOf(url);
+  const { host, port } = toHostPort(url);
   const listen = `${host.includes(':') ? `[${host}]` : host}:${port}`;
   const start = `raft node run --id ${id} --data-dir ${quoteShellArg(dataDir)} --listen ${quoteShellArg(listen)}`;
   if (isEncrypted(url)) return `${start} --tls ${quoteShellArg(resolve(certificateOfNode(id)))}`;
@@ -48,7 +48,7 @@ export function certificateCommands(nodes: readonly NewNode[]): readonly string[
   const hasAuthority = existsSync(join(authorityDirectory(undefined), 'ca.key'));
   return [
     ...(hasAuthority ? [] : ['raft tls init']),
-    ...missing.map(({ id, url }) => `raft tls issue --node ${id} --host ${hostPortOf(url).host}`),
+    ...missing.map(({ id, url }) => `raft tls issue --node ${id} --host ${toHostPort(url).host}`),
   ];
 }
 

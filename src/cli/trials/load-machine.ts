@@ -6,7 +6,7 @@ import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { INDEX_ZERO } from '../../raft/model/brands.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
 import type { UserMachineModule } from '../../testing/sim/user-machine.ts';
-import { usage } from '../flags/values.ts';
+import { createUsageError } from '../flags/values.ts';
 
 const EXPORTS = 'docs/TESTING.md describes the two exports, createMachine() and command(random).';
 
@@ -21,7 +21,7 @@ export interface MachineModule {
 
 /** Imports the module, and tries its exports, so that a slip in them is not reported as a violation. */
 export async function openMachine(file: string): Promise<MachineModule> {
-  if (!existsSync(file)) throw usage(`${file} does not exist.`);
+  if (!existsSync(file)) throw createUsageError(`${file} does not exist.`);
   // Standard output has the reports.
   globalThis.console = new Console(process.stderr);
   let loads = 0;
@@ -37,7 +37,7 @@ export async function openMachine(file: string): Promise<MachineModule> {
     };
   } catch (error) {
     const { message } = error instanceof Error ? error : toRaftError(error);
-    throw usage(`Cannot simulate ${file}: ${message}`, [hintFor(file, error)]);
+    throw createUsageError(`Cannot simulate ${file}: ${message}`, [hintFor(file, error)]);
   }
 }
 

@@ -1,8 +1,8 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
-import { dirFlags, wholeNumber } from '../../cli/flags/flags.ts';
-import { usage } from '../../cli/flags/values.ts';
+import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
+import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { CHANGE_TIMEOUT_MS, MEMBERS_MAX } from '../../lib/limits.ts';
@@ -32,7 +32,7 @@ another terminal, it shows their output and stops them with the others.`;
   };
 
   static override flags = {
-    nodes: wholeNumber({
+    nodes: integerFlag({
       char: 'n',
       min: 1,
       max: MEMBERS_MAX,
@@ -45,7 +45,8 @@ another terminal, it shows their output and stops them with the others.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ClusterAdd);
-    if (args.name !== undefined && flags.nodes !== undefined) throw usage('Give a NAME or -n, not both.');
+    if (args.name !== undefined && flags.nodes !== undefined)
+      throw createUsageError('Give a NAME or -n, not both.');
     const cluster = await markEstablished(await requireCluster(flags.dir));
     const joins = flags.learner ? 'learner' : 'voter';
     const added: ClusterNode[] = [];

@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { dirFlags, wholeNumber } from '../../cli/flags/flags.ts';
+import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
 import { outputLine } from '../../cli/node/output-line.ts';
@@ -34,7 +34,7 @@ export class ClusterLogs extends BaseCommand {
   static override flags = {
     ...dirFlags,
     follow: Flags.boolean({ char: 'f', description: 'Keep printing new lines until Ctrl-C.' }),
-    lines: wholeNumber({
+    lines: integerFlag({
       char: 'n',
       min: 0,
       max: LINES_MAX,

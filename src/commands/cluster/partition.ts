@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.ts';
 import { renderNetworkFaults } from '../../cli/cluster/network-lines.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { usage } from '../../cli/flags/values.ts';
+import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { namesFrom, someNodes } from '../../cli/node/arguments.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
@@ -28,7 +28,9 @@ until raft cluster heal, or until the cluster is started again with raft cluster
     const cluster = await requireCluster(flags.dir);
     const group = selectNodes(cluster, namesFrom(argv));
     if (group.length === cluster.nodes.length)
-      throw usage('These are all nodes of the cluster. Name only those on one side of the partition.');
+      throw createUsageError(
+        'These are all nodes of the cluster. Name only those on one side of the partition.',
+      );
     const cuts = selectBlockedLinks(cluster.nodes, (from, to) => group.includes(from) !== group.includes(to));
     const faults = { cuts, delayMs: 0 };
     await setLinkFaults(cluster, faults);

@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { usage } from '../../cli/flags/values.ts';
+import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { namesFrom, someNodes } from '../../cli/node/arguments.ts';
@@ -70,7 +70,7 @@ you add --purge, but the cluster cannot use it again.`;
       const ids = nodes.map(({ id }) => id).filter((id) => leader.members.some((member) => member.id === id));
       const members = ids.map(nodeId).reduce(planRemoval, getStableMembership(leader));
       if (members.voters.length > 0) return members;
-      throw usage('This would remove every voter.', ['To stop all nodes: raft cluster down']);
+      throw createUsageError('This would remove every voter.', ['To stop all nodes: raft cluster down']);
     };
     const wanted = {
       found: toFoundCluster(cluster),

@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
-import { dirFlags, seconds } from '../../cli/flags/flags.ts';
+import { dirFlags, secondsFlag } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { signalExitCode } from '../../cli/io/signals.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
@@ -28,7 +28,7 @@ last. The nodes start with this program, so this also upgrades them.`;
   static override strict = false;
   static override args = anyNodes;
   static override flags = {
-    timeout: seconds({
+    timeout: secondsFlag({
       description: `How long to wait until a node may stop, and until it has caught up. Default: ${WAIT_MS / 1_000}.`,
     }),
     ...dirFlags,

@@ -6,8 +6,8 @@ import {
 } from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
-import { dirFlags, wholeNumber } from '../../cli/flags/flags.ts';
-import { STREAM } from '../../cli/flags/values.ts';
+import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
+import { STDIO_PATH } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { signalExitCode } from '../../cli/io/signals.ts';
 import { ignoredFlags } from '../../cli/node/ignored-flags.ts';
@@ -50,7 +50,7 @@ nodes keep running.`;
   ];
 
   static override flags = {
-    nodes: wholeNumber({
+    nodes: integerFlag({
       char: 'n',
       min: 1,
       max: MEMBERS_MAX,
@@ -58,7 +58,7 @@ nodes keep running.`;
       helpValue: 'N',
     }),
     ...dirFlags,
-    'base-port': wholeNumber({
+    'base-port': integerFlag({
       min: 0,
       max: 65_535,
       description: `Port of the first node; the others follow. 0 chooses free ports. Default: ${CLUSTER_DEFAULTS.basePort}.`,
@@ -108,7 +108,7 @@ nodes keep running.`;
     if (ignored !== undefined) this.note(ignored);
     if (snapshot !== undefined) {
       await restoreAll(prepared, snapshot);
-      this.#source = `the state of ${flags.restore === STREAM ? 'the snapshot' : flags.restore} after ${formatSnapshotPosition(snapshot)}`;
+      this.#source = `the state of ${flags.restore === STDIO_PATH ? 'the snapshot' : flags.restore} after ${formatSnapshotPosition(snapshot)}`;
     }
     const cluster = await markEstablished(prepared);
     await clearLinkFaults(cluster);

@@ -1,6 +1,6 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { usage } from '../../cli/flags/values.ts';
+import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { membersFrom, resolveAddress } from '../../cli/members/arguments.ts';
 import { changeFlags, MembershipCommand } from '../../cli/members/membership-command.ts';
@@ -43,7 +43,7 @@ changes the address. On a local cluster, raft cluster add also creates and start
       for (const text of membersFrom(view, argv)) {
         const member = await resolveAddress(view, text);
         if (flags.learner && membership.voters.some(({ id }) => id === member.id)) {
-          throw usage(`${getNodeNameOrId(view, member.id)} is a voter already.`, [
+          throw createUsageError(`${getNodeNameOrId(view, member.id)} is a voter already.`, [
             'To make it a learner, name all members: raft config set NODE NODE --learner NODE',
           ]);
         }

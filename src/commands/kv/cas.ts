@@ -5,7 +5,7 @@ import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { SEE_HELP } from '../../cli/failure.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { onceFlag } from '../../cli/flags/old-flags.ts';
-import { usage } from '../../cli/flags/values.ts';
+import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { lineFor } from '../../cli/io/terminal.ts';
 import { keyArgument, sendKv, textField, valueFrom } from '../../cli/kv/kv.ts';
@@ -49,7 +49,7 @@ and the key must not exist.`;
     const { key } = args;
     const isAbsent = flags.absent === true;
     if (isAbsent !== (args.value === undefined))
-      throw usage('Give KEY EXPECTED VALUE, or --absent KEY VALUE.', [SEE_HELP]);
+      throw createUsageError('Give KEY EXPECTED VALUE, or --absent KEY VALUE.', [SEE_HELP]);
     const expect = isAbsent ? null : args.expected;
     const value = await valueFrom(args.value ?? args.expected);
     const { answer, index } = await this.sendWithInterruptNotice(() =>

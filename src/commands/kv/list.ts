@@ -2,7 +2,7 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
-import { serverFlags, timeoutFlags, wholeNumber } from '../../cli/flags/flags.ts';
+import { integerFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { lineFor } from '../../cli/io/terminal.ts';
 import { type ListedItem, listItems } from '../../client/kv-list.ts';
@@ -25,7 +25,7 @@ while it is read.`;
   };
 
   static override flags = {
-    limit: wholeNumber({
+    limit: integerFlag({
       min: 1,
       max: Number.MAX_SAFE_INTEGER,
       description: 'List at most this many keys.',

@@ -2,7 +2,7 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
-import { leaseTime, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { leaseTtlFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { onceFlag } from '../../cli/flags/old-flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { lineFor } from '../../cli/io/terminal.ts';
@@ -33,7 +33,9 @@ export class KvPut extends BaseCommand {
   };
 
   static override flags = {
-    ttl: leaseTime({ description: 'Delete the key after this time. It starts again with each new leader.' }),
+    ttl: leaseTtlFlag({
+      description: 'Delete the key after this time. It starts again with each new leader.',
+    }),
     'keep-alive': Flags.boolean({
       description: `Keep running, and keep the key as long. If this process dies, the key is deleted after --ttl, by default ${LEASE_TTL_MS / 1_000}s.`,
     }),

@@ -3,8 +3,8 @@ import * as Args from '@oclif/core/args';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { SEE_HELP } from '../../cli/failure.ts';
-import { leaseTime, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
-import { usage } from '../../cli/flags/values.ts';
+import { leaseTtlFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { fileContent, isInputPiped } from '../../cli/io/standard-input.ts';
 import { transact } from '../../cli/kv/kv.ts';
@@ -34,7 +34,7 @@ is read only if FILE is -.`;
 
   static override flags = {
     ...transactionFlags,
-    ttl: leaseTime({ description: 'Delete the keys that it sets after this time.' }),
+    ttl: leaseTtlFlag({ description: 'Delete the keys that it sets after this time.' }),
     ...serverFlags,
     ...timeoutFlags,
   };
@@ -45,7 +45,7 @@ is read only if FILE is -.`;
       flags,
     } = await this.parse(KvTxn);
     if (file?.includes('=') && !existsSync(file))
-      throw usage(`"${file}" needs a flag of its own, such as --put.`);
+      throw createUsageError(`"${file}" needs a flag of its own, such as --put.`);
     if (file === undefined) refuseUnreadTransaction();
     const given = file === undefined ? undefined : transactionIn(await fileContent(file));
     const conditions = [
@@ -58,7 +58,7 @@ is read only if FILE is -.`;
     ].flatMap((each) => each ?? []);
     const changes = [given?.changes, flags.put, flags.delete].flatMap((each) => each ?? []);
     if (conditions.length + changes.length === 0)
-      throw usage('Give --put, --delete or a condition.', [SEE_HELP]);
+      throw createUsageError('Give --put, --delete or a condition.', [SEE_HELP]);
     if (file === undefined && isInputPiped())
       this.note('Standard input is not read. To read a transaction from it, add "-".');
     const transaction = { conditions, changes, ttlMs: flags.ttl ?? given?.ttlMs, lease: given?.lease };

@@ -2,8 +2,8 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
-import { serverFlags, timeoutFlags, wholeNumber } from '../../cli/flags/flags.ts';
-import { usage } from '../../cli/flags/values.ts';
+import { integerFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { lineFor } from '../../cli/io/terminal.ts';
 import type { WatchEvent } from '../../client/protocol/schema.ts';
@@ -32,13 +32,13 @@ code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the 
 
   static override flags = {
     prefix: Flags.string({ description: 'Watch all keys with this prefix.', helpValue: 'PREFIX' }),
-    from: wholeNumber({
+    from: integerFlag({
       min: 1,
       max: INDEX_MAX,
       description: 'Start with changes at this log index. Default: the next change.',
       helpValue: 'INDEX',
     }),
-    count: wholeNumber({
+    count: integerFlag({
       min: 1,
       max: Number.MAX_SAFE_INTEGER,
       description: 'Exit after this many changes, but not in the middle of a transaction.',
@@ -52,7 +52,8 @@ code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the 
     const { args, flags } = await this.parse(KvWatch);
     const { key } = args;
     const { prefix = '', from, count } = flags;
-    if (key !== undefined && flags.prefix !== undefined) throw usage('Give a KEY or --prefix, not both.');
+    if (key !== undefined && flags.prefix !== undefined)
+      throw createUsageError('Give a KEY or --prefix, not both.');
     const target = key === undefined ? { prefix } : { key };
     await withClient(flags, async (client) => {
       const onNotice = (notice: WatchNotice): void => this.#note(notice, target);

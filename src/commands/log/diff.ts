@@ -4,7 +4,7 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { votersFlag } from '../../cli/flags/old-flags.ts';
-import { usage } from '../../cli/flags/values.ts';
+import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { diffEntryLines, diffSummaryLines } from '../../cli/log/diff-lines.ts';
 import { clusterAround, findLog } from '../../cli/log/find-log.ts';
@@ -63,8 +63,12 @@ common. The command is read-only and works while nodes are writing.`;
     const { argv, flags } = await this.parse(LogDiff);
     const names = argv.map(String);
     if (names.length < 2 || names.length > MEMBERS_MAX)
-      throw usage(`Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`, await example(flags.dir));
-    if (new Set(names).size < names.length) throw usage('One log is named twice.', ['Name each log once.']);
+      throw createUsageError(
+        `Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`,
+        await example(flags.dir),
+      );
+    if (new Set(names).size < names.length)
+      throw createUsageError('One log is named twice.', ['Name each log once.']);
     const { logs, withoutLog } = await this.#find(names, flags.dir);
     const locations = logs.map(({ location }) => location);
     await throwIfDifferentPrograms(locations);

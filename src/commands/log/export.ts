@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { STREAM, usage } from '../../cli/flags/values.ts';
+import { createUsageError, STDIO_PATH } from '../../cli/flags/values.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { refuseTerminal } from '../../cli/io/standard-streams.ts';
@@ -64,13 +64,13 @@ directory that records it. The command is read-only and works while a node is wr
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogExport);
     const { format, committed } = flags;
-    const output = flags.output === STREAM ? undefined : flags.output;
+    const output = flags.output === STDIO_PATH ? undefined : flags.output;
     if (format === 'original' && selectionWords(flags) !== undefined)
-      throw usage(
+      throw createUsageError(
         '--format original writes all committed entries, so it cannot be combined with a selection.',
       );
     if (format !== 'original' && committed !== undefined)
-      throw usage('--committed needs --format original. For other formats, use --to INDEX.');
+      throw createUsageError('--committed needs --format original. For other formats, use --to INDEX.');
     if (output === undefined && (format === 'original' || format === 'parquet'))
       refuseTerminal(
         `--format ${format}`,
@@ -139,7 +139,7 @@ async function piecesOf(
 async function committedOf(location: LogLocation, given: bigint | undefined): Promise<bigint> {
   const known = given ?? (await readCommitHint(location));
   if (known > 0n) return known;
-  throw usage(`${location.path} does not record which entries are committed.`, [
+  throw createUsageError(`${location.path} does not record which entries are committed.`, [
     'Use the data directory of a node, or give the last committed index: --committed INDEX',
     'raft status   # shows it for a running cluster',
   ]);

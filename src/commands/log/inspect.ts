@@ -1,8 +1,8 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { timeNear } from '../../cli/flags/time-flag.ts';
-import { STREAM, usage } from '../../cli/flags/values.ts';
+import { parseTimeNear } from '../../cli/flags/time-flag.ts';
+import { createUsageError, STDIO_PATH } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { signalExitCode } from '../../cli/io/signals.ts';
 import { hasFullScreen } from '../../cli/io/terminal.ts';
@@ -50,8 +50,8 @@ and works while a node is writing: an unfinished write does not count as damage.
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogInspect);
-    if (flags.follow && args.log === STREAM)
-      throw usage('--follow does not work with standard input.', [
+    if (flags.follow && args.log === STDIO_PATH)
+      throw createUsageError('--follow does not work with standard input.', [
         'raft log inspect -   # shows the whole log',
       ]);
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
@@ -63,7 +63,7 @@ and works while a node is writing: an unfinished write does not count as damage.
       const areSecretsMasked = !flags.secrets;
       const isFollowing = flags.follow;
       const given = { location, writer, ...chosen, name: args.log };
-      await this.#onScreen({ ...given, isFollowing, areSecretsMasked, timeNear });
+      await this.#onScreen({ ...given, isFollowing, areSecretsMasked, timeNear: parseTimeNear });
       return;
     }
     this.print(inspectHeading());

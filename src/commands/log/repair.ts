@@ -5,7 +5,7 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { planFlag } from '../../cli/flags/old-flags.ts';
-import { STREAM, usage } from '../../cli/flags/values.ts';
+import { createUsageError, STDIO_PATH } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { type FoundLog, findOwnLog } from '../../cli/log/find-log.ts';
 import { inspectLine } from '../../cli/log/log-lines.ts';
@@ -177,8 +177,8 @@ async function donorOf({ location, writer }: FoundLog, onProgress: OnProgress): 
 }
 
 function refuseStream(log: string): void {
-  if (log !== STREAM) return;
-  throw usage('A log from standard input cannot be repaired.', [
+  if (log !== STDIO_PATH) return;
+  throw createUsageError('A log from standard input cannot be repaired.', [
     'Save it to a file first: raft log repair FILE',
   ]);
 }
@@ -196,7 +196,7 @@ async function refuseSame({ location }: FoundLog, other: FoundLog): Promise<void
     [location, other.location].map(({ segments }) => realpath(segments[0].path)),
   );
   if (path !== otherPath) return;
-  throw usage('--from must be the log of another node.');
+  throw createUsageError('--from must be the log of another node.');
 }
 
 function refuseRunning({ location, writer }: FoundLog): void {

@@ -3,7 +3,7 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
-import { usage } from '../../cli/flags/values.ts';
+import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
@@ -90,14 +90,14 @@ command is read-only and works while a node is writing.`;
     );
     this.noteIfDefined(state.note);
     if (typeof at === 'bigint' && state.index < at)
-      throw usage(`--at ${at} is after the last index, ${state.index}.`);
+      throw createUsageError(`--at ${at} is after the last index, ${state.index}.`);
     return { ...state, committed };
   }
 
   async #writeValue(key: string, item: KeyStateItem | undefined, secrets: SecretMasker): Promise<void> {
     if (item === undefined) throw new RaftError('answered-no', `There is no key "${key}" in this state.`);
     if (item.isSecret === true && secrets.areMasked)
-      throw usage(`The value of "${key}" is a secret. To print it, add --secrets.`);
+      throw createUsageError(`The value of "${key}" is a secret. To print it, add --secrets.`);
     await this.write(item.value);
   }
 }

@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { dirFlags, wholeNumber } from '../../cli/flags/flags.ts';
-import { STREAM } from '../../cli/flags/values.ts';
+import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
+import { STDIO_PATH } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { copyOfInput, requireRedirected } from '../../cli/io/standard-streams.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
@@ -43,7 +43,7 @@ writing.`;
       description: 'The characters that end a key prefix. Default: /:.',
       helpValue: 'CHARACTERS',
     }),
-    depth: wholeNumber({
+    depth: integerFlag({
       description: 'End a key prefix at its Nth separator. Default: 1.',
       helpValue: 'N',
       min: 1,
@@ -56,8 +56,8 @@ writing.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogStats);
-    if (args.log === STREAM) requireRedirected('A log');
-    const file = args.log === STREAM ? await copyOfInput() : args.log;
+    if (args.log === STDIO_PATH) requireRedirected('A log');
+    const file = args.log === STDIO_PATH ? await copyOfInput() : args.log;
     const state = await withProgressBar('Measuring', ({ update }) => measureStateFile(file, update));
     if (state !== undefined) {
       const space = { ...state, file: args.log };

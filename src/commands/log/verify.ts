@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { threadsFlag } from '../../cli/flags/old-flags.ts';
-import { STREAM } from '../../cli/flags/values.ts';
+import { STDIO_PATH } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { copyOfInput, requireRedirected } from '../../cli/io/standard-streams.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
@@ -62,9 +62,9 @@ The command is read-only and works while a node is writing: an unfinished write 
 
   /** Undefined if the argument is a log. */
   async #checkState(log: string): Promise<CheckedState | undefined> {
-    if (log === STREAM) requireRedirected('A log');
-    const path = log === STREAM ? await copyOfInput() : log;
-    const quotedPath = log === STREAM ? 'FILE' : quoteShellArg(log);
+    if (log === STDIO_PATH) requireRedirected('A log');
+    const path = log === STDIO_PATH ? await copyOfInput() : log;
+    const quotedPath = log === STDIO_PATH ? 'FILE' : quoteShellArg(log);
     const state = await withProgressBar('Checking', (bar) => checkStateFile(path, quotedPath, bar.update));
     return state && { ...state, report: { ...state.report, file: log } };
   }

@@ -2,7 +2,7 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
-import { leaseTime, longTime, serverFlags } from '../../cli/flags/flags.ts';
+import { leaseTtlFlag, longDurationFlag, serverFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { lineFor } from '../../cli/io/terminal.ts';
 import { formatDuration } from '../../lib/text/format.ts';
@@ -35,12 +35,12 @@ A reservation ends when the node has started again and caught up, or its time is
   };
 
   static override flags = {
-    reserve: leaseTime({ description: 'Reserve the stop for this long.' }),
+    reserve: leaseTtlFlag({ description: 'Reserve the stop for this long.' }),
     share: Flags.boolean({
       description: 'With --reserve: go ahead even if this node is already reserved.',
       dependsOn: ['reserve'],
     }),
-    wait: longTime({ description: 'Wait this long for a yes.' }),
+    wait: longDurationFlag({ description: 'Wait this long for a yes.' }),
     release: Flags.boolean({
       description: 'End the reservation of the node.',
       exclusive: ['reserve', 'wait'],

@@ -3,8 +3,8 @@ import * as Args from '@oclif/core/args';
 import type { ServerFlags } from '../../cli/cluster/cluster-flags.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { findCluster, loadCredentials } from '../../cli/cluster/find-cluster.ts';
-import { directory, serverFlags } from '../../cli/flags/flags.ts';
-import { usage } from '../../cli/flags/values.ts';
+import { directoryFlag, serverFlags } from '../../cli/flags/flags.ts';
+import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { joinCommand } from '../../cli/node/start.ts';
@@ -44,7 +44,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
   };
 
   static override flags = {
-    'data-dir': directory({ description: "Directory of the node's data." }),
+    'data-dir': directoryFlag({ description: "Directory of the node's data." }),
     ...serverFlags,
   };
 
@@ -52,7 +52,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     const { args, flags } = await this.parse(NodeRejoin);
     const dataDir = flags['data-dir'];
     if ((args.node === undefined) === (dataDir === undefined))
-      throw usage('Give the name of a node of the local cluster, or --data-dir.');
+      throw createUsageError('Give the name of a node of the local cluster, or --data-dir.');
     if (dataDir === undefined) await this.#rejoinLocal(args.node ?? '', flags.dir);
     else await this.#rejoinHere(dataDir, flags);
   }
@@ -92,7 +92,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     }
     const startup = await readStartupSettings(dataDir);
     if (startup === undefined) {
-      throw usage(`${dataDir} has no data of a node that has run.`, [
+      throw createUsageError(`${dataDir} has no data of a node that has run.`, [
         'raft config remove ID   # on another node',
         joinCommand(flags.server?.[0], dataDir),
       ]);

@@ -2,14 +2,14 @@ import { writeSync } from 'node:fs';
 import { resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { directory, schemeIn, tlsFlag, wholeNumber } from '../../cli/flags/flags.ts';
+import { createTlsFlag, directoryFlag, inferDefaultScheme, integerFlag } from '../../cli/flags/flags.ts';
 import {
   type HostPort,
   parseHostPort,
-  parseId,
   parseMemberUrl,
   parseNodeUrls,
   parsePeers,
+  requireNodeId,
 } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { signalExitCode } from '../../cli/io/signals.ts';
@@ -69,7 +69,7 @@ if the configuration is inconsistent.`;
     id: Flags.custom<NodeId>({
       description: 'Id of a new node: a whole number from 1 to 2^64-1.',
       helpValue: 'ID',
-      parse: async (text) => parseId(text),
+      parse: async (text) => requireNodeId(text),
     })(),
     name: Flags.custom<string>({
       description: 'Display name of the node.',
@@ -77,7 +77,7 @@ if the configuration is inconsistent.`;
       // Nobody could type the blanks of a name, and an empty one is a variable without a value.
       parse: async (text) => text.trim() || undefined,
     })(),
-    'data-dir': directory({ description: "Directory of the node's data.", required: true }),
+    'data-dir': directoryFlag({ description: "Directory of the node's data.", required: true }),
     listen: Flags.custom<HostPort>({
       description: 'Address to listen on. Default: the one in --peers, if it is a loopback address.',
       helpValue: 'HOST:PORT',
@@ -86,23 +86,23 @@ if the configuration is inconsistent.`;
     advertise: Flags.custom<string>({
       description: 'Address for the other nodes. Default: the one in --peers or --listen.',
       helpValue: 'URL',
-      parse: async (text, command) => parseMemberUrl(text, schemeIn(command)),
+      parse: async (text, command) => parseMemberUrl(text, inferDefaultScheme(command)),
     })(),
     peers: Flags.custom<readonly PeerAddress[]>({
       description: 'All members of a new cluster, including this node. Default: this node alone.',
       helpValue: 'ID=URL,…',
-      parse: async (text, command) => parsePeers(text, schemeIn(command)),
+      parse: async (text, command) => parsePeers(text, inferDefaultScheme(command)),
     })(),
     moved: Flags.custom<readonly PeerAddress[]>({
       description: 'New addresses of members that have moved. Make sure that nothing runs at the old ones.',
       helpValue: 'ID=URL,…',
-      parse: async (text, command) => parsePeers(text, schemeIn(command)),
+      parse: async (text, command) => parsePeers(text, inferDefaultScheme(command)),
       exclusive: ['peers', 'join'],
     })(),
     join: Flags.custom<readonly string[]>({
       description: 'Join the cluster with these members. The node votes once it has copied the log.',
       helpValue: 'URL[,URL]',
-      parse: async (text, command) => parseNodeUrls(text, schemeIn(command), parseMemberUrl),
+      parse: async (text, command) => parseNodeUrls(text, inferDefaultScheme(command), parseMemberUrl),
     })(),
     learner: Flags.boolean({
       description: 'With --join: copy the log, but do not vote.',
@@ -113,7 +113,7 @@ if the configuration is inconsistent.`;
       description: 'With --join: wait until raft config add or set makes the node a member.',
       dependsOn: ['join'],
     }),
-    tls: tlsFlag(
+    tls: createTlsFlag(
       'Certificate of the node. All connections are encrypted, and clients need a certificate too.',
     ),
     'accept-plain': Flags.boolean({
@@ -134,13 +134,13 @@ if the configuration is inconsistent.`;
       helpValue: 'ID',
       parse: async (text) => checkClusterId(text),
     })(),
-    'election-timeout-ms': wholeNumber({
+    'election-timeout-ms': integerFlag({
       min: 10,
       max: ELECTION_TIMEOUT_MS_MAX,
       description: `Minimum election timeout in milliseconds; the maximum is twice that. Default: ${DEFAULT_TIMING.electionTimeoutMsMin}.`,
       helpValue: 'MS',
     }),
-    'heartbeat-ms': wholeNumber({
+    'heartbeat-ms': integerFlag({
       min: 1,
       max: ELECTION_TIMEOUT_MS_MAX,
       description: 'Milliseconds between heartbeats. Default: a tenth of the election timeout.',

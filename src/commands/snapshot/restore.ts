@@ -12,8 +12,8 @@ import {
 import { BaseCommand } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { SEE_HELP } from '../../cli/failure.ts';
-import { directory, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
-import { parsePeers, usage } from '../../cli/flags/values.ts';
+import { directoryFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { createUsageError, parsePeers } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { certificateCommands, startCommand } from '../../cli/node/start.ts';
 import { createClient } from '../../client/client.ts';
@@ -58,7 +58,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
       exclusive: ['to'],
       parse: async (text) => parsePeers(text),
     })(),
-    output: directory({
+    output: directoryFlag({
       char: 'o',
       description: 'Create the data directories in this directory.',
       exclusive: ['to'],
@@ -85,9 +85,10 @@ empty prefix and the backup of another cluster get a warning with the number of 
     if (peers !== undefined && output !== undefined)
       return await this.#createNodes(await state(), peers, output);
     if (prefix === undefined || to === undefined)
-      throw usage('Give --peers and --output for a new cluster, or --prefix and --to for a running one.', [
-        SEE_HELP,
-      ]);
+      throw createUsageError(
+        'Give --peers and --output for a new cluster, or --prefix and --to for a running one.',
+        [SEE_HELP],
+      );
     const cluster = parseClusterTarget(to, flags.tls);
     this.overrideClusterFlags(cluster);
     const found = await findCluster(cluster);

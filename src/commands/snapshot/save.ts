@@ -3,7 +3,7 @@ import * as Args from '@oclif/core/args';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
-import { STREAM, usage } from '../../cli/flags/values.ts';
+import { createUsageError, STDIO_PATH } from '../../cli/flags/values.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { refuseTerminal } from '../../cli/io/standard-streams.ts';
@@ -38,11 +38,13 @@ writes continue meanwhile. The command checks the file before it reports success
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SnapshotSave);
-    const isStream = args.file === STREAM;
+    const isStream = args.file === STDIO_PATH;
     if (isStream) {
       refuseTerminal('A snapshot', 'raft snapshot save FILE');
       if (this.jsonEnabled())
-        throw usage('--json and - both need standard output.', ['Save to a FILE, or leave out --json.']);
+        throw createUsageError('--json and - both need standard output.', [
+          'Save to a FILE, or leave out --json.',
+        ]);
     }
     const found = await findCluster(flags);
     const pieces = fetchClusterSnapshot(found.servers, found, flags.timeout ?? CLIENT_TIMEOUT_MS);

@@ -1,8 +1,8 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { directory, wholeNumber } from '../../cli/flags/flags.ts';
-import { parseHosts, parseId, usage } from '../../cli/flags/values.ts';
+import { directoryFlag, integerFlag } from '../../cli/flags/flags.ts';
+import { createUsageError, parseHosts, requireNodeId } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import {
   authorityDirectory,
@@ -47,7 +47,7 @@ name with each write. A token is for clients that cannot use a certificate: they
     node: Flags.custom<NodeId>({
       description: 'Id of a node, instead of a NAME.',
       helpValue: 'ID',
-      parse: async (text) => parseId(text),
+      parse: async (text) => requireNodeId(text),
     })(),
     host: Flags.custom<readonly string[]>({
       description: 'With --node: its host names and addresses, for clients that check them, such as curl.',
@@ -55,13 +55,13 @@ name with each write. A token is for clients that cannot use a certificate: they
       dependsOn: ['node'],
       parse: async (text) => parseHosts(text),
     })(),
-    days: wholeNumber({
+    days: integerFlag({
       description: `Valid for this many days. Default: ${DEFAULT_DAYS}.`,
       helpValue: 'N',
       ...DAYS_LIMITS,
     }),
     token: Flags.boolean({ description: 'Print a token instead.', exclusive: ['node'] }),
-    ca: directory({
+    ca: directoryFlag({
       description: 'Directory of the certificate authority. Default: ./tls, or that of the local cluster.',
     }),
   };
@@ -97,13 +97,13 @@ function callerOf(
   node: NodeId | undefined,
   role: (typeof CLIENT_ROLES)[number] | undefined,
 ): Caller {
-  if ((name === undefined) === (node === undefined)) throw usage('Give a NAME or --node ID.');
+  if ((name === undefined) === (node === undefined)) throw createUsageError('Give a NAME or --node ID.');
   if (node !== undefined) return { name: node, role: 'peer' };
   if (name === undefined || !NAME.test(name) || /^(node-.*|ca)$/.test(name))
-    throw usage(
+    throw createUsageError(
       `"${name}" is not a valid name. Use up to 64 letters, digits, and . _ @ -, but not ca or node-….`,
     );
   if (role === undefined)
-    throw usage(`A certificate for ${name} needs a role.`, ['Add --role read, write or admin']);
+    throw createUsageError(`A certificate for ${name} needs a role.`, ['Add --role read, write or admin']);
   return { name, role };
 }

@@ -1,6 +1,6 @@
 import * as Args from '@oclif/core/args';
 import { BaseCommand } from '../../cli/base-command.ts';
-import { STREAM } from '../../cli/flags/values.ts';
+import { STDIO_PATH } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { readStandardInput } from '../../cli/io/standard-input.ts';
 import { certificateRows, certificateTable } from '../../cli/node/certificates.ts';
@@ -24,7 +24,7 @@ export class TlsShow extends BaseCommand {
   async run(): Promise<void> {
     const { args } = await this.parse(TlsShow);
     const { file } = args;
-    const pem = file === STREAM ? toPemFile(file, await readStandardInput()) : readPem(file);
+    const pem = file === STDIO_PATH ? toPemFile(file, await readStandardInput()) : readPem(file);
     const rows = certificateRows(pem);
     this.printResult({ certificates: rows }, () => certificateTable(rows));
   }
