@@ -16,7 +16,7 @@ import {
 } from './cluster/cluster-flags.ts';
 import { type Failure, getRequestedExitCode, renderFailure, toFailure, toFailureJson } from './failure.ts';
 import { rejectInvalidUtf8 } from './flags/values.ts';
-import { type EndingSignal, onEndingSignal, signalExitCode } from './io/signals.ts';
+import { getSignalExitCode, onTerminationSignal, type TerminationSignal } from './io/signals.ts';
 import { withUsage } from './unknown-command.ts';
 
 /** Flags or arguments by name, as oclif parses them. */
@@ -41,7 +41,7 @@ export abstract class BaseCommand extends Command {
   /** An empty default, because oclif leaves `flags` undefined in a command that declares none. */
   static override flags: FlagInput = {};
 
-  #onSignal: (signal: EndingSignal) => void = (signal) => process.exit(signalExitCode(signal));
+  #onSignal: (signal: TerminationSignal) => void = (signal) => process.exit(getSignalExitCode(signal));
   #releaseSignals: () => void = () => {};
   /** The flags that select the cluster, as the user gave them. */
   #clusterFlags: ServerFlags = {};
@@ -61,7 +61,7 @@ export abstract class BaseCommand extends Command {
   protected override async init(): Promise<void> {
     await super.init();
     // Keep one listener for the entire run: a signal could get lost while listeners are swapped.
-    this.#releaseSignals = onEndingSignal((signal) => this.#onSignal(signal));
+    this.#releaseSignals = onTerminationSignal((signal) => this.#onSignal(signal));
     // oclif's listener handles only EPIPE, and throws if the terminal is gone.
     process.stdout.removeAllListeners('error').on('error', (error) => this.#handleOutputError(error));
     process.stderr.on('error', () => {});
@@ -138,7 +138,7 @@ export abstract class BaseCommand extends Command {
   }
 
   /** Replaces the handler for SIGINT, SIGTERM and SIGHUP. */
-  protected setSignalHandler(handler: (signal: EndingSignal) => void): void {
+  protected setSignalHandler(handler: (signal: TerminationSignal) => void): void {
     this.#onSignal = handler;
   }
 
@@ -159,7 +159,7 @@ export abstract class BaseCommand extends Command {
     this.#onSignal = (signal) => {
       const text = describeInterruption();
       if (text !== undefined) this.note(text);
-      process.exit(signalExitCode(signal));
+      process.exit(getSignalExitCode(signal));
     };
     try {
       return await send();

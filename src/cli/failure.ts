@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { getExitCode, type LeaderHint, RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { withProgramName } from '../operate/local/names.ts';
-import { linesFor } from './io/terminal.ts';
+import { escapeLinesIfTty } from './io/terminal.ts';
 
 /** The error of a failed command, as it is reported to the user. */
 export interface Failure {
@@ -53,7 +53,7 @@ export function toFailureJson(failure: Failure): unknown {
 /** Renders the failure for standard error. On a terminal, control characters from keys and values are escaped. */
 export function renderFailure(failure: Failure): string {
   const suggestions = failure.suggestions.map((suggestion) => `  ${withProgramName(suggestion)}\n`);
-  return linesFor(`Error: ${failure.message}\n${suggestions.join('')}`, process.stderr);
+  return escapeLinesIfTty(`Error: ${failure.message}\n${suggestions.join('')}`, process.stderr);
 }
 
 /** Returns the exit code of oclif's `ExitError`, or undefined for other errors. */

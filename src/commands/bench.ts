@@ -4,7 +4,7 @@ import { integerFlag, secondsFlag, serverFlags, sizeFlag } from '../cli/flags/fl
 import { createUsageError } from '../cli/flags/values.ts';
 import { withLiveBar } from '../cli/io/progress-bar.ts';
 import { prose } from '../cli/io/prose.ts';
-import { signalExitCode } from '../cli/io/signals.ts';
+import { getSignalExitCode } from '../cli/io/signals.ts';
 import { BenchmarkProgress, benchmarkText, lossOfLeader } from '../cli/trials/benchmark-report.ts';
 import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { isLoopbackUrl } from '../lib/peer-url.ts';
@@ -103,7 +103,7 @@ latency of a request includes its wait for a free connection. To measure a leade
       this.setSignalHandler((signal) => {
         bar.clear();
         this.note(main.interrupted());
-        process.exit(signalExitCode(signal));
+        process.exit(getSignalExitCode(signal));
       });
       return work();
     });

@@ -7,8 +7,8 @@ import { onceFlag } from '../cli/flags/old-flags.ts';
 import { createUsageError, STDIO_PATH } from '../cli/flags/values.ts';
 import { withLiveBar } from '../cli/io/progress-bar.ts';
 import { prose } from '../cli/io/prose.ts';
-import { fileContent, standardInputLines } from '../cli/io/standard-input.ts';
-import { linesFor } from '../cli/io/terminal.ts';
+import { readFileOrStdin, readStandardInputLines } from '../cli/io/standard-input.ts';
+import { escapeLinesIfTty } from '../cli/io/terminal.ts';
 import { CommandInput } from '../cli/kv/command-input.ts';
 import { SentLines } from '../cli/kv/sent-lines.ts';
 import type { RaftClient } from '../client/client-types.ts';
@@ -61,7 +61,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
       await withClient(flags, (client) => this.#sendLines(client, this.#inputFor(client, flags.timeout)));
       return;
     }
-    const command = flags.file === undefined ? encodeUtf8(text ?? '') : await fileContent(flags.file);
+    const command = flags.file === undefined ? encodeUtf8(text ?? '') : await readFileOrStdin(flags.file);
     if (command.length === 0) throw createUsageError('The command is empty.');
     const result = await withClient(flags, async (client) => {
       const read = await this.#inputFor(client, flags.timeout).read(command);
@@ -81,7 +81,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
     const lines = new SentLines(input);
     await withLiveBar('Applying', lines, async (bar) => {
       const send = async (): Promise<void> => {
-        for await (const result of client.commands(lines.commandsIn(standardInputLines()))) {
+        for await (const result of client.commands(lines.commandsIn(readStandardInputLines()))) {
           bar.hideForOutput();
           await this.#show(result);
           lines.answered(findKvErrorMessage(result.response));
@@ -108,7 +108,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
     }
     // Binary data could garble a terminal. A pipe gets the bytes unchanged.
     const hex = `0x${Buffer.from(response).toString('hex')}`;
-    const shown = process.stdout.isTTY ? linesFor(text ?? hex) : text;
+    const shown = process.stdout.isTTY ? escapeLinesIfTty(text ?? hex) : text;
     await this.write(shown === undefined || shown.endsWith('\n') ? (shown ?? response) : `${shown}\n`);
   }
 }

@@ -12,8 +12,8 @@ import {
 } from '../cli/flags/flags.ts';
 import { createUsageError } from '../cli/flags/values.ts';
 import { prose } from '../cli/io/prose.ts';
-import { signalExitCode } from '../cli/io/signals.ts';
-import { lineFor } from '../cli/io/terminal.ts';
+import { getSignalExitCode } from '../cli/io/signals.ts';
+import { escapeLineIfTty } from '../cli/io/terminal.ts';
 import { type Ending, runLocked } from '../cli/lock/run-locked.ts';
 import type { RaftClient } from '../client/client-types.ts';
 import type { Lock, LockOptions } from '../client/coordination/types.ts';
@@ -118,7 +118,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
   #endWith(ending: Ending): void {
     // A shell gives up its script after Ctrl-C only if its command has died of it.
     if (ending === 'SIGINT') process.removeAllListeners(ending).kill(process.pid, ending);
-    if (ending !== 0) this.exit(typeof ending === 'string' ? signalExitCode(ending) : ending);
+    if (ending !== 0) this.exit(typeof ending === 'string' ? getSignalExitCode(ending) : ending);
   }
 
   /** After a signal, it leaves the queue and returns that. */
@@ -128,7 +128,9 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
     const onWait = (lock: LockState): void => {
       // A script may be waiting for the lock that it holds itself.
       if (process.stderr.isTTY || process.env.RAFT_LOCK_NAME === name)
-        this.note(lineFor(`Waiting for the lock, which is ${formatLockHolders(lock)}.`, process.stderr));
+        this.note(
+          escapeLineIfTty(`Waiting for the lock, which is ${formatLockHolders(lock)}.`, process.stderr),
+        );
     };
     try {
       return await client.lock(name, { ...options, onWait, signal: waiting.signal });

@@ -6,7 +6,7 @@ import { integerFlag, secondsFlag } from '../cli/flags/flags.ts';
 import { createUsageError, parseRange } from '../cli/flags/values.ts';
 import { type LiveBar, withLiveBar } from '../cli/io/progress-bar.ts';
 import { prose } from '../cli/io/prose.ts';
-import { signalExitCode } from '../cli/io/signals.ts';
+import { getSignalExitCode } from '../cli/io/signals.ts';
 import { openMachine } from '../cli/trials/load-machine.ts';
 import { runSeeds, type SeedReport, type SeedsRequest } from '../cli/trials/run-seeds.ts';
 import {
@@ -130,11 +130,11 @@ shows the shortest list of faults that was found, and the command that reproduce
   ): Promise<void> {
     const seeds = new SeedProgress(request);
     const progress = () => (this.jsonEnabled() ? undefined : seeds.progress());
-    await withLiveBar('Simulating', { progress, detail: seeds.detail }, async (bar) => {
+    await withLiveBar('Simulating', { getProgress, describeRate: seeds.detail }, async (bar) => {
       this.setSignalHandler((signal) => {
         bar.clear();
         if (!this.jsonEnabled()) this.note(`Interrupted: ${seeds.rest()}`);
-        process.exit(signalExitCode(signal));
+        process.exit(getSignalExitCode(signal));
       });
       try {
         for await (const report of runSeeds(request)) {

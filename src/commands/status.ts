@@ -6,7 +6,7 @@ import { renderClusterStatus, rewriteSuggestions } from '../cli/cluster/status-r
 import { serverFlags } from '../cli/flags/flags.ts';
 import { createUsageError } from '../cli/flags/values.ts';
 import { prose } from '../cli/io/prose.ts';
-import { linesFor } from '../cli/io/terminal.ts';
+import { escapeLinesIfTty } from '../cli/io/terminal.ts';
 import { getExitCode } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/shell-word.ts';
 import type { FoundCluster } from '../operate/found-cluster.ts';
@@ -53,7 +53,7 @@ If all members are down, give their data directories, or copies of them: it says
       this.makePasteable(text),
     );
     const text = this.makePasteable(await textOf(overview, found));
-    this.printResult(overview, () => linesFor(text));
+    this.printResult(overview, () => escapeLinesIfTty(text));
     this.exit(overview.leader === null ? getExitCode('no-leader') : 0);
   }
 

@@ -11,8 +11,8 @@ import { rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { secondsFlag, serverFlags } from '../cli/flags/flags.ts';
 import { createUsageError } from '../cli/flags/values.ts';
 import { prose } from '../cli/io/prose.ts';
-import { signalExitCode } from '../cli/io/signals.ts';
-import { hasFullScreen } from '../cli/io/terminal.ts';
+import { getSignalExitCode } from '../cli/io/signals.ts';
+import { canUseFullScreen } from '../cli/io/terminal.ts';
 import { lookUpIn } from '../cli/node/look-up.ts';
 import type { TopEnd } from '../cli/tui/top/top-on-screen.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
@@ -75,7 +75,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
     let end = 'quit' as TopEnd;
     try {
       await recorder.recordWhile(async () => {
-        if (hasFullScreen() && !this.jsonEnabled() && !flags.once) {
+        if (canUseFullScreen() && !this.jsonEnabled() && !flags.once) {
           // Ink takes long to load.
           const { topOnScreen } = await import('../cli/tui/top/top-on-screen.ts');
           const { cluster } = found;
@@ -92,7 +92,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
       ending.abort();
     }
     if (isRecorded) this.note(recorder.renderSummary());
-    else if (end === 'interrupted') this.exit(signalExitCode('SIGINT'));
+    else if (end === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
   }
 
   /** Prints one frame, or with --json all overviews. */
@@ -121,9 +121,9 @@ recording has the names and addresses of the nodes, but no keys and values.`;
       this.printResult({ html }, () => `Wrote ${html}. Open it in a browser.`);
       return;
     }
-    if (hasFullScreen() && !this.jsonEnabled()) {
+    if (canUseFullScreen() && !this.jsonEnabled()) {
       const { replayOnScreen } = await import('../cli/tui/top/replay-on-screen.ts');
-      if ((await replayOnScreen(recording)) === 'interrupted') this.exit(signalExitCode('SIGINT'));
+      if ((await replayOnScreen(recording)) === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
       return;
     }
     const { topText } = await import('../cli/tui/top/top-view.ts');

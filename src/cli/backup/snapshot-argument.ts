@@ -13,8 +13,8 @@ import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { integerFlag } from '../flags/flags.ts';
 import { describeTimeFlags } from '../flags/time-flag.ts';
 import { createUsageError, STDIO_PATH } from '../flags/values.ts';
-import { standardInput } from '../io/standard-input.ts';
-import { requireRedirected } from '../io/standard-streams.ts';
+import { streamStandardInput } from '../io/standard-input.ts';
+import { requireRedirectedInput } from '../io/standard-streams.ts';
 import { indexOrTimeFlag } from '../log/selection.ts';
 
 export const snapshotArgument = {
@@ -101,6 +101,6 @@ async function requireSnapshot(path: string): Promise<Snapshot> {
 }
 
 async function readStdinSnapshot(): Promise<Snapshot | undefined> {
-  requireRedirected('A snapshot');
-  return await readSnapshot(createStreamReader(standardInput()));
+  requireRedirectedInput('A snapshot');
+  return await readSnapshot(createStreamReader(streamStandardInput()));
 }

@@ -6,31 +6,34 @@ export interface Terminal {
 
 const COLUMNS_DEFAULT = 80;
 
-/** Lines at the end of a terminal that are replaced as something progresses. */
+/** A block of lines at the bottom of a terminal that is redrawn in place to show progress. */
 export class LiveArea {
   readonly #terminal: Terminal;
-  #shown = 0;
+  #shownLineCount = 0;
 
   constructor(terminal: Terminal) {
     this.#terminal = terminal;
   }
 
-  /** Replaces the lines. Each is cut to the width of the terminal, because a wrapped line could not be replaced. */
+  /**
+   * Replaces the displayed lines. Each is truncated to the terminal width, because a wrapped line could not be
+   * erased.
+   */
   show(lines: readonly string[]): void {
     // Some terminals report a width of 0.
     const width = (this.#terminal.columns || COLUMNS_DEFAULT) - 1;
     const text = lines.map((line) => `${[...line].slice(0, width).join('')}\n`).join('');
-    this.#terminal.write(`${this.#back()}${text}`);
-    this.#shown = lines.length;
+    this.#terminal.write(`${this.#buildEraseSequence()}${text}`);
+    this.#shownLineCount = lines.length;
   }
 
   clear(): void {
-    if (this.#shown > 0) this.#terminal.write(this.#back());
-    this.#shown = 0;
+    if (this.#shownLineCount > 0) this.#terminal.write(this.#buildEraseSequence());
+    this.#shownLineCount = 0;
   }
 
-  /** Moves up to the first line (CSI A), and erases to the end of the screen (CSI J). */
-  #back(): string {
-    return this.#shown === 0 ? '' : `\u001b[${this.#shown}A\r\u001b[J`;
+  /** Returns the escape codes that move up to the first line (CSI A) and erase to the end of the screen (CSI J). */
+  #buildEraseSequence(): string {
+    return this.#shownLineCount === 0 ? '' : `\u001b[${this.#shownLineCount}A\r\u001b[J`;
   }
 }

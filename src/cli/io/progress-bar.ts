@@ -1,8 +1,7 @@
-/** The bar appears after this time, in milliseconds, so that short work shows none. */
-const APPEAR_MS = 400;
+/** The bar appears only after this delay, so that short tasks show none. */
+const APPEAR_DELAY_MS = 400;
 
-/** Time between two updates of the bar, in milliseconds. */
-const REDRAW_MS = 100;
+const REDRAW_INTERVAL_MS = 100;
 
 const BAR_CHARACTERS = 24;
 
@@ -10,9 +9,9 @@ const CLEAR_LINE = '\r\u001b[K';
 
 export interface BarProgress {
   readonly done: number;
-  /** Undefined if it is not known. */
+  /** Undefined if the total is unknown. */
   readonly total: number | undefined;
-  /** When the work began, by `performance.now()`, if that was later than the bar. */
+  /** When the work started, by `performance.now()`, if that was after the bar was created. */
   readonly sinceMs?: number | undefined;
 }
 
@@ -23,29 +22,29 @@ export type DescribeRate = (perSecond: number, progress: BarProgress) => string;
  * A progress bar on standard error, if that is a terminal. Clear it before printing; the next update draws it again.
  */
 export class ProgressBar {
-  readonly #what: string;
-  readonly #detail: DescribeRate;
-  readonly #begunMs = performance.now();
-  #drawnMs = 0;
+  readonly #label: string;
+  readonly #describeRate: DescribeRate;
+  readonly #startedMs = performance.now();
+  #lastDrawnMs = 0;
   #isDrawn = false;
 
-  constructor(what: string, detail: DescribeRate) {
-    this.#what = what;
-    this.#detail = detail;
+  constructor(label: string, describeRate: DescribeRate) {
+    this.#label = label;
+    this.#describeRate = describeRate;
   }
 
-  /** Draws the bar, unless that was done a moment ago. */
+  /** Draws the bar, at most once every `REDRAW_INTERVAL_MS`. */
   readonly update = (done: number, total: number): void => {
-    if (performance.now() - this.#drawnMs >= REDRAW_MS) this.draw({ done, total });
+    if (performance.now() - this.#lastDrawnMs >= REDRAW_INTERVAL_MS) this.draw({ done, total });
   };
 
   draw(progress: BarProgress): void {
     const nowMs = performance.now();
-    if (!process.stderr.isTTY || nowMs - this.#begunMs < APPEAR_MS) return;
-    this.#drawnMs = nowMs;
+    if (!process.stderr.isTTY || nowMs - this.#startedMs < APPEAR_DELAY_MS) return;
+    this.#lastDrawnMs = nowMs;
     this.#isDrawn = true;
-    const elapsedMs = nowMs - (progress.sinceMs ?? this.#begunMs);
-    const line = progressLine(this.#what, { ...progress, elapsedMs }, this.#detail);
+    const elapsedMs = nowMs - (progress.sinceMs ?? this.#startedMs);
+    const line = formatProgressLine(this.#label, { ...progress, elapsedMs }, this.#describeRate);
     process.stderr.write(`${CLEAR_LINE}${line.slice(0, (process.stderr.columns || 80) - 1)}`);
   }
 
@@ -55,38 +54,38 @@ export class ProgressBar {
   }
 }
 
-/** The content of a live bar. */
+/** The source that `withLiveBar` polls for progress. */
 export interface BarSource {
-  /** Undefined for no bar. */
-  readonly progress: () => BarProgress | undefined;
-  readonly detail: DescribeRate;
+  /** Returns undefined if no bar should be drawn. */
+  readonly getProgress: () => BarProgress | undefined;
+  readonly describeRate: DescribeRate;
 }
 
 export interface LiveBar {
-  /** Call it before a signal ends the process. */
+  /** Erases the bar. Call it before exiting on a signal. */
   clear(): void;
-  /** Call it before lines are printed. The bar comes back below them. */
+  /** Erases the bar so that lines can be printed. The bar is redrawn below them. */
   hideForOutput(): void;
 }
 
-/** Shows a bar while some work runs. The bar polls the progress, so it also moves while the work waits. */
+/** Shows a bar while `work` runs. The bar polls the progress on a timer, so it also updates while `work` waits. */
 export async function withLiveBar<T>(
-  what: string,
-  { progress, detail }: BarSource,
+  label: string,
+  { getProgress, describeRate }: BarSource,
   work: (bar: LiveBar) => Promise<T>,
 ): Promise<T> {
-  const bar = new ProgressBar(what, detail);
+  const bar = new ProgressBar(label, describeRate);
   const draw = (): void => {
-    const now = progress();
+    const now = getProgress();
     if (now !== undefined) bar.draw(now);
   };
-  const timer = setInterval(draw, REDRAW_MS);
-  let comesBack: NodeJS.Immediate | undefined;
+  const timer = setInterval(draw, REDRAW_INTERVAL_MS);
+  let pendingRedraw: NodeJS.Immediate | undefined;
   const hideForOutput = (): void => {
     if (!process.stdout.isTTY) return;
     bar.clear();
-    comesBack ??= setImmediate(() => {
-      comesBack = undefined;
+    pendingRedraw ??= setImmediate(() => {
+      pendingRedraw = undefined;
       draw();
     });
   };
@@ -94,24 +93,24 @@ export async function withLiveBar<T>(
     return await work({ clear: () => bar.clear(), hideForOutput });
   } finally {
     clearInterval(timer);
-    clearImmediate(comesBack);
+    clearImmediate(pendingRedraw);
     bar.clear();
   }
 }
 
-export function progressLine(
-  what: string,
+export function formatProgressLine(
+  label: string,
   { done, total, elapsedMs }: BarProgress & { readonly elapsedMs: number },
-  detail: DescribeRate,
+  describeRate: DescribeRate,
 ): string {
   const perSecond = done === 0 ? 0 : done / (elapsedMs / 1000);
-  const told = detail(perSecond, { done, total });
+  const rate = describeRate(perSecond, { done, total });
   const elapsed = `${Math.floor(elapsedMs / 1000)} s`;
-  if (total === undefined) return `${what}  ${told}, ${elapsed}`;
+  if (total === undefined) return `${label}  ${rate}, ${elapsed}`;
   const share = total === 0 ? 1 : Math.min(1, done / total);
   const filled = Math.round(share * BAR_CHARACTERS);
   const bar = `${'█'.repeat(filled)}${'░'.repeat(BAR_CHARACTERS - filled)}`;
-  const begun = `${what} ${bar} ${Math.floor(share * 100)}%  ${told}`;
-  if (done >= total) return begun;
-  return `${begun}, ${done === 0 ? elapsed : `${Math.ceil((total - done) / perSecond)} s left`}`;
+  const line = `${label} ${bar} ${Math.floor(share * 100)}%  ${rate}`;
+  if (done >= total) return line;
+  return `${line}, ${done === 0 ? elapsed : `${Math.ceil((total - done) / perSecond)} s left`}`;
 }

@@ -1,4 +1,7 @@
-/** A template whose line breaks are for the source only. Help wraps the text to the terminal. */
+/**
+ * A template tag for help text that collapses line breaks and indentation. `--help` wraps the result to the terminal
+ * width.
+ */
 export function prose(parts: TemplateStringsArray, ...values: readonly (string | number)[]): string {
   return String.raw({ raw: parts }, ...values)
     .replaceAll(/\s+/g, ' ')

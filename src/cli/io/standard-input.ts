@@ -1,3 +1,5 @@
+// Reads commands and values from standard input: all at once, or line by line.
+
 import {
   closeSync,
   createReadStream,
@@ -22,18 +24,21 @@ import { createUsageError, STDIO_PATH } from '../flags/values.ts';
 const CARRIAGE_RETURN = 0x0d;
 const LINE_FEED = 0x0a;
 
-/** Standard input as it arrives. */
-export function standardInput(): AsyncGenerator<Uint8Array> {
-  return chunksOf(process.stdin);
+/** Yields the chunks of standard input as they arrive. */
+export function streamStandardInput(): AsyncGenerator<Uint8Array> {
+  return readChunks(process.stdin);
 }
 
-/** All of standard input. Throws `too-large` if it does not fit in a command. */
+/** Reads all of standard input. Throws `too-large` if it does not fit in a command. */
 export function readStandardInput(): Promise<Uint8Array> {
   return readAll(process.stdin, 'Standard input');
 }
 
-/** The content of a file, or of standard input if that is `-`. Errors: `no-such-file`, `not-permitted`, `too-large` if it does not fit in a command. */
-export async function fileContent(path: string): Promise<Uint8Array> {
+/**
+ * Reads a file, or standard input if `path` is `-`. Errors: `no-such-file`, `not-permitted`, `too-large` if the
+ * content does not fit in a command.
+ */
+export async function readFileOrStdin(path: string): Promise<Uint8Array> {
   if (path === STDIO_PATH) return await readStandardInput();
   try {
     return await readAll(createReadStream(path), path);
@@ -46,9 +51,9 @@ export async function fileContent(path: string): Promise<Uint8Array> {
 async function readAll(stream: AsyncIterable<unknown>, what: string): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let length = 0;
-  for await (const chunk of chunksOf(stream)) {
+  for await (const chunk of readChunks(stream)) {
     length += chunk.length;
-    if (length > COMMAND_BYTES_MAX) throw tooLong(what);
+    if (length > COMMAND_BYTES_MAX) throw createTooLargeError(what);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks);
@@ -60,8 +65,8 @@ export function isInputPiped(): boolean {
 }
 
 /**
- * The beginning of standard input as text, without consuming it. Empty unless it is a file that nobody has read from: the
- * rest of a file belongs to its reader, such as a `while read` loop.
+ * Returns the start of standard input as text, without consuming it. Returns an empty string unless the input is an
+ * unread file: the rest of a partly read file belongs to its reader, such as a `while read` loop.
  */
 export function peekAtInput(): string {
   try {
@@ -70,68 +75,68 @@ export function peekAtInput(): string {
     const head = buffer.subarray(0, readSync(0, buffer, { position: 0 }));
     return new TextDecoder(detectEncoding(head)).decode(head);
   } catch {
-    // It is open for writing only, as under nohup.
+    // Standard input is open for writing only, as under `nohup`.
     return '';
   }
 }
 
-/** Only Linux tells the position in a file. */
+/** Whether the file on standard input has been read from. Only Linux exposes the position; elsewhere this is false. */
 function isInputPartlyRead(): boolean {
   const info = '/proc/self/fdinfo/0';
   return existsSync(info) && !/^pos:\s*0$/m.test(readFileSync(info, 'latin1'));
 }
 
-/** How much of a file is read before its first line is used, in bytes. */
-const AHEAD_BYTES = 64 * 1024 * 1024;
+/** How much of a file is buffered before its first line is yielded. */
+const READ_AHEAD_BYTES = 64 * 1024 * 1024;
 
 export interface InputLines {
   readonly lines: readonly Uint8Array[];
-  /** Whether these are known to be the last ones. */
+  /** Whether these lines are known to be the last of the input. */
   readonly isEnd: boolean;
 }
 
 /**
- * The lines of standard input as bytes, without LF or CR LF, in groups that arrive together: all lines of a file, unless
- * it is very long. A byte-order mark is removed, and UTF-16 becomes UTF-8. Errors: `usage` for damaged UTF-16, `too-large`
- * for a line that does not fit in a command.
+ * Yields the lines of standard input as bytes, without LF or CRLF, in groups that arrive together. A file is one
+ * group, unless it is very long. Strips a byte-order mark, and converts UTF-16 to UTF-8. Errors: `usage` for invalid
+ * UTF-16, `too-large` for a line that does not fit in a command.
  */
-export async function* standardInputLines(): AsyncGenerator<InputLines> {
+export async function* readStandardInputLines(): AsyncGenerator<InputLines> {
   const limit = {
     bytesMax: COMMAND_BYTES_MAX,
-    createTooLongError: (line: number) => tooLong(`Line ${line} of standard input`),
+    createTooLongError: (line: number) => createTooLargeError(`Line ${line} of standard input`),
   };
-  let aheadBytes = isFile(process.stdin) ? AHEAD_BYTES : 0;
-  let held: Uint8Array[] = [];
-  for await (const lines of readLineBatches(inUtf8(standardInput()), limit)) {
+  let aheadBytes = isFile(process.stdin) ? READ_AHEAD_BYTES : 0;
+  let buffered: Uint8Array[] = [];
+  for await (const lines of readLineBatches(convertToUtf8(streamStandardInput()), limit)) {
     for (const line of lines) {
-      held.push(withoutReturn(line));
+      buffered.push(stripCarriageReturn(line));
       aheadBytes -= line.length;
     }
     if (aheadBytes > 0) continue;
-    yield { lines: held, isEnd: false };
-    held = [];
+    yield { lines: buffered, isEnd: false };
+    buffered = [];
   }
-  if (held.length > 0) yield { lines: held, isEnd: true };
+  if (buffered.length > 0) yield { lines: buffered, isEnd: true };
 }
 
 /**
- * A shell command that prints standard input again in UTF-8, from a line on. It has a placeholder if standard input
- * is not a file.
+ * Returns a shell command that prints the input again in UTF-8, starting at `line`. It contains the placeholder FILE
+ * if standard input is not a file.
  */
-export function printInputFrom(line: number): string {
+export function suggestTailCommand(line: number): string {
   try {
     const path = isFile(process.stdin) ? readlinkSync('/proc/self/fd/0') : undefined;
-    const encoding = path === undefined ? 'utf-8' : detectEncoding(headOf(path));
+    const encoding = path === undefined ? 'utf-8' : detectEncoding(readFileHead(path));
     const file = path === undefined ? 'FILE' : quoteShellArg(path);
     if (encoding !== 'utf-8') return `iconv -f ${encoding.toUpperCase()} -t UTF-8 ${file} | tail -n +${line}`;
     return `tail -n +${line} ${file}`;
   } catch {
-    // This system does not tell which file it is.
+    // This operating system does not expose the path of the file.
     return `tail -n +${line} FILE`;
   }
 }
 
-function headOf(path: string): Uint8Array {
+function readFileHead(path: string): Uint8Array {
   const file = openSync(path, 'r');
   try {
     const head = new Uint8Array(HEAD_BYTES);
@@ -146,16 +151,16 @@ function isFile(stream: object): boolean {
   return stream instanceof ReadStream;
 }
 
-function withoutReturn(line: Uint8Array): Uint8Array {
+function stripCarriageReturn(line: Uint8Array): Uint8Array {
   return line.at(-1) === CARRIAGE_RETURN ? line.subarray(0, -1) : line;
 }
 
-/** Enough to tell the encoding of a text. */
+/** Enough bytes to detect the encoding of a text. */
 const HEAD_BYTES = 4;
-const UTF8_MARK = Uint8Array.of(0xef, 0xbb, 0xbf);
+const UTF8_BOM = Uint8Array.of(0xef, 0xbb, 0xbf);
 
-/** The same text in UTF-8 without a byte-order mark. Bytes that are not text are passed through. */
-async function* inUtf8(chunks: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8Array> {
+/** Converts a stream to UTF-8 without a byte-order mark. Binary data passes through unchanged. */
+async function* convertToUtf8(chunks: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8Array> {
   let head: Uint8Array = EMPTY_BYTES;
   // Do not wait for more input if a short line was typed.
   while (head.length < HEAD_BYTES && !head.includes(LINE_FEED)) {
@@ -165,7 +170,7 @@ async function* inUtf8(chunks: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8
   }
   const encoding = detectEncoding(head);
   if (encoding === 'utf-8') {
-    yield startsWith(head, UTF8_MARK) ? head.subarray(UTF8_MARK.length) : head;
+    yield startsWith(head, UTF8_BOM) ? head.subarray(UTF8_BOM.length) : head;
     yield* chunks;
     return;
   }
@@ -180,13 +185,13 @@ async function* inUtf8(chunks: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8
   }
 }
 
-async function* chunksOf(input: AsyncIterable<unknown>): AsyncGenerator<Uint8Array> {
+async function* readChunks(input: AsyncIterable<unknown>): AsyncGenerator<Uint8Array> {
   for await (const chunk of input) {
     if (chunk instanceof Uint8Array) yield chunk;
   }
 }
 
-function tooLong(what: string): RaftError {
+function createTooLargeError(what: string): RaftError {
   return new RaftError(
     'too-large',
     `${what} is longer than ${COMMAND_BYTES_MAX} bytes, the limit for a command.`,

@@ -1,3 +1,5 @@
+// Helpers for binary data on standard input and output.
+
 import { createWriteStream, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -5,32 +7,35 @@ import { pipeline } from 'node:stream/promises';
 import { createWriteError } from '../../lib/fs-errors.ts';
 import { createUsageError } from '../flags/values.ts';
 
-/** Errors: `usage` if binary data would go to a terminal. `command` writes it to a file. */
-export function refuseTerminal(what: string, command: string): void {
+/**
+ * Throws `usage` if binary data would be written to a terminal. `command` is the suggested way to write it to a file.
+ */
+export function requireRedirectedOutput(what: string, command: string): void {
   if (process.stdout.isTTY)
     throw createUsageError(`${what} is binary and cannot be written to a terminal.`, [command]);
 }
 
-/** Errors: `usage` if binary data would be read from a terminal. */
-export function requireRedirected(what: string): void {
+/** Throws `usage` if binary data would be read from a terminal. */
+export function requireRedirectedInput(what: string): void {
   if (!process.stdin.isTTY) return;
   throw createUsageError(`${what} cannot be read from a terminal.`, [
     'Add < FILE, or give the path of the file instead of -',
   ]);
 }
 
-let copy: Promise<string> | undefined;
+let inputCopyPath: Promise<string> | undefined;
 
 /**
- * A path at which standard input can be read at any place, also several times. It is that of a copy without a name, so that
- * nothing is left however the process ends. Errors: `disk-full`, `disk-failed`, `cannot-create`.
+ * Returns a path from which standard input can be read repeatedly and at any offset. It refers to an unlinked
+ * temporary copy, so nothing is left behind, however the process exits. Errors: `disk-full`, `disk-failed`,
+ * `cannot-create`.
  */
-export async function copyOfInput(): Promise<string> {
-  copy ??= copyInput();
-  return await copy;
+export async function getSeekableInputPath(): Promise<string> {
+  inputCopyPath ??= copyInputToTempFile();
+  return await inputCopyPath;
 }
 
-async function copyInput(): Promise<string> {
+async function copyInputToTempFile(): Promise<string> {
   try {
     const directory = mkdtempSync(join(tmpdir(), 'raft-'));
     const fd = openSync(join(directory, 'input'), 'wx+', 0o600);

@@ -1,13 +1,13 @@
 import Table from 'cli-table3';
-import { lineFor } from './terminal.ts';
+import { escapeLineIfTty } from './terminal.ts';
 
 export interface Column {
   readonly title: string;
   readonly align?: 'left' | 'right';
 }
 
-/** Two spaces between columns, and no lines. */
-const PLAIN = {
+/** Two spaces between columns, and no borders. */
+const BORDERLESS_STYLE = {
   style: { head: [], border: [], compact: true, 'padding-left': 0, 'padding-right': 0 },
   chars: {
     top: '',
@@ -28,14 +28,14 @@ const PLAIN = {
   },
 };
 
-/** A table with plain columns, for people as well as for `grep` and `awk`. */
+/** Renders a table with plain columns, readable by people as well as by `grep` and `awk`. */
 export function renderTable(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
   const table = new Table({
-    ...PLAIN,
+    ...BORDERLESS_STYLE,
     head: columns.map(({ title }) => title),
     colAligns: columns.map(({ align = 'left' }) => align),
   });
-  for (const row of rows) table.push(row.map((cell) => lineFor(cell)));
+  for (const row of rows) table.push(row.map((cell) => escapeLineIfTty(cell)));
   return table
     .toString()
     .split('\n')

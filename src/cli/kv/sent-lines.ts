@@ -1,7 +1,7 @@
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
-import { type InputLines, printInputFrom } from '../io/standard-input.ts';
+import { type InputLines, suggestTailCommand } from '../io/standard-input.ts';
 import type { CommandInput } from './command-input.ts';
 
 /** Tracks the lines of `raft command -`, to report which were applied. */
@@ -116,7 +116,7 @@ export class SentLines {
     const lines = this.#applied === 1 ? 'Line 1 was applied' : `Lines 1 to ${this.#applied} were applied`;
     const but =
       refused === 0 ? '' : `, except ${refused} that the state machine refused (${this.#refusals[0]})`;
-    return [`${lines}${but}. ${what}: ${printInputFrom(this.#applied + 1)} | raft command -`];
+    return [`${lines}${but}. ${what}: ${suggestTailCommand(this.#applied + 1)} | raft command -`];
   }
 }
 

@@ -13,7 +13,7 @@ import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import { LOCK_FILE } from '../../raft/storage/layout.ts';
 import { STDIO_PATH } from '../flags/values.ts';
-import { copyOfInput, requireRedirected } from '../io/standard-streams.ts';
+import { getSeekableInputPath, requireRedirectedInput } from '../io/standard-streams.ts';
 
 const LOG_DESCRIPTION =
   'A log file (- for standard input), a data directory (also of etcd, Consul, Nomad or Vault), or a node of the cluster in this directory.';
@@ -54,8 +54,8 @@ export async function findLog(
 }
 
 async function locateInput(): Promise<LogLocation> {
-  requireRedirected('A log');
-  const location = await locateAnyLog(await copyOfInput());
+  requireRedirectedInput('A log');
+  const location = await locateAnyLog(await getSeekableInputPath());
   const [segment] = location.segments;
   return { ...location, path: STDIO_PATH, segments: [{ ...segment, name: STDIO_PATH, shownAs: STDIO_PATH }] };
 }

@@ -17,8 +17,8 @@ import { BaseCommand } from '../base-command.ts';
 import { findCluster } from '../cluster/find-cluster.ts';
 import { integerFlag, secondsFlag, serverFlags } from '../flags/flags.ts';
 import { LiveArea } from '../io/live-area.ts';
-import { signalExitCode } from '../io/signals.ts';
-import { linesFor } from '../io/terminal.ts';
+import { getSignalExitCode } from '../io/signals.ts';
+import { escapeLinesIfTty } from '../io/terminal.ts';
 import { changePhases, followChange } from './change-progress.ts';
 
 /** The flags of the `raft config` commands that change members. */
@@ -48,7 +48,7 @@ export abstract class MembershipCommand extends BaseCommand {
     this.setSignalHandler((signal) => {
       area.clear();
       this.note('If the change has begun, it continues. To see its progress: raft config get');
-      process.exit(signalExitCode(signal));
+      process.exit(getSignalExitCode(signal));
     });
     const isShown = process.stderr.isTTY && !this.jsonEnabled();
     const following = isShown ? followChange(client, view, area, ended.signal) : undefined;
@@ -58,7 +58,7 @@ export abstract class MembershipCommand extends BaseCommand {
       ended.abort();
       await following;
       area.clear();
-      this.setSignalHandler((signal) => process.exit(signalExitCode(signal)));
+      this.setSignalHandler((signal) => process.exit(getSignalExitCode(signal)));
     }
   };
 
@@ -92,11 +92,11 @@ export abstract class MembershipCommand extends BaseCommand {
       const alive = members.voters.length - listUnresponsiveVoters(view, members).length;
       const phases = changePhases(members, view);
       const json = { index, ...membersJson(members, view), needed, alive, phases };
-      this.printResult(json, () => linesFor(previewText(change, needed, alive)));
+      this.printResult(json, () => escapeLinesIfTty(previewText(change, needed, alive)));
       return;
     }
     const json = { index, changed: isChanged, ...membersJson(members, view) };
-    this.printResult(json, () => linesFor(resultText(change)));
+    this.printResult(json, () => escapeLinesIfTty(resultText(change)));
   }
 }
 

@@ -5,7 +5,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { signalExitCode } from '../../cli/io/signals.ts';
+import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { formatLocalTime } from '../../lib/sys/time-text.ts';
 import { runBackup } from '../../operate/backup/follow.ts';
 
@@ -39,7 +39,7 @@ Restore it with raft snapshot restore. Ctrl-C stops the command. Exit code 0 mea
     const { args, flags } = await this.parse(BackupCommand);
     const stop = new AbortController();
     this.setSignalHandler((signal) =>
-      stop.signal.aborted || flags.once ? process.exit(signalExitCode(signal)) : stop.abort(),
+      stop.signal.aborted || flags.once ? process.exit(getSignalExitCode(signal)) : stop.abort(),
     );
     this.continueWithoutOutput();
     await runBackup(await findCluster(flags), {

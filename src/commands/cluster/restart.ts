@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags, secondsFlag } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { signalExitCode } from '../../cli/io/signals.ts';
+import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { readClusterDocument } from '../../operate/local/cluster-status.ts';
@@ -58,7 +58,7 @@ last. The nodes start with this program, so this also upgrades them.`;
     this.setSignalHandler((signal) => {
       // timeout(1) sends its signal twice.
       if (interrupted.signal.aborted) return;
-      this.#signalCode = signalExitCode(signal);
+      this.#signalCode = getSignalExitCode(signal);
       interrupted.abort();
       this.note(`Interrupted. Finishing the current step, for at most ${GRACE_MS / 1_000} s.`);
       setTimeout(() => {

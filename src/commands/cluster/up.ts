@@ -9,7 +9,7 @@ import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { signalExitCode } from '../../cli/io/signals.ts';
+import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { ignoredFlags } from '../../cli/node/ignored-flags.ts';
 import { outputLine } from '../../cli/node/output-line.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
@@ -120,7 +120,7 @@ nodes keep running.`;
   async #start(cluster: Cluster, attachment: LaunchMode): Promise<readonly LaunchedNode[]> {
     let exitCode = 1;
     this.setSignalHandler((signal) => {
-      exitCode = signalExitCode(signal);
+      exitCode = getSignalExitCode(signal);
       // Supervised nodes stop by themselves when this process ends.
       if (this.#stop.signal.aborted) process.exit(exitCode);
       this.#stop.abort();

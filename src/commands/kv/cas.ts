@@ -7,7 +7,7 @@ import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { onceFlag } from '../../cli/flags/old-flags.ts';
 import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { lineFor } from '../../cli/io/terminal.ts';
+import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument, sendKv, textField, valueFrom } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getField } from '../../net/http/json.ts';
@@ -60,6 +60,6 @@ and the key must not exist.`;
       const current = isFound ? `is ${JSON.stringify(textField(answer, 'value'))}` : 'does not exist';
       throw new RaftError('answered-no', `Nothing was changed: the key "${key}" ${current}.`);
     }
-    this.printResult({ key, index }, () => `${lineFor(key)} was written at index ${index}`);
+    this.printResult({ key, index }, () => `${escapeLineIfTty(key)} was written at index ${index}`);
   }
 }

@@ -3,7 +3,7 @@ import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { onceFlag } from '../../cli/flags/old-flags.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { lineFor } from '../../cli/io/terminal.ts';
+import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument, sendKv } from '../../cli/kv/kv.ts';
 import { getField } from '../../net/http/json.ts';
 
@@ -23,8 +23,8 @@ export class KvDelete extends BaseCommand {
     const found = getField(answer, 'found') === true;
     this.printResult({ key, found, index }, () =>
       found
-        ? `${lineFor(key)} was deleted at index ${index}`
-        : `${lineFor(key)} did not exist at index ${index}`,
+        ? `${escapeLineIfTty(key)} was deleted at index ${index}`
+        : `${escapeLineIfTty(key)} did not exist at index ${index}`,
     );
   }
 }

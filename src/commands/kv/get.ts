@@ -3,7 +3,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { linesFor } from '../../cli/io/terminal.ts';
+import { escapeLinesIfTty } from '../../cli/io/terminal.ts';
 import { askKv, keyArgument, numberField, textField } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getField } from '../../net/http/json.ts';
@@ -38,7 +38,7 @@ pipe or a file is exactly the value, without a trailing newline.`;
     const value = textField(answer, 'value');
     if (this.jsonEnabled())
       this.printJson({ key, value, index: numberField(answer, 'index'), lease: getField(answer, 'lease') });
-    else if (process.stdout.isTTY) this.print(linesFor(value));
+    else if (process.stdout.isTTY) this.print(escapeLinesIfTty(value));
     else await this.write(value);
   }
 }

@@ -4,7 +4,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { integerFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { lineFor } from '../../cli/io/terminal.ts';
+import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { type ListedItem, listItems } from '../../client/kv-list.ts';
 
 export class KvList extends BaseCommand {
@@ -51,6 +51,6 @@ while it is read.`;
 
   async #show(item: ListedItem): Promise<void> {
     if (this.jsonEnabled()) await this.writeJson(item);
-    else await this.write(`${lineFor(item.key)}\t${lineFor(item.value)}\n`);
+    else await this.write(`${escapeLineIfTty(item.key)}\t${escapeLineIfTty(item.value)}\n`);
   }
 }

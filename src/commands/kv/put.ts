@@ -5,7 +5,7 @@ import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { leaseTtlFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { onceFlag } from '../../cli/flags/old-flags.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { lineFor } from '../../cli/io/terminal.ts';
+import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument, sendKv, transact, valueFrom } from '../../cli/kv/kv.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
@@ -78,6 +78,6 @@ export class KvPut extends BaseCommand {
   }
 
   #printWritten(key: string, index: number): void {
-    this.printResult({ key, index }, () => `${lineFor(key)} was written at index ${index}`);
+    this.printResult({ key, index }, () => `${escapeLineIfTty(key)} was written at index ${index}`);
   }
 }

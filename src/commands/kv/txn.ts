@@ -6,7 +6,7 @@ import { SEE_HELP } from '../../cli/failure.ts';
 import { leaseTtlFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { fileContent, isInputPiped } from '../../cli/io/standard-input.ts';
+import { isInputPiped, readFileOrStdin } from '../../cli/io/standard-input.ts';
 import { transact } from '../../cli/kv/kv.ts';
 import { refuseUnreadTransaction, transactionFlags, transactionIn } from '../../cli/kv/transaction-flags.ts';
 
@@ -47,7 +47,7 @@ is read only if FILE is -.`;
     if (file?.includes('=') && !existsSync(file))
       throw createUsageError(`"${file}" needs a flag of its own, such as --put.`);
     if (file === undefined) refuseUnreadTransaction();
-    const given = file === undefined ? undefined : transactionIn(await fileContent(file));
+    const given = file === undefined ? undefined : transactionIn(await readFileOrStdin(file));
     const conditions = [
       given?.conditions,
       flags.if,

@@ -5,7 +5,7 @@ import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { integerFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { lineFor } from '../../cli/io/terminal.ts';
+import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import type { WatchEvent } from '../../client/protocol/schema.ts';
 import type { WatchNotice, WatchTarget } from '../../client/watch.ts';
 import { assertNever } from '../../lib/assert.ts';
@@ -74,7 +74,7 @@ code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the 
 
   #lineOf({ type, index, key, value, more }: WatchEvent): string {
     if (this.jsonEnabled()) return formatJsonLine({ index, type, key, value, more });
-    return `${index} ${type} ${lineFor(key)}${value === null ? '' : ` ${lineFor(value)}`}\n`;
+    return `${index} ${type} ${escapeLineIfTty(key)}${value === null ? '' : ` ${escapeLineIfTty(value)}`}\n`;
   }
 
   #note(notice: WatchNotice, { key, prefix }: WatchTarget): void {
@@ -82,11 +82,11 @@ code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the 
       case 'watching': {
         const keys = key ?? (prefix === '' ? 'all keys' : `keys that start with ${prefix}`);
         const text = `Watching ${keys} from index ${notice.from}. Press Ctrl-C to stop.`;
-        if (!this.jsonEnabled()) this.note(lineFor(text, process.stderr));
+        if (!this.jsonEnabled()) this.note(escapeLineIfTty(text, process.stderr));
         return;
       }
       case 'waiting':
-        this.note(lineFor(`Reconnecting: ${notice.reason.message}`, process.stderr));
+        this.note(escapeLineIfTty(`Reconnecting: ${notice.reason.message}`, process.stderr));
         return;
       default:
         assertNever(notice, 'notice');

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { linesFor } from '../../cli/io/terminal.ts';
+import { escapeLinesIfTty } from '../../cli/io/terminal.ts';
 
 export class LeaderShow extends BaseCommand {
   static override summary = 'Show which node is the leader.';
@@ -17,7 +17,7 @@ export class LeaderShow extends BaseCommand {
     const { flags } = await this.parse(LeaderShow);
     const { id, name, url, term } = await withClient(flags, (client) => client.leader());
     this.printResult({ id, name, url, term }, () =>
-      linesFor(`${name || id} leads in term ${term} at ${url}`),
+      escapeLinesIfTty(`${name || id} leads in term ${term} at ${url}`),
     );
   }
 }

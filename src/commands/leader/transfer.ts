@@ -3,7 +3,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { linesFor } from '../../cli/io/terminal.ts';
+import { escapeLinesIfTty } from '../../cli/io/terminal.ts';
 import { transferLeadership } from '../../operate/transfer-leadership.ts';
 
 export class LeaderTransfer extends BaseCommand {
@@ -35,7 +35,7 @@ timeout, the current leader stays and the exit code is 69.`;
       flags.timeout,
     );
     this.printResult({ id, name, url, term }, () =>
-      linesFor(`${name || id} leads in term ${term} at ${url}`),
+      escapeLinesIfTty(`${name || id} leads in term ${term} at ${url}`),
     );
   }
 }

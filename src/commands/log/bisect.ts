@@ -2,7 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { lineFor } from '../../cli/io/terminal.ts';
+import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { valueText } from '../../cli/log/change-lines.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { inspectHeading, inspectLine } from '../../cli/log/log-lines.ts';
@@ -69,7 +69,7 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
 }
 
 function changeLine({ key, before, after, words }: BisectChange): string {
-  return lineFor(`${JSON.stringify(key)}: ${words ?? `${valueText(before)} -> ${valueText(after)}`}`);
+  return escapeLineIfTty(`${JSON.stringify(key)}: ${words ?? `${valueText(before)} -> ${valueText(after)}`}`);
 }
 
 function notFound({

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { lineFor } from '../../cli/io/terminal.ts';
+import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument } from '../../cli/kv/kv.ts';
 import { ChangeLines, valueText } from '../../cli/log/change-lines.ts';
 import { findLog, optionalLogArgument } from '../../cli/log/find-log.ts';
@@ -68,13 +68,15 @@ writing.`;
     const held = history.listHeldLocks();
     for (const lock of held) {
       const texts = formatLockChange(lock);
-      this.printResult({ key, holder: lock.after }, () => lineFor(`${texts.key} is held by ${texts.after}`));
+      this.printResult({ key, holder: lock.after }, () =>
+        escapeLineIfTty(`${texts.key} is held by ${texts.after}`),
+      );
     }
     if (item === undefined && held.length > 0) return;
     if (item === undefined)
       throw new RaftError('answered-no', `No entry of ${location.path} changed the key "${key}".`);
     this.printResult(item, () =>
-      lineFor(`"${key}" was last written at index ${item.index}: ${valueText(toText(item.value))}`),
+      escapeLineIfTty(`"${key}" was last written at index ${item.index}: ${valueText(toText(item.value))}`),
     );
   }
 

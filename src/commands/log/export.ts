@@ -4,8 +4,8 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { createUsageError, STDIO_PATH } from '../../cli/flags/values.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { refuseTerminal } from '../../cli/io/standard-streams.ts';
-import { linesFor } from '../../cli/io/terminal.ts';
+import { requireRedirectedOutput } from '../../cli/io/standard-streams.ts';
+import { escapeLinesIfTty } from '../../cli/io/terminal.ts';
 import { findLog, findOwnLog, logArgument } from '../../cli/log/find-log.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
 import { maskFlag, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
@@ -72,7 +72,7 @@ directory that records it. The command is read-only and works while a node is wr
     if (format !== 'original' && committed !== undefined)
       throw createUsageError('--committed needs --format original. For other formats, use --to INDEX.');
     if (output === undefined && (format === 'original' || format === 'parquet'))
-      refuseTerminal(
+      requireRedirectedOutput(
         `--format ${format}`,
         `raft log export ${quoteShellArg(args.log)} --format ${format} --output FILE`,
       );
@@ -99,7 +99,8 @@ directory that records it. The command is read-only and works while a node is wr
   async #write(pieces: AsyncIterable<string | Uint8Array>, path: string | undefined): Promise<void> {
     if (path === undefined) {
       // Text may contain control characters from the log. Binary formats never go to a terminal.
-      for await (const piece of pieces) await this.write(typeof piece === 'string' ? linesFor(piece) : piece);
+      for await (const piece of pieces)
+        await this.write(typeof piece === 'string' ? escapeLinesIfTty(piece) : piece);
       return;
     }
     await writeNewFile(path, pieces);

@@ -4,8 +4,8 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { parseTimeNear } from '../../cli/flags/time-flag.ts';
 import { createUsageError, STDIO_PATH } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { signalExitCode } from '../../cli/io/signals.ts';
-import { hasFullScreen } from '../../cli/io/terminal.ts';
+import { getSignalExitCode } from '../../cli/io/signals.ts';
+import { canUseFullScreen } from '../../cli/io/terminal.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { commandRoom, inspectHeading, inspectLine } from '../../cli/log/log-lines.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
@@ -57,7 +57,7 @@ and works while a node is writing: an unfinished write does not count as damage.
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await requireLog(location);
     const selection = await selectionIn(location, flags, (text) => this.note(text));
-    if (hasFullScreen() && !this.jsonEnabled()) {
+    if (canUseFullScreen() && !this.jsonEnabled()) {
       const filter = selectionWords(flags);
       const chosen = filter === undefined ? {} : { selection, filter };
       const areSecretsMasked = !flags.secrets;
@@ -96,7 +96,7 @@ and works while a node is writing: an unfinished write does not count as damage.
   async #onScreen(request: InspectRequest): Promise<void> {
     // Ink takes long to load, and rewrites what it prints into a pipe.
     const { inspectOnScreen } = await import('../../cli/tui/inspector/inspect-on-screen.ts');
-    if ((await inspectOnScreen(request)) === 'interrupted') this.exit(signalExitCode('SIGINT'));
+    if ((await inspectOnScreen(request)) === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
   }
 
   async #follow(

@@ -3,7 +3,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { copyOfInput, requireRedirected } from '../../cli/io/standard-streams.ts';
+import { getSeekableInputPath, requireRedirectedInput } from '../../cli/io/standard-streams.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
 import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
@@ -56,8 +56,8 @@ writing.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogStats);
-    if (args.log === STDIO_PATH) requireRedirected('A log');
-    const file = args.log === STDIO_PATH ? await copyOfInput() : args.log;
+    if (args.log === STDIO_PATH) requireRedirectedInput('A log');
+    const file = args.log === STDIO_PATH ? await getSeekableInputPath() : args.log;
     const state = await withProgressBar('Measuring', ({ update }) => measureStateFile(file, update));
     if (state !== undefined) {
       const space = { ...state, file: args.log };

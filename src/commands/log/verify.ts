@@ -3,7 +3,7 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { threadsFlag } from '../../cli/flags/old-flags.ts';
 import { STDIO_PATH } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { copyOfInput, requireRedirected } from '../../cli/io/standard-streams.ts';
+import { getSeekableInputPath, requireRedirectedInput } from '../../cli/io/standard-streams.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import {
   snapshotLine,
@@ -62,8 +62,8 @@ The command is read-only and works while a node is writing: an unfinished write 
 
   /** Undefined if the argument is a log. */
   async #checkState(log: string): Promise<CheckedState | undefined> {
-    if (log === STDIO_PATH) requireRedirected('A log');
-    const path = log === STDIO_PATH ? await copyOfInput() : log;
+    if (log === STDIO_PATH) requireRedirectedInput('A log');
+    const path = log === STDIO_PATH ? await getSeekableInputPath() : log;
     const quotedPath = log === STDIO_PATH ? 'FILE' : quoteShellArg(log);
     const state = await withProgressBar('Checking', (bar) => checkStateFile(path, quotedPath, bar.update));
     return state && { ...state, report: { ...state.report, file: log } };

@@ -4,7 +4,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { leaseTtlFlag, longDurationFlag, serverFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { lineFor } from '../../cli/io/terminal.ts';
+import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import { releaseStopReservations, requestStopPermit } from '../../operate/may-stop.ts';
 
@@ -54,19 +54,21 @@ A reservation ends when the node has started again and caught up, or its time is
     if (flags.release) {
       const ended = await releaseStopReservations(found, args.node);
       return this.printResult(ended, () =>
-        lineFor(`${ended.name} ${ended.index === null ? 'was not' : 'is no longer'} reserved.`),
+        escapeLineIfTty(`${ended.name} ${ended.index === null ? 'was not' : 'is no longer'} reserved.`),
       );
     }
     const permit = await requestStopPermit(found, args.node, {
       reserveMs: flags.reserve,
       waitMs: flags.wait,
       sharesWith: () => flags.share,
-      onWait: (reason) => this.note(lineFor(`Waiting: ${reason}`)),
+      onWait: (reason) => this.note(escapeLineIfTty(`Waiting: ${reason}`)),
     });
     const reserved =
       flags.reserve === undefined
         ? ''
         : ` It is reserved for ${formatDuration(flags.reserve)}, or until it is back.`;
-    this.printResult(permit, () => lineFor(`${permit.name} may stop: the others are a majority.${reserved}`));
+    this.printResult(permit, () =>
+      escapeLineIfTty(`${permit.name} may stop: the others are a majority.${reserved}`),
+    );
   }
 }

@@ -12,7 +12,7 @@ import {
   requireNodeId,
 } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { signalExitCode } from '../../cli/io/signals.ts';
+import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { notifyReady } from '../../cli/node/notify-ready.ts';
 import { nodeSettings } from '../../cli/node/options.ts';
 import { checkPlainAddress } from '../../cli/node/plain-address.ts';
@@ -260,7 +260,7 @@ if the configuration is inconsistent.`;
       this.setSignalHandler((signal) => {
         if (signal === 'SIGINT' && isSupervised) return;
         // When a terminal closes, a supervised node gets its SIGHUP and the supervisor's SIGTERM.
-        if (asked && !isSupervised) process.exit(signalExitCode(signal));
+        if (asked && !isSupervised) process.exit(getSignalExitCode(signal));
         asked = true;
         resolve(signal);
       });

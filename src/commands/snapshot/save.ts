@@ -6,7 +6,7 @@ import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { createUsageError, STDIO_PATH } from '../../cli/flags/values.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { refuseTerminal } from '../../cli/io/standard-streams.ts';
+import { requireRedirectedOutput } from '../../cli/io/standard-streams.ts';
 import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
 import { verifySnapshotFile } from '../../inspect/source/snapshot-file.ts';
 import { requirePresent } from '../../lib/assert.ts';
@@ -40,7 +40,7 @@ writes continue meanwhile. The command checks the file before it reports success
     const { args, flags } = await this.parse(SnapshotSave);
     const isStream = args.file === STDIO_PATH;
     if (isStream) {
-      refuseTerminal('A snapshot', 'raft snapshot save FILE');
+      requireRedirectedOutput('A snapshot', 'raft snapshot save FILE');
       if (this.jsonEnabled())
         throw createUsageError('--json and - both need standard output.', [
           'Save to a FILE, or leave out --json.',
