@@ -9,8 +9,8 @@ import { withLiveBar } from '../cli/io/progress-bar.ts';
 import { prose } from '../cli/io/prose.ts';
 import { readFileOrStdin, readStandardInputLines } from '../cli/io/standard-input.ts';
 import { escapeLinesIfTty } from '../cli/io/terminal.ts';
-import { CommandInput } from '../cli/kv/command-input.ts';
-import { SentLines } from '../cli/kv/sent-lines.ts';
+import { CommandValidator } from '../cli/kv/command-input.ts';
+import { LineTracker } from '../cli/kv/sent-lines.ts';
 import type { RaftClient } from '../client/client-types.ts';
 import { findKvErrorMessage, throwIfKvError } from '../client/kv-answer.ts';
 import { encodeUtf8, tryDecodeUtf8 } from '../lib/bytes.ts';
@@ -64,7 +64,7 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
     const command = flags.file === undefined ? encodeUtf8(text ?? '') : await readFileOrStdin(flags.file);
     if (command.length === 0) throw createUsageError('The command is empty.');
     const result = await withClient(flags, async (client) => {
-      const read = await this.#inputFor(client, flags.timeout).read(command);
+      const read = await this.#inputFor(client, flags.timeout).validate(command);
       if (read === undefined) throw createUsageError('The command is empty.');
       return this.sendWithInterruptNotice(() => client.command(read));
     });
@@ -72,30 +72,30 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
     await this.#show(result);
   }
 
-  #inputFor(client: RaftClient, timeoutMs: number | undefined): CommandInput {
-    return new CommandInput(client, (text) => this.note(text), timeoutMs);
+  #inputFor(client: RaftClient, timeoutMs: number | undefined): CommandValidator {
+    return new CommandValidator(client, (text) => this.note(text), timeoutMs);
   }
 
-  async #sendLines(client: RaftClient, input: CommandInput): Promise<void> {
+  async #sendLines(client: RaftClient, input: CommandValidator): Promise<void> {
     this.continueWithoutOutput();
-    const lines = new SentLines(input);
+    const lines = new LineTracker(input);
     await withLiveBar('Applying', lines, async (bar) => {
       const send = async (): Promise<void> => {
-        for await (const result of client.commands(lines.commandsIn(readStandardInputLines()))) {
+        for await (const result of client.commands(lines.readCommands(readStandardInputLines()))) {
           bar.hideForOutput();
           await this.#show(result);
-          lines.answered(findKvErrorMessage(result.response));
+          lines.recordResponse(findKvErrorMessage(result.response));
         }
       };
       const interrupted = (): string | undefined => {
         bar.clear();
-        return lines.interrupted();
+        return lines.describeInterruption();
       };
       await this.sendWithInterruptNotice(send, interrupted).catch((error) => {
-        throw lines.failure(toRaftError(error));
+        throw lines.explainFailure(toRaftError(error));
       });
     });
-    const refusal = lines.refusal();
+    const refusal = lines.getRefusalError();
     if (refusal !== undefined) throw refusal;
   }
 

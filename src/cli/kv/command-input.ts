@@ -7,15 +7,15 @@ import { parseCommandInput } from '../../raft/kv/typed-command.ts';
 
 const POLL_MS = 100;
 
-/** Corrects or refuses commands before they are sent, if they are for the key-value store. */
-export class CommandInput {
+/** Corrects or rejects user-typed commands before they are sent, if the cluster runs the key-value store. */
+export class CommandValidator {
   readonly #client: Pick<RaftClient, 'statusAll'>;
   readonly #timeoutMs: number;
   readonly #note: (text: string) => void;
-  #machine: Promise<string> | undefined;
+  #machineName: Promise<string> | undefined;
   #hasNoted = false;
 
-  /** `note` gets at most one text. */
+  /** `note` is called at most once, with the first note about a corrected command. */
   constructor(
     client: Pick<RaftClient, 'statusAll'>,
     note: (text: string) => void,
@@ -26,37 +26,40 @@ export class CommandInput {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** The command to send; undefined for a blank one. `place` is for messages: `Line 3: `. Errors: `machine-error`, `unreachable`. */
-  async read(bytes: Uint8Array, place = ''): Promise<Uint8Array | undefined> {
+  /**
+   * Returns the command to send, or undefined if it is blank. `messagePrefix` starts each message, as in `Line 3: `.
+   * Errors: `machine-error`, `unreachable`.
+   */
+  async validate(bytes: Uint8Array, messagePrefix = ''): Promise<Uint8Array | undefined> {
     const typed = parseCommandInput(bytes);
     const isClean = typed.type === 'command' && typed.bytes === bytes && typed.note === undefined;
-    // Most commands are clean, so most runs need not ask.
+    // Most commands need no correction, which saves the request for the name of the state machine.
     if (isClean) return bytes;
-    this.#machine ??= this.#askMachine();
-    if ((await this.#machine) !== 'kv') return bytes;
+    this.#machineName ??= this.#fetchMachineName();
+    if ((await this.#machineName) !== 'kv') return bytes;
     if (typed.type === 'blank') return undefined;
     if (typed.type === 'problem') {
       const { message, suggestions } = typed;
-      throw new RaftError('machine-error', `${place}The command was not applied: ${message}.`, {
+      throw new RaftError('machine-error', `${messagePrefix}The command was not applied: ${message}.`, {
         suggestions,
       });
     }
     if (typed.note !== undefined && !this.#hasNoted) {
       this.#hasNoted = true;
-      this.#note(`${place}${typed.note}`);
+      this.#note(`${messagePrefix}${typed.note}`);
     }
     return typed.bytes;
   }
 
-  async #askMachine(): Promise<string> {
-    const endMs = performance.now() + this.#timeoutMs;
+  async #fetchMachineName(): Promise<string> {
+    const deadlineMs = performance.now() + this.#timeoutMs;
     for (;;) {
       const reports = await this.#client.statusAll();
       for (const report of reports) if (report.type === 'status') return report.status.machine;
       const refusal = findClientRejection(reports);
       if (refusal?.isFinal === true) throw refusal.error;
       const [first] = reports;
-      if (first !== undefined && first.type !== 'status' && performance.now() > endMs) throw first.error;
+      if (first !== undefined && first.type !== 'status' && performance.now() > deadlineMs) throw first.error;
       await delay(POLL_MS);
     }
   }

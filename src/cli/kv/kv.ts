@@ -1,3 +1,5 @@
+// Helpers shared by the `raft kv` commands.
+
 import * as Args from '@oclif/core/args';
 import type { RaftClient } from '../../client/client-types.ts';
 import { createNotKvStoreError, parseKvResponse } from '../../client/kv-answer.ts';
@@ -25,7 +27,7 @@ export async function sendKv<Command extends KvRequest>(
 }
 
 /** Applies a transaction. Throws `answered-no` if a condition does not hold. */
-export async function transact(
+export async function applyTransaction(
   client: RaftClient,
   transaction: Transaction,
 ): Promise<{ readonly index: number }> {
@@ -39,7 +41,7 @@ export async function transact(
 }
 
 /** Queries the key-value store without a log entry. */
-export async function askKv<Query extends KvRequest>(
+export async function queryKv<Query extends KvRequest>(
   client: RaftClient,
   query: Query,
   consistency: Consistency,
@@ -49,8 +51,8 @@ export async function askKv<Query extends KvRequest>(
   >;
 }
 
-/** A value from the command line, or all of standard input if it is `-`. */
-export async function valueFrom(argument: string): Promise<string> {
+/** Returns the argument itself, or all of standard input if the argument is `-`. */
+export async function readValueArgument(argument: string): Promise<string> {
   if (argument !== STDIO_PATH) return argument;
   const bytes = await readStandardInput();
   const text = tryDecodeUtf8(bytes);
@@ -61,13 +63,13 @@ export async function valueFrom(argument: string): Promise<string> {
   ]);
 }
 
-export function textField(answer: unknown, name: string): string {
+export function requireStringField(answer: unknown, name: string): string {
   const value = getField(answer, name);
   if (typeof value !== 'string') throw createNotKvStoreError();
   return value;
 }
 
-export function numberField(answer: unknown, name: string): number {
+export function requireNumberField(answer: unknown, name: string): number {
   const value = getField(answer, name);
   if (typeof value !== 'number') throw createNotKvStoreError();
   return value;

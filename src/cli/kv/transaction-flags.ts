@@ -1,3 +1,5 @@
+// Parses the flags and the JSON input of `raft kv txn`.
+
 import * as Flags from '@oclif/core/flags';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
@@ -10,7 +12,7 @@ import { peekAtInput } from '../io/standard-input.ts';
 
 const REPEATED = { multiple: true, multipleNonGreedy: true } as const;
 
-function condition(helpValue: string, description: string, parse: (text: string) => Condition) {
+function createConditionFlag(helpValue: string, description: string, parse: (text: string) => Condition) {
   return Flags.custom<Condition>({ parse: async (text) => parse(text) })({
     helpValue,
     description,
@@ -18,28 +20,36 @@ function condition(helpValue: string, description: string, parse: (text: string)
   });
 }
 
-function change(helpValue: string, description: string, parse: (text: string) => Write) {
+function createWriteFlag(helpValue: string, description: string, parse: (text: string) => Write) {
   return Flags.custom<Write>({ parse: async (text) => parse(text) })({ helpValue, description, ...REPEATED });
 }
 
 export const transactionFlags = {
-  if: condition('KEY=VALUE', 'The key must have this value.', pairIn),
-  'if-index': condition('KEY=INDEX', 'The key must have been last written at this index.', (text) => {
-    const [key, index] = numberedIn(text);
-    return { key, index };
-  }),
-  'if-exists': condition('KEY', 'The key must exist.', (key) => ({ key, exists: true })),
-  'if-absent': condition('KEY', 'The key must not exist.', (key) => ({ key, exists: false })),
-  'if-lock': condition('NAME=TOKEN', 'The lock must still be held with this fencing token.', (text) => {
-    const [lock, token] = numberedIn(text);
-    return { lock, token };
-  }),
-  put: change('KEY=VALUE', 'Set this key.', (text) => ({ op: 'put', ...pairIn(text) })),
-  delete: change('KEY', 'Delete this key.', (key) => ({ op: 'delete', key })),
+  if: createConditionFlag('KEY=VALUE', 'The key must have this value.', parseKeyValue),
+  'if-index': createConditionFlag(
+    'KEY=INDEX',
+    'The key must have been last written at this index.',
+    (text) => {
+      const [key, index] = parseNameAndNumber(text);
+      return { key, index };
+    },
+  ),
+  'if-exists': createConditionFlag('KEY', 'The key must exist.', (key) => ({ key, exists: true })),
+  'if-absent': createConditionFlag('KEY', 'The key must not exist.', (key) => ({ key, exists: false })),
+  'if-lock': createConditionFlag(
+    'NAME=TOKEN',
+    'The lock must still be held with this fencing token.',
+    (text) => {
+      const [lock, token] = parseNameAndNumber(text);
+      return { lock, token };
+    },
+  ),
+  put: createWriteFlag('KEY=VALUE', 'Set this key.', (text) => ({ op: 'put', ...parseKeyValue(text) })),
+  delete: createWriteFlag('KEY', 'Delete this key.', (key) => ({ op: 'delete', key })),
 };
 
-/** A transaction in JSON. Errors: `usage`. */
-export function transactionIn(bytes: Uint8Array): Transaction {
+/** Parses a transaction in JSON. Errors: `usage`. */
+export function parseTransactionInput(bytes: Uint8Array): Transaction {
   const json = tryParseJsonBytes(encodeUtf8(decodeTextFile(bytes)?.trim() ?? ''));
   const parsed = typeof json === 'object' ? parseTxn({ ...json }) : undefined;
   if (parsed?.ok === true) return parsed.command;
@@ -49,11 +59,14 @@ export function transactionIn(bytes: Uint8Array): Transaction {
   );
 }
 
-/** A transaction in JSON, even an invalid one, or a first line that `etcdctl txn` takes as a comparison or a request. */
+/**
+ * Matches the start of a transaction in JSON, even an invalid one, or a first line that `etcdctl txn` accepts as a
+ * comparison or a request.
+ */
 const TRANSACTION_START = /^\s*(\{.*"(changes|conditions)"\s*:|[a-z]+\(".*?"\) *[=<>!])|^\r?\n(put|del) /s;
 
-/** Errors: `usage` if a transaction was redirected to a command that does not read it. */
-export function refuseUnreadTransaction(): void {
+/** Throws `usage` if standard input contains a transaction that would be ignored, because the user omitted `-`. */
+export function rejectUnreadTransaction(): void {
   if (!TRANSACTION_START.test(peekAtInput())) return;
   throw createUsageError(
     'Standard input has a transaction, but is read only with "-". Nothing was changed.',
@@ -61,13 +74,16 @@ export function refuseUnreadTransaction(): void {
   );
 }
 
-/** The key ends at the first `=`. */
-function pairIn(text: string, at = text.indexOf('=')): { readonly key: string; readonly value: string } {
-  if (at < 1) throw createUsageError(`Expected a name, "=" and a value, not "${text}".`);
-  return { key: text.slice(0, at), value: text.slice(at + 1) };
+/** Splits `KEY=VALUE`, by default at the first `=`. */
+function parseKeyValue(
+  text: string,
+  separatorIndex = text.indexOf('='),
+): { readonly key: string; readonly value: string } {
+  if (separatorIndex < 1) throw createUsageError(`Expected a name, "=" and a value, not "${text}".`);
+  return { key: text.slice(0, separatorIndex), value: text.slice(separatorIndex + 1) };
 }
 
-function numberedIn(text: string): readonly [name: string, number: number] {
-  const { key, value } = pairIn(text, text.lastIndexOf('='));
+function parseNameAndNumber(text: string): readonly [name: string, number: number] {
+  const { key, value } = parseKeyValue(text, text.lastIndexOf('='));
   return [key, parseWholeNumber(value, { min: 1, max: INDEX_MAX })];
 }

@@ -8,7 +8,7 @@ import { onceFlag } from '../../cli/flags/old-flags.ts';
 import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
-import { keyArgument, sendKv, textField, valueFrom } from '../../cli/kv/kv.ts';
+import { keyArgument, readValueArgument, requireStringField, sendKv } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getField } from '../../net/http/json.ts';
 
@@ -51,13 +51,15 @@ and the key must not exist.`;
     if (isAbsent !== (args.value === undefined))
       throw createUsageError('Give KEY EXPECTED VALUE, or --absent KEY VALUE.', [SEE_HELP]);
     const expect = isAbsent ? null : args.expected;
-    const value = await valueFrom(args.value ?? args.expected);
+    const value = await readValueArgument(args.value ?? args.expected);
     const { answer, index } = await this.sendWithInterruptNotice(() =>
       withClient(flags, (client) => sendKv(client, { op: 'cas', key, expect, value })),
     );
     if (getField(answer, 'swapped') !== true) {
       const isFound = getField(answer, 'found') === true;
-      const current = isFound ? `is ${JSON.stringify(textField(answer, 'value'))}` : 'does not exist';
+      const current = isFound
+        ? `is ${JSON.stringify(requireStringField(answer, 'value'))}`
+        : 'does not exist';
       throw new RaftError('answered-no', `Nothing was changed: the key "${key}" ${current}.`);
     }
     this.printResult({ key, index }, () => `${escapeLineIfTty(key)} was written at index ${index}`);

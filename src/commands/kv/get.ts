@@ -4,7 +4,7 @@ import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { escapeLinesIfTty } from '../../cli/io/terminal.ts';
-import { askKv, keyArgument, numberField, textField } from '../../cli/kv/kv.ts';
+import { keyArgument, queryKv, requireNumberField, requireStringField } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getField } from '../../net/http/json.ts';
 
@@ -32,12 +32,17 @@ pipe or a file is exactly the value, without a trailing newline.`;
     const { args, flags } = await this.parse(KvGet);
     const { key } = args;
     const consistency = flags.stale ? 'stale' : 'linearizable';
-    const answer = await withClient(flags, (client) => askKv(client, { op: 'get', key }, consistency));
+    const answer = await withClient(flags, (client) => queryKv(client, { op: 'get', key }, consistency));
     if (getField(answer, 'found') !== true)
       throw new RaftError('answered-no', `The key "${key}" does not exist.`);
-    const value = textField(answer, 'value');
+    const value = requireStringField(answer, 'value');
     if (this.jsonEnabled())
-      this.printJson({ key, value, index: numberField(answer, 'index'), lease: getField(answer, 'lease') });
+      this.printJson({
+        key,
+        value,
+        index: requireNumberField(answer, 'index'),
+        lease: getField(answer, 'lease'),
+      });
     else if (process.stdout.isTTY) this.print(escapeLinesIfTty(value));
     else await this.write(value);
   }

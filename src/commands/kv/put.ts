@@ -6,7 +6,7 @@ import { leaseTtlFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.t
 import { onceFlag } from '../../cli/flags/old-flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
-import { keyArgument, sendKv, transact, valueFrom } from '../../cli/kv/kv.ts';
+import { applyTransaction, keyArgument, readValueArgument, sendKv } from '../../cli/kv/kv.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 
@@ -47,14 +47,14 @@ export class KvPut extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(KvPut);
     const { key } = args;
-    const value = await valueFrom(args.value);
+    const value = await readValueArgument(args.value);
     const { ttl: ttlMs } = flags;
     if (flags['keep-alive'])
       return await withClient(flags, (client) => this.#keep(client, key, value, ttlMs));
     const put = { op: 'put', key, value } as const;
     const { index } = await this.sendWithInterruptNotice(() =>
       withClient(flags, (client) =>
-        ttlMs === undefined ? sendKv(client, put) : transact(client, { changes: [put], ttlMs }),
+        ttlMs === undefined ? sendKv(client, put) : applyTransaction(client, { changes: [put], ttlMs }),
       ),
     );
     this.#printWritten(key, index);

@@ -7,8 +7,12 @@ import { leaseTtlFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.t
 import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { isInputPiped, readFileOrStdin } from '../../cli/io/standard-input.ts';
-import { transact } from '../../cli/kv/kv.ts';
-import { refuseUnreadTransaction, transactionFlags, transactionIn } from '../../cli/kv/transaction-flags.ts';
+import { applyTransaction } from '../../cli/kv/kv.ts';
+import {
+  parseTransactionInput,
+  rejectUnreadTransaction,
+  transactionFlags,
+} from '../../cli/kv/transaction-flags.ts';
 
 export class KvTxn extends BaseCommand {
   static override summary = 'Change several keys at once, if all conditions hold.';
@@ -46,8 +50,8 @@ is read only if FILE is -.`;
     } = await this.parse(KvTxn);
     if (file?.includes('=') && !existsSync(file))
       throw createUsageError(`"${file}" needs a flag of its own, such as --put.`);
-    if (file === undefined) refuseUnreadTransaction();
-    const given = file === undefined ? undefined : transactionIn(await readFileOrStdin(file));
+    if (file === undefined) rejectUnreadTransaction();
+    const given = file === undefined ? undefined : parseTransactionInput(await readFileOrStdin(file));
     const conditions = [
       given?.conditions,
       flags.if,
@@ -63,7 +67,7 @@ is read only if FILE is -.`;
       this.note('Standard input is not read. To read a transaction from it, add "-".');
     const transaction = { conditions, changes, ttlMs: flags.ttl ?? given?.ttlMs, lease: given?.lease };
     const { index } = await this.sendWithInterruptNotice(() =>
-      withClient(flags, (client) => transact(client, transaction)),
+      withClient(flags, (client) => applyTransaction(client, transaction)),
     );
     this.printResult({ index }, () =>
       changes.length === 0
