@@ -1,5 +1,5 @@
 import { BaseCommand } from '../cli/base-command.ts';
-import { standGuard } from '../cli/lock/guard.ts';
+import { runGuard } from '../cli/lock/guard.ts';
 
 export class GuardCommand extends BaseCommand {
   static override hidden = true;
@@ -14,6 +14,6 @@ export class GuardCommand extends BaseCommand {
     await this.parse(GuardCommand);
     // A service manager signals all processes at once. This one has to be the last.
     this.setSignalHandler(() => {});
-    if (!process.stdin.isTTY) await standGuard(process.stdin);
+    if (!process.stdin.isTTY) await runGuard(process.stdin);
   }
 }

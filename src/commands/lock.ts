@@ -14,7 +14,7 @@ import { createUsageError } from '../cli/flags/values.ts';
 import { prose } from '../cli/io/prose.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { escapeLineIfTty } from '../cli/io/terminal.ts';
-import { type Ending, runLocked } from '../cli/lock/run-locked.ts';
+import { type ExitStatus, runLocked } from '../cli/lock/run-locked.ts';
 import type { RaftClient } from '../client/client-types.ts';
 import type { Lock, LockOptions } from '../client/coordination/types.ts';
 import { LEASE_TTL_MS, LOCK_SLOTS_MAX } from '../lib/limits.ts';
@@ -107,7 +107,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
       const lock = await this.#acquire(client, name, options);
       if (typeof lock === 'string') return lock;
       // A lock that was lost is left to expire: the cluster does not answer, or has ended it.
-      const ending = await runLocked(lock, { words: command, variables, note: (text) => this.note(text) });
+      const ending = await runLocked(lock, { argv: command, variables, note: (text) => this.note(text) });
       if (!(await lock.release()))
         this.note('The cluster has not confirmed the release of the lock. It will expire.');
       return ending;
@@ -115,7 +115,7 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
     this.#endWith(ending);
   }
 
-  #endWith(ending: Ending): void {
+  #endWith(ending: ExitStatus): void {
     // A shell gives up its script after Ctrl-C only if its command has died of it.
     if (ending === 'SIGINT') process.removeAllListeners(ending).kill(process.pid, ending);
     if (ending !== 0) this.exit(typeof ending === 'string' ? getSignalExitCode(ending) : ending);
@@ -142,8 +142,8 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
 
   async #list(client: RaftClient, prefix: string | undefined): Promise<void> {
     const locks = await client.locks(prefix);
-    const { lockTable } = await import('../cli/lock/lock-table.ts');
+    const { renderLockTable } = await import('../cli/lock/lock-table.ts');
     const none = `No ${prefix === undefined ? '' : 'such '}lock is held.`;
-    this.printResult({ locks }, () => (locks.length === 0 ? none : lockTable(locks)));
+    this.printResult({ locks }, () => (locks.length === 0 ? none : renderLockTable(locks)));
   }
 }

@@ -1,70 +1,83 @@
+// The guard is a watchdog process for `raft lock`. It kills the job before the lock expires if `raft lock` is itself
+// killed or suspended.
+
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { requirePresent } from '../../lib/assert.ts';
 import { Job } from './job.ts';
 
-/** A line from `raft lock` to its guard. */
-interface Order {
+/** A message from `raft lock` to its guard, sent as one line of JSON. */
+interface GuardHeartbeat {
+  /** The unique string in the environment of the job's processes. */
   readonly mark: string;
-  /** Processes of the job that may lack the mark. */
+  /** The known processes of the job, some of which may lack the mark. */
   readonly pids: readonly number[];
-  /** The job must be gone by this time of `systemMs`, unless another order comes. */
+  /** The time, by `readMonotonicMs`, by which the job must be dead unless another heartbeat arrives. */
   readonly killAtMs: number;
-  /** How long it may take to end by itself. */
+  /** How long the job may take to exit between SIGTERM and SIGKILL. */
   readonly graceMs: number;
 }
 
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
-/** How often `raft lock` sends an order, in milliseconds. As long as they come, it ends the job itself. */
-export const ORDER_MS = 100;
-const SILENT_MS = 3 * ORDER_MS;
+/** The interval between heartbeats. While they arrive, `raft lock` is responsible for stopping the job. */
+export const GUARD_HEARTBEAT_MS = 100;
+const HEARTBEAT_TIMEOUT_MS = 3 * GUARD_HEARTBEAT_MS;
 
-/** A monotonic time that is the same in all processes. */
-function systemMs(): number {
+/** Reads a monotonic clock that all processes on this host share. */
+function readMonotonicMs(): number {
   return Number(process.hrtime.bigint() / 1_000_000n);
 }
 
-/** A second process, which ends a job if `raft lock` cannot: because it was killed, or is stopped. */
+/** Spawns the guard process and sends it heartbeats. */
 export class Guard {
   readonly #process = spawn(
     process.execPath,
     [...process.execArgv, requirePresent(process.argv[1], 'the file that Node was started with'), 'guard'],
-    // In a session of its own, signals to the group of the job do not reach it.
+    // Run in a separate session, so that signals to the job's process group do not reach the guard.
     { detached: true, stdio: ['pipe', 'ignore', 'ignore'] },
   );
 
-  /** Calls `onGone` if the guard does not start, or ends before it is dismissed. */
+  /** Calls `onGone` if the guard fails to start, or exits before `stop` is called. */
   constructor(onGone: () => void) {
     this.#process.on('error', onGone).on('exit', onGone);
     this.#process.stdin.on('error', () => {});
   }
 
-  order({ killInMs, ...order }: Omit<Order, 'killAtMs'> & { readonly killInMs: number }): void {
-    this.#process.stdin.write(`${JSON.stringify({ ...order, killAtMs: systemMs() + killInMs })}\n`);
+  sendHeartbeat({
+    killInMs,
+    ...heartbeat
+  }: Omit<GuardHeartbeat, 'killAtMs'> & { readonly killInMs: number }): void {
+    this.#process.stdin.write(
+      `${JSON.stringify({ ...heartbeat, killAtMs: readMonotonicMs() + killInMs })}\n`,
+    );
   }
 
-  dismiss(): void {
+  stop(): void {
     this.#process.removeAllListeners('exit').kill('SIGKILL');
   }
 }
 
-/** The guard itself. It ends the job when the last order runs out, or its input ends. */
-export async function standGuard(input: NodeJS.ReadableStream): Promise<void> {
-  let last: Order | undefined;
-  let heardMs = 0;
+/**
+ * The main loop of the guard process. Kills the job when the deadline of the last heartbeat is reached, or `input`
+ * closes.
+ */
+export async function runGuard(input: NodeJS.ReadableStream): Promise<void> {
+  let last: GuardHeartbeat | undefined;
+  let lastHeartbeatMs = 0;
   const lines = createInterface({ input });
-  const look = (): void => {
+  const checkDeadline = (): void => {
     if (last === undefined) return;
-    const aheadMs = systemMs() - heardMs < SILENT_MS ? 0 : last.graceMs;
-    if (systemMs() >= last.killAtMs - aheadMs) lines.close();
+    const leadTimeMs = readMonotonicMs() - lastHeartbeatMs < HEARTBEAT_TIMEOUT_MS ? 0 : last.graceMs;
+    if (readMonotonicMs() >= last.killAtMs - leadTimeMs) lines.close();
   };
-  // If this process was delayed, newer orders are waiting. Node reads them between timers and immediates.
-  const timer = setInterval(() => setImmediate(look), LOOK_MS);
-  for await (const line of lines) [last, heardMs] = [JSON.parse(line), systemMs()];
+  // If this process was delayed, newer heartbeats are pending. Node reads them between timers and immediates, so
+  // check in an immediate.
+  const timer = setInterval(() => setImmediate(checkDeadline), POLL_MS);
+  for await (const line of lines) [last, lastHeartbeatMs] = [JSON.parse(line), readMonotonicMs()];
   clearInterval(timer);
   if (last === undefined) return;
   const job = new Job(last.mark);
   for (const pid of last.pids) job.add(pid);
-  await job.end(Math.min(last.graceMs, last.killAtMs - systemMs()));
+  await job.terminate(Math.min(last.graceMs, last.killAtMs - readMonotonicMs()));
 }
