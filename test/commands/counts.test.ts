@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { diffSummaryLines } from '../../src/cli/log/diff-lines.ts';
-import { inspectLine, verifyLines } from '../../src/cli/log/log-lines.ts';
-import { statsLines } from '../../src/cli/log/stats-lines.ts';
+import { renderDiffSummary } from '../../src/cli/log/diff-lines.ts';
+import { formatInspectRow, renderVerifyReport } from '../../src/cli/log/log-lines.ts';
+import { renderLogStats } from '../../src/cli/log/stats-lines.ts';
 import { inspectLog } from '../../src/inspect/entry/rows.ts';
 import { diffLogs } from '../../src/inspect/report/diff.ts';
 import { computeLogStats } from '../../src/inspect/report/stats.ts';
@@ -27,8 +27,8 @@ describe('a log of one entry', () => {
       const location = await locateLog(await dir.write('counted.log', bytes));
       const [report] = await collect(verifyLog(location));
       return [
-        report === undefined ? '' : verifyLines(report),
-        statsLines(await computeLogStats(location)),
+        report === undefined ? '' : renderVerifyReport(report),
+        renderLogStats(await computeLogStats(location)),
       ].join('\n');
     };
     const one = await said(ONE);
@@ -44,10 +44,10 @@ describe('a log of one entry', () => {
   it('and one byte behind it has 1 byte of damage', async () => {
     await using dir = await TempDir.make();
     const location = await locateLog(await dir.write('damaged.log', concatBytes([ONE, encodeUtf8('x')])));
-    const rows = (await collect(inspectLog(location))).map(inspectLine).join('\n');
+    const rows = (await collect(inspectLog(location))).map(formatInspectRow).join('\n');
     expect(rows).toContain('(1 byte; a node ');
     const [report] = await collect(verifyLog(location));
-    expect(report === undefined ? '' : verifyLines(report)).toContain(' at offset 31, 1 byte: ');
+    expect(report === undefined ? '' : renderVerifyReport(report)).toContain(' at offset 31, 1 byte: ');
   });
 
   it('is compared as one of 1 entry', async () => {
@@ -57,7 +57,7 @@ describe('a log of one entry', () => {
     const comparison = diffLogs([await logOf('short', ONE), await logOf('long', LOG)]);
     let next = await comparison.next();
     while (next.done !== true) next = await comparison.next();
-    const lines = diffSummaryLines(next.value);
+    const lines = renderDiffSummary(next.value);
     expect(lines).toContain('short: 1 entry, index 1 to 1');
     expect(lines).toContain('long: 2 entries, index 1 to 2');
   });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { inspectLine } from '../../src/cli/log/log-lines.ts';
+import { formatInspectRow } from '../../src/cli/log/log-lines.ts';
 import { inspectLog } from '../../src/inspect/entry/rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import { fixturePath } from '../logfmt/logs.ts';
@@ -8,7 +8,7 @@ import { fixturePath } from '../logfmt/logs.ts';
 async function damageLine(name: string): Promise<string | undefined> {
   let line: string | undefined;
   for await (const row of inspectLog(await locateLog(fixturePath(`damaged-log/${name}.log`)))) {
-    if (row.type === 'damage') line = inspectLine(row);
+    if (row.type === 'damage') line = formatInspectRow(row);
   }
   return line;
 }

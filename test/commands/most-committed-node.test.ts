@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { mostCommittedNode } from '../../src/cli/log/most-committed-node.ts';
+import { findMostCommittedNode } from '../../src/cli/log/most-committed-node.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeCommitHint } from '../../src/logfmt/records.ts';
 import { createCluster } from '../../src/operate/local/cluster-file.ts';
@@ -17,6 +17,6 @@ it('of a cluster is chosen by what each node has recorded, and a node without a 
     await dir.write(`cluster/${name}/${segmentName(1)}`, encodeFrames(plainLog(5, 20)));
     await dir.write(`cluster/${name}/commit`, encodeCommitHint(logIndex(committed)));
   }
-  expect(await mostCommittedNode(`${dir.path}/cluster`)).toMatchObject({ name: 'node3' });
-  await expect(mostCommittedNode(`${dir.path}/none`)).rejects.toMatchObject({ code: 'no-such-file' });
+  expect(await findMostCommittedNode(`${dir.path}/cluster`)).toMatchObject({ name: 'node3' });
+  await expect(findMostCommittedNode(`${dir.path}/none`)).rejects.toMatchObject({ code: 'no-such-file' });
 });

@@ -1,13 +1,19 @@
 import { expect, it } from 'vitest';
 import { formatProgressLine } from '../../src/cli/io/progress-bar.ts';
-import { mibPerSecond } from '../../src/cli/log/progress.ts';
+import { formatMibPerSecond } from '../../src/cli/log/progress.ts';
 
 it('a bar says how much is done, how fast, and how long it will take', () => {
   const mib = 1024 * 1024;
   expect(
-    formatProgressLine('Checking', { done: 250 * mib, total: 1000 * mib, elapsedMs: 500 }, mibPerSecond),
+    formatProgressLine(
+      'Checking',
+      { done: 250 * mib, total: 1000 * mib, elapsedMs: 500 },
+      formatMibPerSecond,
+    ),
   ).toBe('Checking ██████░░░░░░░░░░░░░░░░░░ 25%  500 MiB/s, 2 s left');
-  expect(formatProgressLine('Checking', { done: 0, total: 0, elapsedMs: 1 }, mibPerSecond)).toContain('100%');
+  expect(formatProgressLine('Checking', { done: 0, total: 0, elapsedMs: 1 }, formatMibPerSecond)).toContain(
+    '100%',
+  );
 });
 
 it('says how long the work has taken if nobody knows how much there is', () => {

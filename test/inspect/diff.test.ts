@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { diffEntryLines, diffSummaryLines } from '../../src/cli/log/diff-lines.ts';
+import { renderDiffEntry, renderDiffSummary } from '../../src/cli/log/diff-lines.ts';
 import { type DiffEntry, type DiffSummary, diffLogs } from '../../src/inspect/report/diff.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
 import type { NamedLog } from '../../src/inspect/source/log-cursor.ts';
@@ -72,17 +72,17 @@ describe('a comparison of logs', () => {
       ranges: [],
       logs: [{ log: 'a', first: '1', last: '3', entries: 3, problems: 0, committedThrough: '0' }, {}, {}],
     });
-    expect(diffSummaryLines(found.summary)).toContain('\nThe logs agree.\n');
+    expect(renderDiffSummary(found.summary)).toContain('\nThe logs agree.\n');
   });
 
   it('does not claim that damaged logs agree', async () => {
     const noLogs = await compare(Buffer.from('# A text\n'), Buffer.from('{"name":"another text"}\n'));
-    expect(diffSummaryLines(noLogs.summary)).toContain('No log has any entries.');
-    expect(diffSummaryLines(noLogs.summary)).toContain('no entries, 1 damaged range\n');
+    expect(renderDiffSummary(noLogs.summary)).toContain('No log has any entries.');
+    expect(renderDiffSummary(noLogs.summary)).toContain('no entries, 1 damaged range\n');
     const damaged = Uint8Array.from(log('1 1 2'));
     damaged[damaged.length - 1] = (damaged[damaged.length - 1] ?? 0) ^ 1;
     const found = await compare(damaged, damaged);
-    expect(diffSummaryLines(found.summary)).toContain('The readable parts of the logs agree.');
+    expect(renderDiffSummary(found.summary)).toContain('The readable parts of the logs agree.');
   });
 
   it('shows which logs hold which entries from the first difference on (figure 7)', async () => {
@@ -122,7 +122,7 @@ describe('a comparison of logs', () => {
       early: [log('1'), 0],
       empty: [log(''), 0],
     });
-    expect(diffSummaryLines(summary).split('\n').slice(-4)).toEqual([
+    expect(renderDiffSummary(summary).split('\n').slice(-4)).toEqual([
       'newest, equal: the newest, up to 5',
       'behind, behindToo: the same up to 3, 2 entries behind',
       'deposed: the same up to 3; entries 4 to 6 are from a deposed leader (term 3), and others were committed instead',
@@ -146,11 +146,11 @@ describe('a comparison of logs', () => {
   it('calls a gap between two logs no difference', async () => {
     const found = await compare(log('1 1'), log('2 2', 5));
     expect(found.summary).toMatchObject({ divergeAt: '5', agreeThrough: null, conflicts: 0 });
-    expect(diffSummaryLines(found.summary)).toContain(
+    expect(renderDiffSummary(found.summary)).toContain(
       '\nNothing contradicts, but no entry is in all logs. None has 3 to 4:\n  5 to 6  term 2  b\n',
     );
     const apart = await compare(log('1 1'), log('2 2'), log('2', 5));
-    expect(diffSummaryLines(apart.summary)).toContain('The logs diverge at index 1:');
+    expect(renderDiffSummary(apart.summary)).toContain('The logs diverge at index 1:');
   });
 
   it('names the logs that cannot be read at an index', async () => {
@@ -159,7 +159,7 @@ describe('a comparison of logs', () => {
     const found = await compare(log('1 1 2 2'), log('1 1'), damaged);
     expect(ranges(found)).toEqual(['3-3 t2 a', '4-4 t2 ac']);
     expect(found.entries[0]).toMatchObject({ ended: ['b'], unreadable: ['c'] });
-    expect(diffSummaryLines(found.summary)).toContain('  3  term 2  a  (not readable in c)\n');
+    expect(renderDiffSummary(found.summary)).toContain('  3  term 2  a  (not readable in c)\n');
   });
 
   it('shows which of two versions is committed', async () => {
@@ -172,7 +172,7 @@ describe('a comparison of logs', () => {
         { from: '3', to: '4', term: '3', committedThrough: null },
       ],
     });
-    expect(diffSummaryLines(found.summary).split('\n').slice(3)).toEqual([
+    expect(renderDiffSummary(found.summary).split('\n').slice(3)).toEqual([
       'The logs agree up to index 2. They diverge at 3:',
       '  3 to 4  term 2  one  committed up to 3',
       '  3 to 4  term 3  two',
@@ -186,7 +186,7 @@ describe('a comparison of logs', () => {
   it('reports different committed entries at one index as a conflict', async () => {
     const found = await compareNodes({ one: [log('1 1 2'), 3], two: [log('1 1 3'), 3] });
     expect(found.summary).toMatchObject({ conflicts: 1 });
-    expect(diffSummaryLines(found.summary)).toContain('!! The logs conflict at 1 index:');
+    expect(renderDiffSummary(found.summary)).toContain('!! The logs conflict at 1 index:');
   });
 
   it('reports different entries of one index and term as a conflict', async () => {
@@ -210,7 +210,7 @@ describe('a comparison of logs', () => {
 
   it('prints the entries in full', async () => {
     const { entries } = await compare(log('1 1'), log('1 2'), log('1'));
-    expect(entries.map(diffEntryLines)).toEqual([
+    expect(entries.map(renderDiffEntry)).toEqual([
       ['index 2', '  term 1  a: command put k 2.1', '  term 2  b: command put k 2.2', '  not in  c'].join(
         '\n',
       ),

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { spaceLines, statsLines } from '../../src/cli/log/stats-lines.ts';
+import { renderLogStats, renderSpaceReport } from '../../src/cli/log/stats-lines.ts';
 import { computeLogStats } from '../../src/inspect/report/stats.ts';
 import { measureStateFile } from '../../src/inspect/source/foreign/space.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
@@ -40,7 +40,7 @@ it('of etcd, users, nodes and members are clients', async () => {
     stats.keys[0],
   ]);
   expect(stats).toMatchObject({ keyBytesMissedMax: 0, prefixClientBytesMissedMax: 0 });
-  const lines = statsLines(stats);
+  const lines = renderLogStats(stats);
   expect(lines).toMatch(/\n {2}\/registry\/leases\/ .* node-0 6, node-1 6\n/);
   expect(lines).toContain(`\n  ${lease}   6 writes    1.8 KiB  value 121 B -> 122 B\n`);
 });
@@ -88,7 +88,7 @@ it('the space is that of the log and of each part of the state beside it', async
 
 it('a backup shows its space, and what frees it', async () => {
   const space = await measureStateFile(join(FIXTURES, 'etcd/backup.db'));
-  expect(space && spaceLines({ ...space, file: 'backup.db' })).toBe(
+  expect(space && renderSpaceReport({ ...space, file: 'backup.db' })).toBe(
     [
       'space of backup.db',
       '  current keys     1.4 KiB',

@@ -1,9 +1,9 @@
 import { parquetMetadata } from 'hyparquet';
-import { diffEntryLines, diffSummaryLines } from '../../src/cli/log/diff-lines.ts';
+import { renderDiffEntry, renderDiffSummary } from '../../src/cli/log/diff-lines.ts';
 import { findLog } from '../../src/cli/log/find-log.ts';
-import { inspectLine, verifyLines } from '../../src/cli/log/log-lines.ts';
-import { planLines } from '../../src/cli/log/repair-lines.ts';
-import { statsLines } from '../../src/cli/log/stats-lines.ts';
+import { formatInspectRow, renderVerifyReport } from '../../src/cli/log/log-lines.ts';
+import { renderRepairPlan } from '../../src/cli/log/repair-lines.ts';
+import { renderLogStats } from '../../src/cli/log/stats-lines.ts';
 import { dumpLog, inspectLog } from '../../src/inspect/entry/rows.ts';
 import { Selection } from '../../src/inspect/entry/selection.ts';
 import { applyRepair } from '../../src/inspect/repair/apply.ts';
@@ -92,16 +92,16 @@ async function lookAt({
   let entries = 0;
   let isWhole = true;
   for (const report of await collect(verifyLog(location, { writer }))) {
-    verifyLines(report);
+    renderVerifyReport(report);
     entries += report.entries;
     isWhole &&= report.ok;
   }
   const progress = await createLogProgress(location, () => {});
   const options = { writer, progress };
   const rows = await collect(inspectLog(location, options));
-  for (const row of rows) inspectLine(row);
+  for (const row of rows) formatInspectRow(row);
   const stats = await computeLogStats(location, options);
-  statsLines(stats);
+  renderLogStats(stats);
   const dumped = JSON.stringify(await collect(dumpLog(location, options)));
   assert(dumped.length >= 2 * rows.length, 'a dump has a line for each row');
   await collect(inspectLog(location, { ...options, selection: SELECTION }));
@@ -127,8 +127,8 @@ async function exportAs({ location, writer }: NamedLog, entries: number): Promis
 async function compare(log: NamedLog, other: NamedLog): Promise<void> {
   const comparison = diffLogs([log, other]);
   let step: IteratorResult<DiffEntry, unknown> = await comparison.next();
-  for (; step.done !== true; step = await comparison.next()) diffEntryLines(step.value);
-  diffSummaryLines(await diffOf([other, log]));
+  for (; step.done !== true; step = await comparison.next()) renderDiffEntry(step.value);
+  renderDiffSummary(await diffOf([other, log]));
 }
 
 async function diffOf(logs: readonly NamedLog[]) {
@@ -142,7 +142,7 @@ async function diffOf(logs: readonly NamedLog[]) {
 async function planFor({ location }: NamedLog, other: NamedLog | undefined): Promise<RepairPlan> {
   await using donor = other === undefined ? undefined : await Donor.open(other);
   const plan = await planRepair(await surveyLog(location), donor);
-  planLines(toPlanReport(plan), true);
+  renderRepairPlan(toPlanReport(plan), true);
   await collect(readLostRows(plan));
   return plan;
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { inspectLine } from '../../src/cli/log/log-lines.ts';
+import { formatInspectRow } from '../../src/cli/log/log-lines.ts';
 import { formatCommandPreview } from '../../src/inspect/entry/preview.ts';
 import { dumpLog, inspectLog } from '../../src/inspect/entry/rows.ts';
 import { locateLog } from '../../src/inspect/source/locate.ts';
@@ -90,7 +90,7 @@ describe('dump', () => {
     expect((await collect(dumpLog(location))).map((row) => 'time' in row && row.time)).toEqual(
       times.map((time) => time ?? false),
     );
-    const lines = (await collect(inspectLog(location))).map(inspectLine);
+    const lines = (await collect(inspectLog(location))).map(formatInspectRow);
     expect(lines.map((line) => line.includes(' 2026-01-31 12:00:00 '))).toEqual([true, false, true]);
   });
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { statsLines } from '../../src/cli/log/stats-lines.ts';
+import { renderLogStats } from '../../src/cli/log/stats-lines.ts';
 import type { RowOptions } from '../../src/inspect/entry/rows.ts';
 import { Selection } from '../../src/inspect/entry/selection.ts';
 import { computeLogStats } from '../../src/inspect/report/stats.ts';
@@ -86,25 +86,25 @@ describe('statistics', () => {
   it('count the damaged ranges, and the good entries around them', async () => {
     const found = await computeLogStats(await locateLog(fixturePath('damaged-log/two-bitflips.log')));
     expect(found).toMatchObject({ entries: 400, problems: 2 });
-    expect(statsLines(found)).toContain('2 damaged ranges: raft log verify ');
+    expect(renderLogStats(found)).toContain('2 damaged ranges: raft log verify ');
   });
 
   it('find no damage in zeros that every crash leaves, and one place where there is one', async () => {
     const zeros = await computeLogStats(await locateLog(fixturePath('damaged-log/zero-tail.log')));
     expect(zeros).toMatchObject({ entries: 402, problems: 0 });
-    expect(statsLines(zeros)).not.toContain('damaged range');
+    expect(renderLogStats(zeros)).not.toContain('damaged range');
     const torn = await computeLogStats(await locateLog(fixturePath('damaged-log/torn-tail.log')));
-    expect(statsLines(torn)).toContain('\n1 damaged range: ');
+    expect(renderLogStats(torn)).toContain('\n1 damaged range: ');
   });
 
   it('of an empty log are zeros', async () => {
     const found = await computeLogStats(await locateLog(fixturePath('damaged-log/empty.log')));
     expect(found).toMatchObject({ entries: 0, bytes: 0, first: null, last: null, terms: [], largest: [] });
-    expect(statsLines(found)).toMatch(/: 0 entries, 0 B in one file$/);
+    expect(renderLogStats(found)).toMatch(/: 0 entries, 0 B in one file$/);
   });
 
   it('are drawn as bars', async () => {
-    const lines = statsLines(await stats()).split('\n');
+    const lines = renderLogStats(await stats()).split('\n');
     expect(lines).toContain('by key prefix');
     expect(lines.find((line) => line.includes('job:'))).toMatch(
       /^ {2}job: {4}1 entry {8}940 B +\d+% {2}█{30}$/,
@@ -125,7 +125,7 @@ describe('statistics', () => {
     const found = await computeLogStats(
       await locateLog(await dir.write('log', encodeFrames(entriesOf([[1, command]])))),
     );
-    const largest = (columns?: number) => statsLines(found, columns).split('\n').at(-1) ?? '';
+    const largest = (columns?: number) => renderLogStats(found, columns).split('\n').at(-1) ?? '';
 
     expect(largest(80)).toMatch(/ configuration {2}7 voters: 1844674407370955\d*…$/);
     expect(largest(80)).toHaveLength(80);
@@ -161,7 +161,7 @@ describe('statistics', () => {
       { key: 'user/bob', entries: 2, firstValueBytes: 2, lastValueBytes: 2 },
     ]);
     expect(found.growingKeys.map(({ key }) => key)).toEqual(['user/ann']);
-    expect(statsLines(found)).toMatch(/\n {2}user\/ann {2}2 writes +\d+ B {2}value 2 B -> 13 B\n/);
-    expect(statsLines(await stats())).not.toContain('by client');
+    expect(renderLogStats(found)).toMatch(/\n {2}user\/ann {2}2 writes +\d+ B {2}value 2 B -> 13 B\n/);
+    expect(renderLogStats(await stats())).not.toContain('by client');
   });
 });

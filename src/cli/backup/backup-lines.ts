@@ -11,7 +11,7 @@ import type { BackupEvent } from '../../operate/backup/events.ts';
 import type { KeyDifference } from '../../operate/backup/restore-keys.ts';
 import type { BackupVerifyResult } from '../../operate/backup/verify.ts';
 import { type Column, renderTable } from '../io/table.ts';
-import { valueText } from '../log/change-lines.ts';
+import { formatKvValue } from '../log/change-lines.ts';
 
 const COLUMNS: readonly Column[] = [
   { title: 'state' },
@@ -90,7 +90,7 @@ export function renderBackupVerdict(verdict: BackupVerifyResult): string {
 
 export function formatKeyDifference({ key, now, restored }: KeyDifference): string {
   const [before, after] = [now, restored].map((value) =>
-    formatTextPreview(valueText(value), VALUE_CHARACTERS_MAX),
+    formatTextPreview(formatKvValue(value), VALUE_CHARACTERS_MAX),
   );
   return escapeControlCharacters(
     `${now === null ? '+' : restored === null ? '-' : '~'} ${key}: ${before} -> ${after}`,

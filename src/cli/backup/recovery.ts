@@ -11,7 +11,7 @@ import type { Survivor } from '../../operate/recovery/read-survivor.ts';
 import { planRecovery, type RecoveryPlan } from '../../operate/recovery/survivors.ts';
 import { createUsageError, parseDirectory } from '../flags/values.ts';
 import { renderTable } from '../io/table.ts';
-import { diffSummaryLines } from '../log/diff-lines.ts';
+import { renderDiffSummary } from '../log/diff-lines.ts';
 
 export interface LoadedRecoveryPlan {
   readonly plan: RecoveryPlan;
@@ -95,7 +95,7 @@ export function renderRecoveryPlan(plan: RecoveryPlan): string {
         ]
       : [...explainBestSurvivor(plan), ...describePreservedWrites(plan)];
   const isCompared = differences.logs.length > 1;
-  return [table, '', ...advice, ...(isCompared ? ['', diffSummaryLines(differences)] : [])].join('\n');
+  return [table, '', ...advice, ...(isCompared ? ['', renderDiffSummary(differences)] : [])].join('\n');
 }
 
 /**

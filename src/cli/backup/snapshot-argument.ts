@@ -15,7 +15,7 @@ import { describeTimeFlags } from '../flags/time-flag.ts';
 import { createUsageError, STDIO_PATH } from '../flags/values.ts';
 import { streamStandardInput } from '../io/standard-input.ts';
 import { requireRedirectedInput } from '../io/standard-streams.ts';
-import { indexOrTimeFlag } from '../log/selection.ts';
+import { createIndexOrTimeFlag } from '../log/selection.ts';
 
 export const snapshotArgument = {
   file: Args.string({
@@ -26,7 +26,7 @@ export const snapshotArgument = {
 };
 
 export const pointInTimeFlags = {
-  at: indexOrTimeFlag('Of a backup, take the state at this time or index. Default: the last one.'),
+  at: createIndexOrTimeFlag('Of a backup, take the state at this time or index. Default: the last one.'),
   index: integerFlag({
     min: 1,
     max: INDEX_MAX,

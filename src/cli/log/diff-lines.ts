@@ -1,10 +1,12 @@
+// Output of `raft log diff`.
+
 import type { DiffEntry, DiffLogSummary, DiffRange, DiffSummary } from '../../inspect/report/diff.ts';
 import { maxBigInt } from '../../lib/bigint.ts';
 import { pluralize } from '../../lib/text/counted.ts';
-import { verdictLines } from './verdict-lines.ts';
+import { renderStandings } from './verdict-lines.ts';
 
-/** A line for the index, and one for each version of the entry. */
-export function diffEntryLines({ index, versions, ended, unreadable, isConflict }: DiffEntry): string {
+/** Renders one line for the index, and one for each version of the entry. */
+export function renderDiffEntry({ index, versions, ended, unreadable, isConflict }: DiffEntry): string {
   return [
     `index ${index}${isConflict ? '  !! the logs conflict' : ''}`,
     ...versions.map(
@@ -16,19 +18,19 @@ export function diffEntryLines({ index, versions, ended, unreadable, isConflict 
   ].join('\n');
 }
 
-export function diffSummaryLines(summary: DiffSummary): string {
+export function renderDiffSummary(summary: DiffSummary): string {
   const { logs, ranges, rangesLeftOut, conflicts } = summary;
-  const indexes = ranges.map(indexText);
+  const indexes = ranges.map(formatIndexRange);
   const width = Math.max(...indexes.map(({ length }) => length));
   return [
-    ...logs.map(logLine),
+    ...logs.map(describeLog),
     '',
-    agreementLine(summary),
-    ...ranges.map((range, at) => `  ${(indexes[at] ?? '').padEnd(width)}  ${rangeText(range)}`),
+    describeAgreement(summary),
+    ...ranges.map((range, at) => `  ${(indexes[at] ?? '').padEnd(width)}  ${describeDiffRange(range)}`),
     ...(rangesLeftOut === 0 ? [] : [`  and ${rangesLeftOut} more`]),
     '',
-    committedLine(logs),
-    ...verdictLines(summary),
+    describeCommitted(logs),
+    ...renderStandings(summary),
     ...(conflicts === 0
       ? []
       : [
@@ -37,7 +39,7 @@ export function diffSummaryLines(summary: DiffSummary): string {
   ].join('\n');
 }
 
-function logLine({ log, first, last, entries, problems, committedThrough }: DiffLogSummary): string {
+function describeLog({ log, first, last, entries, problems, committedThrough }: DiffLogSummary): string {
   const range =
     first === null ? 'no entries' : `${pluralize(entries, 'entry', 'entries')}, index ${first} to ${last}`;
   const committed = committedThrough === '0' ? '' : `, committed up to ${committedThrough}`;
@@ -45,7 +47,7 @@ function logLine({ log, first, last, entries, problems, committedThrough }: Diff
   return `${log}: ${range}${committed}${damage}`;
 }
 
-function agreementLine(summary: DiffSummary): string {
+function describeAgreement(summary: DiffSummary): string {
   const { logs, divergeAt, agreeThrough, notCompared } = summary;
   if (logs.every(({ first }) => first === null)) return 'No log has any entries.';
   const isPartial = notCompared > 0 || logs.some(({ problems }) => problems > 0);
@@ -57,7 +59,7 @@ function agreementLine(summary: DiffSummary): string {
   if (agreeThrough === null)
     return hasTwoVersions(summary)
       ? `The logs diverge at index ${divergeAt}:`
-      : `Nothing contradicts, but no entry is in all logs.${gapText(logs)}`;
+      : `Nothing contradicts, but no entry is in all logs.${describeGap(logs)}`;
   const isOneHistory = logs.every(({ standing }) => standing === 'newest' || standing === 'behind');
   const rest = isOneHistory ? 'Not all of them have the next entries:' : `They diverge at ${divergeAt}:`;
   return `${agree} up to index ${agreeThrough}. ${rest}`;
@@ -68,22 +70,27 @@ function hasTwoVersions({ ranges, rangesLeftOut }: DiffSummary): boolean {
   return rangesLeftOut > 0 || ranges.some(({ from }, at) => BigInt(ranges[at - 1]?.to ?? 0) >= BigInt(from));
 }
 
-/** The first entries that are missing between two logs. */
-function gapText(logs: readonly DiffLogSummary[]): string {
-  const begins = logs.map(({ first }) => BigInt(first ?? 0)).toSorted((a, b) => Number(a - b));
-  for (const first of begins) {
-    const before = highest(logs.filter((log) => BigInt(log.first ?? 0) < first).map(({ last }) => last));
+/**
+ * Describes the first range of indexes that lies between two logs and is in none of them. Empty if there is no such
+ * gap.
+ */
+function describeGap(logs: readonly DiffLogSummary[]): string {
+  const firstIndexes = logs.map(({ first }) => BigInt(first ?? 0)).toSorted((a, b) => Number(a - b));
+  for (const first of firstIndexes) {
+    const before = findHighestIndex(
+      logs.filter((log) => BigInt(log.first ?? 0) < first).map(({ last }) => last),
+    );
     if (before > 0n && first > before + 1n)
-      return ` None has ${indexText({ from: String(before + 1n), to: String(first - 1n) })}:`;
+      return ` None has ${formatIndexRange({ from: String(before + 1n), to: String(first - 1n) })}:`;
   }
   return '';
 }
 
-function indexText({ from, to }: Pick<DiffRange, 'from' | 'to'>): string {
+function formatIndexRange({ from, to }: Pick<DiffRange, 'from' | 'to'>): string {
   return from === to ? from : `${from} to ${to}`;
 }
 
-function rangeText({ to, term, logs, unreadable, committedThrough }: DiffRange): string {
+function describeDiffRange({ to, term, logs, unreadable, committedThrough }: DiffRange): string {
   const committed =
     committedThrough === null
       ? ''
@@ -92,13 +99,13 @@ function rangeText({ to, term, logs, unreadable, committedThrough }: DiffRange):
   return `term ${term}  ${logs.join(', ')}${committed}${hidden}`;
 }
 
-function committedLine(logs: readonly DiffLogSummary[]): string {
-  const committed = highest(logs.map(({ committedThrough }) => committedThrough));
+function describeCommitted(logs: readonly DiffLogSummary[]): string {
+  const committed = findHighestIndex(logs.map(({ committedThrough }) => committedThrough));
   if (committed === 0n) return 'The logs do not show which entries are committed.';
-  const hasMore = highest(logs.map(({ last }) => last)) > committed;
+  const hasMore = findHighestIndex(logs.map(({ last }) => last)) > committed;
   return `Entries up to ${committed} are committed.${hasMore ? ' The logs do not show whether later ones are.' : ''}`;
 }
 
-function highest(indexes: readonly (string | null)[]): bigint {
+function findHighestIndex(indexes: readonly (string | null)[]): bigint {
   return indexes.map((index) => BigInt(index ?? 0)).reduce(maxBigInt, 0n);
 }

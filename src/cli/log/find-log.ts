@@ -1,3 +1,5 @@
+// Resolves the LOG argument of the `raft log` commands to the files of a log.
+
 import { existsSync, lstatSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import * as Args from '@oclif/core/args';
@@ -39,29 +41,29 @@ export interface FoundLog {
 }
 
 /**
- * Finds a log by a path, by the name of a node in the cluster directory, or in standard input (`-`). An existing path goes first. `note` is
- * called if it is unknown whether a node is writing to the log. Errors: `no-such-file`; `damaged` if the log of a node
- * is gone.
+ * Finds a log by path, by the name of a node in the cluster directory, or on standard input (`-`). An existing path
+ * takes precedence. Calls `note` if it cannot tell whether a node is writing to the log. Errors: `no-such-file`;
+ * `damaged` if a node's log is missing.
  */
 export async function findLog(
   name: string,
   dir: string | undefined,
   note: (text: string) => void,
 ): Promise<FoundLog> {
-  if (name === STDIO_PATH) return { location: await locateInput(), writer: 'none' };
-  const location = await locate(await pathOf(name, dir), dir);
-  return { location, writer: await writerOf(location, note) };
+  if (name === STDIO_PATH) return { location: await locateStdinLog(), writer: 'none' };
+  const location = await locate(await resolveLogPath(name, dir), dir);
+  return { location, writer: await detectWriter(location, note) };
 }
 
-async function locateInput(): Promise<LogLocation> {
+async function locateStdinLog(): Promise<LogLocation> {
   requireRedirectedInput('A log');
   const location = await locateAnyLog(await getSeekableInputPath());
   const [segment] = location.segments;
   return { ...location, path: STDIO_PATH, segments: [{ ...segment, name: STDIO_PATH, shownAs: STDIO_PATH }] };
 }
 
-/** Like `findLog`, but refuses the logs of other systems: `unsupported`. */
-export async function findOwnLog(
+/** Like `findLog`, but throws `unsupported` for a log of etcd, Consul, Nomad or Vault. */
+export async function findNativeLog(
   name: string,
   dir: string | undefined,
   note: (text: string) => void,
@@ -86,7 +88,7 @@ async function locate(path: string, dir: string | undefined): Promise<LogLocatio
     if (code !== 'no-such-file') throw error;
     await throwIfLogLost(path);
     const isCluster = isClusterDirectory(path);
-    const names = (await clusterAround(isCluster ? path : dir))?.nodes.map((node) => node.name) ?? [];
+    const names = (await findNearbyCluster(isCluster ? path : dir))?.nodes.map((node) => node.name) ?? [];
     const [first] = names;
     if (first === undefined) throw error;
     const example = `Use one of its nodes, for example: raft log inspect ${first}${formatDirFlagIfNeeded(resolve(path))}`;
@@ -99,9 +101,9 @@ async function locate(path: string, dir: string | undefined): Promise<LogLocatio
   }
 }
 
-async function writerOf(location: LogLocation, note: (text: string) => void): Promise<WriterStatus> {
+async function detectWriter(location: LogLocation, note: (text: string) => void): Promise<WriterStatus> {
   const dataDir = getDataDirectory(location) ?? dirname(resolve(location.segments[0].path));
-  // Most logs have no lock, so the code that reads locks is only loaded if there is one.
+  // Most logs have no lock file, so the code that reads one is loaded only if it is needed.
   if (isAbsent(join(dataDir, LOCK_FILE))) return 'none';
   const [{ createSystemProcessTable }, { readLiveLock }] = await Promise.all([
     import('../../raft/processes.ts'),
@@ -125,15 +127,18 @@ function isAbsent(path: string): boolean {
   }
 }
 
-async function pathOf(name: string, dir: string | undefined): Promise<string> {
+async function resolveLogPath(name: string, dir: string | undefined): Promise<string> {
   if (existsSync(name)) return name;
-  const cluster = await clusterAround(dir);
+  const cluster = await findNearbyCluster(dir);
   if (cluster === undefined) return name;
   return findNode(cluster.nodes, name.replace(/\.log$/, ''))?.dataDir ?? name;
 }
 
-/** The cluster in `dir`, or in the default or the working directory; undefined if there is none. */
-export async function clusterAround(dir: string | undefined): Promise<Cluster | undefined> {
+/**
+ * Reads the cluster in `dir`; without `dir`, in the default or the working directory. Returns undefined if there is
+ * none.
+ */
+export async function findNearbyCluster(dir: string | undefined): Promise<Cluster | undefined> {
   const candidates = dir === undefined ? [DEFAULT_CLUSTER_DIR, '.'] : [dir];
   const clusterDir = candidates.find(isClusterDirectory);
   if (clusterDir === undefined) return undefined;

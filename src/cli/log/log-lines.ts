@@ -1,3 +1,5 @@
+// Output of `raft log inspect` and `raft log verify`.
+
 import { PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
 import type { InspectRow } from '../../inspect/entry/rows.ts';
 import type { LogSummary, StateFileReport, VerifySummary } from '../../inspect/source/log-source.ts';
@@ -6,18 +8,15 @@ import type { VerifyProblem, VerifyReport } from '../../inspect/source/verify.ts
 import { sum } from '../../lib/sum.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
-import { entryTime } from './entry-time.ts';
+import { formatEntryTime } from './entry-time.ts';
 
-/**
- * The widths of all columns but the last. A longer value moves the rest of its line, because a stream cannot look
- * ahead.
- */
+/** The fixed widths of all columns but the last. Rows are streamed, so a longer value shifts the rest of its line. */
 const WIDTHS = { offset: 10, index: 8, term: 6, time: 19, size: 8, kind: 8 } as const;
 
 type Cells = Readonly<Record<keyof typeof WIDTHS | 'command', string>>;
 
-export function inspectHeading(): string {
-  return columns({
+export function formatInspectHeading(): string {
+  return formatCells({
     offset: 'offset',
     index: 'index',
     term: 'term',
@@ -28,54 +27,68 @@ export function inspectHeading(): string {
   });
 }
 
-/** What a line has for the command in a terminal of this width. Some report 0. */
-export function commandRoom(width: number): number {
+/**
+ * Returns the width left for the command column in a terminal of `width`. It has a minimum, because some terminals
+ * report 0.
+ */
+export function computeCommandWidth(width: number): number {
   const before = sum(Object.values(WIDTHS).map((each) => each + 2));
   return Math.max(PREVIEW_CHARACTERS_MAX, width - before);
 }
 
-export function inspectLine(row: InspectRow): string {
+export function formatInspectRow(row: InspectRow): string {
   if (row.type === 'entry') {
-    const time = row.time === undefined ? '' : entryTime(row.time, row.timeIs);
+    const time = row.time === undefined ? '' : formatEntryTime(row.time, row.timeIs);
     const { index, term, kind, preview, overwritten } = row;
     const command = overwritten === true ? `overwritten: ${preview}` : preview;
-    return columns({ offset: String(row.offset), index, term, time, size: String(row.size), kind, command });
+    return formatCells({
+      offset: String(row.offset),
+      index,
+      term,
+      time,
+      size: String(row.size),
+      kind,
+      command,
+    });
   }
-  const weight = row.fatal ? 'a node refuses to start with it' : 'a node can start with it';
-  const what = `${row.problem}: ${row.detail} (${pluralize(row.length, 'byte')}; ${weight})`;
+  const severity = row.fatal ? 'a node refuses to start with it' : 'a node can start with it';
+  const description = `${row.problem}: ${row.detail} (${pluralize(row.length, 'byte')}; ${severity})`;
   // Preallocated zeros are not a warning.
   const mark = isPreallocated({ kind: row.problem, fatal: row.fatal }) ? '' : '!! ';
-  return `${String(row.offset).padStart(WIDTHS.offset)}  ${mark}${what}`;
+  return `${String(row.offset).padStart(WIDTHS.offset)}  ${mark}${description}`;
 }
 
-/** A line for the file, and one for each problem. */
-export function verifyLines(report: VerifyReport): string {
+/** Renders one line for the file, and one for each problem. */
+export function renderVerifyReport(report: VerifyReport): string {
   const { file, bytes, entries, first, last, problems, problemsLeftOut, ok } = report;
   const range =
     first === null || last === null
       ? ''
       : `, index ${first.index} to ${last.index}, term ${first.term} to ${last.term}`;
   // An empty log is valid, but it may have been truncated by mistake.
-  const held = entries === 0 ? 'no entries' : pluralize(entries, 'entry', 'entries');
+  const entryCount = entries === 0 ? 'no entries' : pluralize(entries, 'entry', 'entries');
   const lines = [
-    `${file}: ${ok ? 'ok' : 'DAMAGED'}, ${held} in ${pluralize(bytes, 'byte')}${range}`,
-    ...problems.map(problemLine),
+    `${file}: ${ok ? 'ok' : 'DAMAGED'}, ${entryCount} in ${pluralize(bytes, 'byte')}${range}`,
+    ...problems.map(formatVerifyProblem),
     ...(problemsLeftOut === 0 ? [] : [`  and ${pluralize(problemsLeftOut, 'more problem')}`]),
   ];
   return lines.join('\n');
 }
 
-/** What the log of another system says about itself. */
-export function summaryLine({ system, facts }: LogSummary): string {
-  return `${system}: ${facts.map(({ name, value }) => `${factName(name)} ${value}`).join(', ')}`;
+/** Formats the metadata of a log of etcd, Consul, Nomad or Vault. */
+export function formatLogSummary({ system, facts }: LogSummary): string {
+  return `${system}: ${facts.map(({ name, value }) => `${formatFactName(name)} ${value}`).join(', ')}`;
 }
 
-export function factName(name: string): string {
+export function formatFactName(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
 }
 
-/** The verdict has the last word, whatever the facts are called. */
-export function summaryJson({ system, facts }: LogSummary, { ok, failure, advice }: VerifySummary): object {
+/** Returns the summary and the verdict as one JSON object. The verdict's keys override facts of the same name. */
+export function toLogSummaryJson(
+  { system, facts }: LogSummary,
+  { ok, failure, advice }: VerifySummary,
+): object {
   return {
     system,
     ...Object.fromEntries(facts.map(({ name, value }) => [name, value])),
@@ -85,42 +98,45 @@ export function summaryJson({ system, facts }: LogSummary, { ok, failure, advice
   };
 }
 
-/** A database beside a log, or a backup: a line for the file, and one for each problem. */
-export function stateLines({ file, ok, facts, problems }: StateFileReport): string {
-  const held = facts.map(({ name, value }) => `${factName(name)} ${value}`).join(', ');
+/**
+ * Renders the report on a backup, or on a database stored next to a log: one line for the file, and one for each
+ * problem.
+ */
+export function renderStateFileReport({ file, ok, facts, problems }: StateFileReport): string {
+  const factList = facts.map(({ name, value }) => `${formatFactName(name)} ${value}`).join(', ');
   return [
-    `${file}: ${[ok ? 'ok' : 'DAMAGED', held].filter(Boolean).join(', ')}`,
+    `${file}: ${[ok ? 'ok' : 'DAMAGED', factList].filter(Boolean).join(', ')}`,
     ...problems.map((text) => `  ${text}`),
   ].join('\n');
 }
 
-export function stateJson(
+export function toStateFileJson(
   { file, ok, facts, problems }: StateFileReport,
   advice?: readonly string[],
 ): object {
-  const about = Object.fromEntries(facts.map(({ name, value }) => [name, value]));
-  return { file, ok, ...about, problems, ...(advice === undefined ? {} : { advice }) };
+  const factFields = Object.fromEntries(facts.map(({ name, value }) => [name, value]));
+  return { file, ok, ...factFields, problems, ...(advice === undefined ? {} : { advice }) };
 }
 
-export function snapshotLine({ file, snapshotOf, ok }: SnapshotReport): string {
+export function formatSnapshotReport({ file, snapshotOf, ok }: SnapshotReport): string {
   return `${file}: ${ok ? 'ok' : 'DAMAGED'}, the state after index ${snapshotOf}`;
 }
 
-function problemLine({ problem: kind, offset, length, detail, fatal }: VerifyProblem): string {
+function formatVerifyProblem({ problem: kind, offset, length, detail, fatal }: VerifyProblem): string {
   return `  ${fatal ? 'fatal' : 'note '}  ${kind} at offset ${offset}, ${pluralize(length, 'byte')}: ${detail}`;
 }
 
-/** An entry without a time leaves its place empty. */
-function columns({ offset, index, term, time, size, kind, command }: Cells): string {
-  // The sign of an estimated time stands before the column.
+/** Aligns the cells of one row. The time column stays blank for an entry without a time. */
+function formatCells({ offset, index, term, time, size, kind, command }: Cells): string {
+  // The `~` or `>` of an estimated time goes in the margin, so that the digits stay aligned.
   const when = time.length > WIDTHS.time ? time : ` ${time}`;
-  const place = [
+  const position = [
     offset.padStart(WIDTHS.offset),
     index.padStart(WIDTHS.index),
     term.padStart(WIDTHS.term),
   ].join('  ');
   return [
-    `${place} ${when.padEnd(WIDTHS.time + 1)}`,
+    `${position} ${when.padEnd(WIDTHS.time + 1)}`,
     size.padStart(WIDTHS.size),
     kind.padEnd(WIDTHS.kind),
     command,

@@ -3,8 +3,8 @@ import { readLogIdentity } from '../../inspect/source/identity-of.ts';
 import type { NamedLog } from '../../inspect/source/log-cursor.ts';
 import { maxBigInt } from '../../lib/bigint.ts';
 
-/** Adds the keys of the first release (f11d6a8) that do not depend on who votes. */
-export async function withOldKeys(summary: DiffSummary, logs: readonly NamedLog[]): Promise<object> {
+/** Adds the JSON keys of the first release (f11d6a8) that can be computed without knowing the voters. */
+export async function addLegacyDiffKeys(summary: DiffSummary, logs: readonly NamedLog[]): Promise<object> {
   const owners = await Promise.all(logs.map(({ location }) => readLogIdentity(location)));
   const lastIndex = summary.logs.map(({ last }) => BigInt(last ?? 0)).reduce(maxBigInt);
   return {
@@ -15,7 +15,7 @@ export async function withOldKeys(summary: DiffSummary, logs: readonly NamedLog[
     }),
     areStrangers: false,
     partAt: summary.divergeAt,
-    // An upper limit, whoever votes: these logs have no later entry.
+    // An upper bound for any set of voters: these logs contain no later entry.
     committedAtMost: lastIndex === 0n ? null : lastIndex,
   };
 }

@@ -2,9 +2,9 @@ import { ProgressBar } from '../io/progress-bar.ts';
 
 const MIB = 1024 * 1024;
 
-/** Shows a progress bar while some work reads or writes a log. */
-export async function withProgressBar<T>(what: string, work: (bar: ProgressBar) => Promise<T>): Promise<T> {
-  const bar = new ProgressBar(what, mibPerSecond);
+/** Shows a progress bar with the throughput in MiB/s while `work` reads or writes a log. */
+export async function withProgressBar<T>(label: string, work: (bar: ProgressBar) => Promise<T>): Promise<T> {
+  const bar = new ProgressBar(label, formatMibPerSecond);
   try {
     return await work(bar);
   } finally {
@@ -12,6 +12,6 @@ export async function withProgressBar<T>(what: string, work: (bar: ProgressBar) 
   }
 }
 
-export function mibPerSecond(bytesPerSecond: number): string {
+export function formatMibPerSecond(bytesPerSecond: number): string {
   return `${Math.round(bytesPerSecond / MIB)} MiB/s`;
 }

@@ -1,22 +1,27 @@
+// Text output of `raft log repair`.
+
 import type { RepairedFile } from '../../inspect/repair/apply.ts';
 import type { ActionReport, PlanReport } from '../../inspect/repair/report.ts';
 import { assertNever } from '../../lib/assert.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 
-/** A plan for people. `isOfNode`: the log is in a data directory. */
-export function planLines(report: PlanReport, isOfNode: boolean): string {
+/** Renders a repair plan. `isInDataDirectory` is false for a standalone log file. */
+export function renderRepairPlan(report: PlanReport, isInDataDirectory: boolean): string {
   const { log, refusal, suggestions, actions, abstainThrough } = report;
   return [
-    `${log}: ${headingOf(report)}${refusal === null ? '' : ` ${refusal}`}`,
+    `${log}: ${describeVerdict(report)}${refusal === null ? '' : ` ${refusal}`}`,
     ...suggestions.map((suggestion) => `  ${suggestion}`),
-    ...actions.map(actionLine),
-    ...(abstainThrough === null ? [] : abstentionLines(abstainThrough, isOfNode)),
+    ...actions.map(formatAction),
+    ...(abstainThrough === null ? [] : renderAbstention(abstainThrough, isInDataDirectory)),
   ].join('\n');
 }
 
-/** The abstention is recorded in the data directory. A single log file cannot record it. */
-function abstentionLines(through: string, isOfNode: boolean): readonly string[] {
-  if (isOfNode)
+/**
+ * Explains how the node abstains from elections after the repair. Abstention is recorded in the data directory, so a
+ * standalone log file gets a warning instead.
+ */
+function renderAbstention(through: string, isInDataDirectory: boolean): readonly string[] {
+  if (isInDataDirectory)
     return [
       `  then the node starts no elections, and votes as if nothing was cut, until a leader has sent it all entries up to ${through}`,
     ];
@@ -26,26 +31,26 @@ function abstentionLines(through: string, isOfNode: boolean): readonly string[] 
   ];
 }
 
-export function lossLine({ entries, from, to, damages }: Loss): string {
+export function formatRepairLoss({ entries, from, to, damages }: RepairLoss): string {
   const range = from === undefined || to === undefined ? '' : `, index ${from} to ${to}`;
   const damaged = damages === 0 ? '' : `; ${pluralize(damages, 'damaged range')}`;
   return `total: ${pluralize(entries, 'entry', 'entries')}${range}${damaged}`;
 }
 
-/** What a repair loses. */
-export interface Loss {
+/** The entries and damaged ranges that a repair discards. */
+export interface RepairLoss {
   entries: number;
   damages: number;
-  /** The first and the last index of the entries. */
+  /** `from` and `to` are the first and last index of the discarded entries. */
   from: string | undefined;
   to: string | undefined;
 }
 
-export function repairedLine({ file, kept, isRemoved }: RepairedFile): string {
+export function formatRepairedFile({ file, kept, isRemoved }: RepairedFile): string {
   return `${isRemoved ? 'removed' : 'repaired'} ${file}; the original is kept as ${kept}`;
 }
 
-function headingOf({ verdict }: PlanReport): string {
+function describeVerdict({ verdict }: PlanReport): string {
   switch (verdict) {
     case 'whole':
       return 'nothing to repair: the log is not damaged.';
@@ -58,7 +63,7 @@ function headingOf({ verdict }: PlanReport): string {
   }
 }
 
-function actionLine({ type, segment, offset, from, to, why }: ActionReport): string {
+function formatAction({ type, segment, offset, from, to, why }: ActionReport): string {
   const where = `${segment} offset ${offset}`;
   switch (type) {
     case 'fill':

@@ -1,12 +1,12 @@
 import * as Flags from '@oclif/core/flags';
 import { SecretMasker } from '../../inspect/entry/secrets.ts';
 
-/** For output that keeps the exact bytes. */
+/** The flag of commands whose output preserves the exact bytes. Secrets are shown by default. */
 export const maskFlag = {
   mask: Flags.boolean({ description: 'Mask passwords, tokens and keys in the logs of other systems.' }),
 };
 
-/** For output that is made for people, unless they ask for JSON. */
+/** The flags of commands with human-readable output. By default, secrets are masked in text and shown in JSON. */
 export const secretsFlags = {
   secrets: Flags.boolean({
     description: 'Show passwords, tokens and keys in the logs of other systems.',
@@ -20,15 +20,15 @@ interface SecretsFlags {
   readonly mask: boolean;
 }
 
-export function secretsFor(
+export function createSecretsFromFlags(
   { secrets = false, mask }: SecretsFlags,
   output: 'exact' | 'people',
 ): SecretMasker {
   return new SecretMasker(mask || (output === 'people' && !secrets));
 }
 
-/** A note if the output has secrets that the user did not ask for. */
-export function secretsNote(
+/** Returns a warning if the output contained secrets and the user did not pass `--secrets`. */
+export function getSecretsWarning(
   { secrets = false }: SecretsFlags,
   { hasShown }: SecretMasker,
 ): string | undefined {

@@ -9,19 +9,19 @@ import { createUsageError } from '../flags/values.ts';
 import { withProgressBar } from './progress.ts';
 
 /**
- * The entries of a log that some flags select. `note` is told how times were understood, and what is known about entries
- * without times. Errors: `usage`.
+ * Builds the selection of log entries that `flags` ask for. Reports through `note` how time flags were interpreted,
+ * and how entries without timestamps were dated. Errors: `usage`.
  */
-export async function selectionIn(
+export async function resolveSelection(
   location: LogLocation,
   flags: SelectionRequest,
   note: (text: string) => void,
 ): Promise<Selection> {
-  // Wrong flags are reported before the log is read.
+  // Report invalid flags before reading the log.
   const selection = await Selection.create(flags);
   if (!selection.hasTimeRange) return selection;
-  const understood = describeTimeFlags({ since: flags.since, until: flags.until });
-  if (understood !== undefined) note(understood);
+  const timeNote = describeTimeFlags({ since: flags.since, until: flags.until });
+  if (timeNote !== undefined) note(timeNote);
   const times = await withProgressBar('Reading times', async ({ update }) =>
     createLogSource(location).estimateTimes(await createLogProgress(location, update)),
   );
@@ -31,13 +31,13 @@ export async function selectionIn(
       'Select them by index: --from, --to',
     ]);
   const dated = await Selection.create(flags, times);
-  if (dated.dated !== undefined) note(datedWords(dated.dated));
+  if (dated.dated !== undefined) note(describeDatedRange(dated.dated));
   return dated;
 }
 
-/** What the log says about the time of the selected entries. */
-function datedWords({ from, to, afterMs, beforeMs }: TimedIndexRange): string {
-  // To whole seconds, away from the entries.
+/** Describes the time bounds that the log gives for a range of entries without timestamps. */
+function describeDatedRange({ from, to, afterMs, beforeMs }: TimedIndexRange): string {
+  // Round the bounds outward to whole seconds.
   const known = [
     ...(afterMs === undefined ? [] : [`after ${formatZonedTime(afterMs)}`]),
     ...(beforeMs === undefined ? [] : [`before ${formatZonedTime(beforeMs + 999)}`]),

@@ -1,3 +1,5 @@
+// The flags with which the `raft log` commands select entries.
+
 import * as Flags from '@oclif/core/flags';
 import type { MatchCount, SelectionLabel, SelectionRequest } from '../../inspect/entry/selection.ts';
 import { pluralize } from '../../lib/text/counted.ts';
@@ -10,14 +12,14 @@ const UINT64_MAX = 2n ** 64n - 1n;
 
 const KINDS = ['command', 'noop', 'session', 'configuration', 'level', 'unknown'] as const;
 
-const uint64 = Flags.custom<bigint, { readonly what: string }>({
+const uint64Flag = Flags.custom<bigint, { readonly what: string }>({
   parse: async (text, _context, { what }) => parseUint64(text, what),
 });
 
-export const indexFlag = (description: string) =>
-  uint64({ description, helpValue: 'INDEX', what: 'an index' });
+export const createIndexFlag = (description: string) =>
+  uint64Flag({ description, helpValue: 'INDEX', what: 'an index' });
 
-export const indexOrTimeFlag = (description: string) =>
+export const createIndexOrTimeFlag = (description: string) =>
   Flags.custom<bigint | Date>({
     description,
     helpValue: 'INDEX|TIME',
@@ -28,11 +30,11 @@ export const indexOrTimeFlag = (description: string) =>
   })();
 
 export const selectionFlags = {
-  from: indexFlag('Start at this index.'),
-  to: indexFlag('Stop after this index.'),
+  from: createIndexFlag('Start at this index.'),
+  to: createIndexFlag('Stop after this index.'),
   since: createTimeFlag('Only entries since this time: 2026-12-21T14:05:00Z, 14:05 (today) or 15m (ago).'),
   until: createTimeFlag('Only entries until this time.', { isEnd: true }),
-  term: uint64({ description: 'Only entries of this term.', helpValue: 'TERM', what: 'a term' }),
+  term: uint64Flag({ description: 'Only entries of this term.', helpValue: 'TERM', what: 'a term' }),
   kind: Flags.string({
     description: 'Only entries of this kind; several may be given.',
     options: KINDS,
@@ -51,8 +53,8 @@ export const selectionFlags = {
   }),
 };
 
-/** The selection as flags; undefined if nothing is selected. */
-export function selectionWords(flags: SelectionRequest): SelectionLabel | undefined {
+/** Formats the selection as command-line flags. Returns undefined if no selection flag was given. */
+export function describeSelection(flags: SelectionRequest): SelectionLabel | undefined {
   const { from, to, since, until, term, kind = [], grep, where } = flags;
   const given: readonly (readonly [string, unknown])[] = [
     ['from', from],
@@ -66,15 +68,15 @@ export function selectionWords(flags: SelectionRequest): SelectionLabel | undefi
   ];
   const words = given
     .filter(([, value]) => value !== undefined)
-    // Control characters could change the screen.
+    // Escape control characters, which could corrupt the terminal.
     .map(([name, value]) => `--${name} ${quoteShellArg(escapeControlCharacters(String(value)))}`);
   if (words.length === 0) return undefined;
   return { words: words.join(' '), isRange: from !== undefined || to !== undefined };
 }
 
-/** A note if the selection matches nothing; otherwise the log would look empty. */
-export function noMatchLine(flags: SelectionRequest, { read, shown }: MatchCount): string | undefined {
-  const selected = selectionWords(flags);
+/** Returns a note if the selection matched nothing, so that the log does not look empty. */
+export function describeNoMatch(flags: SelectionRequest, { read, shown }: MatchCount): string | undefined {
+  const selected = describeSelection(flags);
   if (shown > 0 || selected === undefined) return undefined;
   return `0 of ${pluralize(read, 'entry', 'entries')}${selected.isRange ? ' that were read' : ''} match.`;
 }

@@ -1,3 +1,5 @@
+// Text output of `raft log stats`.
+
 import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
 import type { GroupStats, KeyStats, LogStats, PrefixStats } from '../../inspect/report/stats.ts';
 import type { Tally } from '../../inspect/report/tally.ts';
@@ -8,12 +10,12 @@ import { formatBytes } from '../../lib/text/format.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { withProgramName } from '../../operate/local/names.ts';
-import { factName } from './log-lines.ts';
+import { formatFactName } from './log-lines.ts';
 
 const BAR_CHARACTERS = 30;
 const EIGHTHS = ['', '▏', '▎', '▍', '▌', '▋', '▊', '▉'];
 
-/** Longer lists are cut; --json has all of them. */
+/** Longer lists are truncated. `--json` prints them in full. */
 const SHOWN_MAX = 20;
 
 const SHOWN_KEYS_MAX = 10;
@@ -24,8 +26,8 @@ interface Bar extends Tally {
   readonly note?: string;
 }
 
-/** `columns` is the width of the terminal, if there is one. */
-export function statsLines(stats: LogStats, columns?: number): string {
+/** Renders all charts. `columns` is the terminal width, or undefined without a terminal. */
+export function renderLogStats(stats: LogStats, columns?: number): string {
   const { log, segments, entries, bytes, problems, first, last } = stats;
   const files = segments === 1 ? 'one file' : `${segments} files`;
   const range = first === null || last === null ? '' : `, index ${first.index} to ${last.index}`;
@@ -35,20 +37,23 @@ export function statsLines(stats: LogStats, columns?: number): string {
       : `\n${pluralize(problems, 'damaged range')}: ${withProgramName(`raft log verify ${quoteShellArg(log)}`)}`;
   return [
     `${log}: ${pluralize(entries, 'entry', 'entries')}, ${formatBytes(bytes, 'binary')} in ${files}${range}${damage}`,
-    chart(
+    renderChart(
       'by kind',
       stats.kinds.map((kind) => ({ label: kind.kind, ...kind })),
     ),
-    chart('by operation', stats.operations.map(groupBar)),
-    chart(
+    renderChart('by operation', stats.operations.map(toGroupBar)),
+    renderChart(
       `by key prefix${stats.prefixClientBytesMissedMax === 0 ? '' : ' (clients have written at least so many entries)'}`,
-      stats.prefixes.map(prefixBar),
+      stats.prefixes.map(toPrefixBar),
     ),
-    // Without names, this chart would only repeat the total.
-    chart('by client', stats.clients.some(({ name }) => name !== '') ? stats.clients.map(clientBar) : []),
-    keysLines('busiest keys', stats.keys, stats),
-    keysLines('keys that grew most', stats.growingKeys, stats),
-    chart(
+    // If no client has a name, this chart would only repeat the total.
+    renderChart(
+      'by client',
+      stats.clients.some(({ name }) => name !== '') ? stats.clients.map(toClientBar) : [],
+    ),
+    renderKeyStats('busiest keys', stats.keys, stats),
+    renderKeyStats('keys that grew most', stats.growingKeys, stats),
+    renderChart(
       'by term',
       stats.terms.map((term) => ({
         label: term.term,
@@ -56,40 +61,40 @@ export function statsLines(stats: LogStats, columns?: number): string {
         note: `index ${term.firstIndex} to ${term.lastIndex}`,
       })),
     ),
-    chart(
+    renderChart(
       'by size of command, in bytes',
       stats.sizes.map((size) => ({ label: `${size.from} to ${size.to}`, ...size })),
     ),
-    largestLines(stats, columns),
+    renderLargestCommands(stats, columns),
   ]
     .filter((part) => part !== '')
     .join('\n\n');
 }
 
-function groupBar({ name, ...tally }: GroupStats): Bar {
+function toGroupBar({ name, ...tally }: GroupStats): Bar {
   return {
     label: name === null ? '(others)' : name === '' ? '(none)' : escapeControlCharacters(name),
     ...tally,
   };
 }
 
-function clientBar(client: GroupStats): Bar {
-  return client.name === '' ? { ...client, label: '(unknown)' } : groupBar(client);
+function toClientBar(client: GroupStats): Bar {
+  return client.name === '' ? { ...client, label: '(unknown)' } : toGroupBar(client);
 }
 
-/** With its busiest clients. */
-function prefixBar({ clients, ...prefix }: PrefixStats): Bar {
-  if (clients.length === 0) return groupBar(prefix);
+/** Returns the bar of a key prefix, annotated with its busiest clients. */
+function toPrefixBar({ clients, ...prefix }: PrefixStats): Bar {
+  if (clients.length === 0) return toGroupBar(prefix);
   const names = clients
     .slice(0, SHOWN_CLIENTS_MAX)
     .map(({ name, entries }) => `${escapeControlCharacters(name ?? '')} ${entries}`);
   return {
-    ...groupBar(prefix),
+    ...toGroupBar(prefix),
     note: [...names, ...(clients.length > names.length ? ['…'] : [])].join(', '),
   };
 }
 
-function keysLines(
+function renderKeyStats(
   title: string,
   keys: readonly KeyStats[],
   { keyBytesMissedMax }: Pick<LogStats, 'keyBytesMissedMax'>,
@@ -103,9 +108,9 @@ function keysLines(
     .slice(0, SHOWN_KEYS_MAX)
     .map((key) => ({ ...key, label: escapeControlCharacters(key.key) }));
   const width = Math.max(...shown.map(({ label }) => label.length));
-  const counts = Math.max(...shown.map(({ entries }) => String(entries).length));
+  const countWidth = Math.max(...shown.map(({ entries }) => String(entries).length));
   const lines = shown.map(({ label, entries, bytes, firstValueBytes, lastValueBytes }) => {
-    const writes = `${String(entries).padStart(counts)} ${pluralizeNoun(entries, 'write').padEnd('writes'.length)}`;
+    const writes = `${String(entries).padStart(countWidth)} ${pluralizeNoun(entries, 'write').padEnd('writes'.length)}`;
     const [first, last] = [firstValueBytes, lastValueBytes].map((value) => formatBytes(value ?? 0, 'binary'));
     const value = firstValueBytes === null ? '' : `  value ${first === last ? first : `${first} -> ${last}`}`;
     return `  ${label.padEnd(width)}  ${writes}  ${formatBytes(bytes, 'binary').padStart(9)}${value}`;
@@ -113,40 +118,40 @@ function keysLines(
   return [`${title}${limit}`, ...lines].join('\n');
 }
 
-/** Where the space is, and what frees it. */
-export function spaceLines({ file, isExact, parts }: SpaceReport): string {
+/** Renders what takes up the space in a file, and how to free each part. */
+export function renderSpaceReport({ file, isExact, parts }: SpaceReport): string {
   const shown = parts.filter(({ bytes }) => bytes > 0);
-  const width = Math.max(...shown.map(({ name }) => factName(name).length));
+  const width = Math.max(...shown.map(({ name }) => formatFactName(name).length));
   const lines = shown.map(({ name, bytes, freedBy = '' }) =>
-    `  ${factName(name).padEnd(width)}  ${formatBytes(bytes, 'binary').padStart(9)}  ${freedBy}`.trimEnd(),
+    `  ${formatFactName(name).padEnd(width)}  ${formatBytes(bytes, 'binary').padStart(9)}  ${freedBy}`.trimEnd(),
   );
   return [`space of ${file}${isExact ? '' : ', about: it is being written to, or damaged'}`, ...lines].join(
     '\n',
   );
 }
 
-/** A line with a bar for each group. The lengths of the bars show the bytes. */
-function chart(title: string, bars: readonly Bar[]): string {
+/** Renders a bar chart with one line for each group. Bar lengths are proportional to bytes. */
+function renderChart(title: string, bars: readonly Bar[]): string {
   if (bars.length === 0) return '';
   const shown = bars.slice(0, SHOWN_MAX);
   const width = Math.max(...shown.map(({ label }) => label.length));
   const total = sum(bars.map(({ bytes }) => bytes));
   const largest = Math.max(...bars.map(({ bytes }) => bytes));
-  const counts = Math.max(...shown.map(({ entries }) => String(entries).length));
+  const countWidth = Math.max(...shown.map(({ entries }) => String(entries).length));
   const nounWidth = Math.max(
     ...shown.map(({ entries }) => pluralizeNoun(entries, 'entry', 'entries').length),
   );
   const lines = shown.map(({ label, entries, bytes, note }) => {
     const share = `${Math.round((100 * bytes) / total)}%`.padStart(4);
     const noun = pluralizeNoun(entries, 'entry', 'entries').padEnd(nounWidth);
-    const numbers = `${String(entries).padStart(counts)} ${noun}  ${formatBytes(bytes, 'binary').padStart(9)} ${share}`;
-    return `  ${label.padEnd(width)}  ${numbers}  ${bar(bytes / largest)}${note === undefined ? '' : `  ${note}`}`.trimEnd();
+    const numbers = `${String(entries).padStart(countWidth)} ${noun}  ${formatBytes(bytes, 'binary').padStart(9)} ${share}`;
+    return `  ${label.padEnd(width)}  ${numbers}  ${formatBar(bytes / largest)}${note === undefined ? '' : `  ${note}`}`.trimEnd();
   });
   const left = bars.length - shown.length;
   return [title, ...lines, ...(left > 0 ? [`  and ${left} more: add --json to see all`] : [])].join('\n');
 }
 
-function largestLines({ largest }: LogStats, columns: number | undefined): string {
+function renderLargestCommands({ largest }: LogStats, columns: number | undefined): string {
   if (largest.length === 0) return '';
   const lines = largest.map(({ index, term, kind, size, preview }) => {
     const bytes = `${String(size).padStart(8)} ${pluralizeNoun(size, 'byte').padEnd('bytes'.length)}`;
@@ -159,7 +164,7 @@ function largestLines({ largest }: LogStats, columns: number | undefined): strin
   return ['largest commands', ...lines].join('\n');
 }
 
-function bar(share: number): string {
+function formatBar(share: number): string {
   const eighths = Math.max(1, Math.round(share * BAR_CHARACTERS * 8));
   return ('█'.repeat(Math.floor(eighths / 8)) + (EIGHTHS[eighths % 8] ?? '')).padEnd(BAR_CHARACTERS);
 }

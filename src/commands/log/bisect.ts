@@ -3,11 +3,11 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
-import { valueText } from '../../cli/log/change-lines.ts';
+import { formatKvValue } from '../../cli/log/change-lines.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
-import { inspectHeading, inspectLine } from '../../cli/log/log-lines.ts';
+import { formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
-import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
+import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import {
   type BisectChange,
   type BisectResult,
@@ -50,7 +50,7 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
     const when = await compileBisectCondition(flags.when);
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await requireLog(location);
-    const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const secrets = createSecretsFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const result = await withProgressBar('Replaying', async ({ update }) =>
       bisectLog(createLogSource(location), when, {
         writer,
@@ -62,14 +62,16 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
     if (result.type === 'none') throw notFound(result);
     const { row, changes, keys } = result;
     this.printResult({ ...row, change: changes[0] ?? null, changes, keys }, () =>
-      [inspectHeading(), inspectLine(row), ...changes.map(changeLine)].join('\n'),
+      [formatInspectHeading(), formatInspectRow(row), ...changes.map(changeLine)].join('\n'),
     );
-    this.noteIfDefined(secretsNote(flags, secrets));
+    this.noteIfDefined(getSecretsWarning(flags, secrets));
   }
 }
 
 function changeLine({ key, before, after, words }: BisectChange): string {
-  return escapeLineIfTty(`${JSON.stringify(key)}: ${words ?? `${valueText(before)} -> ${valueText(after)}`}`);
+  return escapeLineIfTty(
+    `${JSON.stringify(key)}: ${words ?? `${formatKvValue(before)} -> ${formatKvValue(after)}`}`,
+  );
 }
 
 function notFound({

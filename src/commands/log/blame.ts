@@ -3,11 +3,11 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument } from '../../cli/kv/kv.ts';
-import { ChangeLines, valueText } from '../../cli/log/change-lines.ts';
+import { formatKvValue, KeyChangeRenderer } from '../../cli/log/change-lines.ts';
 import { findLog, optionalLogArgument } from '../../cli/log/find-log.ts';
-import { mostCommittedNode } from '../../cli/log/most-committed-node.ts';
+import { findMostCommittedNode } from '../../cli/log/most-committed-node.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
-import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
+import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import { readKeyHistory } from '../../inspect/replay/blame.ts';
 import { toText } from '../../inspect/replay/key-state.ts';
 import { formatLockChange } from '../../inspect/replay/lock-changes.ts';
@@ -43,7 +43,7 @@ writing.`;
     const log = args.log ?? (await this.#chooseLog(flags.dir));
     const { location, writer } = await findLog(log, flags.dir, (text) => this.note(text));
     await requireLog(location);
-    const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const secrets = createSecretsFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const history = await withProgressBar('Replaying', async (bar) => {
       const progress = await createLogProgress(location, bar.update);
       const found = await readKeyHistory(createLogSource(location), key, { writer, progress, secrets });
@@ -53,16 +53,16 @@ writing.`;
         );
       if (found.resumedAt !== undefined)
         this.note(`Entries are missing before index ${found.resumedAt}. What they changed is not known.`);
-      const lines = new ChangeLines(process.stdout.columns);
+      const lines = new KeyChangeRenderer(process.stdout.columns);
       for await (const change of found.changes) {
         bar.clear();
         if (this.jsonEnabled()) await this.writeJson(change);
-        else await this.write(lines.next(change));
+        else await this.write(lines.render(change));
         isChanged ||= change.refusal == null;
       }
       return found;
     });
-    this.noteIfDefined(secretsNote(flags, secrets));
+    this.noteIfDefined(getSecretsWarning(flags, secrets));
     if (isChanged) return;
     const item = history.getCurrent();
     const held = history.listHeldLocks();
@@ -76,12 +76,14 @@ writing.`;
     if (item === undefined)
       throw new RaftError('answered-no', `No entry of ${location.path} changed the key "${key}".`);
     this.printResult(item, () =>
-      escapeLineIfTty(`"${key}" was last written at index ${item.index}: ${valueText(toText(item.value))}`),
+      escapeLineIfTty(
+        `"${key}" was last written at index ${item.index}: ${formatKvValue(toText(item.value))}`,
+      ),
     );
   }
 
   async #chooseLog(dir: string | undefined): Promise<string> {
-    const { name, dataDir } = await mostCommittedNode(dir);
+    const { name, dataDir } = await findMostCommittedNode(dir);
     this.note(`Reading the log of ${name}, which has the most committed entries.`);
     return dataDir;
   }

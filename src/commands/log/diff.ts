@@ -6,11 +6,11 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { votersFlag } from '../../cli/flags/old-flags.ts';
 import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { diffEntryLines, diffSummaryLines } from '../../cli/log/diff-lines.ts';
-import { clusterAround, findLog } from '../../cli/log/find-log.ts';
-import { withOldKeys } from '../../cli/log/old-diff-keys.ts';
+import { renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
+import { findLog, findNearbyCluster } from '../../cli/log/find-log.ts';
+import { addLegacyDiffKeys } from '../../cli/log/old-diff-keys.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
-import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
+import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import {
   chooseRecoverySource,
@@ -73,14 +73,18 @@ common. The command is read-only and works while nodes are writing.`;
     const locations = logs.map(({ location }) => location);
     await throwIfDifferentPrograms(locations);
     await throwIfDifferentClusters(locations);
-    const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const secrets = createSecretsFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const summary = await this.#compare(logs, flags.entries ? secrets : undefined);
-    this.noteIfDefined(secretsNote(flags, secrets));
+    this.noteIfDefined(getSecretsWarning(flags, secrets));
     if (!this.jsonEnabled() && flags.entries && summary.divergeAt !== null) await this.write('\n');
     const verify = (log: NamedLog) => withProgressBar('Checking', (bar) => verifyNamedLog(log, bar.update));
     const remaining = await chooseRecoverySource(logs, summary, verify, withoutLog);
-    const json = { ...(await withOldKeys(summary, logs)), continueWith: remaining.best ?? null, withoutLog };
-    this.printResult(json, () => [diffSummaryLines(summary), ...this.#nextLines(remaining)].join('\n'));
+    const json = {
+      ...(await addLegacyDiffKeys(summary, logs)),
+      continueWith: remaining.best ?? null,
+      withoutLog,
+    };
+    this.printResult(json, () => [renderDiffSummary(summary), ...this.#nextLines(remaining)].join('\n'));
     const failure = failureIn(summary);
     if (failure !== undefined) this.exit(getExitCode(failure));
   }
@@ -145,7 +149,7 @@ common. The command is read-only and works while nodes are writing.`;
 
   async #show(entry: DiffEntry): Promise<void> {
     if (this.jsonEnabled()) await this.writeJson({ ...entry, unknown: entry.unreadable });
-    else await this.write(`${diffEntryLines(entry)}\n`);
+    else await this.write(`${renderDiffEntry(entry)}\n`);
   }
 }
 
@@ -166,6 +170,6 @@ function failureIn(summary: DiffSummary): RaftErrorCode | undefined {
 
 /** How to compare all nodes of the local cluster, if there is one. */
 async function example(dir: string | undefined): Promise<readonly string[]> {
-  const names = (await clusterAround(dir))?.nodes.map(({ name }) => name) ?? [];
+  const names = (await findNearbyCluster(dir))?.nodes.map(({ name }) => name) ?? [];
   return [names.length < 2 ? 'raft log diff LOG LOG' : `raft log diff ${names.join(' ')}`];
 }

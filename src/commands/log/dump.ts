@@ -2,9 +2,9 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
-import { maskFlag, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
-import { noMatchLine, selectionFlags } from '../../cli/log/selection.ts';
-import { selectionIn } from '../../cli/log/selection-in.ts';
+import { createSecretsFromFlags, getSecretsWarning, maskFlag } from '../../cli/log/secrets.ts';
+import { describeNoMatch, selectionFlags } from '../../cli/log/selection.ts';
+import { resolveSelection } from '../../cli/log/selection-in.ts';
 import { dumpLog } from '../../inspect/entry/rows.ts';
 import { MatchCount } from '../../inspect/entry/selection.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
@@ -32,12 +32,12 @@ Index and term are strings, so that no reader rounds them. The command is read-o
     const { args, flags } = await this.parse(LogDump);
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await requireLog(location);
-    const selection = await selectionIn(location, flags, (text) => this.note(text));
+    const selection = await resolveSelection(location, flags, (text) => this.note(text));
     const matches = new MatchCount();
-    const secrets = secretsFor(flags, 'exact');
+    const secrets = createSecretsFromFlags(flags, 'exact');
     for await (const row of dumpLog(location, { writer, selection, matches, secrets }))
       await this.writeJson(row);
-    this.noteIfDefined(secretsNote(flags, secrets));
-    this.noteIfDefined(noMatchLine(flags, matches));
+    this.noteIfDefined(getSecretsWarning(flags, secrets));
+    this.noteIfDefined(describeNoMatch(flags, matches));
   }
 }

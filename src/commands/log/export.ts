@@ -6,11 +6,11 @@ import { writeNewFile } from '../../cli/io/new-file.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { requireRedirectedOutput } from '../../cli/io/standard-streams.ts';
 import { escapeLinesIfTty } from '../../cli/io/terminal.ts';
-import { findLog, findOwnLog, logArgument } from '../../cli/log/find-log.ts';
+import { findLog, findNativeLog, logArgument } from '../../cli/log/find-log.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
-import { maskFlag, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
-import { indexFlag, selectionFlags, selectionWords } from '../../cli/log/selection.ts';
-import { selectionIn } from '../../cli/log/selection-in.ts';
+import { createSecretsFromFlags, getSecretsWarning, maskFlag } from '../../cli/log/secrets.ts';
+import { createIndexFlag, describeSelection, selectionFlags } from '../../cli/log/selection.ts';
+import { resolveSelection } from '../../cli/log/selection-in.ts';
 import type { RowOptions } from '../../inspect/entry/rows.ts';
 import { type ExportCount, exportPeterbourgonLog, exportTable } from '../../inspect/report/export.ts';
 import { exportParquet } from '../../inspect/report/export-parquet.ts';
@@ -55,7 +55,7 @@ directory that records it. The command is read-only and works while a node is wr
       description: 'Write to this new file instead of standard output (-).',
       helpValue: 'FILE',
     }),
-    committed: indexFlag('With --format original: entries up to this index are committed.'),
+    committed: createIndexFlag('With --format original: entries up to this index are committed.'),
     ...maskFlag,
     ...selectionFlags,
     ...dirFlags,
@@ -65,7 +65,7 @@ directory that records it. The command is read-only and works while a node is wr
     const { args, flags } = await this.parse(LogExport);
     const { format, committed } = flags;
     const output = flags.output === STDIO_PATH ? undefined : flags.output;
-    if (format === 'original' && selectionWords(flags) !== undefined)
+    if (format === 'original' && describeSelection(flags) !== undefined)
       throw createUsageError(
         '--format original writes all committed entries, so it cannot be combined with a selection.',
       );
@@ -76,14 +76,14 @@ directory that records it. The command is read-only and works while a node is wr
         `--format ${format}`,
         `raft log export ${quoteShellArg(args.log)} --format ${format} --output FILE`,
       );
-    const { location, writer } = await (format === 'original' ? findOwnLog : findLog)(
+    const { location, writer } = await (format === 'original' ? findNativeLog : findLog)(
       args.log,
       flags.dir,
       (text) => this.note(text),
     );
     await requireLog(location);
-    const selection = await selectionIn(location, flags, (text) => this.note(text));
-    const secrets = secretsFor(flags, 'exact');
+    const selection = await resolveSelection(location, flags, (text) => this.note(text));
+    const secrets = createSecretsFromFlags(flags, 'exact');
     const count: ExportCount = { entries: 0, problems: 0, foreign: 0 };
     await withProgressBar('Exporting', async ({ update }) => {
       // On a terminal, the bar and the rows would overwrite each other.
@@ -93,7 +93,7 @@ directory that records it. The command is read-only and works while a node is wr
       await this.#write(await piecesOf(location, { format, committed }, count, options), output);
     });
     this.#noteCount(location, count);
-    this.noteIfDefined(secretsNote(flags, secrets));
+    this.noteIfDefined(getSecretsWarning(flags, secrets));
   }
 
   async #write(pieces: AsyncIterable<string | Uint8Array>, path: string | undefined): Promise<void> {

@@ -7,10 +7,10 @@ import { prose } from '../../cli/io/prose.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { canUseFullScreen } from '../../cli/io/terminal.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
-import { commandRoom, inspectHeading, inspectLine } from '../../cli/log/log-lines.ts';
-import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
-import { noMatchLine, selectionFlags, selectionWords } from '../../cli/log/selection.ts';
-import { selectionIn } from '../../cli/log/selection-in.ts';
+import { computeCommandWidth, formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
+import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
+import { describeNoMatch, describeSelection, selectionFlags } from '../../cli/log/selection.ts';
+import { resolveSelection } from '../../cli/log/selection-in.ts';
 import type { InspectRequest } from '../../cli/tui/inspector/inspect-on-screen.ts';
 import { applySecretMasking, type InspectRow, inspectLog, toInspectRow } from '../../inspect/entry/rows.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
@@ -56,9 +56,9 @@ and works while a node is writing: an unfinished write does not count as damage.
       ]);
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await requireLog(location);
-    const selection = await selectionIn(location, flags, (text) => this.note(text));
+    const selection = await resolveSelection(location, flags, (text) => this.note(text));
     if (canUseFullScreen() && !this.jsonEnabled()) {
-      const filter = selectionWords(flags);
+      const filter = describeSelection(flags);
       const chosen = filter === undefined ? {} : { selection, filter };
       const areSecretsMasked = !flags.secrets;
       const isFollowing = flags.follow;
@@ -66,9 +66,9 @@ and works while a node is writing: an unfinished write does not count as damage.
       await this.#onScreen({ ...given, isFollowing, areSecretsMasked, timeNear: parseTimeNear });
       return;
     }
-    this.print(inspectHeading());
-    const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
-    const noteSecrets = () => this.noteIfDefined(secretsNote(flags, secrets));
+    this.print(formatInspectHeading());
+    const secrets = createSecretsFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const noteSecrets = () => this.noteIfDefined(getSecretsWarning(flags, secrets));
     if (flags.follow) {
       const selector = new Selector(selection, location, { isFollowing: true });
       await this.#follow(location, selector, { secrets, noteSecrets });
@@ -84,13 +84,13 @@ and works while a node is writing: an unfinished write does not count as damage.
     }))
       await this.#show(row);
     noteSecrets();
-    this.noteIfDefined(noMatchLine(flags, matches));
+    this.noteIfDefined(describeNoMatch(flags, matches));
   }
 
   /** Text is only cut to fit a terminal. In JSON, `log dump` has all of it. */
   get #previewMax(): number | undefined {
     if (this.jsonEnabled()) return undefined;
-    return process.stdout.isTTY ? commandRoom(process.stdout.columns) : Number.POSITIVE_INFINITY;
+    return process.stdout.isTTY ? computeCommandWidth(process.stdout.columns) : Number.POSITIVE_INFINITY;
   }
 
   async #onScreen(request: InspectRequest): Promise<void> {
@@ -121,6 +121,6 @@ and works while a node is writing: an unfinished write does not count as damage.
 
   async #show(row: InspectRow): Promise<void> {
     if (this.jsonEnabled()) await this.writeJson(row);
-    else await this.write(`${inspectLine(row)}\n`);
+    else await this.write(`${formatInspectRow(row)}\n`);
   }
 }

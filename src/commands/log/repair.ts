@@ -7,11 +7,16 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { planFlag } from '../../cli/flags/old-flags.ts';
 import { createUsageError, STDIO_PATH } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { type FoundLog, findOwnLog } from '../../cli/log/find-log.ts';
-import { inspectLine } from '../../cli/log/log-lines.ts';
-import { otherNode } from '../../cli/log/most-committed-node.ts';
+import { type FoundLog, findNativeLog } from '../../cli/log/find-log.ts';
+import { formatInspectRow } from '../../cli/log/log-lines.ts';
+import { findMostCommittedPeer } from '../../cli/log/most-committed-node.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
-import { type Loss, lossLine, planLines, repairedLine } from '../../cli/log/repair-lines.ts';
+import {
+  formatRepairedFile,
+  formatRepairLoss,
+  type RepairLoss,
+  renderRepairPlan,
+} from '../../cli/log/repair-lines.ts';
 import { applyRepair } from '../../inspect/repair/apply.ts';
 import { Donor } from '../../inspect/repair/donor.ts';
 import { planRepair, type RepairPlan } from '../../inspect/repair/plan.ts';
@@ -69,13 +74,13 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogRepair);
     refuseStream(args.log);
-    const found = await findOwnLog(args.log, flags.dir, (text) => this.note(text));
+    const found = await findNativeLog(args.log, flags.dir, (text) => this.note(text));
     refusePart(found.location);
     if (flags.apply) refuseRunning(found);
     const other =
       flags.from === undefined
         ? undefined
-        : await findOwnLog(flags.from, flags.dir, (text) => this.note(text));
+        : await findNativeLog(flags.from, flags.dir, (text) => this.note(text));
     if (other !== undefined) {
       await refuseSame(found, other);
       await requireSameCluster(found.location, other.location);
@@ -103,7 +108,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
       });
       for (const file of files) {
         if (this.jsonEnabled()) await this.writeJson({ type: 'done', ...file });
-        else await this.write(`${repairedLine(file)}\n`);
+        else await this.write(`${formatRepairedFile(file)}\n`);
       }
       await this.#check(location, plan);
     } finally {
@@ -115,8 +120,8 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
   async #show(plan: RepairPlan): Promise<void> {
     const directory = getDataDirectory(plan.survey.location);
     const report = await withDonor(toPlanReport(plan), directory);
-    this.printResult(report, () => this.makePasteable(planLines(report, directory !== undefined)));
-    const loss: Loss = { entries: 0, damages: 0, from: undefined, to: undefined };
+    this.printResult(report, () => this.makePasteable(renderRepairPlan(report, directory !== undefined)));
+    const loss: RepairLoss = { entries: 0, damages: 0, from: undefined, to: undefined };
     for await (const row of readLostRows(plan)) {
       if (loss.entries + loss.damages === 0) this.print('this would be lost:');
       if (row.type === 'entry') {
@@ -125,9 +130,9 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
         loss.to = row.index;
       } else loss.damages++;
       if (this.jsonEnabled()) await this.writeJson({ ...row, type: 'lost' });
-      else await this.write(`${inspectLine(row)}\n`);
+      else await this.write(`${formatInspectRow(row)}\n`);
     }
-    if (loss.entries + loss.damages > 0) this.print(lossLine(loss));
+    if (loss.entries + loss.damages > 0) this.print(formatRepairLoss(loss));
     if (plan.verdict === 'refused') this.exit(getExitCode('damaged'));
   }
 
@@ -153,7 +158,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
 
 /** Names the other node that a suggestion needs, if the log is that of a local cluster. */
 async function withDonor(report: PlanReport, directory: string | undefined): Promise<PlanReport> {
-  const node = directory === undefined ? undefined : await otherNode(directory);
+  const node = directory === undefined ? undefined : await findMostCommittedPeer(directory);
   if (node === undefined) return report;
   const from = `--from ${quoteShellArg(node.dataDir)}`;
   const suggestions = report.suggestions.map((line) => line.replace(/--from NODE\b/, () => from));

@@ -7,8 +7,8 @@ import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
-import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
-import { indexOrTimeFlag } from '../../cli/log/selection.ts';
+import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
+import { createIndexOrTimeFlag } from '../../cli/log/selection.ts';
 import { formatCommandPreview } from '../../inspect/entry/preview.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import type { KeyStateItem } from '../../inspect/replay/key-state.ts';
@@ -40,7 +40,9 @@ command is read-only and works while a node is writing.`;
   static override args = logArgument;
 
   static override flags = {
-    at: indexOrTimeFlag('Show the state after this index or at this time. By default after the last entry.'),
+    at: createIndexOrTimeFlag(
+      'Show the state after this index or at this time. By default after the last entry.',
+    ),
     prefix: Flags.string({ description: 'Show only keys with this prefix.', helpValue: 'PREFIX' }),
     value: Flags.string({
       description: 'Print only the value of this key, byte for byte.',
@@ -65,7 +67,7 @@ command is read-only and works while a node is writing.`;
         : { ...found, committed: found.index };
     const all = [...items];
     const shown = all.filter(({ key }) => isWanted(key));
-    const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const secrets = createSecretsFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     if (wanted !== undefined) return await this.#writeValue(wanted, shown[0], secrets);
     const document = { type: 'state', index, term, keys: all.length, committedThrough: committed };
     this.printResult(document, () =>
@@ -76,7 +78,7 @@ command is read-only and works while a node is writing.`;
       if (this.jsonEnabled()) await this.writeJson({ type: 'item', ...jsonItem(item, value) });
       else await this.write(itemLine(item, value));
     }
-    this.noteIfDefined(secretsNote(flags, secrets));
+    this.noteIfDefined(getSecretsWarning(flags, secrets));
   }
 
   async #replay(log: string, { at, dir }: StateFlags, isWanted: (key: string) => boolean) {

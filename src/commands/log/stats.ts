@@ -6,10 +6,10 @@ import { prose } from '../../cli/io/prose.ts';
 import { getSeekableInputPath, requireRedirectedInput } from '../../cli/io/standard-streams.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
-import { secretsFlags, secretsFor, secretsNote } from '../../cli/log/secrets.ts';
-import { selectionFlags, selectionWords } from '../../cli/log/selection.ts';
-import { selectionIn } from '../../cli/log/selection-in.ts';
-import { spaceLines, statsLines } from '../../cli/log/stats-lines.ts';
+import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
+import { describeSelection, selectionFlags } from '../../cli/log/selection.ts';
+import { resolveSelection } from '../../cli/log/selection-in.ts';
+import { renderLogStats, renderSpaceReport } from '../../cli/log/stats-lines.ts';
 import { computeLogStats } from '../../inspect/report/stats.ts';
 import { measureStateFile } from '../../inspect/source/foreign/space.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
@@ -61,13 +61,13 @@ writing.`;
     const state = await withProgressBar('Measuring', ({ update }) => measureStateFile(file, update));
     if (state !== undefined) {
       const space = { ...state, file: args.log };
-      return this.printResult({ space }, () => spaceLines(space));
+      return this.printResult({ space }, () => renderSpaceReport(space));
     }
     const prefix = { separators: flags.separators, depth: flags.depth };
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     await requireLog(location);
-    const selection = await selectionIn(location, flags, (text) => this.note(text));
-    const secrets = secretsFor(flags, this.jsonEnabled() ? 'exact' : 'people');
+    const selection = await resolveSelection(location, flags, (text) => this.note(text));
+    const secrets = createSecretsFromFlags(flags, this.jsonEnabled() ? 'exact' : 'people');
     const stats = await withProgressBar('Counting', async ({ update }) =>
       computeLogStats(location, {
         ...prefix,
@@ -79,13 +79,13 @@ writing.`;
     );
     // A selection asks about the entries only.
     const space =
-      selectionWords(flags) === undefined
+      describeSelection(flags) === undefined
         ? await withProgressBar('Measuring', ({ update }) => createLogSource(location).measureSpace(update))
         : undefined;
     this.printResult({ ...stats, space: space ?? null }, () => {
-      const lines = statsLines(stats, process.stdout.columns);
-      return space === undefined ? lines : `${lines}\n\n${spaceLines(space)}`;
+      const lines = renderLogStats(stats, process.stdout.columns);
+      return space === undefined ? lines : `${lines}\n\n${renderSpaceReport(space)}`;
     });
-    this.noteIfDefined(secretsNote(flags, secrets));
+    this.noteIfDefined(getSecretsWarning(flags, secrets));
   }
 }

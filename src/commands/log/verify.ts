@@ -6,12 +6,12 @@ import { prose } from '../../cli/io/prose.ts';
 import { getSeekableInputPath, requireRedirectedInput } from '../../cli/io/standard-streams.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import {
-  snapshotLine,
-  stateJson,
-  stateLines,
-  summaryJson,
-  summaryLine,
-  verifyLines,
+  formatLogSummary,
+  formatSnapshotReport,
+  renderStateFileReport,
+  renderVerifyReport,
+  toLogSummaryJson,
+  toStateFileJson,
 } from '../../cli/log/log-lines.ts';
 import { withProgressBar } from '../../cli/log/progress.ts';
 import { checkStateFile } from '../../inspect/source/foreign/state-file.ts';
@@ -49,12 +49,15 @@ The command is read-only and works while a node is writing: an unfinished write 
         const { done, value } = await reports.next();
         if (done === true) return value;
         bar.clear();
-        this.printResult(value, () => ('snapshotOf' in value ? snapshotLine(value) : verifyLines(value)));
+        this.printResult(value, () =>
+          'snapshotOf' in value ? formatSnapshotReport(value) : renderVerifyReport(value),
+        );
       }
     });
     const { ok, summary, states = [], failure, advice } = verdict;
-    for (const state of states) this.printResult(stateJson(state), () => stateLines(state));
-    if (summary !== undefined) this.printResult(summaryJson(summary, verdict), () => summaryLine(summary));
+    for (const state of states) this.printResult(toStateFileJson(state), () => renderStateFileReport(state));
+    if (summary !== undefined)
+      this.printResult(toLogSummaryJson(summary, verdict), () => formatLogSummary(summary));
     if (failure !== undefined) this.print(failure);
     for (const line of advice) this.print(this.makePasteable(line));
     if (!ok) this.exit(getExitCode('damaged'));
@@ -70,7 +73,7 @@ The command is read-only and works while a node is writing: an unfinished write 
   }
 
   #showState({ report, advice }: CheckedState): void {
-    this.printResult(stateJson(report, advice), () => stateLines(report));
+    this.printResult(toStateFileJson(report, advice), () => renderStateFileReport(report));
     for (const line of advice) this.print(line);
     if (!report.ok) this.exit(getExitCode('damaged'));
   }
