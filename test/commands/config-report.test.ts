@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { LiveArea } from '../../src/cli/io/live-area.ts';
-import { progressLines } from '../../src/cli/members/change-progress.ts';
-import { configReport, configText } from '../../src/cli/members/config-report.ts';
+import { renderChangeProgress } from '../../src/cli/members/change-progress.ts';
+import { buildConfigReport, renderConfigReport } from '../../src/cli/members/config-report.ts';
 import {
   buildClusterView,
   getNodeNameOrId,
@@ -77,10 +77,10 @@ describe('raft config get', () => {
     const view = buildClusterView([answer(leader), answer(follower('10'))], []);
 
     expect(view.leader?.id).toBeUndefined();
-    expect(configReport(view, requirePresent(view.source, 'a source'))).toMatchObject({ leader: null });
+    expect(buildConfigReport(view, requirePresent(view.source, 'a source'))).toMatchObject({ leader: null });
 
     const followed = buildClusterView([answer(leader), answer(follower('10')), answer(follower('2'))], []);
-    expect(configReport(followed, leader)).toEqual({
+    expect(buildConfigReport(followed, leader)).toEqual({
       index: 8,
       phase: 'joint',
       waitsFor: ['2'],
@@ -112,7 +112,7 @@ describe('raft config get', () => {
 
   it('describes the phase of a change, and names the nodes that it waits for', () => {
     const view = buildClusterView([answer(leader), answer(follower('10')), answer(follower('2'))], []);
-    const text = configText(configReport(view, leader), view);
+    const text = renderConfigReport(buildConfigReport(view, leader), view);
 
     expect(text).toMatch(/^node10 +joining +yes +8 +1 /m);
     expect(text).toContain('Configuration 8, joint. Decisions need a majority of the old voters');
@@ -122,7 +122,7 @@ describe('raft config get', () => {
 
   it('without a leader names the node that reported it', () => {
     const view = buildClusterView([answer({ ...follower('2'), leaderId: null })], []);
-    const text = configText(configReport(view, requirePresent(view.source, 'a source')), view);
+    const text = renderConfigReport(buildConfigReport(view, requirePresent(view.source, 'a source')), view);
 
     expect(text).toContain('No leader. node2 reported this configuration');
     expect(text).toMatch(/^1 +voter +- +- +- /m);
@@ -140,7 +140,7 @@ describe('the progress of a change', () => {
     ];
     const configuration = { index: 2, phase: 'catching-up', waitsFor: ['4', '5'] } as const;
 
-    expect(progressLines(statusOf('1', { lastIndex: 1000, members, configuration }), view)).toEqual([
+    expect(renderChangeProgress(statusOf('1', { lastIndex: 1000, members, configuration }), view)).toEqual([
       'catching-up: New voters copy the log before they vote.',
       '  waiting for 4: 250 of 1000 entries',
       '  waiting for 5: 0 of 1000 entries',
@@ -148,7 +148,7 @@ describe('the progress of a change', () => {
   });
 
   it('names the nodes that a phase waits for', () => {
-    expect(progressLines(leader, view)).toEqual([
+    expect(renderChangeProgress(leader, view)).toEqual([
       'joint: Decisions need a majority of the old voters and one of the new voters.',
       '  waiting for 2',
     ]);

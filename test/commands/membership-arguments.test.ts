@@ -1,5 +1,9 @@
 import { expect, it } from 'vitest';
-import { membersFrom, refuseRepeated, resolveIds } from '../../src/cli/members/arguments.ts';
+import {
+  rejectDuplicateMembers,
+  resolveMemberIds,
+  splitMemberArguments,
+} from '../../src/cli/members/arguments.ts';
 import { namesFrom } from '../../src/cli/node/arguments.ts';
 import type { ClusterView } from '../../src/client/admin/cluster-view.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
@@ -18,14 +22,14 @@ const view: ClusterView = {
 };
 
 it('nodes can be separated by commas, unless a comma belongs to a name', () => {
-  expect(membersFrom(view, ['node1,node2', 'east,3'])).toEqual(['node1', 'node2', 'east,3']);
+  expect(splitMemberArguments(view, ['node1,node2', 'east,3'])).toEqual(['node1', 'node2', 'east,3']);
   expect(namesFrom(['node1,', ' node2'])).toEqual(['node1', 'node2']);
   // Without names, a command would take all nodes.
   expect([namesFrom([]), namesFrom(['']), namesFrom([','])]).toEqual([[], [''], [',']]);
 });
 
 it('a node that is given by its name and its id is one node', () => {
-  expect(resolveIds(view, ['node1', '1,2'])).toEqual(['1', '2']);
+  expect(resolveMemberIds(view, ['node1', '1,2'])).toEqual(['1', '2']);
 });
 
 it('a complete list of members has each of them once', () => {
@@ -33,11 +37,11 @@ it('a complete list of members has each of them once', () => {
     { id: nodeId('1'), url: 'http://a:1' },
     { id: nodeId('2'), url: 'http://b:2' },
   ];
-  expect(() => refuseRepeated(view, { voters: [one, two], learners: [] })).not.toThrow();
-  expect(() => refuseRepeated(view, { voters: [one, one, two], learners: [] })).toThrow(
+  expect(() => rejectDuplicateMembers(view, { voters: [one, two], learners: [] })).not.toThrow();
+  expect(() => rejectDuplicateMembers(view, { voters: [one, one, two], learners: [] })).toThrow(
     'node1 is listed twice.',
   );
-  expect(() => refuseRepeated(view, { voters: [one, two], learners: [two] })).toThrow(
+  expect(() => rejectDuplicateMembers(view, { voters: [one, two], learners: [two] })).toThrow(
     'node2 is listed twice.',
   );
 });

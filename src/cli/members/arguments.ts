@@ -1,3 +1,5 @@
+// Resolves the node names, ids and addresses that users pass to membership commands.
+
 import { type ClusterView, getNodeNameOrId, requireKnownNode } from '../../client/admin/cluster-view.ts';
 import { fetchNodeStatuses } from '../../client/ask-statuses.ts';
 import { fetchNodeIdentity } from '../../client/node-identity.ts';
@@ -10,21 +12,23 @@ import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { createUsageError, parseMemberUrl } from '../flags/values.ts';
 import { namesFrom } from '../node/arguments.ts';
 
-/** The ids of the nodes that the user gives, each once. Throws `usage` for an unknown one. */
-export function resolveIds(view: ClusterView, argv: readonly unknown[]): readonly NodeId[] {
-  return [...new Set(membersFrom(view, argv).map((text) => nodeId(requireKnownNode(view, text).id)))];
+/** Resolves node arguments to ids, without duplicates. Throws `usage` for an unknown node. */
+export function resolveMemberIds(view: ClusterView, argv: readonly unknown[]): readonly NodeId[] {
+  return [
+    ...new Set(splitMemberArguments(view, argv).map((text) => nodeId(requireKnownNode(view, text).id))),
+  ];
 }
 
-/** The members that the user gives, as `resolveAddress` takes them. */
-export function membersFrom(view: ClusterView, argv: readonly unknown[]): readonly string[] {
+/** Splits the arguments into one string for each member, as `resolveMemberAddress` expects. */
+export function splitMemberArguments(view: ClusterView, argv: readonly unknown[]): readonly string[] {
   return namesFrom(argv, (text) => findNode(view.known, text) !== undefined);
 }
 
 /**
- * Throws `usage` if a complete list of members has one of them twice. Another one was probably meant, and would be
- * removed.
+ * Throws `usage` if a complete member list names a node twice. The user probably meant another node, which the change
+ * would remove.
  */
-export function refuseRepeated(view: ClusterView, { voters, learners }: Membership): void {
+export function rejectDuplicateMembers(view: ClusterView, { voters, learners }: Membership): void {
   const ids = [...voters, ...learners].map(({ id }) => id);
   const repeated = ids.find((id, at) => ids.indexOf(id) !== at);
   if (repeated === undefined) return;
@@ -34,17 +38,17 @@ export function refuseRepeated(view: ClusterView, { voters, learners }: Membersh
 }
 
 /**
- * The id and address of a node that the user gives as NODE=URL, URL or NODE, where NODE is a name or an id. Errors:
- * `usage`, and those of `askIdentity`.
+ * Resolves `NODE=URL`, `URL` or `NODE` to an id and an address. `NODE` is a name or an id. Errors: `usage`, and those
+ * of `fetchNodeIdentity`.
  */
-export async function resolveAddress(view: ClusterView, text: string): Promise<PeerAddress> {
+export async function resolveMemberAddress(view: ClusterView, text: string): Promise<PeerAddress> {
   const scheme = getDefaultScheme(view.credentials);
   if (
     /^https?:\/\//i.test(text) ||
     (/^[^=]+:\d+\/?$/.test(text) && findNode(view.known, text) === undefined)
   ) {
     const url = parseMemberUrl(text, scheme);
-    return { id: await idAt(view, url), url };
+    return { id: await fetchNodeId(view, url), url };
   }
   const separator = text.indexOf('=');
   const node = separator === -1 ? text : text.slice(0, separator);
@@ -63,8 +67,11 @@ export async function resolveAddress(view: ClusterView, text: string): Promise<P
   throw createUsageError(`No node is named "${node}".`, [`Give only its address: ${url}`]);
 }
 
-/** The id of the node at an address. If it is down, the leader may know which member has this address. */
-async function idAt(view: ClusterView, url: string): Promise<PeerAddress['id']> {
+/**
+ * Queries the node at `url` for its id. If the node is down, falls back to the member that has this address in the
+ * configuration.
+ */
+async function fetchNodeId(view: ClusterView, url: string): Promise<PeerAddress['id']> {
   try {
     return (await fetchNodeIdentity(url, view.credentials)).id;
   } catch (error) {

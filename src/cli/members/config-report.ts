@@ -9,26 +9,26 @@ interface MemberRow {
   readonly name: string | null;
   readonly url: string | null;
   readonly part: MemberStatus['part'];
-  /** Whether the leader heard from it within the last election timeout. */
+  /** Whether the leader heard from the member within the last election timeout. */
   readonly heard: boolean | null;
   readonly matchIndex: number | null;
-  /** How many entries of the leader's log it lacks. */
+  /** How many entries the member is behind the leader. */
   readonly lag: number | null;
 }
 
-/** `raft config get --json`. */
+/** The output of `raft config get --json`. */
 export interface ConfigReport {
   readonly index: number;
   readonly phase: ConfigurationStatus['phase'];
   readonly waitsFor: readonly string[];
   readonly members: readonly MemberRow[];
-  /** The id of the leader. If it is null, there may be a newer configuration. */
+  /** The id of the leader. If there is none (null), a newer configuration may exist. */
   readonly leader: string | null;
-  /** The id of the node that reported this. */
+  /** The id of the node that reported this configuration. */
   readonly saidBy: string;
 }
 
-export function configReport(view: ClusterView, source: NodeStatus): ConfigReport {
+export function buildConfigReport(view: ClusterView, source: NodeStatus): ConfigReport {
   const { index, phase, waitsFor } = source.configuration;
   const members = source.members.map(({ id, url, part, isHeard, matchIndex }): MemberRow => {
     const name = view.known.find((node) => node.id === id)?.name ?? null;
@@ -52,8 +52,8 @@ const COLUMNS: readonly Column[] = [
   { title: 'address' },
 ];
 
-/** The phases of a change of members (§6). */
-export const PHASES: Readonly<Record<ConfigurationStatus['phase'], string>> = {
+/** A sentence for each phase of a membership change (§6). */
+export const PHASE_DESCRIPTIONS: Readonly<Record<ConfigurationStatus['phase'], string>> = {
   stable: 'It is committed, and no change is in progress.',
   adjusting: 'A change of learners or addresses is not committed yet.',
   'catching-up': 'New voters copy the log before they vote.',
@@ -61,8 +61,8 @@ export const PHASES: Readonly<Record<ConfigurationStatus['phase'], string>> = {
   new: 'The new voters decide, but their configuration is not committed yet.',
 };
 
-/** The report as text: a table, and the progress of a change. */
-export function configText(report: ConfigReport, view: ClusterView): string {
+/** Renders the members as a table, followed by the progress of any membership change. */
+export function renderConfigReport(report: ConfigReport, view: ClusterView): string {
   const { index, phase, waitsFor, leader, saidBy } = report;
   const rows = report.members.map(({ id, name, url, part, heard, matchIndex, lag }) => [
     name ?? id,
@@ -71,7 +71,10 @@ export function configText(report: ConfigReport, view: ClusterView): string {
     ...[matchIndex, lag].map((value) => (value === null ? '-' : String(value))),
     url ?? '-',
   ]);
-  const lines = [renderTable(COLUMNS, rows), `Configuration ${index}, ${phase}. ${PHASES[phase]}`];
+  const lines = [
+    renderTable(COLUMNS, rows),
+    `Configuration ${index}, ${phase}. ${PHASE_DESCRIPTIONS[phase]}`,
+  ];
   if (waitsFor.length > 0)
     lines.push(`It waits for ${waitsFor.map((id) => getNodeNameOrId(view, id)).join(', ')}.`);
   if (leader === null)

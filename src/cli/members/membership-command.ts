@@ -19,10 +19,10 @@ import { integerFlag, secondsFlag, serverFlags } from '../flags/flags.ts';
 import { LiveArea } from '../io/live-area.ts';
 import { getSignalExitCode } from '../io/signals.ts';
 import { escapeLinesIfTty } from '../io/terminal.ts';
-import { changePhases, followChange } from './change-progress.ts';
+import { computeChangePhases, showChangeProgress } from './change-progress.ts';
 
 /** The flags of the `raft config` commands that change members. */
-export const changeFlags = {
+export const membershipChangeFlags = {
   expect: integerFlag({
     min: 0,
     max: INDEX_MAX,
@@ -41,28 +41,34 @@ export const changeFlags = {
 export abstract class MembershipCommand extends BaseCommand {
   #isDryRun = false;
 
-  /** Shows the progress of a change on a terminal. If a signal ends the command, it says that the change continues. */
+  /**
+   * Shows the progress of a membership change on a terminal. On a signal, tells the user that the change continues,
+   * and exits.
+   */
   protected readonly withProgress: WithProgress = async (client, view, change) => {
     const area = new LiveArea(process.stderr);
-    const ended = new AbortController();
+    const progressController = new AbortController();
     this.setSignalHandler((signal) => {
       area.clear();
       this.note('If the change has begun, it continues. To see its progress: raft config get');
       process.exit(getSignalExitCode(signal));
     });
     const isShown = process.stderr.isTTY && !this.jsonEnabled();
-    const following = isShown ? followChange(client, view, area, ended.signal) : undefined;
+    const following = isShown ? showChangeProgress(client, view, area, progressController.signal) : undefined;
     try {
       return await change();
     } finally {
-      ended.abort();
+      progressController.abort();
       await following;
       area.clear();
       this.setSignalHandler((signal) => process.exit(getSignalExitCode(signal)));
     }
   };
 
-  /** In the first release (f11d6a8), --dry-run printed why the leader would refuse the change as `refusal`. */
+  /**
+   * With `--dry-run`, adds the key `refusal` of the first release (f11d6a8): the reason why the leader would reject
+   * the change.
+   */
   protected override printJson(value: unknown): void {
     const refusal = getField(value, 'error') ?? null;
     super.printJson(this.#isDryRun ? { ...Object(value), refusal } : value);
@@ -70,12 +76,12 @@ export abstract class MembershipCommand extends BaseCommand {
 
   /** Changes the members, or with --dry-run checks whether they could be changed, and prints the result. */
   protected async changeMembers(
-    flags: InferredFlags<typeof changeFlags>,
+    flags: InferredFlags<typeof membershipChangeFlags>,
     plan: PlanMembers,
     isRelative = true,
   ): Promise<void> {
     this.#isDryRun = flags['dry-run'];
-    const wanted = {
+    const request = {
       found: await findCluster(flags),
       plan,
       isRelative,
@@ -85,51 +91,51 @@ export abstract class MembershipCommand extends BaseCommand {
       timeoutMs: flags.timeout ?? CHANGE_TIMEOUT_MS,
     };
     const withProgress: WithProgress = flags['dry-run'] ? (_client, _view, ask) => ask() : this.withProgress;
-    const change = await changeMembers(wanted, withProgress);
+    const change = await changeMembers(request, withProgress);
     const { index, isChanged, members, view } = change;
     if (flags['dry-run']) {
       const needed = getQuorumSize(members.voters.length);
       const alive = members.voters.length - listUnresponsiveVoters(view, members).length;
-      const phases = changePhases(members, view);
-      const json = { index, ...membersJson(members, view), needed, alive, phases };
-      this.printResult(json, () => escapeLinesIfTty(previewText(change, needed, alive)));
+      const phases = computeChangePhases(members, view);
+      const json = { index, ...toMembersJson(members, view), needed, alive, phases };
+      this.printResult(json, () => escapeLinesIfTty(renderDryRun(change, needed, alive)));
       return;
     }
-    const json = { index, changed: isChanged, ...membersJson(members, view) };
-    this.printResult(json, () => escapeLinesIfTty(resultText(change)));
+    const json = { index, changed: isChanged, ...toMembersJson(members, view) };
+    this.printResult(json, () => escapeLinesIfTty(describeResult(change)));
   }
 }
 
-function previewText({ members, view }: MembershipChange, needed: number, alive: number): string {
+function renderDryRun({ members, view }: MembershipChange, needed: number, alive: number): string {
   const spare =
     alive < needed ? 'That is not a majority.' : `${pluralize(alive - needed, 'more node')} can fail.`;
   return [
     'The leader would accept the change. Nothing was changed.',
-    `New configuration: ${membersText(members, view)}.`,
+    `New configuration: ${formatMembers(members, view)}.`,
     `A majority is ${needed} of ${pluralize(members.voters.length, 'voter')}. Alive now: ${alive}. ${spare}`,
   ].join('\n');
 }
 
-function resultText({ index, isChanged, members, view }: MembershipChange): string {
-  const current = `Configuration ${index}: ${membersText(members, view)}.`;
+function describeResult({ index, isChanged, members, view }: MembershipChange): string {
+  const current = `Configuration ${index}: ${formatMembers(members, view)}.`;
   return isChanged ? current : `Nothing to change. ${current}`;
 }
 
-function membersJson({ voters, learners }: Membership, { known }: ClusterView): object {
-  const json = (members: Membership['voters']) =>
+function toMembersJson({ voters, learners }: Membership, { known }: ClusterView): object {
+  const toRows = (members: Membership['voters']) =>
     members.map(({ id, url = null }) => ({
       id,
       name: known.find((node) => node.id === id)?.name ?? null,
       url,
     }));
-  return { voters: json(voters), learners: json(learners) };
+  return { voters: toRows(voters), learners: toRows(learners) };
 }
 
-function membersText({ voters, learners }: Membership, view: ClusterView): string {
-  const names = (members: Membership['voters']): string =>
+function formatMembers({ voters, learners }: Membership, view: ClusterView): string {
+  const formatNames = (members: Membership['voters']): string =>
     members
       .map(({ id }) => getNodeNameOrId(view, id))
       .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }))
       .join(', ');
-  return `voters ${names(voters)}${learners.length === 0 ? '' : `; learners ${names(learners)}`}`;
+  return `voters ${formatNames(voters)}${learners.length === 0 ? '' : `; learners ${formatNames(learners)}`}`;
 }

@@ -2,8 +2,8 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { membersFrom, resolveAddress } from '../../cli/members/arguments.ts';
-import { changeFlags, MembershipCommand } from '../../cli/members/membership-command.ts';
+import { resolveMemberAddress, splitMemberArguments } from '../../cli/members/arguments.ts';
+import { MembershipCommand, membershipChangeFlags } from '../../cli/members/membership-command.ts';
 import { getNodeNameOrId } from '../../client/admin/cluster-view.ts';
 import { getStableMembership, planSetAddress } from '../../client/protocol/membership-plan.ts';
 
@@ -33,15 +33,15 @@ changes the address. On a local cluster, raft cluster add also creates and start
 
   static override flags = {
     learner: Flags.boolean({ description: 'Add nodes that copy the log but do not vote.' }),
-    ...changeFlags,
+    ...membershipChangeFlags,
   };
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ConfigAdd);
     await this.changeMembers(flags, async (view, leader) => {
       let membership = getStableMembership(leader);
-      for (const text of membersFrom(view, argv)) {
-        const member = await resolveAddress(view, text);
+      for (const text of splitMemberArguments(view, argv)) {
+        const member = await resolveMemberAddress(view, text);
         if (flags.learner && membership.voters.some(({ id }) => id === member.id)) {
           throw createUsageError(`${getNodeNameOrId(view, member.id)} is a voter already.`, [
             'To make it a learner, name all members: raft config set NODE NODE --learner NODE',

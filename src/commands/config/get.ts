@@ -3,7 +3,7 @@ import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { escapeLinesIfTty } from '../../cli/io/terminal.ts';
-import { configReport, configText } from '../../cli/members/config-report.ts';
+import { buildConfigReport, renderConfigReport } from '../../cli/members/config-report.ts';
 import { fetchClusterView } from '../../client/admin/cluster-view.ts';
 import { getExitCode, RaftError } from '../../lib/errors.ts';
 
@@ -34,8 +34,8 @@ a leader, the command shows the newest configuration that a node knows, and the 
       });
       throw view.refusal ?? error;
     }
-    const report = configReport(view, view.source);
-    this.printResult(report, () => escapeLinesIfTty(configText(report, view)));
+    const report = buildConfigReport(view, view.source);
+    this.printResult(report, () => escapeLinesIfTty(renderConfigReport(report, view)));
     if (report.leader === null) this.exit(getExitCode('no-leader'));
   }
 }

@@ -1,6 +1,6 @@
 import { prose } from '../../cli/io/prose.ts';
-import { resolveIds } from '../../cli/members/arguments.ts';
-import { changeFlags, MembershipCommand } from '../../cli/members/membership-command.ts';
+import { resolveMemberIds } from '../../cli/members/arguments.ts';
+import { MembershipCommand, membershipChangeFlags } from '../../cli/members/membership-command.ts';
 import { someNodes } from '../../cli/node/arguments.ts';
 import { getStableMembership, planPromotion } from '../../client/protocol/membership-plan.ts';
 
@@ -16,12 +16,12 @@ export class ConfigPromote extends MembershipCommand {
 
   static override strict = false;
   static override args = someNodes;
-  static override flags = changeFlags;
+  static override flags = membershipChangeFlags;
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ConfigPromote);
     await this.changeMembers(flags, async (view, leader) =>
-      resolveIds(view, argv).reduce(planPromotion, getStableMembership(leader)),
+      resolveMemberIds(view, argv).reduce(planPromotion, getStableMembership(leader)),
     );
   }
 }

@@ -1,8 +1,12 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/io/prose.ts';
-import { membersFrom, refuseRepeated, resolveAddress } from '../../cli/members/arguments.ts';
-import { changeFlags, MembershipCommand } from '../../cli/members/membership-command.ts';
+import {
+  rejectDuplicateMembers,
+  resolveMemberAddress,
+  splitMemberArguments,
+} from '../../cli/members/arguments.ts';
+import { MembershipCommand, membershipChangeFlags } from '../../cli/members/membership-command.ts';
 import type { ClusterView } from '../../client/admin/cluster-view.ts';
 
 export class ConfigSet extends MembershipCommand {
@@ -36,19 +40,19 @@ before they vote. The cluster keeps serving during the change. If the change fai
       multiple: true,
       multipleNonGreedy: true,
     }),
-    ...changeFlags,
+    ...membershipChangeFlags,
   };
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ConfigSet);
     const resolveAll = (view: ClusterView, texts: readonly unknown[]) =>
-      Promise.all(membersFrom(view, texts).map((text) => resolveAddress(view, text)));
+      Promise.all(splitMemberArguments(view, texts).map((text) => resolveMemberAddress(view, text)));
     const plan = async (view: ClusterView) => {
       const members = {
         voters: await resolveAll(view, argv),
         learners: await resolveAll(view, flags.learner ?? []),
       };
-      refuseRepeated(view, members);
+      rejectDuplicateMembers(view, members);
       return members;
     };
     await this.changeMembers(flags, plan, false);
