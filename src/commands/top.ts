@@ -13,7 +13,7 @@ import { createUsageError } from '../cli/flags/values.ts';
 import { prose } from '../cli/io/prose.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { canUseFullScreen } from '../cli/io/terminal.ts';
-import { lookUpIn } from '../cli/node/look-up.ts';
+import { createNodeLookup } from '../cli/node/look-up.ts';
 import type { TopEnd } from '../cli/tui/top/top-on-screen.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { createTopActions } from '../operate/local/node-actions.ts';
@@ -80,7 +80,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
           const { topOnScreen } = await import('../cli/tui/top/top-on-screen.ts');
           const { cluster } = found;
           const actions = cluster === undefined || flags['read-only'] ? undefined : createTopActions(cluster);
-          const tools = cluster && lookUpIn(cluster);
+          const tools = cluster && createNodeLookup(cluster);
           end = await topOnScreen({ samples, intervalMs, actions, tools });
         } else if (isRecorded && !this.jsonEnabled()) {
           this.note('Recording until Ctrl-C.');

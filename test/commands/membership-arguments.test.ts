@@ -4,7 +4,7 @@ import {
   resolveMemberIds,
   splitMemberArguments,
 } from '../../src/cli/members/arguments.ts';
-import { namesFrom } from '../../src/cli/node/arguments.ts';
+import { splitNodeNames } from '../../src/cli/node/arguments.ts';
 import type { ClusterView } from '../../src/client/admin/cluster-view.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 
@@ -23,9 +23,9 @@ const view: ClusterView = {
 
 it('nodes can be separated by commas, unless a comma belongs to a name', () => {
   expect(splitMemberArguments(view, ['node1,node2', 'east,3'])).toEqual(['node1', 'node2', 'east,3']);
-  expect(namesFrom(['node1,', ' node2'])).toEqual(['node1', 'node2']);
+  expect(splitNodeNames(['node1,', ' node2'])).toEqual(['node1', 'node2']);
   // Without names, a command would take all nodes.
-  expect([namesFrom([]), namesFrom(['']), namesFrom([','])]).toEqual([[], [''], [',']]);
+  expect([splitNodeNames([]), splitNodeNames(['']), splitNodeNames([','])]).toEqual([[], [''], [',']]);
 });
 
 it('a node that is given by its name and its id is one node', () => {

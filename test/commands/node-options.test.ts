@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parsePeers } from '../../src/cli/flags/values.ts';
-import { type NodeFlags, nodeSettings } from '../../src/cli/node/options.ts';
+import { type NodeFlags, resolveNodeSettings } from '../../src/cli/node/options.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 
 const PEERS = parsePeers('1=http://127.0.0.1:7600,2=http://10.0.0.2:7600');
@@ -18,7 +18,8 @@ beforeEach(async () => {
 afterEach(() => rm(dataDir, { recursive: true, force: true }));
 
 describe('the settings of a new node', () => {
-  const settings = (flags: NodeFlags) => nodeSettings({ id: nodeId('1'), ...flags }, undefined, dataDir);
+  const settings = (flags: NodeFlags) =>
+    resolveNodeSettings({ id: nodeId('1'), ...flags }, undefined, dataDir);
 
   it('have the address that --peers gives it', () => {
     expect(settings({ peers: PEERS })).toMatchObject({
@@ -88,25 +89,27 @@ describe('the settings of a node', () => {
   };
 
   it('default to those of its last start', () => {
-    expect(nodeSettings({}, last, dataDir)).toMatchObject(last);
-    expect(nodeSettings({ electionTimeoutMs: 2000 }, last, dataDir)).toMatchObject({
+    expect(resolveNodeSettings({}, last, dataDir)).toMatchObject(last);
+    expect(resolveNodeSettings({ electionTimeoutMs: 2000 }, last, dataDir)).toMatchObject({
       ...last,
       electionTimeoutMs: 2000,
       heartbeatMs: 200,
     });
-    expect(nodeSettings({ listen: { host: '127.0.0.1', port: 1 } }, last, dataDir).advertise).toBeUndefined();
-    expect(nodeSettings({ listen: last.listen }, last, dataDir).advertise).toBe(last.advertise);
+    expect(
+      resolveNodeSettings({ listen: { host: '127.0.0.1', port: 1 } }, last, dataDir).advertise,
+    ).toBeUndefined();
+    expect(resolveNodeSettings({ listen: last.listen }, last, dataDir).advertise).toBe(last.advertise);
   });
 
   it('need an id at the first start, and keep the state machine', () => {
-    expect(() => nodeSettings({}, undefined, dataDir)).toThrow(refused);
-    expect(nodeSettings({ id: nodeId('1'), listen: last.listen }, undefined, dataDir)).toMatchObject({
+    expect(() => resolveNodeSettings({}, undefined, dataDir)).toThrow(refused);
+    expect(resolveNodeSettings({ id: nodeId('1'), listen: last.listen }, undefined, dataDir)).toMatchObject({
       machine: 'kv',
       heartbeatMs: 25,
     });
-    expect(() => nodeSettings({ machine: 'kv' }, last, dataDir)).toThrow(
+    expect(() => resolveNodeSettings({ machine: 'kv' }, last, dataDir)).toThrow(
       expect.objectContaining({ code: 'configuration' }),
     );
-    expect(() => nodeSettings({ heartbeatMs: 1000 }, last, dataDir)).toThrow(refused);
+    expect(() => resolveNodeSettings({ heartbeatMs: 1000 }, last, dataDir)).toThrow(refused);
   });
 });

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { checkPlainAddress } from '../../src/cli/node/plain-address.ts';
-import { startCommand } from '../../src/cli/node/start.ts';
+import { checkTlsMismatch } from '../../src/cli/node/plain-address.ts';
+import { suggestStartCommand } from '../../src/cli/node/start.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 
 describe('the command that starts a new node', () => {
-  const command = (url: string) => startCommand({ id: '1', url, dataDir: '/data' });
+  const command = (url: string) => suggestStartCommand({ id: '1', url, dataDir: '/data' });
 
   it('has the certificate that an https address needs', () => {
     expect(command('https://10.0.0.1')).toMatch(/ --listen 10\.0\.0\.1:443 --tls \/\S+\/node-1\.pem$/);
@@ -20,9 +20,9 @@ it('a node behind a proxy that has run without a certificate still starts, with 
   const settings = { id: nodeId('1'), tls: undefined, insecure: false };
   const start = { settings, url: 'https://kv.example.com', command: 'raft node run' };
 
-  expect(checkPlainAddress({ ...start, hasRun: true })).toContain('serves without TLS');
-  expect(() => checkPlainAddress({ ...start, hasRun: false })).toThrow(
+  expect(checkTlsMismatch({ ...start, hasRun: true })).toContain('serves without TLS');
+  expect(() => checkTlsMismatch({ ...start, hasRun: false })).toThrow(
     expect.objectContaining({ code: 'usage' }),
   );
-  expect(checkPlainAddress({ ...start, url: 'http://127.0.0.1:1', hasRun: false })).toBeUndefined();
+  expect(checkTlsMismatch({ ...start, url: 'http://127.0.0.1:1', hasRun: false })).toBeUndefined();
 });

@@ -10,7 +10,7 @@ import { getDefaultScheme } from '../../lib/node-url.ts';
 import { type NodeId, nodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { createUsageError, parseMemberUrl } from '../flags/values.ts';
-import { namesFrom } from '../node/arguments.ts';
+import { splitNodeNames } from '../node/arguments.ts';
 
 /** Resolves node arguments to ids, without duplicates. Throws `usage` for an unknown node. */
 export function resolveMemberIds(view: ClusterView, argv: readonly unknown[]): readonly NodeId[] {
@@ -21,7 +21,7 @@ export function resolveMemberIds(view: ClusterView, argv: readonly unknown[]): r
 
 /** Splits the arguments into one string for each member, as `resolveMemberAddress` expects. */
 export function splitMemberArguments(view: ClusterView, argv: readonly unknown[]): readonly string[] {
-  return namesFrom(argv, (text) => findNode(view.known, text) !== undefined);
+  return splitNodeNames(argv, (text) => findNode(view.known, text) !== undefined);
 }
 
 /**

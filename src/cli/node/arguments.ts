@@ -1,7 +1,7 @@
 import * as Args from '@oclif/core/args';
 
-/** One or more nodes. A command that takes them is not `strict`. */
-export const someNodes = {
+/** One or more nodes. The command must turn off oclif's `strict` to accept several. */
+export const requiredNodesArgument = {
   node: Args.string({
     description: 'The name, id or address of a node. You can give several.',
     required: true,
@@ -9,8 +9,8 @@ export const someNodes = {
   }),
 };
 
-/** Any number of nodes; none means all. A command that takes them is not `strict`. */
-export const anyNodes = {
+/** Any number of nodes; none means all. The command must turn off oclif's `strict` to accept several. */
+export const optionalNodesArgument = {
   node: Args.string({
     description: 'The name, id or address of a node. You can give several. Default: all nodes.',
     ignoreStdin: true,
@@ -18,10 +18,10 @@ export const anyNodes = {
 };
 
 /**
- * The arguments of a command that is not `strict`: one or more nodes in each, separated by commas. A text that `isKnown`
- * is not split, because a node can have any name.
+ * Splits comma-separated arguments into node names. An argument for which `isKnown` is true is not split, because a
+ * node's name may contain commas.
  */
-export function namesFrom(
+export function splitNodeNames(
   argv: readonly unknown[],
   isKnown: (name: string) => boolean = () => false,
 ): readonly string[] {
@@ -30,7 +30,7 @@ export function namesFrom(
     .flatMap((text) => {
       const names = isKnown(text) ? [] : text.split(',').map((name) => name.trim());
       const given = names.filter((name) => name !== '');
-      // To some commands, no names mean all nodes.
+      // Keep an empty argument, because some commands treat an empty list as all nodes.
       return given.length === 0 ? [text] : given;
     });
 }

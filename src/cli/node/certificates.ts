@@ -1,3 +1,5 @@
+// Reads and lists certificates for the `raft tls` commands.
+
 import type { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,54 +19,62 @@ import { renderTable } from '../io/table.ts';
 /** The directory of the certificate authority if none is given. */
 export const DEFAULT_TLS_DIR = 'tls';
 
-const DAYS_MAX = 3_650;
-export const DEFAULT_DAYS = 365;
-export const DAYS_LIMITS = { min: 1, max: DAYS_MAX } as const;
+const VALIDITY_DAYS_MAX = 3_650;
+export const DEFAULT_VALIDITY_DAYS = 365;
+export const VALIDITY_DAYS_LIMITS = { min: 1, max: VALIDITY_DAYS_MAX } as const;
 
-/** The directory that the user gave, or the first default that has a certificate authority. */
-export function authorityDirectory(given: string | undefined): string {
-  const ofCluster = join(DEFAULT_CLUSTER_DIR, TLS_DIR);
+/**
+ * Returns the directory that the user gave, or else the first default directory that contains a certificate
+ * authority.
+ */
+export function resolveCaDirectory(given: string | undefined): string {
+  const clusterTlsDir = join(DEFAULT_CLUSTER_DIR, TLS_DIR);
   const hasAuthority = (directory: string) => existsSync(join(directory, 'ca.key'));
-  return given ?? (!hasAuthority(DEFAULT_TLS_DIR) && hasAuthority(ofCluster) ? ofCluster : DEFAULT_TLS_DIR);
+  return (
+    given ?? (!hasAuthority(DEFAULT_TLS_DIR) && hasAuthority(clusterTlsDir) ? clusterTlsDir : DEFAULT_TLS_DIR)
+  );
 }
 
 /** A certificate in `raft tls show --json`. */
 export interface CertificateRow {
   readonly file: string;
-  /** Of a node, its id. */
+  /** The subject's common name. For a node's certificate, this is the node id. */
   readonly name: string;
-  /** Null if the certificate gives no rights. */
+  /** Null if the certificate grants no role. */
   readonly role: Role | 'authority' | null;
   readonly hosts: readonly string[];
-  /** In UTC. */
+  /** The expiry time, as ISO 8601 in UTC. */
   readonly validUntil: string;
 }
 
-/** The first certificate of each PEM file, without those of the authorities. Errors: `no-such-file`, `configuration`. */
-export function readOwnCertificates(files: readonly string[]): readonly CertificateRow[] {
-  return files.flatMap((file) => certificateRows(readPem(file)).slice(0, 1));
+/**
+ * Reads the first certificate of each PEM file, skipping the CA certificates that follow it. Errors: `no-such-file`,
+ * `configuration`.
+ */
+export function readLeafCertificates(files: readonly string[]): readonly CertificateRow[] {
+  return files.flatMap((file) => listCertificateRows(readPem(file)).slice(0, 1));
 }
 
-/** All certificates of a PEM file. Errors: `configuration`. */
-export function certificateRows(pem: PemFile): readonly CertificateRow[] {
-  return parse(pem).map((certificate) => rowOf(pem.file, certificate));
+/** Returns a row for each certificate in a PEM file. Errors: `configuration`. */
+export function listCertificateRows(pem: PemFile): readonly CertificateRow[] {
+  return requireCertificates(pem).map((certificate) => toCertificateRow(pem.file, certificate));
 }
 
-function parse(pem: PemFile): readonly X509Certificate[] {
+function requireCertificates(pem: PemFile): readonly X509Certificate[] {
   const { file, text } = pem;
-  const invalid = (what: string, cause?: unknown) =>
+  const createInvalidFileError = (what: string, cause?: unknown) =>
     new RaftError('configuration', `${file} has ${what}.`, { cause });
   let certificates: readonly X509Certificate[];
   try {
     certificates = parsePemCertificates(text);
   } catch (cause) {
-    throw invalid('a damaged certificate', cause);
+    throw createInvalidFileError('a damaged certificate', cause);
   }
   if (certificates.length > 0) return certificates;
-  throw findPemMistake(pem) ?? invalid('no certificate');
+  throw findPemMistake(pem) ?? createInvalidFileError('no certificate');
 }
 
-function rowOf(file: string, certificate: X509Certificate): CertificateRow {
+function toCertificateRow(file: string, certificate: X509Certificate): CertificateRow {
   const { subject } = certificate.toLegacyObject();
   return {
     file,
@@ -78,7 +88,7 @@ function rowOf(file: string, certificate: X509Certificate): CertificateRow {
   };
 }
 
-export function certificateTable(rows: readonly CertificateRow[]): string {
+export function renderCertificateTable(rows: readonly CertificateRow[]): string {
   const nowMs = Date.now();
   return renderTable(
     [{ title: 'file' }, { title: 'name' }, { title: 'role' }, { title: 'valid until' }, { title: 'hosts' }],

@@ -6,14 +6,15 @@ import { formatDirFlag, formatDirFlagIfNeeded } from '../../operate/local/names.
 import { CLUSTER_DEFAULTS, type ClusterRequest, getNodePort } from '../../operate/local/prepare.ts';
 
 /**
- * Says which flags of `raft cluster up` an existing cluster ignores, and the commands that do what they ask for. Undefined if
- * it has what they ask for.
+ * Describes the flags of `raft cluster up` that are ignored because the cluster already exists, and suggests commands
+ * that have the intended effect. Returns undefined if the cluster matches the flags.
  */
-export function ignoredFlags(
+export function describeIgnoredFlags(
   { dir, nodes, initialPeers, machine }: Cluster,
   { count, basePort }: Pick<ClusterRequest, 'count' | 'basePort'>,
 ): string | undefined {
-  // The command that created the cluster stays right after nodes were added or removed.
+  // Accept the initial size too, so that the command that created the cluster stays valid after nodes are added or
+  // removed.
   const hasOtherSize = count !== undefined && ![nodes.length, initialPeers.length].includes(count);
   const firstPort = getNodePort(initialPeers[0] ?? { url: '' });
   const hasOtherPorts = basePort !== undefined && basePort !== 0 && basePort !== firstPort;
@@ -23,16 +24,16 @@ export function ignoredFlags(
   ];
   if (ignored.length === 0) return undefined;
   const port = hasOtherPorts ? basePort : 0;
-  const alike = `${nodes.some(isTlsNode) ? ' --tls' : ''}${machine === CLUSTER_DEFAULTS.machine ? '' : ` --machine ${machine}`}`;
-  const has = `${pluralize(nodes.length, 'node')}${hasOtherPorts ? `, from port ${firstPort}` : ''}`;
+  const sharedFlags = `${nodes.some(isTlsNode) ? ' --tls' : ''}${machine === CLUSTER_DEFAULTS.machine ? '' : ` --machine ${machine}`}`;
+  const existing = `${pluralize(nodes.length, 'node')}${hasOtherPorts ? `, from port ${firstPort}` : ''}`;
   return [
-    `${ignored.join(' and ')} ${ignored.length === 1 ? 'was' : 'were'} ignored: ${dir} already has a cluster with ${has}.`,
-    ...(hasOtherSize ? [`  ${resize(count, { dir, nodes })}`] : []),
-    `  raft cluster up -n ${count ?? nodes.length} --base-port ${port}${alike}${formatDirFlag(unused(dir))}   # starts another cluster`,
+    `${ignored.join(' and ')} ${ignored.length === 1 ? 'was' : 'were'} ignored: ${dir} already has a cluster with ${existing}.`,
+    ...(hasOtherSize ? [`  ${suggestResize(count, { dir, nodes })}`] : []),
+    `  raft cluster up -n ${count ?? nodes.length} --base-port ${port}${sharedFlags}${formatDirFlag(findUnusedDirectory(dir))}   # starts another cluster`,
   ].join('\n');
 }
 
-function resize(count: number, { dir, nodes }: Pick<Cluster, 'dir' | 'nodes'>): string {
+function suggestResize(count: number, { dir, nodes }: Pick<Cluster, 'dir' | 'nodes'>): string {
   const more = count - nodes.length;
   if (more > 0)
     return `raft cluster add -n ${more}${formatDirFlagIfNeeded(dir)}   # adds ${pluralize(more, 'node')} once it runs`;
@@ -40,7 +41,7 @@ function resize(count: number, { dir, nodes }: Pick<Cluster, 'dir' | 'nodes'>): 
   return `raft cluster remove ${names.join(' ')}${formatDirFlagIfNeeded(dir)}   # removes ${pluralize(names.length, 'node')} once it runs`;
 }
 
-/** A directory beside this one that does not exist yet. */
-function unused(dir: string): string {
+/** Returns the first of `DIR-2`, `DIR-3`, … that does not exist. */
+function findUnusedDirectory(dir: string): string {
   for (let number = 2; ; number++) if (!existsSync(`${dir}-${number}`)) return `${dir}-${number}`;
 }

@@ -6,10 +6,10 @@ import { parseTimeNear } from '../flags/time-flag.ts';
 import { type FoundLog, findLog } from '../log/find-log.ts';
 import { withLocalTime } from './output-line.ts';
 
-/** What the files of a local cluster tell about its nodes, for `raft top`. */
-export function lookUpIn({ dir }: Cluster) {
+/** Gives `raft top` access to the process output and the Raft log of each node of a local cluster. */
+export function createNodeLookup({ dir }: Cluster) {
   const names = new NodeNames(dir);
-  // Each reads the directory again, because nodes may have been added.
+  // Read the directory on every call, because nodes may have been added.
   const find = async (name: string) => selectNodes(await requireCluster(dir), [name]);
   return {
     async output(name: string): Promise<readonly string[]> {

@@ -1,3 +1,5 @@
+// Derives the settings of `raft node run` from its flags and from the settings saved at the node's last start.
+
 import { existsSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -12,14 +14,20 @@ import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { DEFAULT_TIMING } from '../../raft/timing.ts';
 import { createUsageError, type HostPort, rejectPlaintextUrls, toHostPort } from '../flags/values.ts';
 
-/** `advertise` is undefined if it was not given. */
+/** The resolved settings of a node. `advertise` may be undefined if the user did not give it. */
 type Settings = StartupSettings & Pick<NodeOptions, 'peers'>;
 
-/** The flags of `raft node run`. Each is valid by itself. */
+/** The flags of `raft node run`. Each has been validated on its own, but not against the others. */
 export type NodeFlags = { readonly [Key in keyof Settings]?: Settings[Key] | undefined };
 
-/** Completes the flags of a node by those of its last start. Errors: `usage`, `configuration`. */
-export function nodeSettings(flags: NodeFlags, last: StartupSettings | undefined, dataDir: string): Settings {
+/**
+ * Fills in missing flags from the node's last start, and validates the combination. Errors: `usage`, `configuration`.
+ */
+export function resolveNodeSettings(
+  flags: NodeFlags,
+  last: StartupSettings | undefined,
+  dataDir: string,
+): Settings {
   const id = flags.id ?? last?.id;
   if (id === undefined) throw createUsageError('A new node needs an id.', ['Add --id 1, or another number.']);
   const machine = flags.machine ?? last?.machine ?? MACHINE_NAMES[0];
@@ -32,17 +40,18 @@ export function nodeSettings(flags: NodeFlags, last: StartupSettings | undefined
   }
   if (flags.join !== undefined && flags.peers !== undefined)
     throw createUsageError('Give --peers to start a new cluster, or --join to join a running one, not both.');
-  // An old address is no longer valid if the node listens elsewhere.
+  // The saved advertise address is no longer valid if the listen address has changed.
   const isMoved = flags.listen !== undefined && !isDeepStrictEqual(flags.listen, last?.listen);
   const advertise = flags.advertise ?? (isMoved ? undefined : last?.advertise);
-  const ownUrl = urlAmong(flags.peers, id, flags.advertise) ?? advertise;
-  const listen = flags.listen ?? last?.listen ?? listenAt(ownUrl);
+  const ownUrl = findOwnPeerUrl(flags.peers, id, flags.advertise) ?? advertise;
+  const listen = flags.listen ?? last?.listen ?? deriveListenAddress(ownUrl);
   const insecure = flags.insecure === true || (flags.tls === undefined && last?.insecure === true);
   const tls = flags.tls ?? (insecure ? undefined : last?.tls);
   if (tls === undefined && !insecure) requireLoopback(listen);
-  // Later, the directory knows the members. Their cluster may have moved to TLS since, but not the flags of a service.
+  // Check the URLs only on the first start. Later the members come from the data directory, and the cluster may have
+  // moved to TLS while a service definition keeps the old flags.
   const isNew = !existsSync(joinPath(dataDir, NODE_FILE));
-  if (isNew && flags.tls?.acceptsPlain === false) rejectPlaintextUrls(urlsIn(flags));
+  if (isNew && flags.tls?.acceptsPlain === false) rejectPlaintextUrls(listFlagUrls(flags));
   const settings = {
     id,
     name: flags.name ?? last?.name ?? `node-${id}`,
@@ -50,24 +59,31 @@ export function nodeSettings(flags: NodeFlags, last: StartupSettings | undefined
     listen,
     tls,
     insecure,
-    ...timing(flags, last),
+    ...resolveTiming(flags, last),
   };
-  // A node that has not joined yet continues with that, even if it was once started with --peers.
+  // A node that has not finished joining keeps trying, even if it was once started with `--peers`.
   const join = flags.join ?? last?.join;
   if (join !== undefined)
-    return { ...settings, join, peers: undefined, advertise: ownUrl ?? urlOf(listen, tls !== undefined) };
-  const isAlone = isNew && flags.peers === undefined;
-  const peers = isAlone ? [{ id, url: ownUrl ?? urlOf(listen, tls !== undefined) }] : flags.peers;
+    return {
+      ...settings,
+      join,
+      peers: undefined,
+      advertise: ownUrl ?? deriveAdvertiseUrl(listen, tls !== undefined),
+    };
+  const isSingleNode = isNew && flags.peers === undefined;
+  const peers = isSingleNode
+    ? [{ id, url: ownUrl ?? deriveAdvertiseUrl(listen, tls !== undefined) }]
+    : flags.peers;
   return { ...settings, join, peers, advertise: ownUrl };
 }
 
-function urlsIn({ advertise, peers = [], join }: NodeFlags): readonly string[] {
+function listFlagUrls({ advertise, peers = [], join }: NodeFlags): readonly string[] {
   return [advertise, ...peers.map(({ url }) => url), ...(join?.servers ?? [])].filter(
     (url) => url !== undefined,
   );
 }
 
-function timing(
+function resolveTiming(
   flags: NodeFlags,
   last: StartupSettings | undefined,
 ): Pick<Settings, 'electionTimeoutMs' | 'heartbeatMs'> {
@@ -82,8 +98,8 @@ function timing(
   );
 }
 
-/** This node's address in --peers. Throws `usage` if the node is missing there, or --advertise differs. */
-function urlAmong(
+/** Returns this node's address in `--peers`. Throws `usage` if the node is not listed, or `--advertise` differs. */
+function findOwnPeerUrl(
   peers: readonly PeerAddress[] | undefined,
   id: NodeId,
   advertise: string | undefined,
@@ -97,7 +113,10 @@ function urlAmong(
   return own.url;
 }
 
-/** Without TLS, everybody who can connect to a node may read and change everything. */
+/**
+ * Throws `usage` unless the address is loopback. Without TLS, anyone who can connect to a node can read and change
+ * everything.
+ */
 function requireLoopback({ host, port }: HostPort): void {
   if (isLoopback(host)) return;
   throw createUsageError(`Other machines can connect to ${host}:${port}, so the node needs a certificate.`, [
@@ -106,13 +125,16 @@ function requireLoopback({ host, port }: HostPort): void {
   ]);
 }
 
-/** Whether only programs on the same machine can connect to an address. */
+/** Whether only programs on the same host can connect to `host`. */
 export function isLoopback(host: string): boolean {
   return /^(localhost|127(\.\d{1,3}){3}|::1)$/.test(host);
 }
 
-/** Without --listen, a node accepts connections from this machine only. */
-function listenAt(url: string | undefined): HostPort {
+/**
+ * Derives the listen address from the node's URL. Throws `usage` unless it is loopback: accepting remote connections
+ * requires an explicit `--listen`.
+ */
+function deriveListenAddress(url: string | undefined): HostPort {
   if (url === undefined)
     throw createUsageError('A new node needs an address.', ['Add --listen 127.0.0.1:7600']);
   const own = toHostPort(url);
@@ -122,7 +144,7 @@ function listenAt(url: string | undefined): HostPort {
   ]);
 }
 
-function urlOf({ host, port }: HostPort, isSecure: boolean): string {
+function deriveAdvertiseUrl({ host, port }: HostPort, isSecure: boolean): string {
   const scheme = isSecure ? 'https' : 'http';
   const url = new URL(`${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`).origin;
   if (port !== 0 && !isWildcardUrl(url)) return url;

@@ -4,8 +4,8 @@ import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 
 const COLOURS = ['cyan', 'yellow', 'green', 'magenta', 'blue'] as const;
 
-/** A line of a node's output, after the name of the node. On a terminal, each name has its colour, and times are local. */
-export function outputLine(node: string, text: string, nameWidth = node.length): string {
+/** Prefixes a line of a node's output with the node's name. On a terminal, names are coloured and times are local. */
+export function formatOutputLine(node: string, text: string, nameWidth = node.length): string {
   const { stdout } = process;
   const name = node.padEnd(nameWidth);
   if (!stdout.isTTY) return `${name} | ${text}`;
@@ -15,7 +15,7 @@ export function outputLine(node: string, text: string, nameWidth = node.length):
   return `${shown} | ${escapeControlCharacters(withLocalTime(text))}`;
 }
 
-/** Nodes print their times in UTC. */
+/** Converts the UTC timestamp at the start of a node's output line to local time. */
 export function withLocalTime(text: string): string {
   return text.replace(/^(\S{19})(\.\d{3})Z(?= )/, (time, _, fraction: string) => {
     const timeMs = Date.parse(time);

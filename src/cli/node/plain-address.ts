@@ -1,10 +1,10 @@
 import type { NodeOptions } from '../../node/start-node.ts';
 import { createUsageError } from '../flags/values.ts';
-import { certificateCommands, certificateOfNode, isEncrypted } from './start.ts';
+import { getNodeCertificatePath, isHttpsUrl, suggestCertificateCommands } from './start.ts';
 
-interface PlainStart {
+interface NodeStartInfo {
   readonly settings: Pick<NodeOptions, 'id' | 'tls' | 'insecure'>;
-  /** The address of the node, for others; undefined if it is not known. */
+  /** The address that the node advertises, or undefined if it is unknown. */
   readonly url: string | undefined;
   /** Whether the node has run with the same settings before. */
   readonly hasRun: boolean;
@@ -13,19 +13,19 @@ interface PlainStart {
 }
 
 /**
- * Refuses to start a node without TLS whose address begins with https: it would serve everybody without encryption, and
- * only a proxy in front of it can make the address true. Returns a warning for a node that has run like this before, because
- * that proxy may exist. Errors: `usage`.
+ * Throws `usage` if a node without TLS advertises an https address: it would serve plaintext, which is right only
+ * behind a proxy that terminates TLS. If the node has run like this before, returns a warning instead, because such a
+ * proxy may exist.
  */
-export function checkPlainAddress({ settings, url, hasRun, command }: PlainStart): string | undefined {
+export function checkTlsMismatch({ settings, url, hasRun, command }: NodeStartInfo): string | undefined {
   const { id, tls, insecure } = settings;
-  if (tls !== undefined || insecure === true || url === undefined || !isEncrypted(url)) return undefined;
+  if (tls !== undefined || insecure === true || url === undefined || !isHttpsUrl(url)) return undefined;
   const sentence = `The address of this node is ${url}, but it has no certificate`;
   if (hasRun)
     return `${sentence}, and serves without TLS. Restart it with --tls FILE, or with --insecure if a proxy in front of it terminates TLS.`;
   throw createUsageError(`${sentence}.`, [
-    ...certificateCommands([{ id, url }]),
-    `${command} --tls ${certificateOfNode(id)}`,
+    ...suggestCertificateCommands([{ id, url }]),
+    `${command} --tls ${getNodeCertificatePath(id)}`,
     'Or add --insecure, if a proxy in front of the node terminates TLS.',
   ]);
 }

@@ -1,58 +1,67 @@
+// Builds the commands that are suggested to the user for starting, joining and rejoining a node.
+
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { toHostPort } from '../flags/values.ts';
-import { authorityDirectory } from './certificates.ts';
+import { resolveCaDirectory } from './certificates.ts';
 import { isLoopback } from './options.ts';
 
-/** A node that has not been started yet. */
-export interface NewNode {
+export interface UnstartedNode {
   readonly id: string;
   readonly url: string;
 }
 
-/** Whether the address of a node says that its connections are encrypted. */
-export function isEncrypted(url: string): boolean {
+export function isHttpsUrl(url: string): boolean {
   return url.startsWith('https:');
 }
 
-/** The command that starts a node for the first time. Like the data directory, its certificate has a full path. */
-export function startCommand({ id, url, dataDir }: NewNode & { readonly dataDir: string }): string {
+/**
+ * Returns the command that starts a node for the first time. The certificate path is absolute, like the data
+ * directory.
+ */
+export function suggestStartCommand({
+  id,
+  url,
+  dataDir,
+}: UnstartedNode & { readonly dataDir: string }): string {
   const { host, port } = toHostPort(url);
   const listen = `${host.includes(':') ? `[${host}]` : host}:${port}`;
   const start = `raft node run --id ${id} --data-dir ${quoteShellArg(dataDir)} --listen ${quoteShellArg(listen)}`;
-  if (isEncrypted(url)) return `${start} --tls ${quoteShellArg(resolve(certificateOfNode(id)))}`;
-  // A reachable address without TLS was chosen on purpose.
+  if (isHttpsUrl(url)) return `${start} --tls ${quoteShellArg(resolve(getNodeCertificatePath(id)))}`;
+  // The user deliberately chose a non-loopback address without TLS, which requires `--insecure`.
   return isLoopback(host) ? start : `${start} --insecure`;
 }
 
-/** The command for a node without data that joins a cluster. The user fills in the placeholders. */
-export function joinCommand(server = 'URL-OF-A-MEMBER', dataDir = 'DIR'): string {
-  const tls = isEncrypted(server) ? ' --tls FILE' : '';
+/** Returns the command with which a node without data joins a cluster. The user fills in the placeholders. */
+export function suggestJoinCommand(server = 'URL-OF-A-MEMBER', dataDir = 'DIR'): string {
+  const tls = isHttpsUrl(server) ? ' --tls FILE' : '';
   return `raft node run --id ID --data-dir ${quoteShellArg(dataDir)} --listen HOST:PORT${tls} --join ${server}`;
 }
 
-/** The command that adds a removed node again. It finds the other nodes by itself if the data directory knows them. */
-export function rejoinCommand(
+/**
+ * Returns the command that adds a removed node again. It needs `--server` only if the data directory lists no peers.
+ */
+export function suggestRejoinCommand(
   dataDir: string,
-  knowsOthers: boolean,
+  hasKnownPeers: boolean,
   servers: readonly string[] = ['URL-OF-A-MEMBER'],
 ): string {
-  return `raft node rejoin --data-dir ${quoteShellArg(dataDir)}${knowsOthers ? '' : ` --server ${servers.join(',')}`}`;
+  return `raft node rejoin --data-dir ${quoteShellArg(dataDir)}${hasKnownPeers ? '' : ` --server ${servers.join(',')}`}`;
 }
 
-/** The commands that create the certificates which nodes with https addresses lack. */
-export function certificateCommands(nodes: readonly NewNode[]): readonly string[] {
-  const missing = nodes.filter(({ id, url }) => isEncrypted(url) && !existsSync(certificateOfNode(id)));
+/** Returns the commands that create the missing certificates of nodes with https addresses. */
+export function suggestCertificateCommands(nodes: readonly UnstartedNode[]): readonly string[] {
+  const missing = nodes.filter(({ id, url }) => isHttpsUrl(url) && !existsSync(getNodeCertificatePath(id)));
   if (missing.length === 0) return [];
-  const hasAuthority = existsSync(join(authorityDirectory(undefined), 'ca.key'));
+  const hasAuthority = existsSync(join(resolveCaDirectory(undefined), 'ca.key'));
   return [
     ...(hasAuthority ? [] : ['raft tls init']),
     ...missing.map(({ id, url }) => `raft tls issue --node ${id} --host ${toHostPort(url).host}`),
   ];
 }
 
-/** Where `raft tls issue --node ID` writes. */
-export function certificateOfNode(id: string): string {
-  return join(authorityDirectory(undefined), `node-${id}.pem`);
+/** Returns the path that `raft tls issue --node ID` writes to. */
+export function getNodeCertificatePath(id: string): string {
+  return join(resolveCaDirectory(undefined), `node-${id}.pem`);
 }

@@ -2,8 +2,8 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
-import { outputLine } from '../../cli/node/output-line.ts';
+import { optionalNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
+import { formatOutputLine } from '../../cli/node/output-line.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { NodeNames } from '../../operate/local/node-names.ts';
 import {
@@ -29,7 +29,7 @@ export class ClusterLogs extends BaseCommand {
   ];
 
   static override strict = false;
-  static override args = anyNodes;
+  static override args = optionalNodesArgument;
 
   static override flags = {
     ...dirFlags,
@@ -50,7 +50,7 @@ export class ClusterLogs extends BaseCommand {
     const cluster = await requireCluster(flags.dir);
     const names = new NodeNames(cluster.dir);
     const readers = new Map<string, OutputReader>();
-    const nodes = selectNodes(cluster, namesFrom(argv));
+    const nodes = selectNodes(cluster, splitNodeNames(argv));
     this.#nameWidth = Math.max(...nodes.map(({ name }) => name.length));
     const last: OutputLine[] = [];
     for (const node of nodes) {
@@ -68,6 +68,6 @@ export class ClusterLogs extends BaseCommand {
   async #show(line: OutputLine, names: NodeNames): Promise<void> {
     const text = await names.replaceIds(line.line);
     if (this.jsonEnabled()) await this.writeJson({ ...line, text });
-    else await this.write(`${outputLine(line.node, text, this.#nameWidth)}\n`);
+    else await this.write(`${formatOutputLine(line.node, text, this.#nameWidth)}\n`);
   }
 }

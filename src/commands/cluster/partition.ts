@@ -3,7 +3,7 @@ import { renderNetworkFaults } from '../../cli/cluster/network-lines.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { namesFrom, someNodes } from '../../cli/node/arguments.ts';
+import { requiredNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { selectBlockedLinks, setLinkFaults } from '../../operate/local/link-faults.ts';
 
@@ -20,13 +20,13 @@ until raft cluster heal, or until the cluster is started again with raft cluster
   ];
 
   static override strict = false;
-  static override args = someNodes;
+  static override args = requiredNodesArgument;
   static override flags = dirFlags;
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterPartition);
     const cluster = await requireCluster(flags.dir);
-    const group = selectNodes(cluster, namesFrom(argv));
+    const group = selectNodes(cluster, splitNodeNames(argv));
     if (group.length === cluster.nodes.length)
       throw createUsageError(
         'These are all nodes of the cluster. Name only those on one side of the partition.',

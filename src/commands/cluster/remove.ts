@@ -3,7 +3,7 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
-import { namesFrom, someNodes } from '../../cli/node/arguments.ts';
+import { requiredNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { changeMembers, type PlanMembers } from '../../client/admin/change-members.ts';
 import { getStableMembership, planRemoval } from '../../client/protocol/membership-plan.ts';
 import { CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
@@ -32,7 +32,7 @@ you add --purge, but the cluster cannot use it again.`;
   ];
 
   static override strict = false;
-  static override args = someNodes;
+  static override args = requiredNodesArgument;
 
   static override flags = {
     force: Flags.boolean({ description: 'Remove them even if the other voters have no live majority.' }),
@@ -43,7 +43,7 @@ you add --purge, but the cluster cannot use it again.`;
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterRemove);
     const cluster = await requireCluster(flags.dir);
-    const nodes = selectNodes(cluster, namesFrom(argv));
+    const nodes = selectNodes(cluster, splitNodeNames(argv));
     const index = await this.#removeMembers(cluster, nodes, flags.force);
     await Promise.all(nodes.map((node) => waitForState(node, 'stopped', OWN_END_MS)));
     // A node without contact to the others does not learn of its removal.

@@ -3,7 +3,7 @@ import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags, secondsFlag } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
-import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
+import { optionalNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { readClusterDocument } from '../../operate/local/cluster-status.ts';
 import { runRollingRestart } from '../../operate/local/rolling-restart.ts';
@@ -26,7 +26,7 @@ last. The nodes start with this program, so this also upgrades them.`;
   ];
 
   static override strict = false;
-  static override args = anyNodes;
+  static override args = optionalNodesArgument;
   static override flags = {
     timeout: secondsFlag({
       description: `How long to wait until a node may stop, and until it has caught up. Default: ${WAIT_MS / 1_000}.`,
@@ -39,7 +39,7 @@ last. The nodes start with this program, so this also upgrades them.`;
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterRestart);
     const cluster = await requireCluster(flags.dir);
-    const nodes = selectNodes(cluster, namesFrom(argv));
+    const nodes = selectNodes(cluster, splitNodeNames(argv));
     this.continueWithoutOutput();
     const signal = this.#interruption();
     try {

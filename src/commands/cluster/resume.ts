@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { namesFrom, someNodes } from '../../cli/node/arguments.ts';
+import { requiredNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { signalNodes } from '../../operate/local/node-actions.ts';
 
 export class ClusterResume extends BaseCommand {
@@ -14,12 +14,12 @@ export class ClusterResume extends BaseCommand {
   static override examples = ['<%= config.bin %> <%= command.id %> node1 node2'];
 
   static override strict = false;
-  static override args = someNodes;
+  static override args = requiredNodesArgument;
   static override flags = dirFlags;
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterResume);
-    const document = await signalNodes(flags.dir, namesFrom(argv), 'SIGCONT');
+    const document = await signalNodes(flags.dir, splitNodeNames(argv), 'SIGCONT');
     this.printResult(document, () => renderClusterTable(document));
   }
 }

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
+import { optionalNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { startStoppedNodes } from '../../operate/local/node-actions.ts';
 
 export class ClusterStart extends BaseCommand {
@@ -18,12 +18,12 @@ are already running, and nodes that were removed from the cluster.`;
   ];
 
   static override strict = false;
-  static override args = anyNodes;
+  static override args = optionalNodesArgument;
   static override flags = dirFlags;
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterStart);
-    const document = await startStoppedNodes(flags.dir, namesFrom(argv));
+    const document = await startStoppedNodes(flags.dir, splitNodeNames(argv));
     this.printResult(document, () => renderClusterTable(document));
   }
 }

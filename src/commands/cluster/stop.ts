@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { anyNodes, namesFrom } from '../../cli/node/arguments.ts';
+import { optionalNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { readClusterDocument } from '../../operate/local/cluster-status.ts';
 import { STOP_GRACE_MS, stopNodes } from '../../operate/local/stop-nodes.ts';
@@ -19,13 +19,13 @@ export class ClusterStop extends BaseCommand {
   ];
 
   static override strict = false;
-  static override args = anyNodes;
+  static override args = optionalNodesArgument;
   static override flags = dirFlags;
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterStop);
     const cluster = await requireCluster(flags.dir);
-    const nodes = selectNodes(cluster, namesFrom(argv));
+    const nodes = selectNodes(cluster, splitNodeNames(argv));
     await stopNodes(nodes);
     const document = await readClusterDocument(cluster, nodes);
     this.printResult(document, () => renderClusterTable(document));

@@ -10,8 +10,8 @@ import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
-import { ignoredFlags } from '../../cli/node/ignored-flags.ts';
-import { outputLine } from '../../cli/node/output-line.ts';
+import { describeIgnoredFlags } from '../../cli/node/ignored-flags.ts';
+import { formatOutputLine } from '../../cli/node/output-line.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
@@ -104,7 +104,7 @@ nodes keep running.`;
       tls: flags.tls,
       isNew: snapshot !== undefined,
     });
-    const ignored = ignoredFlags(prepared, size);
+    const ignored = describeIgnoredFlags(prepared, size);
     if (ignored !== undefined) this.note(ignored);
     if (snapshot !== undefined) {
       await restoreAll(prepared, snapshot);
@@ -173,7 +173,7 @@ nodes keep running.`;
       stop: this.#stop.signal,
       onLine: async (line) => {
         const text = await names.replaceIds(line.line);
-        this.printResult(line, () => outputLine(line.node, text));
+        this.printResult(line, () => formatOutputLine(line.node, text));
       },
       onExit: (node, exit) => void this.#reportEnd(cluster, node, exit),
     });

@@ -1,7 +1,7 @@
 import { prose } from '../../cli/io/prose.ts';
 import { resolveMemberIds } from '../../cli/members/arguments.ts';
 import { MembershipCommand, membershipChangeFlags } from '../../cli/members/membership-command.ts';
-import { someNodes } from '../../cli/node/arguments.ts';
+import { requiredNodesArgument } from '../../cli/node/arguments.ts';
 import { getStableMembership, planPromotion } from '../../client/protocol/membership-plan.ts';
 
 export class ConfigPromote extends MembershipCommand {
@@ -15,7 +15,7 @@ export class ConfigPromote extends MembershipCommand {
   ];
 
   static override strict = false;
-  static override args = someNodes;
+  static override args = requiredNodesArgument;
   static override flags = membershipChangeFlags;
 
   async run(): Promise<void> {

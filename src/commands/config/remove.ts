@@ -1,7 +1,7 @@
 import { prose } from '../../cli/io/prose.ts';
 import { resolveMemberIds } from '../../cli/members/arguments.ts';
 import { MembershipCommand, membershipChangeFlags } from '../../cli/members/membership-command.ts';
-import { someNodes } from '../../cli/node/arguments.ts';
+import { requiredNodesArgument } from '../../cli/node/arguments.ts';
 import { getStableMembership, planRemoval } from '../../client/protocol/membership-plan.ts';
 
 export class ConfigRemove extends MembershipCommand {
@@ -17,7 +17,7 @@ can be removed, too.`;
   ];
 
   static override strict = false;
-  static override args = someNodes;
+  static override args = requiredNodesArgument;
   static override flags = membershipChangeFlags;
 
   async run(): Promise<void> {

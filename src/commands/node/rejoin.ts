@@ -7,7 +7,7 @@ import { directoryFlag, serverFlags } from '../../cli/flags/flags.ts';
 import { createUsageError } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
-import { joinCommand } from '../../cli/node/start.ts';
+import { suggestJoinCommand } from '../../cli/node/start.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
@@ -94,7 +94,7 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     if (startup === undefined) {
       throw createUsageError(`${dataDir} has no data of a node that has run.`, [
         'raft config remove ID   # on another node',
-        joinCommand(flags.server?.[0], dataDir),
+        suggestJoinCommand(flags.server?.[0], dataDir),
       ]);
     }
     const peers = flags.server === undefined ? await initialPeers(dataDir, startup.id) : [];

@@ -13,10 +13,10 @@ import {
 } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
-import { notifyReady } from '../../cli/node/notify-ready.ts';
-import { nodeSettings } from '../../cli/node/options.ts';
-import { checkPlainAddress } from '../../cli/node/plain-address.ts';
-import { rejoinCommand } from '../../cli/node/start.ts';
+import { notifySystemdReady } from '../../cli/node/notify-ready.ts';
+import { resolveNodeSettings } from '../../cli/node/options.ts';
+import { checkTlsMismatch } from '../../cli/node/plain-address.ts';
+import { suggestRejoinCommand } from '../../cli/node/start.ts';
 import { createSafeLogger, type Logger } from '../../lib/logger.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
@@ -193,8 +193,8 @@ if the configuration is inconsistent.`;
       if (!isComplete) throw error;
       return undefined;
     });
-    const settings = nodeSettings(given, last, dataDir);
-    const plain = checkPlainAddress({
+    const settings = resolveNodeSettings(given, last, dataDir);
+    const plain = checkTlsMismatch({
       settings,
       // Without flags, a directory that was created from a snapshot knows the address.
       url: settings.advertise ?? (await initialPeers(dataDir)).find(({ id }) => id === settings.id)?.url,
@@ -226,7 +226,7 @@ if the configuration is inconsistent.`;
       keepsDamaged: flags['keep-damaged'],
       onStarted: ({ url }) => {
         logger.info(`${settings.name} (${settings.id}) listens on ${url}, its data is in ${dataDir}`);
-        notifyReady(logger);
+        notifySystemdReady(logger);
       },
     });
     if (reason !== null && reason.code !== 'removed') throw reason;
@@ -234,7 +234,9 @@ if the configuration is inconsistent.`;
     if (reason !== null) {
       const others = (await initialPeers(dataDir)).filter(({ id }) => id !== settings.id);
       logger.info(reason.message);
-      logger.info(`To add it again: ${rejoinCommand(dataDir, others.length > 0, settings.join?.servers)}`);
+      logger.info(
+        `To add it again: ${suggestRejoinCommand(dataDir, others.length > 0, settings.join?.servers)}`,
+      );
     }
     logger.info(`${settings.name} has stopped`);
     // The open standard input of a supervised node would keep the process alive.

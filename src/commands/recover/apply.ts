@@ -6,7 +6,7 @@ import { loadRecoveryPlan, suggestSalvageCommands } from '../../cli/backup/recov
 import { BaseCommand } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { joinCommand } from '../../cli/node/start.ts';
+import { suggestJoinCommand } from '../../cli/node/start.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { moveDataAside } from '../../node/recovery/set-aside.ts';
@@ -144,6 +144,6 @@ function nextSteps({ directory }: Survivor, url: string, cluster: Cluster | unde
   return [
     `Start it as before: raft node run --data-dir ${quoteShellArg(directory)}`,
     `Then, for each other node, on its machine: raft node rejoin --data-dir DIR --server=${url}`,
-    `If its disk is empty: ${joinCommand(url)}`,
+    `If its disk is empty: ${suggestJoinCommand(url)}`,
   ];
 }

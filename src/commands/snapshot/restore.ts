@@ -15,7 +15,7 @@ import { SEE_HELP } from '../../cli/failure.ts';
 import { directoryFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { createUsageError, parsePeers } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
-import { certificateCommands, startCommand } from '../../cli/node/start.ts';
+import { suggestCertificateCommands, suggestStartCommand } from '../../cli/node/start.ts';
 import { createClient } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
@@ -143,14 +143,14 @@ empty prefix and the backup of another cluster get a warning with the number of 
       dataDir: join(resolve(output), `node-${id}`),
     }));
     for (const node of nodes) await restoreNode({ snapshot, clusterId, members, node });
-    const certificates = certificateCommands(nodes);
+    const certificates = suggestCertificateCommands(nodes);
     this.printResult({ clusterId, index: snapshot.info.index, nodes }, () =>
       this.makePasteable(
         [
           `Created the data of ${pluralize(nodes.length, 'node')}, with the state after ${formatSnapshotPosition(snapshot)}.${certificates.length === 0 ? '' : ' Create certificates:'}`,
           ...certificates.map((command) => `  ${command}`),
           'Start each node on its machine:',
-          ...nodes.map((node) => `  ${startCommand(node)}`),
+          ...nodes.map((node) => `  ${suggestStartCommand(node)}`),
         ].join('\n'),
       ),
     );

@@ -5,11 +5,11 @@ import { directoryFlag, integerFlag } from '../../cli/flags/flags.ts';
 import { createUsageError, parseHosts, requireNodeId } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import {
-  authorityDirectory,
-  certificateTable,
-  DAYS_LIMITS,
-  DEFAULT_DAYS,
-  readOwnCertificates,
+  DEFAULT_VALIDITY_DAYS,
+  readLeafCertificates,
+  renderCertificateTable,
+  resolveCaDirectory,
+  VALIDITY_DAYS_LIMITS,
 } from '../../cli/node/certificates.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CertificateAuthority } from '../../net/tls/authority.ts';
@@ -56,9 +56,9 @@ name with each write. A token is for clients that cannot use a certificate: they
       parse: async (text) => parseHosts(text),
     })(),
     days: integerFlag({
-      description: `Valid for this many days. Default: ${DEFAULT_DAYS}.`,
+      description: `Valid for this many days. Default: ${DEFAULT_VALIDITY_DAYS}.`,
       helpValue: 'N',
-      ...DAYS_LIMITS,
+      ...VALIDITY_DAYS_LIMITS,
     }),
     token: Flags.boolean({ description: 'Print a token instead.', exclusive: ['node'] }),
     ca: directoryFlag({
@@ -68,9 +68,9 @@ name with each write. A token is for clients that cannot use a certificate: they
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TlsIssue);
-    const { node, days = DEFAULT_DAYS, host } = flags;
+    const { node, days = DEFAULT_VALIDITY_DAYS, host } = flags;
     const caller = callerOf(args.name, node, flags.role);
-    const authority = CertificateAuthority.open(authorityDirectory(flags.ca));
+    const authority = CertificateAuthority.open(resolveCaDirectory(flags.ca));
     if (flags.token) {
       const token = authority.issueToken(caller, days);
       this.printResult({ ...caller, token }, () => token);
@@ -87,8 +87,8 @@ name with each write. A token is for clients that cannot use a certificate: they
         },
       );
     const file = await authority.issueFile(fileName, { ...caller, hosts: host ?? [], days });
-    const rows = readOwnCertificates([file]);
-    this.printResult(rows[0], () => certificateTable(rows));
+    const rows = readLeafCertificates([file]);
+    this.printResult(rows[0], () => renderCertificateTable(rows));
   }
 }
 

@@ -4,10 +4,10 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { parseDirectory } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import {
-  authorityDirectory,
-  certificateTable,
   DEFAULT_TLS_DIR,
-  readOwnCertificates,
+  readLeafCertificates,
+  renderCertificateTable,
+  resolveCaDirectory,
 } from '../../cli/node/certificates.ts';
 import { CertificateAuthority } from '../../net/tls/authority.ts';
 
@@ -44,15 +44,15 @@ work together. Tokens of the old authority then stop working.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TlsRenew);
-    const current = CertificateAuthority.open(authorityDirectory(args.directory));
+    const current = CertificateAuthority.open(resolveCaDirectory(args.directory));
     const authority = flags['new-ca']
       ? await current.rotate()
       : flags['forget-old-ca']
         ? await current.dropOldAuthorities()
         : current;
-    const rows = readOwnCertificates(await authority.renew());
+    const rows = readLeafCertificates(await authority.renew());
     this.printResult({ certificates: rows }, () =>
-      rows.length === 0 ? 'There are no certificates to renew.' : certificateTable(rows),
+      rows.length === 0 ? 'There are no certificates to renew.' : renderCertificateTable(rows),
     );
   }
 }

@@ -3,7 +3,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { STDIO_PATH } from '../../cli/flags/values.ts';
 import { prose } from '../../cli/io/prose.ts';
 import { readStandardInput } from '../../cli/io/standard-input.ts';
-import { certificateRows, certificateTable } from '../../cli/node/certificates.ts';
+import { listCertificateRows, renderCertificateTable } from '../../cli/node/certificates.ts';
 import { readPem, toPemFile } from '../../net/tls/pem.ts';
 
 export class TlsShow extends BaseCommand {
@@ -25,7 +25,7 @@ export class TlsShow extends BaseCommand {
     const { args } = await this.parse(TlsShow);
     const { file } = args;
     const pem = file === STDIO_PATH ? toPemFile(file, await readStandardInput()) : readPem(file);
-    const rows = certificateRows(pem);
-    this.printResult({ certificates: rows }, () => certificateTable(rows));
+    const rows = listCertificateRows(pem);
+    this.printResult({ certificates: rows }, () => renderCertificateTable(rows));
   }
 }
