@@ -5,7 +5,11 @@ import { createUsageError } from '../cli/flags/values.ts';
 import { withLiveBar } from '../cli/io/progress-bar.ts';
 import { prose } from '../cli/io/prose.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
-import { BenchmarkProgress, benchmarkText, lossOfLeader } from '../cli/trials/benchmark-report.ts';
+import {
+  BenchmarkProgress,
+  describeLeaderLoss,
+  renderBenchmarkResult,
+} from '../cli/trials/benchmark-report.ts';
 import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { isLoopbackUrl } from '../lib/peer-url.ts';
 import { LIMIT_PROBE_MS, measureSingleConnectionLimit, runBenchmark } from '../testing/bench/benchmark.ts';
@@ -77,18 +81,20 @@ latency of a request includes its wait for a free connection. To measure a leade
     };
     const options = { ...measured, credentials };
     const main = new BenchmarkProgress(options.durationMs);
-    const result = await this.#measure('Measuring', main, main, () => runBenchmark(options, main.answered));
-    const loss = lossOfLeader(options, result);
+    const result = await this.#measure('Measuring', main, main, () =>
+      runBenchmark(options, main.recordResponse),
+    );
+    const loss = describeLeaderLoss(options, result);
     if (loss !== undefined) this.note(loss);
     const single = new BenchmarkProgress(LIMIT_PROBE_MS);
     const optimum =
       loss === undefined
         ? await this.#measure('Measuring one connection', single, main, () =>
-            measureSingleConnectionLimit(options, single.answered),
+            measureSingleConnectionLimit(options, single.recordResponse),
           )
         : null;
     this.printResult({ leader: name, ...measured, ...result, optimum }, () =>
-      benchmarkText(options, result, optimum),
+      renderBenchmarkResult(options, result, optimum),
     );
   }
 
@@ -102,7 +108,7 @@ latency of a request includes its wait for a free connection. To measure a leade
     return withLiveBar(what, shown, (bar) => {
       this.setSignalHandler((signal) => {
         bar.clear();
-        this.note(main.interrupted());
+        this.note(main.describeInterruption());
         process.exit(getSignalExitCode(signal));
       });
       return work();

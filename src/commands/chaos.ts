@@ -6,7 +6,7 @@ import { createUsageError, STDIO_PATH } from '../cli/flags/values.ts';
 import { LiveArea } from '../cli/io/live-area.ts';
 import { writeNewFile } from '../cli/io/new-file.ts';
 import { prose } from '../cli/io/prose.ts';
-import { chaosActions, chaosSummary } from '../cli/trials/chaos-report.ts';
+import { createChaosActions, renderChaosSummary } from '../cli/trials/chaos-report.ts';
 import { VIOLATION_EXIT_CODE } from '../cli/trials/violation-exit-code.ts';
 import { requirePresent } from '../lib/assert.ts';
 import { toRaftError } from '../lib/errors.ts';
@@ -74,7 +74,7 @@ Ctrl-C ends the faults early.`;
       durationMs,
       lockClients: flags['lock-clients'] ?? LOCK_CLIENTS,
       stop: stop.signal,
-      actions: await chaosActions(cluster),
+      actions: await createChaosActions(cluster),
       log: (sentence) => {
         faults.push({ atMs: Date.now(), words: sentence });
         const atMs = Math.round(chaos.getProgress().elapsedMs);
@@ -110,7 +110,7 @@ Ctrl-C ends the faults early.`;
       ? run()
       : writeHistory(flags.history, chaos, run)
     ).finally(() => over.abort());
-    this.printResult(report, () => this.makePasteable(chaosSummary(report)));
+    this.printResult(report, () => this.makePasteable(renderChaosSummary(report)));
     const failure = await problem;
     if (failure === undefined && flags.record !== undefined) this.note(recorder.renderSummary());
     if (report.violation !== null) this.exit(VIOLATION_EXIT_CODE[report.violation.kind]);

@@ -7,13 +7,13 @@ import { createUsageError, parseRange } from '../cli/flags/values.ts';
 import { type LiveBar, withLiveBar } from '../cli/io/progress-bar.ts';
 import { prose } from '../cli/io/prose.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
-import { openMachine } from '../cli/trials/load-machine.ts';
+import { loadMachineModule } from '../cli/trials/load-machine.ts';
 import { runSeeds, type SeedReport, type SeedsRequest } from '../cli/trials/run-seeds.ts';
 import {
-  failureLines,
-  machineSummary,
+  formatMachineSummary,
+  formatSimulationSummary,
+  renderSeedFailure,
   SeedProgress,
-  simulationSummary,
 } from '../cli/trials/simulation-report.ts';
 import { VIOLATION_EXIT_CODE } from '../cli/trials/violation-exit-code.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
@@ -87,7 +87,7 @@ shows the shortest list of faults that was found, and the command that reproduce
       throw createUsageError('--record needs one seed.', [
         `raft simulate --seeds ${from} --record ${quoteShellArg(record)}`,
       ]);
-    const machine = flags.machine === undefined ? undefined : await openMachine(flags.machine);
+    const machine = flags.machine === undefined ? undefined : await loadMachineModule(flags.machine);
     // A handler would never run while a machine is in an endless loop.
     if (machine !== undefined) this.releaseSignals();
     const options = {
@@ -115,10 +115,11 @@ shows the shortest list of faults that was found, and the command that reproduce
       if (report.violation === null) return;
       failed.push(report);
       bar.hideForOutput();
-      this.print(failureLines(report, options));
+      this.print(renderSeedFailure(report, options));
     });
-    if (!this.jsonEnabled()) this.print(simulationSummary({ ...totals, failed: failed.length, ...options }));
-    if (failed.length === 0) return machine && this.print(machineSummary(machine));
+    if (!this.jsonEnabled())
+      this.print(formatSimulationSummary({ ...totals, failed: failed.length, ...options }));
+    if (failed.length === 0) return machine && this.print(formatMachineSummary(machine));
     const isUnsafe = failed.some(({ violation }) => violation?.kind === 'safety');
     this.exit(VIOLATION_EXIT_CODE[isUnsafe ? 'safety' : 'liveness']);
   }
@@ -129,11 +130,11 @@ shows the shortest list of faults that was found, and the command that reproduce
     reported: (report: SeedReport, bar: LiveBar) => Promise<void>,
   ): Promise<void> {
     const seeds = new SeedProgress(request);
-    const progress = () => (this.jsonEnabled() ? undefined : seeds.progress());
-    await withLiveBar('Simulating', { getProgress, describeRate: seeds.detail }, async (bar) => {
+    const progress = () => (this.jsonEnabled() ? undefined : seeds.getProgress());
+    await withLiveBar('Simulating', { getProgress, describeRate: seeds.describeRate }, async (bar) => {
       this.setSignalHandler((signal) => {
         bar.clear();
-        if (!this.jsonEnabled()) this.note(`Interrupted: ${seeds.rest()}`);
+        if (!this.jsonEnabled()) this.note(`Interrupted: ${seeds.suggestResume()}`);
         process.exit(getSignalExitCode(signal));
       });
       try {
@@ -144,7 +145,7 @@ shows the shortest list of faults that was found, and the command that reproduce
       } catch (thrown) {
         const error = toRaftError(thrown);
         if (error.code === 'usage') throw error;
-        const suggestions = [...error.suggestions, seeds.rest()];
+        const suggestions = [...error.suggestions, seeds.suggestResume()];
         throw new RaftError(error.code, error.message, { suggestions, cause: error });
       }
     });

@@ -1,3 +1,5 @@
+// Output and progress of `raft bench`.
+
 import { pluralize } from '../../lib/text/counted.ts';
 import {
   type BenchmarkOptions,
@@ -9,29 +11,29 @@ import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
 
 const BAR_CHARACTERS = 40;
 
-export function benchmarkText(
+export function renderBenchmarkResult(
   { connections, valueBytes }: BenchmarkOptions,
   result: BenchmarkResult,
   optimum: SingleConnectionLimit | null,
 ): string {
   const { writes, reads, errors, seconds, latency } = result;
-  const rate = (count: number, what: string): string => `${Math.round(count / seconds)} ${what}/s`;
-  const rates = [writes > 0 ? rate(writes, 'writes') : '', reads > 0 ? rate(reads, 'reads') : ''];
+  const formatRate = (count: number, what: string): string => `${Math.round(count / seconds)} ${what}/s`;
+  const rates = [writes > 0 ? formatRate(writes, 'writes') : '', reads > 0 ? formatRate(reads, 'reads') : ''];
   const failed = Object.entries(errors).map(
     ([status, count]) => `not counted: ${count} with ${formatHttpStatus(status)}`,
   );
   return [
     `${rates.filter(Boolean).join(' and ') || 'No responses'}, ${pluralize(connections, 'connection')}, values of ${pluralize(valueBytes, 'byte')}`,
     ...failed,
-    `latency: p50 ${ms(latency.p50Ms)}, p90 ${ms(latency.p90Ms)}, p99 ${ms(latency.p99Ms)}, slowest ${ms(latency.maxMs)}`,
+    `latency: p50 ${formatMs(latency.p50Ms)}, p90 ${formatMs(latency.p90Ms)}, p99 ${formatMs(latency.p99Ms)}, slowest ${formatMs(latency.maxMs)}`,
     '',
-    ...histogramLines(result),
-    ...(optimum === null ? [] : ['', optimumLine(optimum)]),
+    ...renderHistogram(result),
+    ...(optimum === null ? [] : ['', describeOptimum(optimum)]),
   ].join('\n');
 }
 
-/** What happened if the node was lost during the benchmark. */
-export function lossOfLeader(
+/** Returns a message if all connections to the leader failed during the benchmark. */
+export function describeLeaderLoss(
   { connections, durationMs }: BenchmarkOptions,
   { errors, seconds }: BenchmarkResult,
 ): string | undefined {
@@ -41,7 +43,7 @@ export function lossOfLeader(
   return `The leader ${what}. To see why: raft status`;
 }
 
-function histogramLines({ histogram }: BenchmarkResult): readonly string[] {
+function renderHistogram({ histogram }: BenchmarkResult): readonly string[] {
   const most = Math.max(...histogram.map(({ count }) => count));
   return histogram.map(({ upToMs, count }) => {
     const bar = '█'.repeat(Math.ceil((BAR_CHARACTERS * count) / most));
@@ -49,45 +51,45 @@ function histogramLines({ histogram }: BenchmarkResult): readonly string[] {
   });
 }
 
-function optimumLine({ writesPerSecond, roundTripMs, majorityMs }: SingleConnectionLimit): string {
-  const parts = `${ms(roundTripMs)} for the round trip to the leader, and ${ms(majorityMs)} until a majority has the write on disk`;
+function describeOptimum({ writesPerSecond, roundTripMs, majorityMs }: SingleConnectionLimit): string {
+  const parts = `${formatMs(roundTripMs)} for the round trip to the leader, and ${formatMs(majorityMs)} until a majority has the write on disk`;
   return `Limit of one connection: ${Math.round(writesPerSecond)} writes/s (${parts}).`;
 }
 
-function ms(value: number): string {
+function formatMs(value: number): string {
   return `${value < 10 ? value.toFixed(2) : value.toFixed(0)} ms`;
 }
 
-/** Elapsed time and completed requests of a benchmark. */
+/** Tracks the elapsed time and the completed requests of a benchmark. */
 export class BenchmarkProgress {
   readonly #durationMs: number;
-  readonly #begunMs = performance.now();
-  #answers = 0;
+  readonly #startedMs = performance.now();
+  #responseCount = 0;
 
   constructor(durationMs: number) {
     this.#durationMs = durationMs;
   }
 
-  readonly answered = (): void => {
-    this.#answers++;
+  readonly recordResponse = (): void => {
+    this.#responseCount++;
   };
 
-  readonly progress = (): BarProgress => ({ done: this.#elapsedMs, total: this.#durationMs });
+  readonly getProgress = (): BarProgress => ({ done: this.#elapsedMs, total: this.#durationMs });
 
-  readonly detail: DescribeRate = (_perSecond, { done, total }) =>
+  readonly describeRate: DescribeRate = (_perSecond, { done, total }) =>
     done === total ? 'waiting for the last responses' : `${this.#rate} requests/s`;
 
-  interrupted(): string {
+  describeInterruption(): string {
     const after = `${(this.#elapsedMs / 1000).toFixed(1)} of ${this.#durationMs / 1000} s`;
-    return `Interrupted after ${after}: ${this.#answers} requests were answered, ${this.#rate} per second.`;
+    return `Interrupted after ${after}: ${this.#responseCount} requests were answered, ${this.#rate} per second.`;
   }
 
-  /** The last responses may arrive after the time is up. */
+  /** Capped at the benchmark's duration, because the last responses may arrive after the time is up. */
   get #elapsedMs(): number {
-    return Math.min(performance.now() - this.#begunMs, this.#durationMs);
+    return Math.min(performance.now() - this.#startedMs, this.#durationMs);
   }
 
   get #rate(): number {
-    return Math.round((1000 * this.#answers) / this.#elapsedMs);
+    return Math.round((1000 * this.#responseCount) / this.#elapsedMs);
   }
 }

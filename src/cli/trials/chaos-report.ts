@@ -1,3 +1,5 @@
+// The report of `raft chaos`, and the actions with which it injects faults into a local cluster.
+
 import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 import { markEstablished } from '../../operate/local/cluster-file.ts';
@@ -16,12 +18,12 @@ import { type ChaosReport, FINAL_CHECK_CLIENT } from '../../testing/chaos/chaos.
 import type { ChaosActions } from '../../testing/chaos/faults.ts';
 import type { Operation } from '../../testing/check/history.ts';
 
-/** The number of operations shown for a violation. The history has all of them. */
-const OPERATIONS_MAX = 20;
-const LOST_MAX = 5;
+/** The maximum number of operations shown for a violation. The history contains all of them. */
+const SHOWN_OPERATIONS_MAX = 20;
+const SHOWN_LOST_WRITES_MAX = 5;
 
-/** The result of `raft chaos`, with the requests that prove a violation. */
-export function chaosSummary({
+/** Renders the result of `raft chaos`, including the requests that prove a violation. */
+export function renderChaosSummary({
   faults,
   answered,
   writes,
@@ -36,9 +38,9 @@ export function chaosSummary({
     '',
     ...(violation === null
       ? []
-      : [`FAILED: ${violation.detail}`, ...operationLines(violation.operations), '']),
+      : [`FAILED: ${violation.detail}`, ...renderOperations(violation.operations), '']),
     `${pluralize(faults, 'fault')}, ${answered.toLocaleString('en')} requests answered.`,
-    `Acknowledged writes: ${acknowledged.toLocaleString('en')}, ${lossText(lost)}. ` +
+    `Acknowledged writes: ${acknowledged.toLocaleString('en')}, ${describeLostWrites(lost)}. ` +
       `${unanswered.toLocaleString('en')} more were not answered.`,
     `Linearizable: ${linearizable === null ? 'undecided: there are too many possible orders' : linearizable ? 'yes' : 'no'}.`,
     locks.taken === 0
@@ -49,22 +51,22 @@ export function chaosSummary({
   ].join('\n');
 }
 
-function lossText(lost: readonly string[] | null): string {
+function describeLostWrites(lost: readonly string[] | null): string {
   if (lost === null) return 'and it is not known whether any is lost';
   if (lost.length === 0) return 'none lost';
-  return `${lost.length} lost (${lost.slice(0, LOST_MAX).join(', ')}${lost.length > LOST_MAX ? ', …' : ''})`;
+  return `${lost.length} lost (${lost.slice(0, SHOWN_LOST_WRITES_MAX).join(', ')}${lost.length > SHOWN_LOST_WRITES_MAX ? ', …' : ''})`;
 }
 
-function operationLines(operations: readonly Operation[]): readonly string[] {
-  const last = operations.slice(-OPERATIONS_MAX);
+function renderOperations(operations: readonly Operation[]): readonly string[] {
+  const last = operations.slice(-SHOWN_OPERATIONS_MAX);
   const left = operations.length - last.length;
   return [
     ...(left === 0 ? [] : [`  … ${pluralize(left, 'request')} before these`]),
-    ...last.map((operation) => `  ${operationText(operation)}`),
+    ...last.map((operation) => `  ${formatOperation(operation)}`),
   ];
 }
 
-function operationText({ client, action, outcome, calledAt, answeredAt }: Operation): string {
+function formatOperation({ client, action, outcome, calledAt, answeredAt }: Operation): string {
   const what =
     action.type === 'cas'
       ? `cas ${action.expect} to ${action.value}`
@@ -77,39 +79,45 @@ function operationText({ client, action, outcome, calledAt, answeredAt }: Operat
   return `${who}, from event ${calledAt} to ${until}: ${what}: ${result}`;
 }
 
-/** How long a signal may take to have its effect, in milliseconds. */
+/** How long to wait for a signal to take effect. */
 const STATE_WAIT_MS = 5_000;
 
-/** Carries out the faults of `raft chaos`. Each node restarts with the program that it runs now. */
-export async function chaosActions(cluster: Cluster): Promise<ChaosActions> {
+/**
+ * Creates the actions that inject the faults of `raft chaos`. Each node is restarted with the program that it
+ * currently runs.
+ */
+export async function createChaosActions(cluster: Cluster): Promise<ChaosActions> {
   const programs = new Map<string, readonly string[]>();
   for (const node of cluster.nodes)
     programs.set(node.id, (await readProgramArgs(node)) ?? getCurrentProgramArgs(cluster));
-  const inState = async (nodes: readonly ClusterNode[], state: NodeState) => {
+  const filterByState = async (nodes: readonly ClusterNode[], state: NodeState) => {
     const processes = await Promise.all(nodes.map((node) => findNodeProcess(node)));
     return nodes.filter((_, i) => processes[i]?.state === state);
   };
-  const signal = async (nodes: readonly ClusterNode[], name: keyof typeof STATE_AFTER): Promise<void> => {
+  const signalAndWait = async (
+    nodes: readonly ClusterNode[],
+    name: keyof typeof STATE_AFTER_SIGNAL,
+  ): Promise<void> => {
     await Promise.all(nodes.map((node) => signalNode(node, name)));
     for (const node of nodes) {
-      if (await waitForState(node, STATE_AFTER[name], STATE_WAIT_MS)) continue;
-      throw new RaftError('unexpected', `${node.name} is not ${STATE_AFTER[name]} after ${name}.`);
+      if (await waitForState(node, STATE_AFTER_SIGNAL[name], STATE_WAIT_MS)) continue;
+      throw new RaftError('unexpected', `${node.name} is not ${STATE_AFTER_SIGNAL[name]} after ${name}.`);
     }
   };
   return {
-    kill: (nodes) => signal(nodes, 'SIGKILL'),
-    pause: (nodes) => signal(nodes, 'SIGSTOP'),
-    resume: async (nodes) => signal(await inState(nodes, 'paused'), 'SIGCONT'),
+    kill: (nodes) => signalAndWait(nodes, 'SIGKILL'),
+    pause: (nodes) => signalAndWait(nodes, 'SIGSTOP'),
+    resume: async (nodes) => signalAndWait(await filterByState(nodes, 'paused'), 'SIGCONT'),
     async start(nodes) {
-      const stopped = await inState(nodes, 'stopped');
+      const stopped = await filterByState(nodes, 'stopped');
       const established = await markEstablished(cluster);
       const toStart = established.nodes.filter(({ id }) => stopped.some((node) => node.id === id));
-      const program = ({ id }: ClusterNode) => programs.get(id) ?? getCurrentProgramArgs(cluster);
-      const children = await launchNodes(established, toStart, 'detached', program);
+      const getProgram = ({ id }: ClusterNode) => programs.get(id) ?? getCurrentProgramArgs(cluster);
+      const children = await launchNodes(established, toStart, 'detached', getProgram);
       if (children.length > 0) await waitForResponses(children);
     },
     setNetwork: (faults) => setLinkFaults(cluster, faults),
   };
 }
 
-const STATE_AFTER = { SIGKILL: 'stopped', SIGSTOP: 'paused', SIGCONT: 'running' } as const;
+const STATE_AFTER_SIGNAL = { SIGKILL: 'stopped', SIGSTOP: 'paused', SIGCONT: 'running' } as const;

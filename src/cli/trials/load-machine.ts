@@ -1,3 +1,5 @@
+// Loads and validates the user's state machine module for `raft simulate --machine`.
+
 import { Console } from 'node:console';
 import { existsSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
@@ -8,27 +10,27 @@ import type { StateMachine } from '../../raft/state-machine.ts';
 import type { UserMachineModule } from '../../testing/sim/user-machine.ts';
 import { createUsageError } from '../flags/values.ts';
 
-const EXPORTS = 'docs/TESTING.md describes the two exports, createMachine() and command(random).';
+const EXPORTS_HINT = 'docs/TESTING.md describes the two exports, createMachine() and command(random).';
 
-/** The module of `--machine`. */
+/** The module that `--machine` names. */
 export interface MachineModule {
   readonly file: string;
-  /** Runs its code anew. */
+  /** Imports a fresh instance of the module, bypassing the module cache. */
   readonly load: () => Promise<UserMachineModule>;
-  /** Whether the states of its machines can be compared, and not only their responses. */
+  /** Whether the machine has `hash()` or `snapshot()`, so that states can be compared as well as responses. */
   readonly hasState: boolean;
 }
 
-/** Imports the module, and tries its exports, so that a slip in them is not reported as a violation. */
-export async function openMachine(file: string): Promise<MachineModule> {
+/** Imports the module and exercises its exports, so that a mistake in them is not reported as a violation. */
+export async function loadMachineModule(file: string): Promise<MachineModule> {
   if (!existsSync(file)) throw createUsageError(`${file} does not exist.`);
-  // Standard output has the reports.
+  // Redirect the module's `console` output, because standard output is reserved for the reports.
   globalThis.console = new Console(process.stderr);
   let loads = 0;
   const load = (): Promise<UserMachineModule> => import(`${pathToFileURL(file).href}?${++loads}`);
   try {
     const module = await load();
-    check(module);
+    validateExports(module);
     const machine = module.createMachine();
     return {
       file,
@@ -37,17 +39,17 @@ export async function openMachine(file: string): Promise<MachineModule> {
     };
   } catch (error) {
     const { message } = error instanceof Error ? error : toRaftError(error);
-    throw createUsageError(`Cannot simulate ${file}: ${message}`, [hintFor(file, error)]);
+    throw createUsageError(`Cannot simulate ${file}: ${message}`, [suggestLoadFix(file, error)]);
   }
 }
 
-function hintFor(file: string, error: unknown): string {
+function suggestLoadFix(file: string, error: unknown): string {
   if (/\.m?ts$/.test(file) && !process.env.NODE_OPTIONS?.includes('tsx'))
     return 'For TypeScript, install tsx and set NODE_OPTIONS="--import tsx".';
-  return error instanceof SyntaxError ? `node ${quoteShellArg(file)}   # shows the line` : EXPORTS;
+  return error instanceof SyntaxError ? `node ${quoteShellArg(file)}   # shows the line` : EXPORTS_HINT;
 }
 
-function check(module: UserMachineModule): void {
+function validateExports(module: UserMachineModule): void {
   for (const name of ['createMachine', 'command'] as const)
     if (typeof module[name] !== 'function') throw new Error(`${name} is missing.`);
   const machine = module.createMachine();
@@ -55,31 +57,31 @@ function check(module: UserMachineModule): void {
     throw new Error('the result of createMachine() has no apply(). It must not be a promise.');
   if (typeof machine !== 'function' && machine === module.createMachine())
     throw new Error('createMachine() must return a new machine each time, because each node needs its own.');
-  if (typeof machine !== 'function') checkSnapshot(machine);
+  if (typeof machine !== 'function') validateSnapshotMethods(machine);
   const command = module.command(Math.random);
   if (typeof command !== 'string' && !(command instanceof Uint8Array))
     throw new Error('command() must return a string or bytes.');
 }
 
-function checkSnapshot(machine: StateMachine): void {
+function validateSnapshotMethods(machine: StateMachine): void {
   if (machine.snapshot === undefined && machine.restore === undefined) return;
   if (machine.snapshot === undefined || machine.restore === undefined)
     throw new Error('a machine needs both snapshot() and restore(), or neither is used.');
-  const snapshot = attempt('snapshot() fails', machine.snapshot.bind(machine));
+  const snapshot = callWithContext('snapshot() fails', machine.snapshot.bind(machine));
   const chunks = snapshot instanceof Uint8Array ? [snapshot] : Array.from(snapshot);
   if (snapshot instanceof Promise || !chunks.every((chunk) => chunk instanceof Uint8Array))
     throw new Error('snapshot() must return bytes, and not text or a promise.');
-  const restored: unknown = attempt('restore() fails with the result of snapshot()', () =>
+  const restored: unknown = callWithContext('restore() fails with the result of snapshot()', () =>
     machine.restore?.(Buffer.concat(chunks), INDEX_ZERO),
   );
   if (restored instanceof Promise)
     throw new Error('restore() must not return a promise: nobody waits for it.');
 }
 
-function attempt<T>(failure: string, call: () => T): T {
+function callWithContext<T>(context: string, call: () => T): T {
   try {
     return call();
   } catch (error) {
-    throw new Error(`${failure}: ${error}`);
+    throw new Error(`${context}: ${error}`);
   }
 }

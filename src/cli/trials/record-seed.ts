@@ -13,7 +13,7 @@ import {
   simulate,
 } from '../../testing/sim/simulation.ts';
 
-/** Runs a seed, and records what happens. Errors: those of `RecordingWriter`. */
+/** Simulates one seed, and writes a recording that `raft top --replay` can show. Errors: those of `RecordingWriter`. */
 export async function recordSeed(file: string, options: SimulationOptions): Promise<void> {
   const writer = new RecordingWriter(file, {
     version: VERSION,
@@ -21,27 +21,27 @@ export async function recordSeed(file: string, options: SimulationOptions): Prom
     utcOffsetMinutes: 0,
   });
   try {
-    await simulate({ ...options, watch: (view) => writer.add(overviewOf(view)) });
+    await simulate({ ...options, watch: (view) => writer.add(toClusterOverview(view)) });
   } finally {
     writer.close();
   }
 }
 
-function overviewOf({ cluster: { isCut }, nodes, atMs, faults }: SimView): ClusterOverview {
+function toClusterOverview({ cluster: { isCut }, nodes, atMs, faults }: SimView): ClusterOverview {
   const userCuts = nodes.flatMap((from) =>
     nodes
       .filter((to) => from !== to && isCut(from, to))
       .map((to) => ({ from: from.address, to: to.address })),
   );
   const known = nodes.map(({ id, address }) => ({ id, name: `node${id}`, url: address }));
-  const answers = nodes.map((node) => answerOf(node, atMs));
+  const answers = nodes.map((node) => simulateProbe(node, atMs));
   return withFaultEvents(
     buildOverview(buildObservation(answers, { known, userCuts }, atMs), { isLocal: false }),
     faults,
   );
 }
 
-function answerOf(node: SimNode, atMs: number): ProbeResult {
+function simulateProbe(node: SimNode, atMs: number): ProbeResult {
   const { address: url, server, pausedWork, failure } = node;
   if (pausedWork !== undefined) return { url, answer: { type: 'paused', reason: 'its process is paused' } };
   const status = getNodeStatus(node);
@@ -51,9 +51,9 @@ function answerOf(node: SimNode, atMs: number): ProbeResult {
     return { url, answer: { type: 'stopped', reason: failure?.message ?? 'its process has ended' } };
   }
   const stats = server.stats();
-  // The clocks of the nodes jump.
-  const aheadMs = stats.atMs - atMs;
-  const events = stats.events.map((event) => ({ ...event, atMs: event.atMs - aheadMs }));
+  // Simulated node clocks jump, so convert event times to the simulator's clock.
+  const clockSkewMs = stats.atMs - atMs;
+  const events = stats.events.map((event) => ({ ...event, atMs: event.atMs - clockSkewMs }));
   const identity: Omit<NodeStatus, keyof typeof status> = {
     clusterId: 'simulated',
     incarnation: '',

@@ -1,12 +1,14 @@
+// Runs the seeds of `raft simulate`, in this process or in parallel child processes.
+
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { SimulationReport, Violation } from '../../testing/sim/report.ts';
 import type { SimulationOptions } from '../../testing/sim/simulation.ts';
 
-/** What is the same for all seeds. */
+/** The simulation options that all seeds share. */
 export interface Scenario extends Omit<SimulationOptions, 'seed'> {
-  /** What `loadMachine` loads. */
+  /** The path of the module that `loadMachine` imports. */
   readonly machineFile?: string | undefined;
 }
 
@@ -16,20 +18,23 @@ export interface SeedsRequest extends Scenario {
   readonly jobs: number;
 }
 
-/** A line of `raft simulate --json`. Only after a violation, it has the last events of the run. */
+/**
+ * A line of `raft simulate --json`. Its `transcript` contains the last events after a violation, and is empty
+ * otherwise.
+ */
 export interface SeedReport extends Omit<SimulationReport, 'plan' | 'violation'> {
   readonly violation: Violation | null;
-  /** The numbers of all faults; after a violation, only of those that cause it. */
+  /** The numbers of all injected faults. After a violation, only those needed to reproduce it. */
   readonly faults: readonly number[];
 }
 
-/** The last lines of a transcript that a report has. */
+/** How many of the last transcript lines a report keeps. */
 const TRANSCRIPT_LINES_MAX = 60;
 
-/** A process gets this many seeds at a time: it needs several until its code is optimized. */
-const SEEDS_AT_A_TIME = 100;
+/** How many seeds a child process gets at a time. It needs several until the JIT has optimized its code. */
+const SEEDS_PER_BATCH = 100;
 
-/** Runs seeds, several at a time in processes of their own, and yields each report as soon as it is there. */
+/** Runs the seeds, in parallel child processes if `jobs` is above 1, and yields each report as soon as it is ready. */
 export async function* runSeeds(request: SeedsRequest): AsyncGenerator<SeedReport, void> {
   if (request.jobs === 1) {
     for (let seed = request.from; seed <= request.to; seed++) yield await runSeed(seed, request);
@@ -38,35 +43,39 @@ export async function* runSeeds(request: SeedsRequest): AsyncGenerator<SeedRepor
   const reports: SeedReport[] = [];
   let wake = (): void => {};
   let next = request.from;
-  const work = async (): Promise<void> => {
+  const runWorker = async (): Promise<void> => {
     while (next <= request.to) {
       const from = next;
-      next += Math.min(SEEDS_AT_A_TIME, Math.ceil((request.to - request.from + 1) / request.jobs));
-      for await (const report of inProcess({ ...request, from, to: Math.min(next - 1, request.to) })) {
+      next += Math.min(SEEDS_PER_BATCH, Math.ceil((request.to - request.from + 1) / request.jobs));
+      for await (const report of runInChildProcess({
+        ...request,
+        from,
+        to: Math.min(next - 1, request.to),
+      })) {
         reports.push(report);
         wake();
       }
     }
   };
-  let isOver = false;
-  const all = Promise.all(Array.from({ length: request.jobs }, work)).finally(() => {
-    isOver = true;
+  let isDone = false;
+  const all = Promise.all(Array.from({ length: request.jobs }, runWorker)).finally(() => {
+    isDone = true;
     wake();
   });
-  while (!isOver || reports.length > 0) {
+  while (!isDone || reports.length > 0) {
     const report = reports.shift();
     if (report !== undefined) yield report;
     else
       await new Promise<void>((resolve) => {
         wake = resolve;
-        if (isOver) resolve();
+        if (isDone) resolve();
       });
   }
   await all;
 }
 
-/** The arguments of raft that run these seeds. */
-function argumentsFor(
+/** Returns the `raft` arguments that simulate `seeds`. */
+function buildSimulateArguments(
   seeds: string | number,
   { nodes, durationMs, faults, machineFile }: Scenario,
 ): string[] {
@@ -77,8 +86,8 @@ function argumentsFor(
   ];
 }
 
-export function commandFor(seeds: string | number, scenario: Scenario): string {
-  return `raft ${argumentsFor(seeds, scenario)
+export function formatSimulateCommand(seeds: string | number, scenario: Scenario): string {
+  return `raft ${buildSimulateArguments(seeds, scenario)
     .map((word) => quoteShellArg(word))
     .join(' ')}`;
 }
@@ -88,10 +97,10 @@ async function runSeed(seed: number, scenario: Scenario): Promise<SeedReport> {
   const { shrinkFaults } = await import('../../testing/sim/shrink.ts');
   const options = { ...scenario, seed };
   const report = await simulate(options);
-  return reportOf(report.violation === undefined ? report : await shrinkFaults(options, report));
+  return toSeedReport(report.violation === undefined ? report : await shrinkFaults(options, report));
 }
 
-function reportOf(report: SimulationReport): SeedReport {
+function toSeedReport(report: SimulationReport): SeedReport {
   const { seed, violation, linearizable, answered, needsRecovery, disaster, plan, hash, transcript } = report;
   return {
     seed,
@@ -106,8 +115,8 @@ function reportOf(report: SimulationReport): SeedReport {
   };
 }
 
-/** Runs this command for some seeds in another process. */
-async function* inProcess(request: SeedsRequest): AsyncGenerator<SeedReport, void> {
+/** Runs `raft simulate` for a range of seeds in a child process, and yields its reports. */
+async function* runInChildProcess(request: SeedsRequest): AsyncGenerator<SeedReport, void> {
   const { from, to } = request;
   const { execa } = await import('execa');
   const program = [
@@ -116,7 +125,7 @@ async function* inProcess(request: SeedsRequest): AsyncGenerator<SeedReport, voi
   ];
   const child = execa(
     process.execPath,
-    [...program, ...argumentsFor(`${from}..${to}`, request), '--jobs', '1', '--json'],
+    [...program, ...buildSimulateArguments(`${from}..${to}`, request), '--jobs', '1', '--json'],
     {
       stdin: 'ignore',
       stderr: 'inherit',
@@ -136,6 +145,6 @@ async function* inProcess(request: SeedsRequest): AsyncGenerator<SeedReport, voi
   if (next > to) return;
   const { exitCode, signal } = await child;
   throw new RaftError('unexpected', `The process for seed ${next} ended early (${signal ?? exitCode}).`, {
-    suggestions: [commandFor(next, request)],
+    suggestions: [formatSimulateCommand(next, request)],
   });
 }

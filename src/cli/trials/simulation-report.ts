@@ -1,9 +1,11 @@
+// Output and progress of `raft simulate`.
+
 import { pluralize } from '../../lib/text/counted.ts';
 import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
 import type { MachineModule } from './load-machine.ts';
-import { commandFor, type Scenario, type SeedReport, type SeedsRequest } from './run-seeds.ts';
+import { formatSimulateCommand, type Scenario, type SeedReport, type SeedsRequest } from './run-seeds.ts';
 
-/** By property, the mistakes in a user's machine that violate it. */
+/** For each checked property, the common mistakes in a user's state machine that violate it. */
 const USUAL_CAUSES: Readonly<Record<string, readonly string[]>> = {
   'State Machine Safety': [
     '  Look for clocks, random numbers, variables outside the machine, and snapshots that lack something or change later.',
@@ -12,8 +14,8 @@ const USUAL_CAUSES: Readonly<Record<string, readonly string[]>> = {
   responses: ['  Check that the machine does not change the bytes that apply has returned.'],
 };
 
-/** The violation of a seed, and the command that reproduces it. */
-export function failureLines(
+/** Renders the violation that a seed found, and the command that reproduces it. */
+export function renderSeedFailure(
   { seed, violation, faults, transcript }: SeedReport,
   scenario: Scenario,
 ): string {
@@ -22,13 +24,13 @@ export function failureLines(
     '',
     `Seed ${seed} violates ${violation?.property}: ${violation?.detail}`,
     ...(scenario.machineFile === undefined ? [] : (USUAL_CAUSES[violation?.property ?? ''] ?? [])),
-    `  ${commandFor(seed, { ...scenario, faults })}   # repeats it, with ${pluralize(faults.length, 'fault')}`,
+    `  ${formatSimulateCommand(seed, { ...scenario, faults })}   # repeats it, with ${pluralize(faults.length, 'fault')}`,
     '  With --record FILE, raft top --replay FILE shows it.',
     '',
   ].join('\n');
 }
 
-export function simulationSummary({
+export function formatSimulationSummary({
   seeds,
   failed,
   undecided,
@@ -41,29 +43,29 @@ export function simulationSummary({
   Readonly<Record<'seeds' | 'failed' | 'undecided' | 'stuck' | 'skipped' | 'answered', number>>): string {
   const scale = `${pluralize(seeds, 'seed')}, up to ${pluralize(nodes, 'node')}, ${durationMs / 1_000} s of faults each`;
   const verdict = failed === 0 ? 'no violations' : `${pluralize(failed, 'seed')} failed`;
-  const doubt =
+  const undecidedNote =
     undecided === 0
       ? ''
       : ` Linearizability is undecided for ${pluralize(undecided, 'seed')}: there are too many possible orders.`;
-  const excused =
+  const stuckNote =
     stuck === 0
       ? ''
       : ` For ${pluralize(stuck, 'seed')}, progress was not checked in full: a majority could elect no leader, because a node could not show that it had lost nothing.`;
-  const untried =
+  const skippedNote =
     skipped === 0
       ? ''
       : ` For ${pluralize(skipped, 'seed')}, raft recover was not tried: it needs temporary files. Set TMPDIR to a directory that you can write to.`;
-  return `${scale}: ${answered.toLocaleString('en')} requests answered, ${verdict}.${doubt}${excused}${untried}`;
+  return `${scale}: ${answered.toLocaleString('en')} requests answered, ${verdict}.${undecidedNote}${stuckNote}${skippedNote}`;
 }
 
-/** What a run without violations shows about a user's machine. */
-export function machineSummary({ file, hasState }: MachineModule): string {
+/** Describes what a run without violations has verified about a user's state machine. */
+export function formatMachineSummary({ file, hasState }: MachineModule): string {
   return hasState
     ? `The nodes that ran ${file} agreed on all responses and states, by hash() or by snapshots of up to 1 MiB.`
     : `The nodes that ran ${file} agreed on all responses. States were not compared: it has no snapshot() or hash().`;
 }
 
-/** Which seeds of a simulation are done. */
+/** Tracks which seeds of a simulation are done. */
 export class SeedProgress {
   readonly #request: SeedsRequest;
   readonly #done = new Set<number>();
@@ -78,23 +80,23 @@ export class SeedProgress {
     if (violation !== null) this.#failed++;
   }
 
-  readonly progress = (): BarProgress => ({ done: this.#done.size, total: this.#total });
+  readonly getProgress = (): BarProgress => ({ done: this.#done.size, total: this.#total });
 
-  readonly detail: DescribeRate = () => this.#count;
+  readonly describeRate: DescribeRate = () => this.#countText;
 
-  /** The seeds that an interrupted run has completed, and the command for the rest. */
-  rest(): string {
+  /** Returns how many seeds an interrupted run completed, and the command that runs the rest. */
+  suggestResume(): string {
     const { from, to } = this.#request;
     let next = from;
     while (this.#done.has(next)) next++;
-    return `${this.#count} done. To go on: ${commandFor(`${next}..${to}`, this.#request)}`;
+    return `${this.#countText} done. To go on: ${formatSimulateCommand(`${next}..${to}`, this.#request)}`;
   }
 
   get #total(): number {
     return this.#request.to - this.#request.from + 1;
   }
 
-  get #count(): string {
+  get #countText(): string {
     const failed = this.#failed === 0 ? '' : `, ${this.#failed} failed`;
     return `${this.#done.size} of ${pluralize(this.#total, 'seed')}${failed}`;
   }
