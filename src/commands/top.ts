@@ -14,7 +14,7 @@ import { prose } from '../cli/io/prose.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { canUseFullScreen } from '../cli/io/terminal.ts';
 import { createNodeLookup } from '../cli/node/look-up.ts';
-import type { TopEnd } from '../cli/tui/top/top-on-screen.ts';
+import type { TopExit } from '../cli/tui/top/top-on-screen.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { createTopActions } from '../operate/local/node-actions.ts';
 import { type WatchClusterOptions, watchCluster } from '../operate/monitor/watch-cluster.ts';
@@ -72,16 +72,16 @@ recording has the names and addresses of the nodes, but no keys and values.`;
     // A recording ends in no other way.
     if (isRecorded) this.setSignalHandler(() => ending.abort());
     const samples = this.#samples({ ...found, signal: ending.signal, intervalMs }, recorder);
-    let end = 'quit' as TopEnd;
+    let end = 'quit' as TopExit;
     try {
       await recorder.recordWhile(async () => {
         if (canUseFullScreen() && !this.jsonEnabled() && !flags.once) {
           // Ink takes long to load.
-          const { topOnScreen } = await import('../cli/tui/top/top-on-screen.ts');
+          const { runTop } = await import('../cli/tui/top/top-on-screen.ts');
           const { cluster } = found;
           const actions = cluster === undefined || flags['read-only'] ? undefined : createTopActions(cluster);
           const tools = cluster && createNodeLookup(cluster);
-          end = await topOnScreen({ samples, intervalMs, actions, tools });
+          end = await runTop({ samples, intervalMs, actions, tools });
         } else if (isRecorded && !this.jsonEnabled()) {
           this.note('Recording until Ctrl-C.');
           for await (const _ of samples);
@@ -97,10 +97,10 @@ recording has the names and addresses of the nodes, but no keys and values.`;
 
   /** Prints one frame, or with --json all overviews. */
   async #printAll(overviews: AsyncIterable<ClusterOverview>, isOnce: boolean): Promise<void> {
-    const { topText } = await import('../cli/tui/top/top-view.ts');
+    const { formatTopText } = await import('../cli/tui/top/top-view.ts');
     for await (const overview of overviews) {
       if (this.jsonEnabled()) await this.writeJson(overview);
-      else this.print(topText(overview, { columns: process.stdout.columns || TEXT_COLUMNS }));
+      else this.print(formatTopText(overview, { columns: process.stdout.columns || TEXT_COLUMNS }));
       if (isOnce || !this.jsonEnabled()) return;
     }
   }
@@ -122,14 +122,17 @@ recording has the names and addresses of the nodes, but no keys and values.`;
       return;
     }
     if (canUseFullScreen() && !this.jsonEnabled()) {
-      const { replayOnScreen } = await import('../cli/tui/top/replay-on-screen.ts');
-      if ((await replayOnScreen(recording)) === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
+      const { playRecording } = await import('../cli/tui/top/replay-on-screen.ts');
+      if ((await playRecording(recording)) === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
       return;
     }
-    const { topText } = await import('../cli/tui/top/top-view.ts');
+    const { formatTopText } = await import('../cli/tui/top/top-view.ts');
     for (const overview of overviews)
       if (this.jsonEnabled()) await this.writeJson(overview);
-      else await this.write(`${topText(overview, { columns: process.stdout.columns || TEXT_COLUMNS })}\n\n`);
+      else
+        await this.write(
+          `${formatTopText(overview, { columns: process.stdout.columns || TEXT_COLUMNS })}\n\n`,
+        );
   }
 }
 

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { copiedFrom } from '../../src/cli/tui/inspector/copied.ts';
-import { detailOf } from '../../src/cli/tui/inspector/detail-view.ts';
-import { type InspectorState, initialState } from '../../src/cli/tui/inspector/inspector-state.ts';
-import { readScreen } from '../../src/cli/tui/inspector/screen-content.ts';
-import { StoryLoader } from '../../src/cli/tui/inspector/story-loader.ts';
-import { textOfLine } from '../../src/cli/tui/screen/line.ts';
+import { readClipboardText } from '../../src/cli/tui/inspector/copied.ts';
+import { renderDetailPane } from '../../src/cli/tui/inspector/detail-view.ts';
+import { createInspectorState, type InspectorState } from '../../src/cli/tui/inspector/inspector-state.ts';
+import { readScreenContent } from '../../src/cli/tui/inspector/screen-content.ts';
+import { EntryEffectLoader } from '../../src/cli/tui/inspector/story-loader.ts';
+import { toPlainText } from '../../src/cli/tui/screen/line.ts';
 import { dumpLog } from '../../src/inspect/entry/rows.ts';
 import { SecretMasker } from '../../src/inspect/entry/secrets.ts';
 import { Selection } from '../../src/inspect/entry/selection.ts';
@@ -60,21 +60,21 @@ async function onScreen(location: LogLocation, form: InspectorState['form'], are
   const indexer = new ForeignIndexer(location);
   await indexer.update();
   const log = indexer.index;
-  const state = { ...initialState({ rows: 30, columns: 140 }), form, areSecretsMasked };
+  const state = { ...createInspectorState({ rows: 30, columns: 140 }), form, areSecretsMasked };
   const shown: string[] = [];
   let hasNews = () => {};
-  const stories = new StoryLoader(location, log, { areSecretsMasked, onUpdate: () => hasNews() });
+  const stories = new EntryEffectLoader(location, log, { areSecretsMasked, onUpdate: () => hasNews() });
   for (let cursor = 0; cursor < log.rowCount; cursor++) {
-    const { contents, bytes } = await readScreen({ ...state, cursor }, log);
-    const storyNow = () => stories.answer({ ...state, cursor }, bytes);
+    const { contents, bytes } = await readScreenContent({ ...state, cursor }, log);
+    const storyNow = () => stories.getEffect({ ...state, cursor }, bytes);
     while (storyNow()?.answer.type === 'reading') {
       await new Promise<void>((resolve) => {
         hasNews = resolve;
       });
     }
     const size = { rows: 500, columns: 140 };
-    const { lines } = detailOf({ ...state, cursor }, log, { bytes, story: storyNow() }, size);
-    const text = lines.map(textOfLine);
+    const { lines } = renderDetailPane({ ...state, cursor }, log, { bytes, story: storyNow() }, size);
+    const text = lines.map(toPlainText);
     // In a hex dump, the text is in the last 32 columns, cut into pieces.
     const dump = text.filter((line) => /^[0-9a-f]{8} /.test(line));
     const textAt = Math.max(...dump.map(({ length }) => length)) - 32;
@@ -108,7 +108,7 @@ describe.each(Object.entries(SECRETS))('the secrets in %s', (path, secrets) => {
     await indexer.update();
     const rows = Array.from({ length: indexer.index.rowCount }, (_, row) => indexer.index.getRow(row));
     const copied = await Promise.all(
-      rows.map((row) => copiedFrom(row, { areSecretsMasked: true, keyNumber: 0 })),
+      rows.map((row) => readClipboardText(row, { areSecretsMasked: true, keyNumber: 0 })),
     );
     expect(copied.some((each) => each !== undefined && each.text !== '')).toBe(true);
     expect(found(copied.map((each) => each?.text).join('\n'))).toEqual([]);

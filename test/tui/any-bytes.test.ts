@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { textWidth } from '../../src/cli/tui/screen/width.ts';
+import { measureText } from '../../src/cli/tui/screen/width.ts';
 import { anyBytes } from '../inspect/any-bytes.ts';
 import { TempDir } from '../inspect/temp-dir.ts';
 import { scaled } from '../support/scale.ts';
@@ -84,7 +84,7 @@ function expectWhole(screen: Inspected): void {
   expect(screen.lines).toHaveLength(Math.max(1, now.rows - 1));
   for (const line of screen.lines) {
     const text = line.map((part) => part.text).join('');
-    expect(textWidth(text)).toBeLessThanOrEqual(now.columns);
+    expect(measureText(text)).toBeLessThanOrEqual(now.columns);
     // Nothing out of the file may move the cursor of the terminal.
     expect(text).not.toMatch(/\p{Cc}/u);
   }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { highlighted } from '../../src/cli/tui/inspector/highlight.ts';
+import { highlightMatches } from '../../src/cli/tui/inspector/highlight.ts';
 import { span } from '../../src/cli/tui/screen/line.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { entriesOf } from '../inspect/entries.ts';
@@ -8,7 +8,7 @@ import { Inspected } from './inspected.ts';
 
 describe('the matches of a search', () => {
   it('stand out where they begin in one part of a line and end in another', () => {
-    const [shown] = highlighted([[span('key: ', 'kind'), span('abcabc')]], ': ab|c$');
+    const [shown] = highlightMatches([[span('key: ', 'kind'), span('abcabc')]], ': ab|c$');
     expect(shown).toEqual([
       span('key', 'kind'),
       span(': ', 'match'),
@@ -20,7 +20,7 @@ describe('the matches of a search', () => {
 
   it.each(['(', '(a|a?)+$', '$^'])('leave the lines as they are for %s', (pattern) => {
     const lines = [[span(`${'a'.repeat(40)}b`)]];
-    expect(highlighted(lines, pattern)).toEqual(lines);
+    expect(highlightMatches(lines, pattern)).toEqual(lines);
   });
 
   it('stand out in the commands and in the detail, not in the numbers of a frame', async () => {

@@ -1,21 +1,21 @@
 import { parseTimeNear } from '../../src/cli/flags/time-flag.ts';
-import { reduce } from '../../src/cli/tui/inspector/inspector-reducer.ts';
+import { reduceInspector } from '../../src/cli/tui/inspector/inspector-reducer.ts';
 import {
+  createInspectorState,
   type InspectorEvent,
   type InspectorState,
-  initialState,
 } from '../../src/cli/tui/inspector/inspector-state.ts';
-import { drawnOn, frameOf } from '../../src/cli/tui/inspector/inspector-view.ts';
+import { measureFrame, renderInspectorFrame } from '../../src/cli/tui/inspector/inspector-view.ts';
 import { RowFilter } from '../../src/cli/tui/inspector/row-filter.ts';
 import {
   type InspectorData,
-  readScreen,
+  readScreenContent,
   type ScreenContent,
 } from '../../src/cli/tui/inspector/screen-content.ts';
 import { StateLoader } from '../../src/cli/tui/inspector/state-loader.ts';
-import { placeOfChange, StoryLoader } from '../../src/cli/tui/inspector/story-loader.ts';
-import { type Line, textOfLine } from '../../src/cli/tui/screen/line.ts';
-import type { Size } from '../../src/cli/tui/screen/size.ts';
+import { EntryEffectLoader, findChangeJumpTarget } from '../../src/cli/tui/inspector/story-loader.ts';
+import { type Line, toPlainText } from '../../src/cli/tui/screen/line.ts';
+import type { TerminalSize } from '../../src/cli/tui/screen/size.ts';
 import { FilteredLog } from '../../src/inspect/browse/filtered-log.ts';
 import { findRowByTime } from '../../src/inspect/browse/find-time.ts';
 import { LogIndexer } from '../../src/inspect/browse/log-indexer.ts';
@@ -35,7 +35,7 @@ export interface Chosen {
 export class Inspected {
   readonly #indexer: LogIndexer;
   readonly #states: StateLoader;
-  readonly #stories: StoryLoader;
+  readonly #stories: EntryEffectLoader;
   readonly #rows: RowFilter;
   readonly #location: LogLocation;
   readonly #name: string;
@@ -44,31 +44,36 @@ export class Inspected {
   #hasNews: () => void = () => {};
   state: InspectorState;
 
-  private constructor(location: LogLocation, name: string, size: Size, chosen: Chosen | undefined) {
+  private constructor(location: LogLocation, name: string, size: TerminalSize, chosen: Chosen | undefined) {
     this.#indexer = new LogIndexer(location, chosen);
     this.#filter = chosen?.filter;
     this.#states = new StateLoader(location, this.#indexer.index, { name, onUpdate: () => this.#hasNews() });
-    this.#stories = new StoryLoader(location, this.#indexer.index, {
+    this.#stories = new EntryEffectLoader(location, this.#indexer.index, {
       areSecretsMasked: true,
       onUpdate: () => this.#hasNews(),
     });
     this.#rows = new RowFilter(this.#indexer.index, {
-      tell: (event) => {
+      dispatch: (event) => {
         this.#reduce(event);
         this.#hasNews();
       },
-      isHeld: () => false,
+      isPaused: () => false,
       fail: (error) => {
         throw error;
       },
     });
     this.#name = name;
     this.#location = location;
-    this.state = initialState(size);
+    this.state = createInspectorState(size);
   }
 
   /** A log that is indexed as a whole. */
-  static async open(path: string, size: Size, name = 'node.log', chosen?: Chosen): Promise<Inspected> {
+  static async open(
+    path: string,
+    size: TerminalSize,
+    name = 'node.log',
+    chosen?: Chosen,
+  ): Promise<Inspected> {
     const inspected = new Inspected(await locateLog(path), name, size, chosen);
     await inspected.update();
     return inspected;
@@ -82,18 +87,18 @@ export class Inspected {
 
   async tell(event: InspectorEvent): Promise<void> {
     this.#reduce(event);
-    for (let next = this.#rows.follow(this.state); next !== undefined; next = this.#rows.follow(this.state))
+    for (let next = this.#rows.sync(this.state); next !== undefined; next = this.#rows.sync(this.state))
       this.#reduce(next);
     while (this.#isFiltering()) await this.#news();
-    this.#content = await readScreen(this.state, this.#rows.rows);
+    this.#content = await readScreenContent(this.state, this.#rows.rows);
     while (this.#isReading()) await this.#news();
-    const place = placeOfChange(this.state, this.#shown().story);
+    const place = findChangeJumpTarget(this.state, this.#shown().story);
     if (place !== undefined) return await this.tell({ type: 'change-known', place });
-    this.#reduce({ type: 'drawn', drawn: drawnOn(this.state, this.#shown()) });
+    this.#reduce({ type: 'drawn', drawn: measureFrame(this.state, this.#shown()) });
   }
 
   #reduce(event: InspectorEvent): void {
-    this.state = reduce(this.state, event, this.#rows.rows);
+    this.state = reduceInspector(this.state, event, this.#rows.rows);
   }
 
   #news(): Promise<void> {
@@ -154,7 +159,7 @@ export class Inspected {
   }
 
   get lines(): readonly Line[] {
-    return frameOf(this.state, this.#shown());
+    return renderInspectorFrame(this.state, this.#shown());
   }
 
   #shown(): InspectorData {
@@ -165,8 +170,8 @@ export class Inspected {
       name: this.#name,
       filter: this.#filter,
       ...this.#content,
-      state: this.#states.answer(inWhole),
-      story: this.#stories.answer(inWhole, this.#content.bytes),
+      state: this.#states.getState(inWhole),
+      story: this.#stories.getEffect(inWhole, this.#content.bytes),
     };
   }
 
@@ -178,7 +183,7 @@ export class Inspected {
   }
 
   get frame(): string {
-    return this.lines.map(textOfLine).join('\n');
+    return this.lines.map(toPlainText).join('\n');
   }
 
   /** The index of the entry that one is at, or the kind of damage. */

@@ -1,5 +1,5 @@
 import type { Key } from '../../src/cli/tui/screen/keys.ts';
-import { typedKeys } from '../../src/cli/tui/screen/typed-keys.ts';
+import { parseKeys } from '../../src/cli/tui/screen/typed-keys.ts';
 
 /** Keys that have a name, as a test writes them, and what a terminal sends for them. */
 const NAMES: Readonly<Record<string, string>> = {
@@ -23,5 +23,5 @@ const NAMES: Readonly<Record<string, string>> = {
 
 /** The keys that a test writes one after the other: letters, and names in angle brackets. */
 export function keysFrom(text: string): readonly Key[] {
-  return (text.match(/<[\w-]+>|[\s\S]/gu) ?? []).flatMap((each) => typedKeys(NAMES[each] ?? each));
+  return (text.match(/<[\w-]+>|[\s\S]/gu) ?? []).flatMap((each) => parseKeys(NAMES[each] ?? each));
 }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { LOOKS } from '../../src/cli/tui/screen/looks.ts';
+import { STYLE_CODES } from '../../src/cli/tui/screen/looks.ts';
 
 type Rgb = readonly number[];
 
@@ -12,7 +12,7 @@ const SOLARIZED = { dark: [0x00, 0x2b, 0x36], light: [0xfd, 0xf6, 0xe3] };
 const CUBE_STEPS = [0, 95, 135, 175, 215, 255];
 
 it('has colours that are legible on black and on white, whatever the first 16 colours of the terminal are', () => {
-  for (const [style, codes] of Object.entries(LOOKS)) {
+  for (const [style, codes] of Object.entries(STYLE_CODES)) {
     const ground = colourIn(codes, 48);
     const ink = colourIn(codes, 38);
     if (ink === undefined) continue;

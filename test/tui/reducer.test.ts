@@ -1,8 +1,8 @@
 import { appendFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
-import { layoutOf } from '../../src/cli/tui/inspector/inspector-state.ts';
-import { KEY_HELP } from '../../src/cli/tui/screen/keys.ts';
-import { textOfLine } from '../../src/cli/tui/screen/line.ts';
+import { computeInspectorLayout } from '../../src/cli/tui/inspector/inspector-state.ts';
+import { INSPECTOR_KEY_HELP } from '../../src/cli/tui/screen/keys.ts';
+import { toPlainText } from '../../src/cli/tui/screen/line.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { entriesOf } from '../inspect/entries.ts';
 import { TempDir } from '../inspect/temp-dir.ts';
@@ -67,7 +67,7 @@ describe('the keys of the inspector', () => {
       const screen = await Inspected.open(path, size);
       await screen.press(keys);
       if (later !== undefined) await screen.tell({ type: 'resized', size: later });
-      const { listRows } = layoutOf(screen.state);
+      const { listRows } = computeInspectorLayout(screen.state);
       expect(screen.state.top).toBe(Math.max(0, count - listRows));
       expect(screen.at).toBe(String(count));
       screen.close();
@@ -154,7 +154,7 @@ describe('the keys of the inspector', () => {
     const damagedAt = 2 * (bytes.length / 5) + 30;
     bytes[damagedAt] = (bytes[damagedAt] ?? 0) ^ 1;
     const screen = await Inspected.open(await dir.write('a.log', bytes), SIZE);
-    const bar = () => screen.lines.slice(2, 8).map((line) => textOfLine(line).slice(0, 4));
+    const bar = () => screen.lines.slice(2, 8).map((line) => toPlainText(line).slice(0, 4));
     expect(bar()).toEqual(['█░ >', '│░  ', '│!  ', '│░  ', '│░  ', '']);
     await screen.press('e');
     expect(bar()).toEqual(['│░  ', '│░  ', '█! >', '│░  ', '│░  ', '']);
@@ -282,7 +282,7 @@ describe('the keys of the inspector', () => {
       shown.push(...screen.frame.split('\n').slice(0, -2));
       await screen.press('j');
     }
-    for (const [, what] of KEY_HELP)
+    for (const [, what] of INSPECTOR_KEY_HELP)
       for (const word of what.split(' ')) expect(shown.join('\n')).toContain(word);
     expect(screen.frame).toMatch(/^q +quit$/m);
     await screen.press('g');

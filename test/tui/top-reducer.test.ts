@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { textOfLine } from '../../src/cli/tui/screen/line.ts';
+import { toPlainText } from '../../src/cli/tui/screen/line.ts';
 import { reduceTop } from '../../src/cli/tui/top/top-reducer.ts';
-import { initialTopState, type TopEvent, type TopState } from '../../src/cli/tui/top/top-state.ts';
-import { topFrame } from '../../src/cli/tui/top/top-view.ts';
+import { createTopState, type TopEvent, type TopState } from '../../src/cli/tui/top/top-state.ts';
+import { renderTopFrame } from '../../src/cli/tui/top/top-view.ts';
 import type { ClusterOverview } from '../../src/operate/health/overview.ts';
 import { keysFrom } from './keys-from.ts';
 import { HEALTHY, JOINT, LEADER_DIED, MAJORITY_LOST } from './overviews.ts';
@@ -14,7 +14,7 @@ class Screen {
 
   constructor(overview: ClusterOverview, { mayAct = true, columns = 80, rows = 24 } = {}) {
     this.overview = overview;
-    this.state = initialTopState({ columns, rows }, { mayAct });
+    this.state = createTopState({ columns, rows }, { mayAct });
   }
 
   press(keys: string): void {
@@ -26,7 +26,7 @@ class Screen {
   }
 
   get lines(): readonly string[] {
-    return topFrame(this.state, this.overview).map(textOfLine);
+    return renderTopFrame(this.state, this.overview).map(toPlainText);
   }
 
   get text(): string {

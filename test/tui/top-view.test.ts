@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { textOfLine } from '../../src/cli/tui/screen/line.ts';
-import { textWidth } from '../../src/cli/tui/screen/width.ts';
-import { initialTopState } from '../../src/cli/tui/top/top-state.ts';
-import { topFrame, topText } from '../../src/cli/tui/top/top-view.ts';
+import { toPlainText } from '../../src/cli/tui/screen/line.ts';
+import { measureText } from '../../src/cli/tui/screen/width.ts';
+import { createTopState } from '../../src/cli/tui/top/top-state.ts';
+import { formatTopText, renderTopFrame } from '../../src/cli/tui/top/top-view.ts';
 import type { ClusterOverview } from '../../src/operate/health/overview.ts';
 import { expectFrame } from './expect-frame.ts';
 import { HALF_UPGRADED, HEALTHY, JOINT, LEADER_DIED, MAJORITY_LOST } from './overviews.ts';
@@ -17,7 +17,7 @@ const CLUSTERS = {
 };
 
 function frameOf(overview: ClusterOverview, columns: number, rows: number): readonly string[] {
-  return topFrame(initialTopState({ columns, rows }, { mayAct: true }), overview).map(textOfLine);
+  return renderTopFrame(createTopState({ columns, rows }, { mayAct: true }), overview).map(toPlainText);
 }
 
 describe('the frames of raft top', () => {
@@ -25,7 +25,7 @@ describe('the frames of raft top', () => {
     it.each(Object.entries(CLUSTERS))(`on ${size} show a cluster that is %s`, (name, overview) => {
       const lines = frameOf(overview, columns, rows);
       expect(lines).toHaveLength(rows - 1);
-      for (const line of lines) expect(textWidth(line)).toBeLessThanOrEqual(columns);
+      for (const line of lines) expect(measureText(line)).toBeLessThanOrEqual(columns);
       expectFrame(`top-${size}-${name}`, lines.join('\n'));
     });
   }
@@ -33,11 +33,11 @@ describe('the frames of raft top', () => {
 
 it.each(Object.entries(SIZES))('the pages on %s are as they were', (size, [columns, rows]) => {
   for (const type of ['node', 'problems', 'help'] as const) {
-    const state = { ...initialTopState({ columns, rows }, { mayAct: true }), page: { type, top: 0 } };
-    expectFrame(`top-${size}-${type}`, topFrame(state, MAJORITY_LOST).map(textOfLine).join('\n'));
+    const state = { ...createTopState({ columns, rows }, { mayAct: true }), page: { type, top: 0 } };
+    expectFrame(`top-${size}-${type}`, renderTopFrame(state, MAJORITY_LOST).map(toPlainText).join('\n'));
   }
 });
 
 it('is plain text where nothing can be drawn', () => {
-  expectFrame('top-text', topText(LEADER_DIED, { columns: 80 }));
+  expectFrame('top-text', formatTopText(LEADER_DIED, { columns: 80 }));
 });

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { typedKeys } from '../../src/cli/tui/screen/typed-keys.ts';
+import { parseKeys } from '../../src/cli/tui/screen/typed-keys.ts';
 
 const ESC = '\u001b';
 
 /** The keys in what a terminal sent, each in one word. */
 function keysIn(text: string): readonly string[] {
-  return typedKeys(text).map((key) => (key.type === 'text' ? key.character : key.type));
+  return parseKeys(text).map((key) => (key.type === 'text' ? key.character : key.type));
 }
 
 describe('what a terminal sends', () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { sparkline } from '../../src/cli/tui/top/sparkline.ts';
+import { renderSparkline } from '../../src/cli/tui/top/sparkline.ts';
 import { formatRecentTime } from '../../src/lib/sys/time-text.ts';
 import { formatBytes, formatCount, formatDuration } from '../../src/lib/text/format.ts';
 
@@ -40,7 +40,7 @@ it('gives the date of what was more than a day ago', () => {
 });
 
 it('draws only 0 with the lowest bar, and nothing for an unknown value', () => {
-  expect(sparkline([0, 1, 1_000, null, 500], { columns: 7, rows: 1 })).toEqual(['  ▁▂█ ▅']);
-  expect(sparkline([0, 500, 1_000], { columns: 2, rows: 2 })).toEqual(['▁█', '██']);
-  expect(sparkline([], { columns: 3, rows: 1 })).toEqual(['   ']);
+  expect(renderSparkline([0, 1, 1_000, null, 500], { columns: 7, rows: 1 })).toEqual(['  ▁▂█ ▅']);
+  expect(renderSparkline([0, 500, 1_000], { columns: 2, rows: 2 })).toEqual(['▁█', '██']);
+  expect(renderSparkline([], { columns: 3, rows: 1 })).toEqual(['   ']);
 });

@@ -95,8 +95,8 @@ and works while a node is writing: an unfinished write does not count as damage.
 
   async #onScreen(request: InspectRequest): Promise<void> {
     // Ink takes long to load, and rewrites what it prints into a pipe.
-    const { inspectOnScreen } = await import('../../cli/tui/inspector/inspect-on-screen.ts');
-    if ((await inspectOnScreen(request)) === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
+    const { runInspector } = await import('../../cli/tui/inspector/inspect-on-screen.ts');
+    if ((await runInspector(request)) === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
   }
 
   async #follow(

@@ -9,28 +9,28 @@ import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { pluralizeNoun } from '../../../lib/text/counted.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import type { InspectorState } from './inspector-state.ts';
-import { stepsIn } from './story-loader.ts';
+import { listKeyOperations } from './story-loader.ts';
 
-/** A text for the clipboard. */
-export interface Copied {
+/** Text to copy to the clipboard. `what` names it in the status line, such as "the command". */
+export interface ClipboardText {
   readonly what: string;
   readonly text: string;
 }
 
 /**
- * The value that an entry writes, all of it, or its command; undefined if it has neither. Errors: `not-permitted`,
- * `disk-failed`.
+ * Reads the text to copy for a row: the full value that the entry writes, or else its command or configuration.
+ * Returns undefined if there is nothing to copy. Errors: `not-permitted`, `disk-failed`.
  */
-export async function copiedFrom(
+export async function readClipboardText(
   row: IndexedRow,
   { areSecretsMasked, keyNumber }: Pick<InspectorState, 'areSecretsMasked' | 'keyNumber'>,
-): Promise<Copied | undefined> {
+): Promise<ClipboardText | undefined> {
   if (row.type === 'damage') return undefined;
   const found = decodeRowEntry({ ...(await readRowBytes(row)), row });
   if (found === undefined) return undefined;
   const payload = decodeEntryPayload(new SecretMasker(areSecretsMasked).maskEntry(found, row.segment));
   if (payload.kind === 'foreign') {
-    const steps = stepsIn(payload);
+    const steps = listKeyOperations(payload);
     const key = steps[keyNumber % steps.length]?.key;
     const { value = '', text = value } = payload.changes.find((each) => each.key === key) ?? {};
     return text === '' ? { what: 'the entry', text: payload.words } : { what: `the value of ${key}`, text };
@@ -47,11 +47,11 @@ export async function copiedFrom(
     : { what: 'the command in hexadecimal', text: Buffer.from(payload.command).toString('hex') };
 }
 
-/** Says what was copied, and what the terminal needs for it. */
-export function copiedWords(copied: Copied | undefined): string {
+/** Describes what was copied, and the terminal setting that copying requires. */
+export function describeCopyResult(copied: ClipboardText | undefined): string {
   if (copied === undefined) return 'Nothing to copy here.';
   const length = `${copied.text.length.toLocaleString('en')} ${pluralizeNoun(copied.text.length, 'character')}`;
-  const needs =
+  const requirement =
     process.env.TMUX === undefined ? 'the terminal must allow OSC 52' : 'tmux needs set -g set-clipboard on';
-  return `Copied ${length}: ${escapeControlCharacters(copied.what)} (${needs})`;
+  return `Copied ${length}: ${escapeControlCharacters(copied.what)} (${requirement})`;
 }

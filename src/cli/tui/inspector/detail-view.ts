@@ -1,3 +1,5 @@
+// Renders the inspector's detail pane: the fields of the selected row, and its content as text or as a hex dump.
+
 import type {
   IndexedDamage,
   IndexedEntry,
@@ -15,23 +17,23 @@ import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import { pluralize } from '../../../lib/text/counted.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import { FRAME_FIELDS } from '../../../logfmt/frame.ts';
-import { EMPTY_LINE, type Line, line, type Span, type Style, span, wrapPieces } from '../screen/line.ts';
-import { wrapText, wrapWords } from '../screen/width.ts';
-import { describeEntry, hasJson, textLines } from './describe-entry.ts';
-import { highlighted } from './highlight.ts';
-import type { Form, InspectorState } from './inspector-state.ts';
-import { damageSpan, hex, isSameRow } from './list-view.ts';
+import { EMPTY_LINE, type Line, line, type Span, type Style, span, wrapSpans } from '../screen/line.ts';
+import { wrapParagraph, wrapText } from '../screen/width.ts';
+import { hasJson, renderEntrySummary, renderEntryText } from './describe-entry.ts';
+import { highlightMatches } from './highlight.ts';
+import type { DetailFormat, InspectorState } from './inspector-state.ts';
+import { formatPaddedHex, isSameRow, renderDamage } from './list-view.ts';
 import type { InspectorData } from './screen-content.ts';
-import { storyLines } from './story-view.ts';
+import { renderEntryEffect } from './story-view.ts';
 
-/** The detail of the selected row. */
-export interface Detail {
+/** The rendered detail pane for the selected row. */
+export interface DetailPane {
   readonly title: string;
   /** The visible lines. */
   readonly lines: readonly Line[];
-  /** The number of all lines. */
+  /** The total number of lines, including those that are scrolled out of view. */
   readonly lineCount: number;
-  readonly form: Form;
+  readonly form: DetailFormat;
 }
 
 export interface PaneSize {
@@ -39,54 +41,56 @@ export interface PaneSize {
   readonly columns: number;
 }
 
-/** The detail of the selected row. `bytes` is undefined until the row has been read, and so is `story`. */
-export function detailOf(
+/** Renders the detail pane for the selected row. `bytes` and `story` are undefined until the row has been read. */
+export function renderDetailPane(
   state: InspectorState,
   log: RowLookup,
   { bytes, story }: Pick<InspectorData, 'bytes' | 'story'>,
   { rows, columns }: PaneSize,
-): Detail {
-  if (log.rowCount === 0) return { title: 'nothing here', ...NOTHING, lines: blank(rows) };
+): DetailPane {
+  if (log.rowCount === 0) return { title: 'nothing here', ...EMPTY_DETAIL, lines: createBlankLines(rows) };
   const row = log.getRow(Math.min(state.cursor, log.rowCount - 1));
-  const title = titleOf(row);
-  if (bytes === undefined || !isSameRow(bytes.row, row)) return { title, ...NOTHING, lines: blank(rows) };
+  const title = formatTitle(row);
+  if (bytes === undefined || !isSameRow(bytes.row, row))
+    return { title, ...EMPTY_DETAIL, lines: createBlankLines(rows) };
   const {
     head,
     body,
     form = 'hex',
   } = row.type === 'damage'
-    ? ofDamage(row, bytes, { cursor: state.cursor, log, columns })
-    : ofEntry(row, bytes, { ...state, story, columns });
+    ? buildDamageDetail(row, bytes, { cursor: state.cursor, log, columns })
+    : buildEntryDetail(row, bytes, { ...state, story, columns });
   const lineCount = head.length + body.lineCount;
   const from = Math.min(state.detailTop, Math.max(0, lineCount - rows));
   const shownHead = head.slice(from, from + rows);
   const bodyFrom = Math.max(0, from - head.length);
-  const shownBody = body.lines(bodyFrom, bodyFrom + rows - shownHead.length);
+  const shownBody = body.renderRange(bodyFrom, bodyFrom + rows - shownHead.length);
   const lines = [...shownHead, ...shownBody];
-  return { title, lines: [...lines, ...blank(rows - lines.length)], lineCount, form };
+  return { title, lines: [...lines, ...createBlankLines(rows - lines.length)], lineCount, form };
 }
 
-const NOTHING = { lineCount: 0, form: 'hex' } as const;
+const EMPTY_DETAIL = { lineCount: 0, form: 'hex' } as const;
 
-/** A heading, and the bytes or the text below it. Lines are only made for the visible part. */
-interface Parts {
+/** The content of the pane: header lines, then a hex dump or text. Only the visible lines of the body are rendered. */
+interface DetailContent {
   readonly head: readonly Line[];
-  readonly body: Body;
-  readonly form?: Form;
+  readonly body: LazyLines;
+  readonly form?: DetailFormat;
 }
 
-interface Body {
+interface LazyLines {
   readonly lineCount: number;
-  readonly lines: (from: number, to: number) => readonly Line[];
+  readonly renderRange: (from: number, to: number) => readonly Line[];
 }
 
-const MASKED = 'Secrets are masked, so later bytes have other offsets in the file. --secrets shows them.';
+const SECRETS_MASKED_NOTE =
+  'Secrets are masked, so later bytes have other offsets in the file. --secrets shows them.';
 
-function ofEntry(
+function buildEntryDetail(
   row: IndexedEntry,
   { bytes, earlier = [] }: RowBytes,
   {
-    form: wanted,
+    form: chosenForm,
     areSecretsMasked,
     pattern,
     story,
@@ -94,37 +98,38 @@ function ofEntry(
   }: Pick<InspectorState, 'form' | 'areSecretsMasked' | 'pattern'> &
     Pick<InspectorData, 'story'> &
     Pick<PaneSize, 'columns'>,
-): Parts {
+): DetailContent {
   const found = decodeRowEntry({ row, bytes, earlier });
   if (found === undefined) {
     const head = [line('This entry was replaced: a new leader has overwritten the end of the log.', 'note')];
-    return { head, body: hexBody(bytes, row.offset, columns, 'bytes') };
+    return { head, body: createHexBody(bytes, row.offset, columns, 'bytes') };
   }
   const entry = new SecretMasker(areSecretsMasked).maskEntry(found, row.segment);
   const payload = decodeEntryPayload(entry);
-  const isOwn = entry.foreign === undefined;
-  const fields = isOwn ? fieldLines(row, entry, columns) : foreignLines(row, entry, columns);
-  const masked = entry === found ? [] : wrapWords(MASKED, columns).map((text) => line(text, 'note'));
-  const told = storyLines(story, columns);
-  const described = highlighted(describeEntry(payload, findEntryCaller(entry)), pattern);
-  const effect = highlighted(told.head, pattern);
-  const difference = highlighted(told.difference, pattern);
-  const form = wanted ?? (hasJson(payload) ? 'text' : 'hex');
+  const isNative = entry.foreign === undefined;
+  const fields = isNative ? renderFrameFields(row, entry, columns) : renderForeignFields(row, entry, columns);
+  const masked =
+    entry === found ? [] : wrapParagraph(SECRETS_MASKED_NOTE, columns).map((text) => line(text, 'note'));
+  const history = renderEntryEffect(story, columns);
+  const summary = highlightMatches(renderEntrySummary(payload, findEntryCaller(entry)), pattern);
+  const effect = highlightMatches(history.head, pattern);
+  const difference = highlightMatches(history.difference, pattern);
+  const form = chosenForm ?? (hasJson(payload) ? 'text' : 'hex');
   if (form === 'text') {
-    // People read the text, so the rest comes after it.
-    const text = textLines(payload).flatMap((each) => wrapText(each, columns));
-    const rest = [...masked, ...described, ...fields];
-    return { head: [...effect, ...difference], body: textBody(text, rest, pattern), form };
+    // The text is what the user came to read, so the metadata goes below it.
+    const text = renderEntryText(payload).flatMap((each) => wrapText(each, columns));
+    const footer = [...masked, ...summary, ...fields];
+    return { head: [...effect, ...difference], body: createTextBody(text, footer, pattern), form };
   }
   const shown = replaceCommand(bytes, found, entry);
   return {
-    head: [...effect, ...fields, ...masked, ...described, ...difference],
-    body: hexBody(shown, row.offset, columns, isOwn ? 'frame' : 'bytes'),
+    head: [...effect, ...fields, ...masked, ...summary, ...difference],
+    body: createHexBody(shown, row.offset, columns, isNative ? 'frame' : 'bytes'),
     form,
   };
 }
 
-function ofDamage(
+function buildDamageDetail(
   row: IndexedDamage,
   { bytes }: RowBytes,
   {
@@ -132,19 +137,25 @@ function ofDamage(
     log,
     columns,
   }: Pick<InspectorState, 'cursor'> & Pick<PaneSize, 'columns'> & { readonly log: RowLookup },
-): Parts {
-  const around = [neighbour('before', log, cursor - 1), neighbour('after', log, cursor + 1)];
-  const { text: words, style } = damageSpan(row);
-  const wordLines = wrapWords(words, columns).map((text) => line(text, style));
+): DetailContent {
+  const neighbours = [
+    describeNeighbour('before', log, cursor - 1),
+    describeNeighbour('after', log, cursor + 1),
+  ];
+  const { text: description, style } = renderDamage(row);
+  const descriptionLines = wrapParagraph(description, columns).map((text) => line(text, style));
   const shown = bytes.length < row.length ? `, of which the first ${bytes.length} are shown` : '';
   const range = `bytes ${row.offset}..${row.offset + row.length}${shown}`;
   return {
-    head: [...wordLines, ...wrapPieces([span(range), ...around.map((text) => span(text))], columns)],
-    body: hexBody(bytes, row.offset, columns, 'bytes'),
+    head: [
+      ...descriptionLines,
+      ...wrapSpans([span(range), ...neighbours.map((text) => span(text))], columns),
+    ],
+    body: createHexBody(bytes, row.offset, columns, 'bytes'),
   };
 }
 
-function neighbour(where: 'before' | 'after', log: RowLookup, number: number): string {
+function describeNeighbour(where: 'before' | 'after', log: RowLookup, number: number): string {
   const row = number >= 0 && number < log.rowCount ? log.getRow(number) : undefined;
   if (row === undefined) return `${where} it: nothing`;
   return row.type === 'entry'
@@ -152,66 +163,79 @@ function neighbour(where: 'before' | 'after', log: RowLookup, number: number): s
     : `${where} it: ${row.kind}`;
 }
 
-/** The fields of a frame, with their offsets in the file. */
-function fieldLines(row: IndexedEntry, entry: RowEntry, columns: number): readonly Line[] {
-  const range = (from: number, to: number) => `${row.offset + from}..${row.offset + to}`;
+/** Renders the header fields of a native frame, with their offsets in the file. */
+function renderFrameFields(row: IndexedEntry, entry: RowEntry, columns: number): readonly Line[] {
+  const formatRange = (from: number, to: number) => `${row.offset + from}..${row.offset + to}`;
   const { crc, term, index, size, command } = FRAME_FIELDS;
   const pieces = [
-    span(`CRC ${range(crc, term)} ${hex(entry.crc ?? 0)} ok`, 'crc'),
-    span(`TERM ${range(term, index)} ${row.term}`, 'term'),
-    span(`INDEX ${range(index, size)} ${row.index}`, 'index'),
-    span(`SIZE ${range(size, command)} ${entry.size}`, 'size'),
-    span(`COMMAND ${range(command, command + entry.size)}`),
+    span(`CRC ${formatRange(crc, term)} ${formatPaddedHex(entry.crc ?? 0)} ok`, 'crc'),
+    span(`TERM ${formatRange(term, index)} ${row.term}`, 'term'),
+    span(`INDEX ${formatRange(index, size)} ${row.index}`, 'index'),
+    span(`SIZE ${formatRange(size, command)} ${entry.size}`, 'size'),
+    span(`COMMAND ${formatRange(command, command + entry.size)}`),
   ];
-  return wrapPieces(pieces, columns);
+  return wrapSpans(pieces, columns);
 }
 
-/** An entry of another system. */
-function foreignLines(row: IndexedEntry, { size, crc, foreign }: RowEntry, columns: number): readonly Line[] {
+/** Renders the byte range, checksum and size of a record in a foreign log (etcd, Consul, Nomad, Vault). */
+function renderForeignFields(
+  row: IndexedEntry,
+  { size, crc, foreign }: RowEntry,
+  columns: number,
+): readonly Line[] {
   const end = row.offset + (foreign?.recordBytes ?? 0);
   const pieces = [
     span(`record ${row.offset}..${end}`),
-    ...(crc === undefined ? [] : [span(`checksum ${hex(crc)} ok`, 'crc')]),
+    ...(crc === undefined ? [] : [span(`checksum ${formatPaddedHex(crc)} ok`, 'crc')]),
     span(`data ${pluralize(size, 'byte')}`, 'size'),
   ];
   const overwritten = line('overwritten: a later entry of this log has replaced it', 'note');
-  return [...wrapPieces(pieces, columns), ...(row.isOverwritten === true ? [overwritten] : [])];
+  return [...wrapSpans(pieces, columns), ...(row.isOverwritten === true ? [overwritten] : [])];
 }
 
-function hexBody(bytes: Uint8Array, offset: number, columns: number, what: 'frame' | 'bytes'): Body {
+function createHexBody(
+  bytes: Uint8Array,
+  offset: number,
+  columns: number,
+  what: 'frame' | 'bytes',
+): LazyLines {
   const options = { offset, columns, isFrame: what === 'frame' };
   return {
-    lineCount: hexLineCount(bytes, options),
-    lines: (from, to) => hexLines(bytes, options, { from, to }),
+    lineCount: countHexLines(bytes, options),
+    renderRange: (from, to) => renderHexLines(bytes, options, { from, to }),
   };
 }
 
-/** A text, and lines below it. */
-function textBody(text: readonly string[], rest: readonly Line[], pattern: string | undefined): Body {
-  const lines = (from: number, to: number) => [
-    ...highlighted(
+/** Creates a body that shows `text`, with search matches highlighted, followed by `footer`. */
+function createTextBody(
+  text: readonly string[],
+  footer: readonly Line[],
+  pattern: string | undefined,
+): LazyLines {
+  const renderRange = (from: number, to: number) => [
+    ...highlightMatches(
       text.slice(from, to).map((each) => line(each)),
       pattern,
     ),
-    ...rest.slice(Math.max(0, from - text.length), Math.max(0, to - text.length)),
+    ...footer.slice(Math.max(0, from - text.length), Math.max(0, to - text.length)),
   ];
-  return { lineCount: text.length + rest.length, lines };
+  return { lineCount: text.length + footer.length, renderRange };
 }
 
-function titleOf(row: IndexedRow): string {
+function formatTitle(row: IndexedRow): string {
   const where = `offset ${row.offset} of ${row.segment.name}`;
   if (row.type === 'entry') return `index ${row.index}, term ${row.term}, ${where}`;
   return `${isPreallocated(row) ? 'zeros' : 'damage'} at ${where}`;
 }
 
-function blank(count: number): readonly Line[] {
+function createBlankLines(count: number): readonly Line[] {
   return Array.from({ length: Math.max(0, count) }, () => EMPTY_LINE);
 }
 
-/** The first length that fits is used. */
+/** Possible widths of the hex dump. The first that fits the screen is used. */
 const BYTES_PER_LINE = [32, 16, 8, 4] as const;
 
-/** The styles of the fields of a frame, by offset. */
+/** The style of each frame field with its starting offset, last field first. */
 const FIELD_STYLES: readonly (readonly [from: number, style: Style])[] = [
   [FRAME_FIELDS.command, 'plain'],
   [FRAME_FIELDS.size, 'size'],
@@ -220,62 +244,66 @@ const FIELD_STYLES: readonly (readonly [from: number, style: Style])[] = [
   [FRAME_FIELDS.crc, 'crc'],
 ];
 
-export interface HexOptions {
+export interface HexDumpOptions {
   /** The offset of the first byte in the file. */
   readonly offset: number;
   readonly columns: number;
-  /** Show the fields of the frame in different colours. */
+  /** Whether the bytes are a native frame, whose fields get different colours. */
   readonly isFrame: boolean;
 }
 
-function hexLineCount(bytes: Uint8Array, options: HexOptions): number {
-  return Math.ceil(bytes.length / bytesPerLine(options));
+function countHexLines(bytes: Uint8Array, options: HexDumpOptions): number {
+  return Math.ceil(bytes.length / chooseBytesPerLine(options));
 }
 
-/** A hex dump with offsets and text: the lines from `from` to before `to`. */
-function hexLines(
+/** Renders lines `from` (inclusive) to `to` (exclusive) of a hex dump with offsets and ASCII text. */
+function renderHexLines(
   bytes: Uint8Array,
-  options: HexOptions,
+  options: HexDumpOptions,
   { from, to }: { readonly from: number; readonly to: number },
 ): readonly Line[] {
-  const perLine = bytesPerLine(options);
+  const perLine = chooseBytesPerLine(options);
   const lines: Line[] = [];
   for (let number = from; number < to && number * perLine < bytes.length; number++) {
     const at = number * perLine;
-    lines.push(hexLine(bytes.subarray(at, at + perLine), { at, perLine, options }));
+    lines.push(renderHexLine(bytes.subarray(at, at + perLine), { at, perLine, options }));
   }
   return lines;
 }
 
-function hexLine(
+function renderHexLine(
   bytes: Uint8Array,
-  { at, perLine, options }: { readonly at: number; readonly perLine: number; readonly options: HexOptions },
+  {
+    at,
+    perLine,
+    options,
+  }: { readonly at: number; readonly perLine: number; readonly options: HexDumpOptions },
 ): Line {
   const digits: Span[] = [];
   const texts: Span[] = [];
   bytes.forEach((byte, i) => {
-    const style = options.isFrame ? fieldStyle(at + i) : 'plain';
+    const style = options.isFrame ? getFieldStyle(at + i) : 'plain';
     const gap = i === perLine / 2 - 1 ? '  ' : ' ';
-    append(digits, hex(byte, 2) + gap, style);
-    append(texts, byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : '.', style);
+    appendSpan(digits, formatPaddedHex(byte, 2) + gap, style);
+    appendSpan(texts, byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : '.', style);
   });
   const missing = perLine - bytes.length;
   const filler = ' '.repeat(3 * missing + (bytes.length < perLine / 2 ? 1 : 0));
-  return [span(`${hex(options.offset + at)}  `, 'dim'), ...digits, span(`${filler} `), ...texts];
+  return [span(`${formatPaddedHex(options.offset + at)}  `, 'dim'), ...digits, span(`${filler} `), ...texts];
 }
 
-/** Joins neighbours of the same style, because fewer spans draw faster. */
-function append(spans: Span[], text: string, style: Style): void {
+/** Appends text, merging it into the last span if the style is the same: fewer spans draw faster. */
+function appendSpan(spans: Span[], text: string, style: Style): void {
   const last = spans.at(-1);
   if (last?.style === style) spans[spans.length - 1] = span(last.text + text, style);
   else spans.push(span(text, style));
 }
 
-function fieldStyle(at: number): Style {
+function getFieldStyle(at: number): Style {
   return FIELD_STYLES.find(([from]) => at >= from)?.[1] ?? 'plain';
 }
 
-/** The offset and its gap take 10 columns, each byte 4, and two other gaps 2. */
-function bytesPerLine({ columns }: HexOptions): number {
+/** Chooses the widest dump that fits. The offset and its gap take 10 columns, each byte 4, and the other gaps 2. */
+function chooseBytesPerLine({ columns }: HexDumpOptions): number {
   return BYTES_PER_LINE.find((count) => 10 + 4 * count + 2 <= columns) ?? 4;
 }

@@ -2,45 +2,46 @@ import { type MatchRange, TimeLimitedPattern } from '../../../inspect/browse/pat
 import { RaftError } from '../../../lib/errors.ts';
 import { type Line, type Span, span } from '../screen/line.ts';
 
-/** In a frame, matches are not looked for any longer than this, in milliseconds. The search says what is wrong. */
+/** Time limit for finding the matches in one frame. A slow pattern is reported by the search, not here. */
 const HIGHLIGHT_MS_MAX = 100;
 
-/** The last pattern, because to prepare one takes as long as to draw a frame. */
-let last: { readonly source: string; readonly pattern: TimeLimitedPattern } | undefined;
+/** The most recent pattern, cached because compiling one takes as long as drawing a frame. */
+let cachedPattern: { readonly source: string; readonly pattern: TimeLimitedPattern } | undefined;
 
-/** Lines in which the matches of a search stand out. */
-export function highlighted(lines: readonly Line[], source: string | undefined): readonly Line[] {
+/** Highlights the matches of the regular expression `source`. An invalid or slow pattern highlights nothing. */
+export function highlightMatches(lines: readonly Line[], source: string | undefined): readonly Line[] {
   if (source === undefined || lines.length === 0) return lines;
   const texts = lines.map((spans) => spans.map(({ text }) => text).join(''));
-  const ranges = rangesIn(texts, source);
-  return lines.map((spans, i) => withMatches(spans, ranges[i] ?? []));
+  const ranges = findMatchRanges(texts, source);
+  return lines.map((spans, i) => applyMatchStyle(spans, ranges[i] ?? []));
 }
 
-function rangesIn(texts: readonly string[], source: string): readonly (readonly MatchRange[])[] {
+function findMatchRanges(texts: readonly string[], source: string): readonly (readonly MatchRange[])[] {
   try {
-    if (last?.source !== source) last = { source, pattern: new TimeLimitedPattern(source) };
-    return last.pattern.findRanges(texts, HIGHLIGHT_MS_MAX);
+    if (cachedPattern?.source !== source) cachedPattern = { source, pattern: new TimeLimitedPattern(source) };
+    return cachedPattern.pattern.findRanges(texts, HIGHLIGHT_MS_MAX);
   } catch (error) {
     if (error instanceof RaftError) return [];
     throw error;
   }
 }
 
-function withMatches(spans: Line, ranges: readonly MatchRange[]): Line {
+function applyMatchStyle(spans: Line, ranges: readonly MatchRange[]): Line {
   if (ranges.length === 0) return spans;
   let start = 0;
   return spans.flatMap(({ text, style }) => {
     const pieces: Span[] = [];
-    let done = 0;
-    const inText = (place: number) => Math.min(Math.max(place - start, done), text.length);
+    let consumed = 0;
+    const toSpanOffset = (lineOffset: number) =>
+      Math.min(Math.max(lineOffset - start, consumed), text.length);
     for (const [from, to] of ranges) {
       pieces.push(
-        span(text.slice(done, inText(from)), style),
-        span(text.slice(inText(from), inText(to)), 'match'),
+        span(text.slice(consumed, toSpanOffset(from)), style),
+        span(text.slice(toSpanOffset(from), toSpanOffset(to)), 'match'),
       );
-      done = inText(to);
+      consumed = toSpanOffset(to);
     }
     start += text.length;
-    return [...pieces, span(text.slice(done), style)].filter((piece) => piece.text !== '');
+    return [...pieces, span(text.slice(consumed), style)].filter((piece) => piece.text !== '');
   });
 }

@@ -1,3 +1,6 @@
+// Runs the full-screen log inspector. This file does the I/O (indexing, reading, searching, drawing) and turns the
+// results into events for the pure `reduceInspector`.
+
 import { isDeepStrictEqual } from 'node:util';
 import { type FoundTime, findRowByTime } from '../../../inspect/browse/find-time.ts';
 import type { Indexer, IndexOptions } from '../../../inspect/browse/log-indexer.ts';
@@ -7,215 +10,217 @@ import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { createLogSource } from '../../../inspect/source/source-of.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
-import { copyToClipboard, terminalSize } from '../screen/full-screen.ts';
+import { copyToClipboard, getTerminalSize } from '../screen/full-screen.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
-import { copiedFrom, copiedWords } from './copied.ts';
-import { reduce } from './inspector-reducer.ts';
+import { describeCopyResult, readClipboardText } from './copied.ts';
+import { reduceInspector } from './inspector-reducer.ts';
 import {
-  areRowsKnown,
+  areRowsLoaded,
+  createInspectorState,
   type InspectorEvent,
   type InspectorState,
-  initialState,
   type RunningSearch,
   type TimeSearch,
 } from './inspector-state.ts';
-import { drawnOn, frameOf } from './inspector-view.ts';
+import { measureFrame, renderInspectorFrame } from './inspector-view.ts';
 import { keepIndexed } from './keep-indexed.ts';
 import { RowFilter } from './row-filter.ts';
-import { type InspectorData, readScreen, type ScreenContent } from './screen-content.ts';
+import { type InspectorData, readScreenContent, type ScreenContent } from './screen-content.ts';
 import { StateLoader } from './state-loader.ts';
-import { placeOfChange, StoryLoader } from './story-loader.ts';
+import { EntryEffectLoader, findChangeJumpTarget } from './story-loader.ts';
 
 export interface InspectRequest extends IndexOptions {
   readonly location: LogLocation;
-  /** For the title. */
+  /** The name of the log, shown in the title. */
   readonly name: string;
-  /** Start at the end of the log, and stay there while it grows. */
+  /** Whether to start at the end of the log and stay there as it grows. */
   readonly isFollowing: boolean;
   readonly areSecretsMasked: boolean;
-  /** The time that a text means at an entry of that time, in milliseconds since 1970. Errors: `usage`. */
+  /**
+   * Parses a time that the user typed into milliseconds since 1970. A partial time such as `14:05` is resolved
+   * relative to `nearMs`. Errors: `usage`.
+   */
   readonly timeNear: (text: string, nearMs?: number) => number;
-  /** Describes `selection`. */
+  /** A description of `selection`, shown in the title. */
   readonly filter?: SelectionLabel;
 }
 
 /** How the user left the inspector. */
-export type InspectEnd = NonNullable<InspectorState['end']>;
+export type InspectorExit = NonNullable<InspectorState['end']>;
 
-/** If reading a screen takes longer than this, in milliseconds, its rows are first drawn without their commands. */
+/** If reading the visible rows takes longer than this, they are first drawn without their commands. */
 const DRAW_WITHOUT_CONTENT_MS = 15;
 
-/** Time between two reports of a search, in milliseconds. */
+/** Interval between progress reports of a search. */
 const SEARCH_PROGRESS_MS = 100;
 
 /**
- * Shows a log on the full screen until the user leaves. Standard input and output must be terminals; they are always
+ * Shows a log on the full screen until the user quits. Standard input and output must be terminals; they are always
  * restored.
  */
-export async function inspectOnScreen(request: InspectRequest): Promise<InspectEnd> {
+export async function runInspector(request: InspectRequest): Promise<InspectorExit> {
   return new Inspector(request).run();
 }
 
 class Inspector {
   readonly #request: InspectRequest;
   readonly #indexer: Indexer;
-  readonly #states: StateLoader;
-  readonly #stories: StoryLoader;
+  readonly #stateLoader: StateLoader;
+  readonly #historyLoader: EntryEffectLoader;
   readonly #filter: RowFilter;
-  readonly #ending = new AbortController();
-  readonly #session = new ScreenSession<InspectEnd>();
+  readonly #abortController = new AbortController();
+  readonly #session = new ScreenSession<InspectorExit>();
   #state: InspectorState;
   #content: ScreenContent = { contents: [], bytes: undefined };
   #isReading = false;
-  #searching: { readonly search: RunningSearch; readonly ending: AbortController } | undefined;
+  #activeSearch: { readonly search: RunningSearch; readonly ending: AbortController } | undefined;
 
   constructor(request: InspectRequest) {
     this.#request = request;
     this.#indexer = createLogSource(request.location).createIndexer(request);
-    this.#states = new StateLoader(request.location, this.#indexer.index, {
+    this.#stateLoader = new StateLoader(request.location, this.#indexer.index, {
       name: request.name,
       onUpdate: () => this.#redraw(),
     });
     const { writer, isFollowing, areSecretsMasked } = request;
-    this.#stories = new StoryLoader(request.location, this.#indexer.index, {
+    this.#historyLoader = new EntryEffectLoader(request.location, this.#indexer.index, {
       areSecretsMasked,
       ...(writer === undefined ? {} : { writer }),
       onUpdate: () => this.#redraw(),
     });
     this.#filter = new RowFilter(this.#indexer.index, {
-      tell: (event) => this.#dispatch(event),
-      isHeld: () => this.#searching !== undefined,
+      dispatch: (event) => this.#dispatch(event),
+      isPaused: () => this.#activeSearch !== undefined,
       fail: this.#session.fail,
     });
-    this.#state = { ...initialState(terminalSize()), isFollowing, areSecretsMasked };
+    this.#state = { ...createInspectorState(getTerminalSize()), isFollowing, areSecretsMasked };
   }
 
-  async run(): Promise<InspectEnd> {
+  async run(): Promise<InspectorExit> {
     try {
       return await this.#session.run({
         open: () => this.#open(),
         onKey: (key) => this.#dispatch({ type: 'key', key }),
-        onResize: () => this.#resized(),
+        onResize: () => this.#handleResize(),
       });
     } finally {
-      this.#ending.abort();
-      this.#searching?.ending.abort();
+      this.#abortController.abort();
+      this.#activeSearch?.ending.abort();
       this.#filter.close();
-      this.#states.close();
-      this.#stories.close();
+      this.#stateLoader.close();
+      this.#historyLoader.close();
     }
   }
 
   async #open(): Promise<void> {
     let ink: Promise<void> | undefined;
     const onEvent = async (event: InspectorEvent) => {
-      await this.#take(event);
-      // Ink takes long to load: the first rows are drawn without it.
+      await this.#handleEvent(event);
+      // Ink is slow to load, so the first rows are drawn without it.
       ink ??= this.#session.canvas.loadInk();
       await ink;
     };
-    await keepIndexed(this.#indexer, onEvent, { signal: this.#ending.signal });
+    await keepIndexed(this.#indexer, onEvent, { signal: this.#abortController.signal });
   }
 
-  #resized(): void {
-    this.#dispatch({ type: 'resized', size: terminalSize() });
-    this.#session.canvas.redrawWhole(frameOf(this.#state, this.#shown()));
+  #handleResize(): void {
+    this.#dispatch({ type: 'resized', size: getTerminalSize() });
+    this.#session.canvas.clearAndRedraw(renderInspectorFrame(this.#state, this.#collectData()));
   }
 
-  #shown(): InspectorData {
+  #collectData(): InspectorData {
     const { name, filter } = this.#request;
     const log = this.#filter.rows;
-    // The loaders know the whole log.
-    const inWhole = { ...this.#state, cursor: log.toUnfilteredRow(this.#state.cursor) };
+    // The loaders use row numbers of the unfiltered log.
+    const unfilteredState = { ...this.#state, cursor: log.toUnfilteredRow(this.#state.cursor) };
     return {
       ...this.#content,
       log,
       name,
       filter,
-      state: this.#states.answer(inWhole),
-      story: this.#stories.answer(inWhole, this.#content.bytes),
+      state: this.#stateLoader.getState(unfilteredState),
+      story: this.#historyLoader.getEffect(unfilteredState, this.#content.bytes),
     };
   }
 
   #dispatch(event: InspectorEvent): void {
-    this.#take(event).catch(this.#session.fail);
+    this.#handleEvent(event).catch(this.#session.fail);
   }
 
-  /** Resolves when the result is on the screen. */
-  async #take(event: InspectorEvent): Promise<void> {
+  /** Applies an event and starts the work that the new state calls for. Resolves when the result is on the screen. */
+  async #handleEvent(event: InspectorEvent): Promise<void> {
     const { copyCount } = this.#state;
     this.#reduce(event);
-    if (this.#state.copyCount > copyCount) this.#copy();
-    for (
-      let next = this.#filter.follow(this.#state);
-      next !== undefined;
-      next = this.#filter.follow(this.#state)
-    )
+    if (this.#state.copyCount > copyCount) this.#copySelectedRow();
+    for (let next = this.#filter.sync(this.#state); next !== undefined; next = this.#filter.sync(this.#state))
       this.#reduce(next);
-    if (this.#state.end !== undefined) this.#session.end(this.#state.end);
-    this.#search();
+    if (this.#state.end !== undefined) this.#session.finish(this.#state.end);
+    this.#syncSearch();
     await this.#readAndDraw();
   }
 
   #reduce(event: InspectorEvent): void {
-    this.#state = reduce(this.#state, event, this.#filter.rows);
+    this.#state = reduceInspector(this.#state, event, this.#filter.rows);
   }
 
-  #copy(): void {
+  #copySelectedRow(): void {
     const { rows } = this.#filter;
     if (this.#state.cursor >= rows.rowCount) return;
-    copiedFrom(rows.getRow(this.#state.cursor), this.#state).then(
+    readClipboardText(rows.getRow(this.#state.cursor), this.#state).then(
       (copied) => {
         if (copied !== undefined) copyToClipboard(copied.text);
-        this.#dispatch({ type: 'told', message: copiedWords(copied) });
+        this.#dispatch({ type: 'told', message: describeCopyResult(copied) });
       },
       (error) => this.#dispatch({ type: 'told', message: toRaftError(error).message }),
     );
   }
 
   async #readAndDraw(): Promise<void> {
-    // A read that is under way goes on until it has what the latest state needs.
+    // The read in progress loops until it has caught up with the latest state.
     if (this.#isReading) return this.#redraw();
     this.#isReading = true;
-    const patience = setTimeout(() => this.#redraw(), DRAW_WITHOUT_CONTENT_MS);
+    const drawTimer = setTimeout(() => this.#redraw(), DRAW_WITHOUT_CONTENT_MS);
     try {
-      for (let read: InspectorState | undefined; read !== this.#state && !this.#ending.signal.aborted; ) {
+      for (
+        let read: InspectorState | undefined;
+        read !== this.#state && !this.#abortController.signal.aborted;
+      ) {
         read = this.#state;
-        this.#content = await readScreen(read, this.#filter.rows);
+        this.#content = await readScreenContent(read, this.#filter.rows);
       }
     } catch (error) {
       this.#reduce({ type: 'failed', reason: toRaftError(error).message });
     } finally {
       this.#isReading = false;
-      clearTimeout(patience);
+      clearTimeout(drawTimer);
       this.#redraw();
     }
   }
 
   #redraw(): void {
-    // What the screen asks for would be read although nobody sees it, and the process would go on until then.
-    if (this.#ending.signal.aborted) return;
-    const shown = this.#shown();
-    const place = placeOfChange(this.#state, shown.story);
+    // Drawing after exit would start background reads that nobody sees, and they would keep the process alive.
+    if (this.#abortController.signal.aborted) return;
+    const data = this.#collectData();
+    const place = findChangeJumpTarget(this.#state, data.story);
     if (place !== undefined) return this.#dispatch({ type: 'change-known', place });
-    const drawn = drawnOn(this.#state, shown);
+    const drawn = measureFrame(this.#state, data);
     if (!isDeepStrictEqual(drawn, this.#state.drawn)) this.#reduce({ type: 'drawn', drawn });
-    this.#session.canvas.draw(frameOf(this.#state, shown));
+    this.#session.canvas.draw(renderInspectorFrame(this.#state, data));
   }
 
-  /** Starts the search of the current state, and ends the one before. */
-  #search(): void {
+  /** Starts the search that the state requests, and cancels the previous one. */
+  #syncSearch(): void {
     const { search } = this.#state;
-    if (search?.number === this.#searching?.search.number) return;
-    this.#searching?.ending.abort();
-    this.#searching = undefined;
+    if (search?.number === this.#activeSearch?.search.number) return;
+    this.#activeSearch?.ending.abort();
+    this.#activeSearch = undefined;
     if (search === undefined) return;
     const ending = new AbortController();
-    this.#searching = { search, ending };
-    this.#find(search, ending.signal).catch(this.#session.fail);
+    this.#activeSearch = { search, ending };
+    this.#runSearch(search, ending.signal).catch(this.#session.fail);
   }
 
-  async #find(search: RunningSearch, signal: AbortSignal): Promise<void> {
+  async #runSearch(search: RunningSearch, signal: AbortSignal): Promise<void> {
     const { number } = search;
     let reportedMs = performance.now();
     const onProgress = (row: number) => {
@@ -242,11 +247,16 @@ class Inspector {
 
   async #findTime({ time, fromRow }: TimeSearch, signal: AbortSignal): Promise<FoundTime | undefined> {
     const { location, timeNear } = this.#request;
-    const timeMs = (nearMs: number | undefined) => timeNear(time, nearMs);
+    const resolveTimeMs = (nearMs: number | undefined) => timeNear(time, nearMs);
     for (;;) {
-      const areKnown = areRowsKnown(this.#state);
-      const found = await findRowByTime(location, this.#filter.rows, { timeMs, fromRow }, signal);
-      if (found !== undefined || areKnown || signal.aborted) return found;
+      const wereRowsLoaded = areRowsLoaded(this.#state);
+      const found = await findRowByTime(
+        location,
+        this.#filter.rows,
+        { timeMs: resolveTimeMs, fromRow },
+        signal,
+      );
+      if (found !== undefined || wereRowsLoaded || signal.aborted) return found;
       await sleep(SEARCH_PROGRESS_MS, signal);
     }
   }

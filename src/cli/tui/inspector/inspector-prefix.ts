@@ -1,21 +1,28 @@
 import type { RowLookup } from '../../../inspect/browse/log-index.ts';
 import type { Key } from '../screen/keys.ts';
-import { jumped, jumpedIf, toIndex } from './inspector-moves.ts';
+import { jumpAndMark, jumpIfFound, jumpToIndex } from './inspector-moves.ts';
 import type { InspectorState } from './inspector-state.ts';
 
 const DIGIT = /^\d$/;
 const LETTER = /^\p{L}$/u;
 const INDEX_DIGITS_MAX = 19;
 
-/** Keys of several characters, as in less: `1000G`, `50%`, `ma`, `'a`, `''`. Undefined if this key is no part of one. */
-export function prefixed(state: InspectorState, key: Key, log: RowLookup): InspectorState | undefined {
+/**
+ * Handles multi-key sequences as in `less`: `1000G`, `50%`, `ma`, `'a`, `''`. Returns undefined if the key is not
+ * part of one.
+ */
+export function handleKeySequence(
+  state: InspectorState,
+  key: Key,
+  log: RowLookup,
+): InspectorState | undefined {
   if (key.type !== 'text') return undefined;
   const { character } = key;
-  // Another key than a letter does what it always does.
+  // After `m`, only a letter names a mark. Any other key keeps its usual meaning.
   const prefix = state.prefix === 'm' && !LETTER.test(character) ? '' : state.prefix;
-  const rest = { ...state, prefix: '' };
-  if (prefix === 'm') return marked(rest, character, log);
-  if (prefix === "'") return toMark(rest, character === "'" ? '' : character, log);
+  const withoutPrefix = { ...state, prefix: '' };
+  if (prefix === 'm') return setMark(withoutPrefix, character, log);
+  if (prefix === "'") return jumpToMark(withoutPrefix, character === "'" ? '' : character, log);
   if (DIGIT.test(character)) {
     const digits = `${prefix}${character}`.slice(0, INDEX_DIGITS_MAX);
     return {
@@ -25,18 +32,18 @@ export function prefixed(state: InspectorState, key: Key, log: RowLookup): Inspe
     };
   }
   if (prefix === '') {
-    if (character === 'm') return { ...marked(rest, '', log), prefix: 'm' };
+    if (character === 'm') return { ...setMark(withoutPrefix, '', log), prefix: 'm' };
     return character === "'"
-      ? { ...rest, prefix: "'", message: "Go back to which mark? ' or a letter" }
+      ? { ...withoutPrefix, prefix: "'", message: "Go back to which mark? ' or a letter" }
       : undefined;
   }
-  if (character === 'G' || character === 'g') return toIndex(rest, BigInt(prefix), log);
+  if (character === 'G' || character === 'g') return jumpToIndex(withoutPrefix, BigInt(prefix), log);
   if (character !== '%') return undefined;
-  return jumped(rest, Math.floor((log.rowCount * Math.min(100, Number(prefix))) / 100), log);
+  return jumpAndMark(withoutPrefix, Math.floor((log.rowCount * Math.min(100, Number(prefix))) / 100), log);
 }
 
-/** The mark without a name is where `''` returns to. */
-function marked(state: InspectorState, name: string, log: RowLookup): InspectorState {
+/** Marks the selected row. An empty `name` sets the unnamed mark, to which `''` returns. */
+function setMark(state: InspectorState, name: string, log: RowLookup): InspectorState {
   const marks = new Map(state.marks).set(name, log.toUnfilteredRow(state.cursor));
   if (name === '')
     return { ...state, marks, message: "Row marked. '' returns to it. A letter now names the mark." };
@@ -44,8 +51,8 @@ function marked(state: InspectorState, name: string, log: RowLookup): InspectorS
   return { ...state, marks, message: `Row marked. '${name} returns to it.` };
 }
 
-function toMark(state: InspectorState, name: string, log: RowLookup): InspectorState {
-  const place = state.marks.get(name) ?? (name === '' ? state.before : undefined);
-  const row = place === undefined ? undefined : log.fromUnfilteredRow(place);
-  return jumpedIf(state, row, `No row is marked. Press m${name} to mark one.`, log);
+function jumpToMark(state: InspectorState, name: string, log: RowLookup): InspectorState {
+  const unfilteredRow = state.marks.get(name) ?? (name === '' ? state.before : undefined);
+  const row = unfilteredRow === undefined ? undefined : log.fromUnfilteredRow(unfilteredRow);
+  return jumpIfFound(state, row, `No row is marked. Press m${name} to mark one.`, log);
 }

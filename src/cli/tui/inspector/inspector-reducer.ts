@@ -1,37 +1,54 @@
+// The inspector's pure reducer: computes the next state from a key press or from the result of background work.
+
 import type { RowLookup } from '../../../inspect/browse/log-index.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import type { Key } from '../screen/keys.ts';
-import { pageTopAfter, pageTopMax } from '../screen/page-view.ts';
-import type { Size } from '../screen/size.ts';
-import { detailMoved, jumped, leaped, moved, navigate, scrolled, toEnd, toIndex } from './inspector-moves.ts';
-import { paneAfter, sideways, stateToggled } from './inspector-panes.ts';
-import { prefixed } from './inspector-prefix.ts';
-import { searched, typed } from './inspector-prompt.ts';
+import { getPageTopMax, scrollPage } from '../screen/page-view.ts';
+import type { TerminalSize } from '../screen/size.ts';
 import {
-  areRowsKnown,
-  type Filter,
+  handleNavigationKey,
+  jumpAndMark,
+  jumpTo,
+  jumpToEnd,
+  jumpToIndex,
+  scrollDetail,
+  scrollToCursor,
+  setCursor,
+} from './inspector-moves.ts';
+import { getNextPane, scrollHorizontally, toggleStateView } from './inspector-panes.ts';
+import { handleKeySequence } from './inspector-prefix.ts';
+import { handlePromptKey, searchForPattern } from './inspector-prompt.ts';
+import {
+  areRowsLoaded,
+  computeInspectorLayout,
+  hasPendingChangeJump,
   type InspectorEvent,
   type InspectorState,
-  isAwaitingChange,
-  layoutOf,
+  type ListFilter,
   type RunningSearch,
   type SearchOutcome,
 } from './inspector-state.ts';
-import { inspectorHelp } from './inspector-view.ts';
+import { buildInspectorHelp } from './inspector-view.ts';
 
-/** The state after an event. */
-export function reduce(state: InspectorState, event: InspectorEvent, log: RowLookup): InspectorState {
+/** Returns the inspector's state after an event. */
+export function reduceInspector(
+  state: InspectorState,
+  event: InspectorEvent,
+  log: RowLookup,
+): InspectorState {
   switch (event.type) {
     case 'key':
-      return pressed({ ...state, message: undefined }, event.key, log);
+      return handleKey({ ...state, message: undefined }, event.key, log);
     case 'resized':
-      return resized(state, event.size, log);
+      return handleResize(state, event.size, log);
     case 'indexed':
-      return rowsAdded({ ...state, progress: event.progress, failure: undefined }, log);
+      return handleRowsAdded({ ...state, progress: event.progress, failure: undefined }, log);
     case 'listed':
-      return moved({ ...state, search: undefined, top: 0, cursor: -1 }, event.row, log);
+      return setCursor({ ...state, search: undefined, top: 0, cursor: -1 }, event.row, log);
     case 'filtered':
-      return state.filter?.number === event.number ? filtered(state, state.filter, event, log) : state;
+      return state.filter?.number === event.number
+        ? handleFilterProgress(state, state.filter, event, log)
+        : state;
     case 'filter-refused':
       return state.filter?.number === event.number
         ? { ...state, filter: undefined, message: event.reason }
@@ -41,56 +58,64 @@ export function reduce(state: InspectorState, event: InspectorEvent, log: RowLoo
     case 'failed':
       return { ...state, failure: event.reason };
     case 'drawn':
-      return detailMoved({ ...state, drawn: event.drawn }, 0);
+      return scrollDetail({ ...state, drawn: event.drawn }, 0);
     case 'change-known':
-      return changeKnown(state, event.place, log);
+      return handleChangeFound(state, event.place, log);
     case 'search-at':
       return state.search?.number === event.number
         ? { ...state, search: { ...state.search, atRow: event.row } }
         : state;
     case 'search-ended':
-      return searchEnded(state, event, log);
+      return handleSearchEnded(state, event, log);
     default:
       return assertNever(event, 'event');
   }
 }
 
-function resized(state: InspectorState, size: Size, log: RowLookup): InspectorState {
+function handleResize(state: InspectorState, size: TerminalSize, log: RowLookup): InspectorState {
   const helpTop =
-    state.helpTop === undefined ? undefined : Math.min(state.helpTop, pageTopMax(inspectorHelp(size), size));
-  return scrolled({ ...state, size, helpTop }, log);
+    state.helpTop === undefined
+      ? undefined
+      : Math.min(state.helpTop, getPageTopMax(buildInspectorHelp(size), size));
+  return scrollToCursor({ ...state, size, helpTop }, log);
 }
 
-function filtered(
+function handleFilterProgress(
   state: InspectorState,
-  filter: Filter,
+  filter: ListFilter,
   { above, done }: Pick<Extract<InspectorEvent, { readonly type: 'filtered' }>, 'above' | 'done'>,
   log: RowLookup,
 ): InspectorState {
-  // The selected row stays where it is on the screen.
+  // Rows were inserted above: shift the list so that the selected row stays in place on the screen.
   const [cursor, top] = [state.cursor + above, state.top + above];
-  return rowsAdded({ ...state, cursor, top, filter: { ...filter, done } }, log);
+  return handleRowsAdded({ ...state, cursor, top, filter: { ...filter, done } }, log);
 }
 
-/** Goes where the user waits to go, if the log has that by now. */
-function rowsAdded(state: InspectorState, log: RowLookup): InspectorState {
+/** Completes a deferred jump if its target has been loaded. When following, moves to the last row. */
+function handleRowsAdded(state: InspectorState, log: RowLookup): InspectorState {
   const { awaited } = state;
   const arrived = { ...state, awaited: undefined, message: undefined };
-  if (awaited === 'end' && areRowsKnown(state)) return moved(arrived, log.rowCount - 1, log);
+  if (awaited === 'end' && areRowsLoaded(state)) return setCursor(arrived, log.rowCount - 1, log);
   if (typeof awaited === 'bigint') {
     const found = log.findRowByIndex(awaited);
-    if (found?.isExact === true || areRowsKnown(state)) return toIndex(arrived, awaited, log);
+    if (found?.isExact === true || areRowsLoaded(state)) return jumpToIndex(arrived, awaited, log);
   }
-  return moved(state, state.isFollowing ? log.rowCount - 1 : state.cursor, log);
+  return setCursor(state, state.isFollowing ? log.rowCount - 1 : state.cursor, log);
 }
 
-function changeKnown(state: InspectorState, place: bigint | string, log: RowLookup): InspectorState {
-  if (!isAwaitingChange(state)) return state;
+function handleChangeFound(
+  state: InspectorState,
+  indexOrMessage: bigint | string,
+  log: RowLookup,
+): InspectorState {
+  if (!hasPendingChangeJump(state)) return state;
   const arrived = { ...state, awaited: undefined };
-  return typeof place === 'string' ? { ...arrived, message: place } : toIndex(arrived, place, log);
+  return typeof indexOrMessage === 'string'
+    ? { ...arrived, message: indexOrMessage }
+    : jumpToIndex(arrived, indexOrMessage, log);
 }
 
-function searchEnded(
+function handleSearchEnded(
   state: InspectorState,
   { number, outcome }: { readonly number: number; readonly outcome: SearchOutcome },
   log: RowLookup,
@@ -100,9 +125,9 @@ function searchEnded(
   const ended = { ...state, search: undefined };
   switch (outcome.type) {
     case 'found':
-      return { ...jumped(ended, outcome.row, log), message: outcome.note };
+      return { ...jumpAndMark(ended, outcome.row, log), message: outcome.note };
     case 'nothing':
-      return { ...ended, message: noMatchWords(search) };
+      return { ...ended, message: describeNoMatch(search) };
     case 'refused':
       return 'time' in search
         ? { ...ended, message: outcome.reason }
@@ -112,62 +137,62 @@ function searchEnded(
   }
 }
 
-/** The pattern comes last, because a narrow screen cuts the end. */
-function noMatchWords(search: RunningSearch): string {
+/** Describes a failed search. The pattern comes last, because a narrow screen truncates the end. */
+function describeNoMatch(search: RunningSearch): string {
   if ('time' in search) return `No entry since ${search.time}.`;
   const { pattern, direction } = search;
   const where = direction === 'forward' ? 'below (N searches up)' : 'above (n searches down)';
   return `No match ${where}: /${pattern}/`;
 }
 
-const HALF = 0.5;
+const HALF_PAGE = 0.5;
 
-/** Letters that move by pages, as in less. */
-const PAGES: ReadonlyMap<string, number> = new Map([
+/** How many pages each key scrolls, as in `less`. */
+const PAGES_BY_KEY: ReadonlyMap<string, number> = new Map([
   [' ', 1],
   ['b', -1],
-  ['d', HALF],
-  ['u', -HALF],
+  ['d', HALF_PAGE],
+  ['u', -HALF_PAGE],
 ]);
 
-function pressed(state: InspectorState, key: Key, log: RowLookup): InspectorState {
+function handleKey(state: InspectorState, key: Key, log: RowLookup): InspectorState {
   if (key.type === 'interrupt') return { ...state, end: 'interrupted' };
-  if (state.prompt !== undefined) return typed(state, state.prompt, key, log);
+  if (state.prompt !== undefined) return handlePromptKey(state, state.prompt, key, log);
   if (state.helpTop !== undefined) {
     // A key that does not scroll the help closes it.
     const { size } = state;
-    return { ...state, helpTop: pageTopAfter(inspectorHelp(size), size, state.helpTop, key) };
+    return { ...state, helpTop: scrollPage(buildInspectorHelp(size), size, state.helpTop, key) };
   }
-  const several = prefixed(state, key, log);
-  return several ?? pressedAlone({ ...state, prefix: '' }, key, log);
+  const afterSequence = handleKeySequence(state, key, log);
+  return afterSequence ?? handleSingleKey({ ...state, prefix: '' }, key, log);
 }
 
-function pressedAlone(state: InspectorState, key: Key, log: RowLookup): InspectorState {
-  const { pane, listRows, detailRows } = layoutOf(state);
-  const pageBy = (pages: number) => {
+function handleSingleKey(state: InspectorState, key: Key, log: RowLookup): InspectorState {
+  const { pane, listRows, detailRows } = computeInspectorLayout(state);
+  const scrollPages = (pages: number) => {
     const rows = Math.max(1, Math.floor(((pane === 'detail' ? detailRows : listRows) - 1) * Math.abs(pages)));
     const by = Math.sign(pages) * rows;
-    return pane === 'detail' ? detailMoved(state, by) : leaped(state, state.cursor + by, log);
+    return pane === 'detail' ? scrollDetail(state, by) : jumpTo(state, state.cursor + by, log);
   };
   switch (key.type) {
     case 'text': {
-      const pages = PAGES.get(key.character);
-      return pages === undefined ? command(state, key.character, log) : pageBy(pages);
+      const pages = PAGES_BY_KEY.get(key.character);
+      return pages === undefined ? handleCharacterKey(state, key.character, log) : scrollPages(pages);
     }
     case 'up':
-      return leaped(state, state.cursor - 1, log);
+      return jumpTo(state, state.cursor - 1, log);
     case 'down':
-      return leaped(state, state.cursor + 1, log);
+      return jumpTo(state, state.cursor + 1, log);
     case 'page-up':
-      return pageBy(key.control === 'U' ? -HALF : -1);
+      return scrollPages(key.control === 'U' ? -HALF_PAGE : -1);
     case 'page-down':
-      return pageBy(key.control === 'D' ? HALF : 1);
+      return scrollPages(key.control === 'D' ? HALF_PAGE : 1);
     case 'home':
-      return jumped(state, 0, log);
+      return jumpAndMark(state, 0, log);
     case 'end':
-      return toEnd(state, log);
+      return jumpToEnd(state, log);
     case 'enter':
-      return scrolled({ ...state, pane: paneAfter(state), detailTop: 0 }, log);
+      return scrollToCursor({ ...state, pane: getNextPane(state), detailTop: 0 }, log);
     case 'escape':
       return {
         ...state,
@@ -176,9 +201,9 @@ function pressedAlone(state: InspectorState, key: Key, log: RowLookup): Inspecto
         filter: state.filter && { ...state.filter, isStopped: state.filter.done !== undefined },
       };
     case 'left':
-      return sideways(state, -1);
+      return scrollHorizontally(state, -1);
     case 'right':
-      return sideways(state, 1);
+      return scrollHorizontally(state, 1);
     case 'interrupt':
     case 'backspace':
     case 'delete':
@@ -191,24 +216,24 @@ function pressedAlone(state: InspectorState, key: Key, log: RowLookup): Inspecto
   }
 }
 
-function command(state: InspectorState, character: string, log: RowLookup): InspectorState {
+function handleCharacterKey(state: InspectorState, character: string, log: RowLookup): InspectorState {
   switch (character) {
     case 'q':
       return { ...state, end: 'quit' };
     case 'j':
-      return leaped(state, state.cursor + 1, log);
+      return jumpTo(state, state.cursor + 1, log);
     case 'k':
-      return leaped(state, state.cursor - 1, log);
+      return jumpTo(state, state.cursor - 1, log);
     case '<':
     case 'g':
-      return jumped(state, 0, log);
+      return jumpAndMark(state, 0, log);
     case '>':
     case 'G':
-      return toEnd(state, log);
+      return jumpToEnd(state, log);
     case 'J':
-      return detailMoved(state, 1);
+      return scrollDetail(state, 1);
     case 'K':
-      return detailMoved(state, -1);
+      return scrollDetail(state, -1);
     case ':':
       return { ...state, prompt: { type: 'index', text: '' } };
     case '@':
@@ -218,9 +243,9 @@ function command(state: InspectorState, character: string, log: RowLookup): Insp
     case '&':
       return { ...state, prompt: { type: 'filter', text: '' } };
     case 'n':
-      return searched(state, 'forward');
+      return searchForPattern(state, 'forward');
     case 'N':
-      return searched(state, 'backward');
+      return searchForPattern(state, 'backward');
     case ']':
     case 'c':
       return { ...state, awaited: 'next change' };
@@ -234,11 +259,11 @@ function command(state: InspectorState, character: string, log: RowLookup): Insp
     case 'y':
       return { ...state, copyCount: state.copyCount + 1 };
     case 's':
-      return stateToggled(state, log);
+      return toggleStateView(state, log);
     case 'h':
     case '?':
       return { ...state, helpTop: 0 };
     default:
-      return navigate(state, character, log);
+      return handleNavigationKey(state, character, log);
   }
 }

@@ -1,109 +1,116 @@
+// The state, events and layout of the log inspector. A row is one line of its list: an entry or a damaged region. Row
+// numbers count from 0 and are not log indexes.
+
 import type { IndexProgress } from '../../../inspect/browse/log-indexer.ts';
 import type { SearchRequest } from '../../../inspect/browse/search.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import type { Key } from '../screen/keys.ts';
-import { SIZE_MIN, type Size } from '../screen/size.ts';
+import { TERMINAL_SIZE_MIN, type TerminalSize } from '../screen/size.ts';
 
-/** The visible panes: the list and the detail, or one of them. */
+/** Which panes are visible: both the list and the detail (`split`), or one of them. */
 export type Pane = 'split' | 'detail' | 'list';
 
-/** Text that the user is typing in the last line. */
+/** The input that the user is typing in the status line. */
 export interface Prompt {
   readonly type: 'index' | 'offset' | 'search' | 'filter';
   readonly text: string;
-  /** Where the next character goes; at the end if undefined. */
+  /** The cursor position in `text`; undefined means the end. */
   readonly at?: number | undefined;
-  /** How far the user has gone back in what was typed before, and the text from which that began. */
+  /** Set while browsing the input history: how many steps back, and the text that was typed before browsing. */
   readonly back?: { readonly steps: number; readonly text: string } | undefined;
 }
 
-/** A running search. The number distinguishes its result from that of an earlier search. */
+/** A search in progress. `number` identifies it, so that results of an earlier search are ignored. */
 export type RunningSearch = (SearchRequest | TimeSearch) & {
   readonly number: number;
   /** The row that the search has reached. */
   readonly atRow: number;
 };
 
-/** Looks for the first entry since a time, as the user has typed it. */
+/** A search for the first entry at or after `time`, which is the unparsed text that the user typed. */
 export interface TimeSearch {
   readonly time: string;
   readonly fromRow: number;
 }
 
-/** Only matching rows are listed. */
-export interface Filter {
+/** A filter that restricts the list to matching rows. `number` identifies it, so that stale results are ignored. */
+export interface ListFilter {
   readonly pattern: string;
   readonly number: number;
-  /** The part of the log that was looked at, from 0 to 1; undefined if that is all of it. */
+  /** The fraction of the log scanned so far, from 0 to 1; undefined once the scan is complete. */
   readonly done: number | undefined;
-  /** The user does not want to wait for the rest. */
+  /** Whether the user has cancelled the scan with Esc. */
   readonly isStopped: boolean;
 }
 
-/** What keys need to know of the content of a screen. */
-export interface Drawn {
-  /** The number of lines of the detail, or of the key-value state if it has more. */
+/** Measurements of a rendered frame, which the reducer needs to handle keys. */
+export interface FrameMetrics {
+  /** The total number of lines in the detail pane, or in the key-value state if that is longer. */
   readonly detailLines: number;
-  readonly form: Form;
-  /** The width of the longest command in the list, as far as it was read. */
+  readonly form: DetailFormat;
+  /** The width of the longest command preview in the visible rows. */
   readonly commandColumns: number;
-  /** An entry with a time was listed by now, so there is a column for it. */
+  /** Whether any entry listed so far had a timestamp. If so, the list has a time column. */
   readonly hasTimes: boolean;
 }
 
-export type Form = 'hex' | 'text';
+export type DetailFormat = 'hex' | 'text';
 
-export type AwaitedChange = 'next change' | 'previous change';
+export type PendingChangeJump = 'next change' | 'previous change';
 
 /** Everything that the screen depends on, except the log. */
 export interface InspectorState {
-  readonly size: Size;
-  /** The selected row and the first visible one, counted from 0. */
+  readonly size: TerminalSize;
+  /** The number of the selected row. `top` is the number of the first visible row. */
   readonly cursor: number;
   readonly top: number;
   readonly pane: Pane;
-  /** How the detail shows the command. Undefined until the user decides: then JSON is text. */
-  readonly form: Form | undefined;
-  /** The first visible line of the detail. */
+  /**
+   * The format that the user chose for the detail pane. If undefined, JSON is shown as text and anything else as hex.
+   */
+  readonly form: DetailFormat | undefined;
+  /** The first visible line of the detail pane. */
   readonly detailTop: number;
-  /** What the last frame had. */
-  readonly drawn: Drawn;
-  /** The first visible column of the commands in the list. */
+  /** Measurements of the last frame. */
+  readonly drawn: FrameMetrics;
+  /** The horizontal scroll offset of the command column. */
   readonly listLeft: number;
-  /** Set if the key-value state is shown. `paneBefore` is the pane to return to, if the state needed another one. */
+  /**
+   * Set while the key-value state is shown. `paneBefore` is the pane to restore, if showing the state switched panes.
+   */
   readonly stateView: { readonly paneBefore: Pane | undefined } | undefined;
   readonly isFollowing: boolean;
   readonly areSecretsMasked: boolean;
   /** The first visible line of the help; undefined if the help is closed. */
   readonly helpTop: number | undefined;
   readonly prompt: Prompt | undefined;
-  /** What was typed before, the last one first. */
+  /** The input history of the prompt, newest first. */
   readonly typed: readonly Pick<Prompt, 'type' | 'text'>[];
   /** The last search pattern. */
   readonly pattern: string | undefined;
   readonly search: RunningSearch | undefined;
-  readonly filter: Filter | undefined;
-  /** Of searches and filters. */
+  readonly filter: ListFilter | undefined;
+  /** The number of searches and filters started so far. Each takes the next value as its `number`. */
   readonly searchCount: number;
-  /** Places in the whole log, whatever rows are listed, by the letters of their marks. */
+  /** The marked rows by mark name, as row numbers of the unfiltered log. */
   readonly marks: ReadonlyMap<string, number>;
-  /** What was typed of a key of several characters, such as `10` of `10G`. */
+  /** The pending part of a multi-key sequence, such as `10` of `10G`. */
   readonly prefix: string;
-  /** The place before the last jump. */
+  /** The row that was selected before the last jump, as a row number of the unfiltered log. */
   readonly before: number | undefined;
-  /** Which key of the selected entry is explained, from 0 on. It can be higher than their number. */
+  /** Which key of the selected entry the detail pane explains, counted from 0, modulo the number of its keys. */
   readonly keyNumber: number;
   /**
-   * Go to this index, or to the end, as soon as it is indexed; or to another change of the key, as soon as the log has been
-   * read for it.
+   * A deferred jump: to a log index or the end, once that is indexed; or to the key's next or previous change, once
+   * its history is loaded.
    */
-  readonly awaited: bigint | 'end' | AwaitedChange | undefined;
-  /** How often the user has asked for a copy. */
+  readonly awaited: bigint | 'end' | PendingChangeJump | undefined;
+  /** How many times the user has pressed `y`. An increase triggers a copy to the clipboard. */
   readonly copyCount: number;
-  /** Shown in the last line until the next key. */
+  /** A message that the status line shows until the next key press. */
   readonly message: string | undefined;
   readonly failure: string | undefined;
-  /** Undefined when the whole log is indexed. */
+  /** The progress of indexing; undefined once the whole log is indexed. */
   readonly progress: IndexProgress | undefined;
   /** Set when the user quits, with q or Ctrl-C. */
   readonly end: 'quit' | 'interrupted' | undefined;
@@ -111,16 +118,19 @@ export interface InspectorState {
 
 export type InspectorEvent =
   | { readonly type: 'key'; readonly key: Key }
-  | { readonly type: 'resized'; readonly size: Size }
+  | { readonly type: 'resized'; readonly size: TerminalSize }
   | { readonly type: 'indexed'; readonly progress: IndexProgress | undefined }
   | { readonly type: 'told'; readonly message: string }
   | { readonly type: 'failed'; readonly reason: string }
-  | { readonly type: 'drawn'; readonly drawn: Drawn }
-  /** The change that the user waits for is at an index, or there is none for a reason. */
+  | { readonly type: 'drawn'; readonly drawn: FrameMetrics }
+  /**
+   * The target of a deferred jump to a key's change is known: `place` is its log index, or a message if there is
+   * none.
+   */
   | { readonly type: 'change-known'; readonly place: bigint | string }
-  /** Other rows are listed: all, or those of a filter. `row` is to be selected. */
+  /** A filter was set or removed, so the list has different rows. `row` is the one to select. */
   | { readonly type: 'listed'; readonly row: number }
-  /** The filter has found rows, some of them above the others. */
+  /** The filter has made progress. `above` is the number of new matches inserted before the rows already listed. */
   | {
       readonly type: 'filtered';
       readonly number: number;
@@ -136,7 +146,7 @@ export type SearchOutcome =
   | { readonly type: 'nothing' }
   | { readonly type: 'refused'; readonly reason: string };
 
-export function initialState(size: Size): InspectorState {
+export function createInspectorState(size: TerminalSize): InspectorState {
   return {
     size,
     cursor: 0,
@@ -169,66 +179,72 @@ export function initialState(size: Size): InspectorState {
   };
 }
 
-export function isAwaitingChange({ awaited }: Pick<InspectorState, 'awaited'>): boolean {
+export function hasPendingChangeJump({ awaited }: Pick<InspectorState, 'awaited'>): boolean {
   return awaited === 'next change' || awaited === 'previous change';
 }
 
-/** Whether all rows are known that are to be listed. */
-export function areRowsKnown({ progress, filter }: Pick<InspectorState, 'progress' | 'filter'>): boolean {
+/** Whether the list is complete: indexing has finished, and any filter has finished or was cancelled. */
+export function areRowsLoaded({ progress, filter }: Pick<InspectorState, 'progress' | 'filter'>): boolean {
   return progress === undefined && (filter?.done === undefined || filter.isStopped);
 }
 
 type LayoutState = Pick<InspectorState, 'size' | 'pane' | 'stateView'>;
 
 /** The sizes of the parts of the screen. */
-export interface Layout {
-  /** The screen is too small. */
+export interface InspectorLayout {
+  /** Whether the terminal is smaller than `TERMINAL_SIZE_MIN`. */
   readonly isTiny: boolean;
   readonly listRows: number;
   readonly detailRows: number;
   readonly detailColumns: number;
-  /** The width of the key-value state. It is beside the detail, or replaces it if there is no room for both. */
+  /** The width of the key-value state. It is beside the detail pane, or replaces it if both do not fit. */
   readonly stateColumns: number;
-  /** If there is no room for `split`, this is `list`. */
+  /** The effective pane: `list` if `split` was chosen but does not fit. */
   readonly pane: Pane;
 }
 
-/** Title, heading, status, and an empty last line: a full screen flickers. */
+/** Rows for the title, the heading, the status line and an empty last line, without which the screen flickers. */
 const FIXED_ROWS = 4;
 
-/** The minimum height for list and detail together. */
+/** The minimum height for showing both the list and the detail pane. */
 const SPLIT_ROWS_MIN = 12;
 
-/** The minimum width for detail and state side by side. */
-const BESIDE_COLUMNS_MIN = 80;
+/** The minimum width for showing the detail pane and the key-value state side by side. */
+const SIDE_BY_SIDE_COLUMNS_MIN = 80;
 
-/** The width of the state beside the detail. At the minimum, the detail still has room for eight bytes per line. */
-const STATE_SHARE = 0.42;
+/**
+ * The fraction of the width for the key-value state. At the minimum width, the hex dump still fits eight bytes per
+ * line.
+ */
+const STATE_WIDTH_FRACTION = 0.42;
 
-export function layoutOf({ size, pane, stateView }: LayoutState): Layout {
-  const isTiny = size.columns < SIZE_MIN.columns || size.rows < SIZE_MIN.rows;
-  const body = Math.max(1, size.rows - FIXED_ROWS);
-  const shown = pane === 'split' && body < SPLIT_ROWS_MIN ? 'list' : pane;
-  const columns = columnsOf(size.columns, stateView !== undefined);
-  switch (shown) {
+export function computeInspectorLayout({ size, pane, stateView }: LayoutState): InspectorLayout {
+  const isTiny = size.columns < TERMINAL_SIZE_MIN.columns || size.rows < TERMINAL_SIZE_MIN.rows;
+  const bodyRows = Math.max(1, size.rows - FIXED_ROWS);
+  const visiblePane = pane === 'split' && bodyRows < SPLIT_ROWS_MIN ? 'list' : pane;
+  const columns = splitColumns(size.columns, stateView !== undefined);
+  switch (visiblePane) {
     case 'list':
-      return { isTiny, pane: shown, listRows: body, detailRows: 0, ...columns };
+      return { isTiny, pane: visiblePane, listRows: bodyRows, detailRows: 0, ...columns };
     case 'detail':
-      return { isTiny, pane: shown, listRows: 0, detailRows: body - 1, ...columns };
+      return { isTiny, pane: visiblePane, listRows: 0, detailRows: bodyRows - 1, ...columns };
     case 'split': {
-      // One line between them is the heading of the detail.
-      const detailRows = Math.floor((body - 1) / 2);
-      return { isTiny, pane: shown, listRows: body - 1 - detailRows, detailRows, ...columns };
+      // One row between the panes holds the heading of the detail pane.
+      const detailRows = Math.floor((bodyRows - 1) / 2);
+      return { isTiny, pane: visiblePane, listRows: bodyRows - 1 - detailRows, detailRows, ...columns };
     }
     default:
-      return assertNever(shown, 'pane');
+      return assertNever(visiblePane, 'pane');
   }
 }
 
-function columnsOf(columns: number, hasState: boolean): Pick<Layout, 'detailColumns' | 'stateColumns'> {
+function splitColumns(
+  columns: number,
+  hasState: boolean,
+): Pick<InspectorLayout, 'detailColumns' | 'stateColumns'> {
   if (!hasState) return { detailColumns: columns, stateColumns: 0 };
-  if (columns < BESIDE_COLUMNS_MIN) return { detailColumns: 0, stateColumns: columns };
-  const stateColumns = Math.floor(columns * STATE_SHARE);
-  // One column is a line between them.
+  if (columns < SIDE_BY_SIDE_COLUMNS_MIN) return { detailColumns: 0, stateColumns: columns };
+  const stateColumns = Math.floor(columns * STATE_WIDTH_FRACTION);
+  // One column holds the divider.
   return { detailColumns: columns - stateColumns - 1, stateColumns };
 }

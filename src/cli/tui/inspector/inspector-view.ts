@@ -1,192 +1,212 @@
+// Renders a complete inspector screen from its state: title, list with minimap, lower pane and status line.
+
 import type { RowLookup } from '../../../inspect/browse/log-index.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import { pluralizeNoun } from '../../../lib/text/counted.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
-import { helpPage } from '../screen/help-view.ts';
-import { KEY_HELP } from '../screen/keys.ts';
-import { EMPTY_LINE, filled, justified, type Line, line, span } from '../screen/line.ts';
-import { type Page, pageFrame } from '../screen/page-view.ts';
-import { SIZE_MIN, type Size } from '../screen/size.ts';
-import { textWidth, wrapWords } from '../screen/width.ts';
+import { buildHelpPage } from '../screen/help-view.ts';
+import { INSPECTOR_KEY_HELP } from '../screen/keys.ts';
+import { EMPTY_LINE, fitLines, justifyLine, type Line, line, span } from '../screen/line.ts';
+import { type Page, renderPage } from '../screen/page-view.ts';
+import { TERMINAL_SIZE_MIN, type TerminalSize } from '../screen/size.ts';
+import { measureText, wrapParagraph } from '../screen/width.ts';
 import {
-  areRowsKnown,
-  type Drawn,
+  areRowsLoaded,
+  computeInspectorLayout,
+  type FrameMetrics,
   type InspectorState,
-  layoutOf,
   type RunningSearch,
 } from './inspector-state.ts';
-import { listLines } from './list-view.ts';
-import { lowerPart } from './lower-view.ts';
-import { promptLine } from './prompt-line.ts';
+import { renderEntryList } from './list-view.ts';
+import { renderLowerPane } from './lower-view.ts';
+import { renderPrompt } from './prompt-line.ts';
 import type { InspectorData } from './screen-content.ts';
 
-/** The width of the bar beside the list, with a gap: it is a map of the whole log, and not about the rows beside it. */
-const BAR_COLUMNS = 3;
-const NO_BAR = span(' '.repeat(BAR_COLUMNS));
+/** The width of the minimap. It includes a gap, because the minimap shows the whole log and not the rows beside it. */
+const MINIMAP_COLUMNS = 3;
+const BLANK_MINIMAP = span(' '.repeat(MINIMAP_COLUMNS));
 const NOTE_INDENT = '  ';
 
-/** The lines of the screen. The last one stays empty, because a full screen flickers. */
-export function frameOf(state: InspectorState, shown: InspectorData): readonly Line[] {
+/** Renders all lines of the screen. The last row stays empty, because a completely filled screen flickers. */
+export function renderInspectorFrame(state: InspectorState, data: InspectorData): readonly Line[] {
   const { size } = state;
   const lineCount = Math.max(1, size.rows - 1);
-  const layout = layoutOf(state);
+  const layout = computeInspectorLayout(state);
   if (layout.isTiny)
-    return filled([line(`${SIZE_MIN.columns}x${SIZE_MIN.rows} at least; q quits`)], lineCount, size.columns);
+    return fitLines(
+      [line(`${TERMINAL_SIZE_MIN.columns}x${TERMINAL_SIZE_MIN.rows} at least; q quits`)],
+      lineCount,
+      size.columns,
+    );
   if (state.helpTop !== undefined)
-    return filled(pageFrame(inspectorHelp(size), size, state.helpTop), lineCount, size.columns);
-  const lines = [titleLine(state, shown)];
-  const { log } = shown;
+    return fitLines(renderPage(buildInspectorHelp(size), size, state.helpTop), lineCount, size.columns);
+  const lines = [renderTitle(state, data)];
+  const { log } = data;
   if (layout.pane !== 'detail') {
-    const bar = sideBar(state, log, layout.listRows);
-    const [heading = EMPTY_LINE, ...listed] = listLines(state, log, shown.contents, layout.listRows);
-    const rows = withNoMatch(listed, state, shown);
-    lines.push([NO_BAR, ...heading], ...rows.map((row, i) => [...(bar[i] ?? [NO_BAR]), ...row]));
+    const minimap = renderMinimap(state, log, layout.listRows);
+    const [heading = EMPTY_LINE, ...listed] = renderEntryList(state, log, data.contents, layout.listRows);
+    const rows = addNoMatchNote(listed, state, data);
+    lines.push(
+      [BLANK_MINIMAP, ...heading],
+      ...rows.map((row, i) => [...(minimap[i] ?? [BLANK_MINIMAP]), ...row]),
+    );
   }
   if (layout.pane !== 'list') {
-    const { heading, lines: lower } = lowerPart(state, shown);
+    const { heading, lines: lower } = renderLowerPane(state, data);
     lines.push(heading, ...lower);
     if (layout.pane === 'detail') lines.push(EMPTY_LINE);
   }
-  lines.push(statusLine(state, shown));
-  return filled(lines, lineCount, size.columns);
+  lines.push(renderStatusLine(state, data));
+  return fitLines(lines, lineCount, size.columns);
 }
 
-/** What the keys need to know of the screen. */
-export function drawnOn(state: InspectorState, shown: InspectorData): Drawn {
-  const { lineCount: detailLines, form } = lowerPart(state, shown);
-  const entries = shown.contents.filter((content) => content.type === 'entry');
+/** Measures the frame, so that the reducer knows the scroll limits and the current detail format. */
+export function measureFrame(state: InspectorState, data: InspectorData): FrameMetrics {
+  const { lineCount: detailLines, form } = renderLowerPane(state, data);
+  const entries = data.contents.filter((content) => content.type === 'entry');
   return {
     detailLines,
     form,
-    commandColumns: Math.max(0, ...entries.map(({ preview }) => textWidth(preview))),
+    commandColumns: Math.max(0, ...entries.map(({ preview }) => measureText(preview))),
     hasTimes: state.drawn.hasTimes || entries.some(({ timeMs }) => timeMs !== undefined),
   };
 }
 
-export function inspectorHelp(size: Size): Page {
-  return helpPage(KEY_HELP, [line('map: █ selected, ! damage, ░▒ terms', 'dim')], size);
+export function buildInspectorHelp(size: TerminalSize): Page {
+  return buildHelpPage(INSPECTOR_KEY_HELP, [line('map: █ selected, ! damage, ░▒ terms', 'dim')], size);
 }
 
-/** Explains an empty list below its last row, if there is room. */
-function withNoMatch(rows: readonly Line[], state: InspectorState, shown: InspectorData): readonly Line[] {
-  const columns = state.size.columns - NOTE_INDENT.length - BAR_COLUMNS;
-  const notes = noMatchLines(state, shown, columns);
-  const first = shown.log.rowCount - state.top;
+/** If no entry matches, explains why below the last row, as far as there is room. */
+function addNoMatchNote(rows: readonly Line[], state: InspectorState, data: InspectorData): readonly Line[] {
+  const columns = state.size.columns - NOTE_INDENT.length - MINIMAP_COLUMNS;
+  const notes = renderNoMatchNote(state, data, columns);
+  const first = data.log.rowCount - state.top;
   return rows.map((row, i) => {
     const note = notes[i - first];
     return note === undefined ? row : [span(NOTE_INDENT), ...note];
   });
 }
 
-function titleLine(state: InspectorState, { log, name, filter }: InspectorData): Line {
-  const damages = log.damageCount === 0 ? 'no damage' : longCount(log.damageCount, 'damage', 'damages');
-  const soFar = areRowsKnown(state) && state.filter?.isStopped !== true ? '' : ' so far';
-  const chosen = chosenWords(state, filter).map((words) => span(`  ${words}`, 'note'));
-  const counts = `${entriesWords(state, log, filter)}, ${damages}${soFar}`;
-  return justified([span(name, 'bold'), ...chosen], counts, state.size.columns);
+function renderTitle(state: InspectorState, { log, name, filter }: InspectorData): Line {
+  const damages =
+    log.damageCount === 0 ? 'no damage' : formatCountWithNoun(log.damageCount, 'damage', 'damages');
+  const soFar = areRowsLoaded(state) && state.filter?.isStopped !== true ? '' : ' so far';
+  const filterLabels = listFilterLabels(state, filter).map((words) => span(`  ${words}`, 'note'));
+  const counts = `${formatEntryCount(state, log, filter)}, ${damages}${soFar}`;
+  return justifyLine([span(name, 'bold'), ...filterLabels], counts, state.size.columns);
 }
 
-/** What leaves out rows: the flags, and the filter that the user has typed. */
-function chosenWords({ filter }: InspectorState, selection: SelectionLabel | undefined): readonly string[] {
+/** Lists the active filters: those from command-line flags, and the one typed after `&`. */
+function listFilterLabels(
+  { filter }: InspectorState,
+  selection: SelectionLabel | undefined,
+): readonly string[] {
   return [selection?.words, filter && `&${escapeControlCharacters(filter.pattern)}`].filter(
     (words) => words !== undefined,
   );
 }
 
-/** A prompt, a message, a failure, or the position; on the right what is going on. */
-function statusLine(state: InspectorState, { log }: InspectorData): Line {
+/** Renders the prompt, a message, a failure or the position, with background activity on the right. */
+function renderStatusLine(state: InspectorState, { log }: InspectorData): Line {
   const { prompt, message, failure, size } = state;
-  const activity = activityOf(state).join(', ');
-  if (prompt !== undefined) return promptLine(prompt, size.columns);
+  const activity = listActivities(state).join(', ');
+  if (prompt !== undefined) return renderPrompt(prompt, size.columns);
   if (message !== undefined) {
-    const hasRoom = textWidth(message) + 1 + activity.length <= size.columns;
-    return justified(line(message, 'note'), hasRoom ? activity : '', size.columns);
+    const hasRoom = measureText(message) + 1 + activity.length <= size.columns;
+    return justifyLine(line(message, 'note'), hasRoom ? activity : '', size.columns);
   }
-  if (failure !== undefined) return justified(line(failure, 'fatal'), activity, size.columns);
+  if (failure !== undefined) return justifyLine(line(failure, 'fatal'), activity, size.columns);
   const row = log.rowCount === 0 ? 0 : state.cursor + 1;
   const where = `row ${row.toLocaleString('en')} of ${log.rowCount.toLocaleString('en')}`;
-  return justified([span(where), span('   ? help   q quit', 'dim')], activity, size.columns);
+  return justifyLine([span(where), span('   ? help   q quit', 'dim')], activity, size.columns);
 }
 
-function activityOf({ progress, search, filter, isFollowing, awaited }: InspectorState): readonly string[] {
+function listActivities({
+  progress,
+  search,
+  filter,
+  isFollowing,
+  awaited,
+}: InspectorState): readonly string[] {
   const target = typeof awaited === 'bigint' ? `index ${awaited}` : `the ${awaited}`;
   return [
-    search === undefined ? '' : searchWords(search),
+    search === undefined ? '' : describeSearch(search),
     awaited === undefined ? '' : `going to ${target} (Esc stops)`,
     filter?.done === undefined
       ? ''
-      : `${filter.isStopped ? 'filter stopped at' : 'filtering'} ${percent(filter.done, 1)}`,
-    progress === undefined ? '' : `indexing ${percent(progress.doneBytes, progress.totalBytes)}`,
+      : `${filter.isStopped ? 'filter stopped at' : 'filtering'} ${formatProgress(filter.done, 1)}`,
+    progress === undefined ? '' : `indexing ${formatProgress(progress.doneBytes, progress.totalBytes)}`,
     isFollowing ? 'following' : '',
   ].filter((text) => text !== '');
 }
 
-function searchWords(search: RunningSearch): string {
+function describeSearch(search: RunningSearch): string {
   if ('time' in search) return `going to ${search.time} (Esc stops)`;
   return `searching /${search.pattern}/ at row ${search.atRow.toLocaleString('en')}`;
 }
 
-function percent(done: number, total: number): string {
+function formatProgress(done: number, total: number): string {
   return `${total === 0 ? 0 : Math.min(100, Math.floor((100 * done) / total))}%`;
 }
 
-/** `12 entries`, or `3 of 12 entries` if some are left out. */
-function entriesWords(
+/** Formats `12 entries`, or `3 of 12 entries` if a filter hides some. */
+function formatEntryCount(
   { filter }: InspectorState,
   { entryCount, readCount }: RowLookup,
   selection: SelectionLabel | undefined,
 ): string {
-  if (filter === undefined && selection === undefined) return longCount(entryCount, 'entry', 'entries');
+  if (filter === undefined && selection === undefined)
+    return formatCountWithNoun(entryCount, 'entry', 'entries');
   const read = filter === undefined && selection?.isRange === true ? ' read' : '';
-  return `${entryCount.toLocaleString('en')} of ${longCount(readCount, 'entry', 'entries')}${read}`;
+  return `${entryCount.toLocaleString('en')} of ${formatCountWithNoun(readCount, 'entry', 'entries')}${read}`;
 }
 
-/** A count with thousands separators, and its noun. */
-function longCount(count: number, one: string, many: string): string {
+/** Formats a count with thousands separators, followed by the singular or plural noun. */
+function formatCountWithNoun(count: number, one: string, many: string): string {
   return `${count.toLocaleString('en')} ${pluralizeNoun(count, one, many)}`;
 }
 
-/** Explains that nothing matches; empty if something does, or if nothing was chosen. */
-function noMatchLines(
+/** Renders a note that no entry matches. Returns no lines if there is a match or no filter. */
+function renderNoMatchNote(
   state: InspectorState,
   { log, filter: selection }: InspectorData,
   columns: number,
 ): readonly Line[] {
-  const words = chosenWords(state, selection);
-  if (words.length === 0 || log.entryCount > 0 || !areRowsKnown(state)) return [];
+  const filterLabels = listFilterLabels(state, selection);
+  if (filterLabels.length === 0 || log.entryCount > 0 || !areRowsLoaded(state)) return [];
   const isTyped = state.filter !== undefined;
   const read = !isTyped && selection?.isRange === true ? ' that were read' : '';
-  const what = `0 of ${longCount(log.readCount, 'entry', 'entries')}${read} match: ${words.join(' ')}`;
-  const way = isTyped ? 'press & and Enter.' : 'quit (q) and start again without these flags.';
-  return [what, `To see all entries, ${way}`].flatMap((text) =>
-    wrapWords(text, columns).map((piece) => line(piece, 'note')),
+  const summary = `0 of ${formatCountWithNoun(log.readCount, 'entry', 'entries')}${read} match: ${filterLabels.join(' ')}`;
+  const advice = isTyped ? 'press & and Enter.' : 'quit (q) and start again without these flags.';
+  return [summary, `To see all entries, ${advice}`].flatMap((text) =>
+    wrapParagraph(text, columns).map((piece) => line(piece, 'note')),
   );
 }
 
-/** The shade changes with the term. */
+/** The minimap alternates between these shades at each new term. */
 const SHADES = ['░', '▒'] as const;
 
 /**
- * A bar for the whole log. It shows the selected row, the visible part, damage and changes of the term. If the whole
- * log is visible, each line stands for the row beside it.
+ * Renders the minimap: a vertical bar for the whole log that marks the selected row, the visible range, damage and
+ * term changes. If the whole log is visible, each line stands for the row beside it.
  */
-function sideBar(state: InspectorState, log: RowLookup, lines: number): readonly Line[] {
+function renderMinimap(state: InspectorState, log: RowLookup, lines: number): readonly Line[] {
   const { rowCount } = log;
   const isBesideRows = state.top === 0 && rowCount <= lines;
   const scale = isBesideRows ? lines : rowCount;
-  const shown = { from: state.top, to: Math.min(rowCount, state.top + lines) };
+  const visible = { from: state.top, to: Math.min(rowCount, state.top + lines) };
   let shade = 0;
   let previousTerm: bigint | undefined;
   return Array.from({ length: lines }, (_, i) => {
     const from = Math.floor((i * scale) / lines);
     const to = Math.max(from + 1, Math.floor(((i + 1) * scale) / lines));
-    if (from >= rowCount) return [NO_BAR];
+    if (from >= rowCount) return [BLANK_MINIMAP];
     const term = log.getTerm(to - 1);
     if (term !== previousTerm && previousTerm !== undefined) shade = 1 - shade;
     previousTerm = term;
-    const isHere = from < shown.to && to > shown.from;
+    const isVisible = from < visible.to && to > visible.from;
     const thumb =
-      state.cursor >= from && state.cursor < to ? span('█', 'bold') : span(isHere ? '│' : ' ', 'dim');
+      state.cursor >= from && state.cursor < to ? span('█', 'bold') : span(isVisible ? '│' : ' ', 'dim');
     const mark = log.hasDamage(from, to) ? span('!', 'fatal') : span(SHADES[shade] ?? ' ', 'term');
     return [thumb, mark, span(' ')];
   });

@@ -4,10 +4,10 @@ import { RaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import type { InspectorEvent } from './inspector-state.ts';
 
-/** The first rows are shown after this time, in milliseconds, even if the log is long. */
+/** Delay until the first progress event, so that the first rows of a long log appear quickly. */
 const FIRST_PROGRESS_MS = 10;
 
-/** Keeps an index up to date until the signal. Indexing waits while `onEvent` runs. */
+/** Keeps the row index up to date until `signal` aborts. Indexing pauses while `onEvent` runs. */
 export async function keepIndexed(
   indexer: Indexer,
   onEvent: (event: InspectorEvent) => Promise<void>,
@@ -27,7 +27,7 @@ export async function keepIndexed(
         await onEvent({ type: 'indexed', progress: undefined });
       hasFailed = false;
     } catch (error) {
-      // For example a file that was renamed: the next look may find it again.
+      // The error may be transient, such as a renamed file, so report it and keep polling.
       if (!(error instanceof RaftError)) throw error;
       hasFailed = true;
       await onEvent({ type: 'failed', reason: error.message });

@@ -1,3 +1,5 @@
+// Renders the inspector's list: one row for each log entry or damaged region.
+
 import type {
   IndexedDamage,
   IndexedEntry,
@@ -11,15 +13,15 @@ import { formatLocalClock } from '../../../lib/sys/time-text.ts';
 import { pluralize } from '../../../lib/text/counted.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import {
+  dropLeadingColumns,
   EMPTY_LINE,
+  highlightSelected,
   type Line,
   type Span,
   type Style,
-  selected,
   span,
-  withoutStart,
 } from '../screen/line.ts';
-import { highlighted } from './highlight.ts';
+import { highlightMatches } from './highlight.ts';
 import type { InspectorState } from './inspector-state.ts';
 
 interface Column {
@@ -27,9 +29,9 @@ interface Column {
   readonly widthMin: number;
   readonly align: 'left' | 'right';
   readonly style: Style;
-  readonly text: (row: IndexedRow, content: RowContent | undefined) => string;
-  /** The longest text in a log of this extent. With it, the columns do not move when the list scrolls. */
-  readonly longest?: (extent: RowExtent) => string;
+  readonly format: (row: IndexedRow, content: RowContent | undefined) => string;
+  /** Returns the widest text that the column can have in this log, so that the columns do not shift while scrolling. */
+  readonly formatWidest?: (extent: RowExtent) => string;
 }
 
 const OFFSET: Column = {
@@ -37,38 +39,38 @@ const OFFSET: Column = {
   widthMin: 8,
   align: 'right',
   style: 'dim',
-  text: (row) => String(row.offset),
-  longest: ({ offset }) => String(offset),
+  format: (row) => String(row.offset),
+  formatWidest: ({ offset }) => String(offset),
 };
 const INDEX: Column = {
   title: 'index',
   widthMin: 6,
   align: 'right',
   style: 'index',
-  text: (row) => (row.type === 'entry' ? String(row.index) : ''),
-  longest: ({ index }) => String(index),
+  format: (row) => (row.type === 'entry' ? String(row.index) : ''),
+  formatWidest: ({ index }) => String(index),
 };
 const TERM: Column = {
   title: 'term',
   widthMin: 4,
   align: 'right',
   style: 'term',
-  text: (row) => (row.type === 'entry' ? String(row.term) : ''),
-  longest: ({ term }) => String(term),
+  format: (row) => (row.type === 'entry' ? String(row.term) : ''),
+  formatWidest: ({ term }) => String(term),
 };
 const KIND: Column = {
   title: 'kind',
   widthMin: 'session'.length,
   align: 'left',
   style: 'kind',
-  text: (_, content) => (content?.type === 'entry' ? content.kind.replace('configuration', 'config') : ''),
+  format: (_, content) => (content?.type === 'entry' ? content.kind.replace('configuration', 'config') : ''),
 };
 const TIME: Column = {
   title: 'time',
   widthMin: '14:05:00'.length,
   align: 'left',
   style: 'dim',
-  text: (_, content) =>
+  format: (_, content) =>
     content?.type === 'entry' && content.timeMs !== undefined ? formatLocalClock(content.timeMs) : '',
 };
 const SIZE: Column = {
@@ -76,13 +78,13 @@ const SIZE: Column = {
   widthMin: 6,
   align: 'right',
   style: 'plain',
-  text: (_, content) => (content?.type === 'entry' ? String(content.size) : ''),
-  // A command is not longer than its segment or the limit.
-  longest: ({ offset }) => String(Math.min(offset, FRAME_COMMAND_BYTES_MAX)),
+  format: (_, content) => (content?.type === 'entry' ? String(content.size) : ''),
+  // A command cannot be larger than its segment or than the size limit.
+  formatWidest: ({ offset }) => String(Math.min(offset, FRAME_COMMAND_BYTES_MAX)),
 };
-/** The columns that fit. The command takes the remaining width: from 120 columns on, more than half. */
-function columnsFor({ size, drawn }: Pick<InspectorState, 'size' | 'drawn'>): readonly Column[] {
-  // The detail has the offset and the checksum, which is valid for every entry: the others count as damage.
+/** Chooses the columns that fit. The command takes the remaining width, which is more than half from 120 columns on. */
+function chooseColumns({ size, drawn }: Pick<InspectorState, 'size' | 'drawn'>): readonly Column[] {
+  // The detail pane shows the offset and the checksum. A checksum column is pointless: a bad frame is listed as damage.
   const time = drawn.hasTimes ? [TIME] : [];
   if (size.columns >= 120) return [OFFSET, INDEX, TERM, ...time, KIND, SIZE];
   if (size.columns >= 100) return [INDEX, TERM, ...time, KIND, SIZE];
@@ -91,41 +93,43 @@ function columnsFor({ size, drawn }: Pick<InspectorState, 'size' | 'drawn'>): re
 }
 
 const GAP = '  ';
-/** The marker of the selected row, which is visible without colours too. */
+/** The width of the `>` marker, which shows the selected row even without colour. */
 const MARKER_COLUMNS = 1;
 
-/** The heading and the rows, without the side bar. */
-export function listLines(
+/** Renders the heading and the visible rows, without the minimap. */
+export function renderEntryList(
   state: InspectorState,
   log: RowLookup,
   contents: readonly RowContent[],
   rows: number,
 ): readonly Line[] {
   const count = Math.max(0, Math.min(rows, log.rowCount - state.top));
-  const shown = Array.from({ length: count }, (_, i) => {
+  const visibleRows = Array.from({ length: count }, (_, i) => {
     const row = log.getRow(state.top + i);
     return { number: state.top + i, row, content: contents.find((read) => isSameRow(read.row, row)) };
   });
-  const columns = columnsFor(state);
+  const columns = chooseColumns(state);
   const { extent } = log;
   const widths = columns.map((column) => {
-    const texts = shown.map(({ row, content }) => (row.type === 'entry' ? column.text(row, content) : ''));
-    const longest = column.longest?.(extent) ?? '';
+    const texts = visibleRows.map(({ row, content }) =>
+      row.type === 'entry' ? column.format(row, content) : '',
+    );
+    const longest = column.formatWidest?.(extent) ?? '';
     return Math.max(column.widthMin, column.title.length, ...[longest, ...texts].map(({ length }) => length));
   });
   const heading = columns.map((column, i) =>
-    span(padded(column.title, column, widths[i] ?? 0) + GAP, 'heading'),
+    span(padCell(column.title, column, widths[i] ?? 0) + GAP, 'heading'),
   );
-  const previews = highlighted(
-    shown.map(({ number, row, content }) => {
-      const preview = row.type === 'entry' ? previewSpans(row, content) : [];
-      const shifted = withoutStart(preview, state.listLeft);
-      return number === state.cursor ? shifted.map(selected) : shifted;
+  const previews = highlightMatches(
+    visibleRows.map(({ number, row, content }) => {
+      const preview = row.type === 'entry' ? renderPreview(row, content) : [];
+      const shifted = dropLeadingColumns(preview, state.listLeft);
+      return number === state.cursor ? shifted.map(highlightSelected) : shifted;
     }),
     state.pattern,
   );
   const marks = new Set(state.marks.values());
-  const lines = shown.map(({ number, row, content }, at): Line => {
+  const lines = visibleRows.map(({ number, row, content }, at): Line => {
     const isCursor = number === state.cursor;
     const marker = span(
       isCursor ? '>' : marks.has(log.toUnfilteredRow(number)) ? "'" : ' ',
@@ -133,33 +137,35 @@ export function listLines(
     );
     const cells =
       row.type === 'damage'
-        ? damageCells(row, widths, columns)
+        ? renderDamageCells(row, widths, columns)
         : columns.map((column, i) =>
-            span(padded(column.text(row, content), column, widths[i] ?? 0) + GAP, column.style),
+            span(padCell(column.format(row, content), column, widths[i] ?? 0) + GAP, column.style),
           );
-    return [marker, ...(isCursor ? cells.map(selected) : cells), ...(previews[at] ?? [])];
+    return [marker, ...(isCursor ? cells.map(highlightSelected) : cells), ...(previews[at] ?? [])];
   });
   const blank = Array.from({ length: rows - count }, () => EMPTY_LINE);
   return [
-    [span(' '.repeat(MARKER_COLUMNS)), ...heading, span(commandTitle(state), 'heading')],
+    [span(' '.repeat(MARKER_COLUMNS)), ...heading, span(formatCommandTitle(state), 'heading')],
     ...lines,
     ...blank,
   ];
 }
 
-function commandTitle({ listLeft }: InspectorState): string {
+function formatCommandTitle({ listLeft }: InspectorState): string {
   return listLeft === 0 ? 'command' : `command from column ${listLeft + 1} (←)`;
 }
 
-/** Describes damage on one line. Preallocated zeros are not a warning. */
-export function damageSpan(damage: IndexedDamage): Span {
+/** Renders a one-line description of damage. Preallocated zeros are not shown as a warning. */
+export function renderDamage(damage: IndexedDamage): Span {
   const { kind, detail, length, fatal } = damage;
-  const weight = fatal ? 'a node refuses to start with it' : 'a node can start with it';
-  const words = `${kind}: ${detail} (${pluralize(length, 'byte')}; ${weight})`;
-  return isPreallocated(damage) ? span(words, 'dim') : span(`!! ${words}`, fatal ? 'fatal' : 'note');
+  const consequence = fatal ? 'a node refuses to start with it' : 'a node can start with it';
+  const description = `${kind}: ${detail} (${pluralize(length, 'byte')}; ${consequence})`;
+  return isPreallocated(damage)
+    ? span(description, 'dim')
+    : span(`!! ${description}`, fatal ? 'fatal' : 'note');
 }
 
-export function hex(value: number, digits = 8): string {
+export function formatPaddedHex(value: number, digits = 8): string {
   return value.toString(16).padStart(digits, '0');
 }
 
@@ -168,16 +174,16 @@ export function isSameRow(a: IndexedRow, b: IndexedRow): boolean {
   return a.type !== 'entry' || b.type !== 'entry' || (a.index === b.index && a.term === b.term);
 }
 
-function damageCells(
+function renderDamageCells(
   row: IndexedDamage,
   widths: readonly number[],
   columns: readonly Column[],
 ): readonly Span[] {
-  const offset = columns[0] === OFFSET ? padded(String(row.offset), OFFSET, widths[0] ?? 0) : '';
-  return [span(offset + GAP, 'dim'), damageSpan(row)];
+  const offset = columns[0] === OFFSET ? padCell(String(row.offset), OFFSET, widths[0] ?? 0) : '';
+  return [span(offset + GAP, 'dim'), renderDamage(row)];
 }
 
-function previewSpans(row: IndexedEntry, content: RowContent | undefined): readonly Span[] {
+function renderPreview(row: IndexedEntry, content: RowContent | undefined): readonly Span[] {
   if (content === undefined) return [];
   if (content.type === 'changed') return [span('(this entry was replaced)', 'note')];
   return row.isOverwritten === true
@@ -185,6 +191,6 @@ function previewSpans(row: IndexedEntry, content: RowContent | undefined): reado
     : [span(content.preview)];
 }
 
-function padded(text: string, { align }: Column, width: number): string {
+function padCell(text: string, { align }: Column, width: number): string {
   return align === 'right' ? text.padStart(width) : text.padEnd(width);
 }

@@ -4,101 +4,106 @@ import type { StateLookupResult } from '../../../inspect/replay/state-timeline.t
 import { assertNever } from '../../../lib/assert.ts';
 import { pluralizeNoun } from '../../../lib/text/counted.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
-import { cutLine, EMPTY_LINE, fittedLine, type Line, line, span } from '../screen/line.ts';
-import { wrapWords } from '../screen/width.ts';
-import { type Detail, detailOf, type PaneSize } from './detail-view.ts';
-import { type Form, type InspectorState, layoutOf } from './inspector-state.ts';
+import { EMPTY_LINE, fitLine, type Line, line, span, truncateLine } from '../screen/line.ts';
+import { wrapParagraph } from '../screen/width.ts';
+import { type DetailPane, type PaneSize, renderDetailPane } from './detail-view.ts';
+import { computeInspectorLayout, type DetailFormat, type InspectorState } from './inspector-state.ts';
 import type { InspectorData } from './screen-content.ts';
 
-/** The part below the list: the detail of the selected row, the key-value state after it, or both. */
-export interface LowerPart {
+/** The inspector's pane below the list: the detail of the selected row, the key-value state after it, or both. */
+export interface LowerPane {
   readonly heading: Line;
   readonly lines: readonly Line[];
-  /** The number of all lines of the longer part. */
+  /** The total number of lines, including those scrolled out of view. With two parts, that of the longer one. */
   readonly lineCount: number;
-  /** Of the detail. */
-  readonly form: Form;
+  /** The format in which the detail is shown. */
+  readonly form: DetailFormat;
 }
 
-export function lowerPart(
+export function renderLowerPane(
   state: InspectorState,
   { log, bytes, story, state: answer }: InspectorData,
-): LowerPart {
-  const { detailRows: rows, detailColumns, stateColumns } = layoutOf(state);
-  const held =
-    answer === undefined ? undefined : stateOf(answer, { rows, columns: stateColumns, top: state.detailTop });
-  if (held !== undefined && detailColumns === 0) {
+): LowerPane {
+  const { detailRows: rows, detailColumns, stateColumns } = computeInspectorLayout(state);
+  const statePane =
+    answer === undefined
+      ? undefined
+      : renderStatePane(answer, { rows, columns: stateColumns, top: state.detailTop });
+  if (statePane !== undefined && detailColumns === 0) {
     // Fill all rows, so that the status line stays at the bottom.
-    const lines = Array.from({ length: rows }, (_, i) => held.lines[i] ?? EMPTY_LINE);
+    const lines = Array.from({ length: rows }, (_, i) => statePane.lines[i] ?? EMPTY_LINE);
     return {
-      ...held,
+      ...statePane,
       lines,
       form: state.drawn.form,
-      heading: line(heading(held.title, stateColumns), 'dim'),
+      heading: line(formatHeading(statePane.title, stateColumns), 'dim'),
     };
   }
-  const detail = detailOf(state, log, { bytes, story }, { rows, columns: detailColumns });
-  const detailHeading = heading(detail.title, detailColumns);
-  if (held === undefined) return { ...detail, heading: line(detailHeading, 'dim') };
+  const detail = renderDetailPane(state, log, { bytes, story }, { rows, columns: detailColumns });
+  const detailHeading = formatHeading(detail.title, detailColumns);
+  if (statePane === undefined) return { ...detail, heading: line(detailHeading, 'dim') };
   return {
-    heading: line(`${detailHeading}┬${heading(held.title, stateColumns)}`, 'dim'),
+    heading: line(`${detailHeading}┬${formatHeading(statePane.title, stateColumns)}`, 'dim'),
     lines: Array.from({ length: rows }, (_, i) => [
-      ...fittedLine(detail.lines[i] ?? EMPTY_LINE, detailColumns),
+      ...fitLine(detail.lines[i] ?? EMPTY_LINE, detailColumns),
       span('│', 'dim'),
-      ...cutLine(held.lines[i] ?? EMPTY_LINE, stateColumns),
+      ...truncateLine(statePane.lines[i] ?? EMPTY_LINE, stateColumns),
     ]),
-    lineCount: Math.max(detail.lineCount, held.lineCount),
+    lineCount: Math.max(detail.lineCount, statePane.lineCount),
     form: detail.form,
   };
 }
 
-function heading(title: string, columns: number): string {
-  return cutLine([span(`── ${title} `.padEnd(columns, '─'))], columns)
+function formatHeading(title: string, columns: number): string {
+  return truncateLine([span(`── ${title} `.padEnd(columns, '─'))], columns)
     .map(({ text }) => text)
     .join('');
 }
 
-/** The key-value state, as lines. */
-type Held = Omit<Detail, 'form'>;
+/** The rendered key-value state. */
+type StatePane = Omit<DetailPane, 'form'>;
 
-/** If not all keys fit, this many are shown before the changed one. */
-const KEYS_BEFORE = 2;
+/** If not all keys fit, the number of keys shown above the changed one. */
+const KEYS_BEFORE_CHANGE = 2;
 
 /** The maximum number of lines for the description of the change. */
 const CHANGE_LINES_MAX = 3;
 
-/** The key-value state after an entry, from its line `top` on. */
-function stateOf(
+/** Renders the key-value state after an entry, scrolled down by `top` lines. */
+function renderStatePane(
   answer: StateLookupResult,
   { rows, columns, top }: PaneSize & { readonly top: number },
-): Held {
+): StatePane {
   switch (answer.type) {
     case 'state':
-      return known(answer, { rows, columns, top });
+      return renderKeys(answer, { rows, columns, top });
     case 'replaying': {
       const text = `Replaying the log: ${answer.reached} of ${answer.index} entries.`;
-      return inWords('state', text, columns);
+      return renderMessagePane('state', text, columns);
     }
     case 'refused':
-      return inWords('no state', answer.reason, columns);
+      return renderMessagePane('no state', answer.reason, columns);
     default:
       return assertNever(answer, 'answer');
   }
 }
 
-function known(
+function renderKeys(
   { index, keyCount, changes, items, locks }: Extract<StateLookupResult, { readonly type: 'state' }>,
   { rows, columns, top }: PaneSize & { readonly top: number },
-): Held {
+): StatePane {
   const [change] = changes;
-  const effects = [...locks.changes.map(lockWords), ...changes.slice(0, CHANGE_LINES_MAX).map(changeWords)];
+  const effects = [
+    ...locks.changes.map(describeLockChange),
+    ...changes.slice(0, CHANGE_LINES_MAX).map(describeKeyChange),
+  ];
   const count = changes.length > 1 ? `${changes.length} keys: ` : '';
-  const nothing =
+  const noChangeText =
     locks.keyCount === 0 ? 'This entry changes nothing.' : 'This entry changes no key and no holder.';
-  const head = wrapWords(effects.length === 0 ? nothing : `${count}${effects.join('; ')}`, columns)
+  const head = wrapParagraph(effects.length === 0 ? noChangeText : `${count}${effects.join('; ')}`, columns)
     .slice(0, CHANGE_LINES_MAX)
     .map((text) => line(text, effects.length === 0 ? 'dim' : 'note'));
-  const lines = [...itemLines(locks, ': '), ...itemLines({ items, changes }, ' = ')];
+  const lines = [...renderItems(locks, ': '), ...renderItems({ items, changes }, ' = ')];
   const more = keyCount - items.length;
   if (more > 0)
     lines.push(
@@ -107,44 +112,44 @@ function known(
         'dim',
       ),
     );
-  const room = Math.max(1, rows - head.length);
-  const place =
+  const bodyRows = Math.max(1, rows - head.length);
+  const changedLine =
     change === undefined ? -1 : locks.items.length + items.findIndex(({ key }) => key >= change.key);
-  const end = Math.max(0, lines.length - room);
-  const begin = Math.min(Math.max(0, place - KEYS_BEFORE), end);
-  const from = Math.min(begin + top, end);
+  const lastTop = Math.max(0, lines.length - bodyRows);
+  const initialTop = Math.min(Math.max(0, changedLine - KEYS_BEFORE_CHANGE), lastTop);
+  const from = Math.min(initialTop + top, lastTop);
   return {
     title: `after index ${index}: ${keyCount.toLocaleString('en')} ${pluralizeNoun(keyCount, 'key')}`,
-    lines: [...head, ...lines.slice(from, from + room)],
-    lineCount: head.length + lines.length - begin,
+    lines: [...head, ...lines.slice(from, from + bodyRows)],
+    lineCount: head.length + lines.length - initialTop,
   };
 }
 
-function itemLines({ items, changes }: Omit<StateExcerpt, 'keyCount'>, between: string): readonly Line[] {
+function renderItems({ items, changes }: Omit<StateExcerpt, 'keyCount'>, separator: string): readonly Line[] {
   const changed = new Set(changes.map(({ key }) => key));
   return items.map(({ key, value }) =>
     line(
-      escapeControlCharacters(`${changed.has(key) ? '*' : ' '} ${key}${between}${value}`),
+      escapeControlCharacters(`${changed.has(key) ? '*' : ' '} ${key}${separator}${value}`),
       changed.has(key) ? 'note' : 'plain',
     ),
   );
 }
 
-function lockWords({ key, before, after }: ReplayedChange): string {
+function describeLockChange({ key, before, after }: ReplayedChange): string {
   return escapeControlCharacters(
     `${key} ${after === null ? 'is free' : 'has a new holder'}${before === null ? '' : `, was ${before}`}`,
   );
 }
 
-function changeWords({ key, before, after }: ReplayedChange): string {
-  const quoted = (text: string) => JSON.stringify(text);
+function describeKeyChange({ key, before, after }: ReplayedChange): string {
+  const quote = (text: string) => JSON.stringify(text);
   if (after === null)
-    return escapeControlCharacters(`removed ${quoted(key)}, which was ${quoted(before ?? '')}`);
-  if (before === null) return escapeControlCharacters(`new ${quoted(key)} = ${quoted(after)}`);
-  return escapeControlCharacters(`${quoted(key)} was ${quoted(before)}, is ${quoted(after)}`);
+    return escapeControlCharacters(`removed ${quote(key)}, which was ${quote(before ?? '')}`);
+  if (before === null) return escapeControlCharacters(`new ${quote(key)} = ${quote(after)}`);
+  return escapeControlCharacters(`${quote(key)} was ${quote(before)}, is ${quote(after)}`);
 }
 
-function inWords(title: string, text: string, columns: number): Held {
-  const lines = wrapWords(text, columns).map((piece) => line(piece, 'note'));
+function renderMessagePane(title: string, text: string, columns: number): StatePane {
+  const lines = wrapParagraph(text, columns).map((piece) => line(piece, 'note'));
   return { title, lines, lineCount: lines.length };
 }

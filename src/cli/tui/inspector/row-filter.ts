@@ -4,30 +4,30 @@ import { RaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import type { InspectorEvent, InspectorState } from './inspector-state.ts';
 
-/** Time between two reports of what was found, in milliseconds. */
+/** Interval between progress events while the log is scanned for matches. */
 const REPORT_MS = 50;
 
-export interface FilterOptions {
-  readonly tell: (event: InspectorEvent) => void;
-  /** The numbers of the rows must not change while this is true. */
-  readonly isHeld: () => boolean;
+export interface RowFilterOptions {
+  readonly dispatch: (event: InspectorEvent) => void;
+  /** Whether new matches must be held back, because row numbers must not change at the moment. */
+  readonly isPaused: () => boolean;
   readonly fail: (error: unknown) => void;
 }
 
-interface Filtering {
+interface ActiveFilter {
   readonly number: number;
   readonly log: FilteredLog;
   readonly ending: AbortController;
   isFinding: boolean;
 }
 
-/** Provides the rows that the inspector lists: all, or those that match the filter of its state. */
+/** Provides the rows that the inspector lists: all of them, or those that match the active filter. */
 export class RowFilter {
   readonly #log: RowIndex;
-  readonly #options: FilterOptions;
-  #current: Filtering | undefined;
+  readonly #options: RowFilterOptions;
+  #current: ActiveFilter | undefined;
 
-  constructor(log: RowIndex, options: FilterOptions) {
+  constructor(log: RowIndex, options: RowFilterOptions) {
     this.#log = log;
     this.#options = options;
   }
@@ -37,64 +37,70 @@ export class RowFilter {
   }
 
   /**
-   * Takes in the filter of a state, and what was written to the log. Returns what happened to the rows, if anything did; call
-   * it again after that.
+   * Catches up with the filter in the inspector's state and with newly indexed rows. Returns an event if the filter
+   * was set, removed or rejected; the caller must apply it and call this method again.
    */
-  follow({ filter, cursor }: InspectorState): InspectorEvent | undefined {
+  sync({ filter, cursor }: InspectorState): InspectorEvent | undefined {
     if (filter?.number === this.#current?.number) {
       if (filter?.isStopped === true) this.#current?.ending.abort();
-      else if (this.#current?.log.isFullyScanned === false) this.#find(this.#current);
+      else if (this.#current?.log.isFullyScanned === false) this.#startScan(this.#current);
       return undefined;
     }
     const { rows } = this;
-    const place = rows.rowCount === 0 ? (this.#current?.log.start ?? 0) : rows.toUnfilteredRow(cursor);
+    const unfilteredRow =
+      rows.rowCount === 0 ? (this.#current?.log.start ?? 0) : rows.toUnfilteredRow(cursor);
     if (filter === undefined) {
       this.close();
-      return { type: 'listed', row: place };
+      return { type: 'listed', row: unfilteredRow };
     }
     const { pattern, number } = filter;
     try {
-      const log = new FilteredLog(this.#log, pattern, place);
+      const log = new FilteredLog(this.#log, pattern, unfilteredRow);
       this.close();
       this.#current = { number, log, ending: new AbortController(), isFinding: false };
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
       return { type: 'filter-refused', number, reason: error.message };
     }
-    this.#find(this.#current);
+    this.#startScan(this.#current);
     return { type: 'listed', row: 0 };
   }
 
-  /** Shows all rows again. */
+  /** Removes the filter and stops its scan. */
   close(): void {
     this.#current?.ending.abort();
     this.#current?.log.close();
     this.#current = undefined;
   }
 
-  #find(filtering: Filtering): void {
-    if (filtering.isFinding) return;
-    filtering.isFinding = true;
-    this.#findAll(filtering)
+  #startScan(active: ActiveFilter): void {
+    if (active.isFinding) return;
+    active.isFinding = true;
+    this.#scan(active)
       .catch(this.#options.fail)
       .finally(() => {
-        filtering.isFinding = false;
+        active.isFinding = false;
       });
   }
 
-  async #findAll({ number, log, ending: { signal } }: Filtering): Promise<void> {
-    const { tell, isHeld } = this.#options;
+  async #scan({ number, log, ending: { signal } }: ActiveFilter): Promise<void> {
+    const { dispatch, isPaused } = this.#options;
     try {
       do {
         const found = await log.scan(REPORT_MS);
-        while (isHeld() && !signal.aborted) await sleep(REPORT_MS, signal);
+        while (isPaused() && !signal.aborted) await sleep(REPORT_MS, signal);
         if (signal.aborted) return;
         const above = log.add(found);
-        tell({ type: 'filtered', number, above, done: log.isFullyScanned ? undefined : log.scannedFraction });
+        dispatch({
+          type: 'filtered',
+          number,
+          above,
+          done: log.isFullyScanned ? undefined : log.scannedFraction,
+        });
       } while (!log.isFullyScanned);
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
-      tell({ type: 'filter-refused', number, reason: error.message });
+      dispatch({ type: 'filter-refused', number, reason: error.message });
     }
   }
 }

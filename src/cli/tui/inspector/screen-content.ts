@@ -9,24 +9,24 @@ import {
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import type { StateLookupResult } from '../../../inspect/replay/state-timeline.ts';
-import { type InspectorState, isAwaitingChange, layoutOf } from './inspector-state.ts';
-import type { EntryStory } from './story-loader.ts';
+import { computeInspectorLayout, hasPendingChangeJump, type InspectorState } from './inspector-state.ts';
+import type { EntryEffect } from './story-loader.ts';
 
-/** What was read from the log for one screen. */
+/** The data read from the log for one inspector screen. */
 export interface ScreenContent {
-  /** Of the entries in the list. */
+  /** The contents of the visible rows. */
   readonly contents: readonly RowContent[];
-  /** Of the selected row. */
+  /** The raw bytes of the selected row; undefined if they were not read. */
   readonly bytes: RowBytes | undefined;
 }
 
-/** Reads what a screen shows of the log. Errors: `not-permitted`, `disk-failed`. */
-export async function readScreen(state: InspectorState, log: RowLookup): Promise<ScreenContent> {
-  const { listRows, detailRows } = layoutOf(state);
-  const listed = Math.max(0, Math.min(listRows, log.rowCount - state.top));
-  const rows = Array.from({ length: listed }, (_, i) => log.getRow(state.top + i));
-  const isRead = detailRows > 0 || isAwaitingChange(state);
-  const selected = isRead && state.cursor < log.rowCount ? log.getRow(state.cursor) : undefined;
+/** Reads the parts of the log that the screen shows. Errors: `not-permitted`, `disk-failed`. */
+export async function readScreenContent(state: InspectorState, log: RowLookup): Promise<ScreenContent> {
+  const { listRows, detailRows } = computeInspectorLayout(state);
+  const visibleCount = Math.max(0, Math.min(listRows, log.rowCount - state.top));
+  const rows = Array.from({ length: visibleCount }, (_, i) => log.getRow(state.top + i));
+  const needsBytes = detailRows > 0 || hasPendingChangeJump(state);
+  const selected = needsBytes && state.cursor < log.rowCount ? log.getRow(state.cursor) : undefined;
   return {
     contents: await readRowContents(
       rows,
@@ -42,10 +42,10 @@ export interface InspectorData extends ScreenContent {
   readonly log: RowLookup;
   /** The key-value state after the selected row; undefined if it is not shown. */
   readonly state: StateLookupResult | undefined;
-  /** What the selected entry did to its key; undefined if it is not shown or not read yet. */
-  readonly story: EntryStory | undefined;
+  /** The effect of the selected entry on its key; undefined if it is not shown or not loaded yet. */
+  readonly story: EntryEffect | undefined;
   /** The name of the log, for the title. */
   readonly name: string;
-  /** The selection of entries; undefined if all are shown. */
+  /** A description of the command-line flags that select entries; undefined if there are none. */
   readonly filter: SelectionLabel | undefined;
 }

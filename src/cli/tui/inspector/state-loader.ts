@@ -6,9 +6,11 @@ import {
 } from '../../../inspect/replay/state-timeline.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { createLogSource } from '../../../inspect/source/source-of.ts';
-import { type InspectorState, layoutOf } from './inspector-state.ts';
+import { computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 
-/** Provides the key-value state. It replays the log only if the user wants to see the state. */
+/**
+ * Provides the key-value state after the selected entry. The log is replayed only once the user opens the state view.
+ */
 export class StateLoader {
   readonly #location: LogLocation;
   readonly #log: RowLookup;
@@ -21,9 +23,12 @@ export class StateLoader {
     this.#options = options;
   }
 
-  /** The state after the selected row; undefined if it is not shown. */
-  answer(state: InspectorState): StateLookupResult | undefined {
-    const { stateColumns, detailRows } = layoutOf(state);
+  /**
+   * Returns the state after the selected row, the progress of the replay, or the reason why there is no state.
+   * Returns undefined if the state view is hidden.
+   */
+  getState(state: InspectorState): StateLookupResult | undefined {
+    const { stateColumns, detailRows } = computeInspectorLayout(state);
     if (stateColumns === 0 || detailRows === 0) return undefined;
     const row = state.cursor < this.#log.rowCount ? this.#log.getRow(state.cursor) : undefined;
     if (row === undefined) return { type: 'refused', reason: 'There is no entry.' };
@@ -32,17 +37,17 @@ export class StateLoader {
     }
     if (createLogSource(this.#location).system !== 'raft')
       return { type: 'refused', reason: 'The state is available only for logs of this program.' };
-    const damage = this.#damageBefore(state.cursor);
+    const damage = this.#describeEarlierDamage(state.cursor);
     if (damage !== undefined) return { type: 'refused', reason: damage };
     this.#timeline ??= new StateTimeline(this.#location, this.#options);
     return this.#timeline.requestState(row);
   }
 
-  /** After damage the state is unknown, because entries may be missing. */
-  #damageBefore(row: number): string | undefined {
+  /** Returns a message if damage precedes `row`: entries may be missing, so the state is unknown. */
+  #describeEarlierDamage(row: number): string | undefined {
     const number = this.#log.findPreviousDamage(row);
     const damage = number === undefined ? undefined : this.#log.getRow(number);
-    // No entry is missing because of zeros at the end of a segment.
+    // Zeros at the end of a segment do not hide any entry.
     if (damage?.type !== 'damage' || damage.kind === 'zero-tail') return undefined;
     const where = `offset ${damage.offset} of ${damage.segment.name}`;
     return `The state is unknown after the damage at ${where} (${damage.kind}).`;

@@ -10,28 +10,28 @@ import {
 } from '../../../inspect/replay/key-story.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { createLogSource } from '../../../inspect/source/source-of.ts';
-import { type InspectorState, isAwaitingChange, layoutOf } from './inspector-state.ts';
+import { computeInspectorLayout, hasPendingChangeJump, type InspectorState } from './inspector-state.ts';
 import { isSameRow } from './list-view.ts';
 
-/** A key that an entry is to change, and the name of the operation. */
-export interface ChangingStep {
+/** A key that an entry tries to change, and the name of the operation. */
+export interface KeyOperation {
   readonly key: string;
   readonly op: string;
 }
 
-/** What the selected entry did to one of its keys. */
-export interface EntryStory {
-  /** Undefined if it changes no key. */
-  readonly step: ChangingStep | undefined;
-  /** Which of its keys that is, from 1 on. */
+/** The effect of the selected entry on one of its keys, with the previous and next change of that key. */
+export interface EntryEffect {
+  /** The key and the operation; undefined if the entry changes no key. */
+  readonly step: KeyOperation | undefined;
+  /** The position of this key among the keys of the entry, counted from 1. */
   readonly number: number;
   readonly keyCount: number;
-  /** Its session may have sent it before. */
+  /** Whether the entry belongs to a client session, and so may be a retry of an earlier command. */
   readonly isRepeatable: boolean;
   readonly answer: KeyHistoryResult;
 }
 
-const NO_KEY: EntryStory = {
+const NO_KEY: EntryEffect = {
   step: undefined,
   number: 0,
   keyCount: 0,
@@ -40,16 +40,16 @@ const NO_KEY: EntryStory = {
 };
 
 /**
- * Where a user goes who waits for another change of the key, or why there is none. Undefined if that is not known yet, or if
- * nobody waits.
+ * Returns the index of the key's next or previous change, or a message if there is none. Returns undefined if no such
+ * jump is pending, or while the history is still loading.
  */
-export function placeOfChange(
+export function findChangeJumpTarget(
   { awaited }: InspectorState,
-  story: EntryStory | undefined,
+  effect: EntryEffect | undefined,
 ): bigint | string | undefined {
-  if (story === undefined || story.answer.type === 'reading') return undefined;
+  if (effect === undefined || effect.answer.type === 'reading') return undefined;
   if (awaited !== 'next change' && awaited !== 'previous change') return undefined;
-  const { answer } = story;
+  const { answer } = effect;
   if (answer.type === 'refused') return answer.reason;
   const isNext = awaited === 'next change';
   const change = isNext ? answer.next : answer.previous;
@@ -59,51 +59,51 @@ export function placeOfChange(
 
 type GrowingLog = RowLookup & Pick<RowIndex, 'onCut'>;
 
-/** Provides what the selected entry did to its key. */
-export class StoryLoader {
+/** Provides the effect of the selected entry on its key, from the key's history in the log. */
+export class EntryEffectLoader {
   readonly #log: GrowingLog;
-  readonly #stories: KeyHistoryLoader;
-  /** The selected row as it was last decoded. */
+  readonly #histories: KeyHistoryLoader;
+  /** The cached payload of the selected row. */
   #decoded: { readonly bytes: RowBytes; readonly payload: AnyPayload | undefined } | undefined;
 
-  /** A node replaces the rows from this one on. */
-  readonly #forget = (rowCount: number) => {
+  /** Drops the cached history from row `rowCount` on, when a node is about to overwrite those rows. */
+  readonly #onTruncate = (rowCount: number) => {
     const row = rowCount < this.#log.rowCount ? this.#log.getRow(rowCount) : undefined;
-    if (row?.type === 'entry') this.#stories.invalidateFrom(row.index);
+    if (row?.type === 'entry') this.#histories.invalidateFrom(row.index);
   };
 
   constructor(location: LogLocation, log: GrowingLog, options: KeyHistoryLoaderOptions) {
     this.#log = log;
-    this.#stories = new KeyHistoryLoader(createLogSource(location), options);
-    log.onCut.add(this.#forget);
+    this.#histories = new KeyHistoryLoader(createLogSource(location), options);
+    log.onCut.add(this.#onTruncate);
   }
 
-  /** Undefined if it is not shown, or until the row has been read. */
-  answer(state: InspectorState, bytes: RowBytes | undefined): EntryStory | undefined {
-    const { detailRows, detailColumns } = layoutOf(state);
+  /** Returns the effect of the selected entry; undefined if it is not needed, or until the row has been read. */
+  getEffect(state: InspectorState, bytes: RowBytes | undefined): EntryEffect | undefined {
+    const { detailRows, detailColumns } = computeInspectorLayout(state);
     const isShown = detailRows > 0 && detailColumns > 0;
-    if (!isShown && !isAwaitingChange(state)) return this.#stop();
+    if (!isShown && !hasPendingChangeJump(state)) return this.#stopLoading();
     const row = state.cursor < this.#log.rowCount ? this.#log.getRow(state.cursor) : undefined;
     if (row === undefined || bytes === undefined || !isSameRow(row, bytes.row)) return undefined;
-    const payload = this.#payloadIn(bytes);
-    const steps = payload === undefined ? [] : stepsIn(payload);
+    const payload = this.#decodePayload(bytes);
+    const steps = payload === undefined ? [] : listKeyOperations(payload);
     const step = steps[state.keyNumber % steps.length];
-    if (row.type === 'damage' || step === undefined) return this.#stop() ?? NO_KEY;
+    if (row.type === 'damage' || step === undefined) return this.#stopLoading() ?? NO_KEY;
     return {
       step,
       number: steps.indexOf(step) + 1,
       keyCount: steps.length,
       isRepeatable: payload?.kind === 'session',
-      answer: this.#stories.query({ key: step.key, index: row.index }, this.#lastIndex()),
+      answer: this.#histories.query({ key: step.key, index: row.index }, this.#findLastIndex()),
     };
   }
 
   close(): void {
-    this.#log.onCut.delete(this.#forget);
-    this.#stories.close();
+    this.#log.onCut.delete(this.#onTruncate);
+    this.#histories.close();
   }
 
-  #lastIndex(): bigint | undefined {
+  #findLastIndex(): bigint | undefined {
     for (let number = this.#log.rowCount - 1; number >= 0; number--) {
       const row = this.#log.getRow(number);
       if (row.type === 'entry') return row.index;
@@ -111,24 +111,26 @@ export class StoryLoader {
     return undefined;
   }
 
-  #stop(): undefined {
-    this.#stories.stop();
+  #stopLoading(): undefined {
+    this.#histories.stop();
   }
 
-  #payloadIn(bytes: RowBytes): AnyPayload | undefined {
+  #decodePayload(bytes: RowBytes): AnyPayload | undefined {
     const { row } = bytes;
     if (this.#decoded?.bytes !== bytes) {
-      // An entry that was overwritten never did anything.
-      const isInForce = row.type === 'entry' && row.isOverwritten !== true;
-      const entry = isInForce ? decodeRowEntry({ ...bytes, row }) : undefined;
+      // An overwritten entry was never applied.
+      const isLive = row.type === 'entry' && row.isOverwritten !== true;
+      const entry = isLive ? decodeRowEntry({ ...bytes, row }) : undefined;
       this.#decoded = { bytes, payload: entry && decodeEntryPayload(entry) };
     }
     return this.#decoded.payload;
   }
 }
 
-/** The keys that an entry names, once each. Which ones it deletes together only the state could tell. */
-export function stepsIn(payload: AnyPayload): readonly ChangingStep[] {
+/**
+ * Lists the keys that an entry writes by name, once each. Range deletes are left out: their keys depend on the state.
+ */
+export function listKeyOperations(payload: AnyPayload): readonly KeyOperation[] {
   if (payload.kind === 'foreign') {
     const steps = payload.changes.filter(({ covers, isRead }) => covers === undefined && isRead !== true);
     return [...new Map(steps.map((step) => [step.key, step])).values()];

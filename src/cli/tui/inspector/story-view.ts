@@ -1,3 +1,5 @@
+// Renders the effect of an entry on its key for the detail pane: a summary, the neighbouring changes and a diff.
+
 import { renderValueLines } from '../../../inspect/entry/value-lines.ts';
 import type { KeyChangeContext } from '../../../inspect/replay/key-story.ts';
 import type { KeyChange } from '../../../inspect/replay/log-replay.ts';
@@ -6,47 +8,47 @@ import { type ComparedLine, compareLines } from '../../../lib/text/difference.ts
 import { formatDuration } from '../../../lib/text/format.ts';
 import { quoteValue } from '../../../lib/text/quoted-value.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
-import { EMPTY_LINE, type Line, line, type Style, span, wrapPieces } from '../screen/line.ts';
-import { cutText, textWidth, wrapWords } from '../screen/width.ts';
-import type { EntryStory } from './story-loader.ts';
+import { EMPTY_LINE, type Line, line, type Style, span, wrapSpans } from '../screen/line.ts';
+import { measureText, truncateToWidth, wrapParagraph } from '../screen/width.ts';
+import type { EntryEffect } from './story-loader.ts';
 
-const READING = 'reading the log…';
+const LOADING_TEXT = 'reading the log…';
 
-/** The maximum number of lines for what an entry did. The difference below has all of it. */
+/** The maximum number of lines for the summary of an effect. The diff below it shows the full change. */
 const EFFECT_LINES_MAX = 3;
 
-/** Lines around a difference that are the same. */
+/** The number of unchanged lines shown around each change in a diff. */
 const CONTEXT_LINES = 2;
 
-/** What an entry did to its key. */
-export interface StoryLines {
-  /** In words, then the changes of the key before and after it. */
+/** The rendered effect of an entry on its key. */
+export interface EffectLines {
+  /** The summary of the effect, followed by the key's previous and next change. */
   readonly head: readonly Line[];
   readonly difference: readonly Line[];
 }
 
-export function storyLines(story: EntryStory | undefined, columns: number): StoryLines {
-  if (story?.step === undefined) return { head: [], difference: [] };
-  const { step, answer, number, keyCount } = story;
+export function renderEntryEffect(entryEffect: EntryEffect | undefined, columns: number): EffectLines {
+  if (entryEffect?.step === undefined) return { head: [], difference: [] };
+  const { step, answer, number, keyCount } = entryEffect;
   const name = `key ${number} of ${keyCount} (o): ${escapeControlCharacters(step.key)}`;
   const names = keyCount === 1 ? [] : [line(name, 'kind')];
   switch (answer.type) {
     case 'reading':
-      // As many lines as there will be in most cases, so that what is below stays where it is.
-      return { head: [...names, line(READING, 'dim'), EMPTY_LINE], difference: [] };
+      // Reserve the usual number of lines, so that the content below does not jump when loading finishes.
+      return { head: [...names, line(LOADING_TEXT, 'dim'), EMPTY_LINE], difference: [] };
     case 'refused': {
-      const reason = wrapWords(answer.reason, columns).map((text) => line(text, 'note'));
+      const reason = wrapParagraph(answer.reason, columns).map((text) => line(text, 'note'));
       return { head: [...names, ...reason], difference: [] };
     }
     case 'story': {
       const { change } = answer;
-      const effect = change === undefined ? unchangedWords(story) : effectOf(change);
+      const effect = change === undefined ? describeNoChange(entryEffect) : describeEffect(change);
       const isChanged = change !== undefined && change.refusal == null;
-      const words = firstLines(escapeControlCharacters(effect), columns);
-      const effects = words.map((text) => line(text, isChanged ? 'bold' : 'note'));
+      const summaryLines = wrapAndTruncate(escapeControlCharacters(effect), columns);
+      const effects = summaryLines.map((text) => line(text, isChanged ? 'bold' : 'note'));
       return {
-        head: [...names, ...effects, ...neighbourLines(answer, columns)],
-        difference: change === undefined ? [] : differenceIn(change, textWidth(effect) <= columns),
+        head: [...names, ...effects, ...renderNeighbourChanges(answer, columns)],
+        difference: change === undefined ? [] : renderValueDiff(change, measureText(effect) <= columns),
       };
     }
     default:
@@ -54,35 +56,35 @@ export function storyLines(story: EntryStory | undefined, columns: number): Stor
   }
 }
 
-/** As much of a text as there is room for. */
-function firstLines(text: string, columns: number): readonly string[] {
-  const lines = wrapWords(text, columns);
+/** Wraps text to at most `EFFECT_LINES_MAX` lines, ending with an ellipsis if it is longer. */
+function wrapAndTruncate(text: string, columns: number): readonly string[] {
+  const lines = wrapParagraph(text, columns);
   if (lines.length <= EFFECT_LINES_MAX) return lines;
   const last = lines[EFFECT_LINES_MAX - 1] ?? '';
-  return [...lines.slice(0, EFFECT_LINES_MAX - 1), `${cutText(last, columns - 1)}…`];
+  return [...lines.slice(0, EFFECT_LINES_MAX - 1), `${truncateToWidth(last, columns - 1)}…`];
 }
 
-function effectOf(change: KeyChange): string {
+function describeEffect(change: KeyChange): string {
   if (change.change !== undefined) return change.change;
   const { before, after } = change;
   if (after === null) return 'DELETED';
   return before === null ? `created: ${quoteValue(after)}` : `${quoteValue(before)} -> ${quoteValue(after)}`;
 }
 
-const UNCHANGED = new Map([
+const NO_CHANGE_REASONS = new Map([
   ['delete', 'the key did not exist'],
   ['txn', 'the transaction was refused, or had nothing to delete'],
 ]);
 
-/** Why an entry did not change its key, as far as that is clear without the state. */
-function unchangedWords({ step, isRepeatable }: EntryStory): string {
+/** Describes why an entry did not change its key, as far as that is clear without the state. */
+function describeNoChange({ step, isRepeatable }: EntryEffect): string {
   const { op = '' } = step ?? {};
-  const reason = op.endsWith('cas') ? 'its condition was false' : (UNCHANGED.get(op) ?? '');
+  const reason = op.endsWith('cas') ? 'its condition was false' : (NO_CHANGE_REASONS.get(op) ?? '');
   const reasons = [reason, isRepeatable ? 'it repeats an earlier command' : ''].filter((each) => each !== '');
   return ['not changed', ...(reasons.length === 0 ? [] : [reasons.join(', or ')])].join(': ');
 }
 
-function neighbourLines(
+function renderNeighbourChanges(
   { change, previous, next, resumedAt, isReading }: KeyChangeContext,
   columns: number,
 ): readonly Line[] {
@@ -90,23 +92,27 @@ function neighbourLines(
     resumedAt === undefined
       ? 'no earlier change in the log'
       : `unknown before index ${resumedAt}: entries are missing`;
-  const words = (name: string, other: KeyChange | undefined, [none, side]: readonly [string, string]) => {
-    if (other === undefined) return isReading ? `${name}: ${READING}` : none;
-    const apart = change === undefined ? undefined : timeBetween(change, other);
+  const describeNeighbour = (
+    name: string,
+    other: KeyChange | undefined,
+    [none, side]: readonly [string, string],
+  ) => {
+    if (other === undefined) return isReading ? `${name}: ${LOADING_TEXT}` : none;
+    const apart = change === undefined ? undefined : formatTimeBetween(change, other);
     return `${name}: index ${other.index}${apart === undefined ? '' : `, ${apart} ${side}`}`;
   };
   const pieces = [
-    words('previous change (C)', previous, [none, 'before']),
-    words('next (c)', next, ['no later change', 'after']),
+    describeNeighbour('previous change (C)', previous, [none, 'before']),
+    describeNeighbour('next (c)', next, ['no later change', 'after']),
   ];
-  return wrapPieces(
+  return wrapSpans(
     pieces.map((text) => span(text, 'dim')),
     columns,
   );
 }
 
-/** Undefined if the time of one of them is not known. `~` stands before a time that is close. */
-function timeBetween(one: KeyChange, other: KeyChange): string | undefined {
+/** Formats the time between two changes, with `~` if it is approximate. Returns undefined if either time is unknown. */
+function formatTimeBetween(one: KeyChange, other: KeyChange): string | undefined {
   const hints = [one, other].map(({ timeIs }) => timeIs);
   if (one.time === null || other.time === null || hints.includes('after')) return undefined;
   const apartMs = Math.abs(Date.parse(one.time) - Date.parse(other.time));
@@ -114,38 +120,41 @@ function timeBetween(one: KeyChange, other: KeyChange): string | undefined {
   return apartMs < 1_000 ? '<1 s' : `~${formatDuration(apartMs, 'compact')}`;
 }
 
-/** Long values take long to compare, and a change is drawn again with every key. */
-const compared = new WeakMap<KeyChange, readonly ComparedLine[]>();
+/** Diffs are cached, because long values are slow to compare and each key press redraws the change. */
+const diffCache = new WeakMap<KeyChange, readonly ComparedLine[]>();
 
-/** The former and the new value line by line. Nothing if the words say it all, or if the entry itself shows the value. */
-function differenceIn(change: KeyChange, isInWords: boolean): readonly Line[] {
+/**
+ * Renders a line diff of the old and the new value. Returns no lines if the summary or the entry itself already shows
+ * the change.
+ */
+function renderValueDiff(change: KeyChange, fitsInSummary: boolean): readonly Line[] {
   const { op, before, after } = change;
   if (op === 'unknown' || before === null || before === after) return [];
   const lines =
-    compared.get(change) ??
+    diffCache.get(change) ??
     compareLines(renderValueLines(before), after === null ? [] : renderValueLines(after));
-  compared.set(change, lines);
-  if (after !== null && isInWords && lines.length <= 2) return [];
-  return excerpt(lines);
+  diffCache.set(change, lines);
+  if (after !== null && fitsInSummary && lines.length <= 2) return [];
+  return renderDiffHunks(lines);
 }
 
-const LOOKS: Readonly<Record<ComparedLine['is'], readonly [sign: string, style: Style]>> = {
+const DIFF_APPEARANCE: Readonly<Record<ComparedLine['is'], readonly [sign: string, style: Style]>> = {
   same: [' ', 'dim'],
   removed: ['-', 'removed'],
   added: ['+', 'added'],
 };
 
-/** The lines that differ, with some around them. */
-function excerpt(lines: readonly ComparedLine[]): readonly Line[] {
+/** Renders the changed lines with their context, and an ellipsis for each skipped range. */
+function renderDiffHunks(lines: readonly ComparedLine[]): readonly Line[] {
   const shown: Line[] = [];
-  let isCut = false;
+  let isSkipping = false;
   lines.forEach(({ is, text }, i) => {
     const around = lines.slice(Math.max(0, i - CONTEXT_LINES), i + CONTEXT_LINES + 1);
     const isNear = around.some((each) => each.is !== 'same');
-    const [sign, style] = LOOKS[is];
+    const [sign, style] = DIFF_APPEARANCE[is];
     if (isNear) shown.push(line(`${sign} ${text}`, style));
-    else if (!isCut) shown.push(line('  …', 'dim'));
-    isCut = !isNear;
+    else if (!isSkipping) shown.push(line('  …', 'dim'));
+    isSkipping = !isNear;
   });
   return shown;
 }

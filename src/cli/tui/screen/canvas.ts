@@ -1,86 +1,87 @@
 import { FullScreen } from './full-screen.ts';
-import { type Line, textOfLine } from './line.ts';
-import { styledLine } from './looks.ts';
-import type { Drawing } from './screen-lines.tsx';
+import { type Line, toPlainText } from './line.ts';
+import { toAnsiText } from './looks.ts';
+import type { InkRenderer } from './screen-lines.tsx';
 
-/** Draws frames on the full screen. Ink is slow to load, so until then frames are written directly. */
+/** Draws frames on the full screen with Ink. Ink is slow to load, so frames are written directly until it is ready. */
 export class Canvas {
-  readonly #screen = new FullScreen(() => this.#drawing?.end());
+  readonly #screen = new FullScreen(() => this.#drawing?.stop());
   readonly #hasColor = process.stdout.hasColors();
-  readonly #fail: (error: unknown) => void;
-  #drawLines: typeof import('./screen-lines.tsx').drawLines | undefined;
-  #drawing: Drawing | undefined;
-  #isOver = false;
+  readonly #onError: (error: unknown) => void;
+  #drawLines: typeof import('./screen-lines.tsx').startInkRenderer | undefined;
+  #drawing: InkRenderer | undefined;
+  #isClosed = false;
   #texts: readonly string[] = [];
-  #changed: () => void = () => {};
+  #notifyInk: () => void = () => {};
 
-  /** `fail` is called with errors of Ink. */
-  constructor(fail: (error: unknown) => void) {
-    this.#fail = fail;
+  /** `onError` receives errors from Ink. */
+  constructor(onError: (error: unknown) => void) {
+    this.#onError = onError;
   }
 
   enter(): void {
     this.#screen.enter();
   }
 
-  /** Gives the terminal back until the process continues. */
+  /** Restores the terminal and suspends the process, as Ctrl-Z does. Returns when the process is resumed. */
   suspend(): void {
     this.#screen.leave();
     this.#drawing = undefined;
-    // The whole group, as Ctrl-Z does otherwise: a program that has started this one would keep the shell waiting.
+    // Signal the whole process group, as the terminal would: a parent that keeps running would block the shell.
     process.kill(0, 'SIGTSTP');
-    // Where no shell could continue it, the process was not stopped.
+    // The process was resumed, or was never stopped because there is no shell with job control.
     this.#screen.enter();
   }
 
-  takeAgain(): void {
-    this.#screen.takeAgain();
+  /** Reclaims the terminal after SIGCONT. */
+  resume(): void {
+    this.#screen.resume();
   }
 
-  /** Restores the terminal. */
+  /** Restores the terminal. Later frames are ignored. */
   leave(): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     this.#screen.leave();
   }
 
   draw(lines: readonly Line[]): void {
-    if (this.#isOver) return;
-    this.#texts = lines.map(this.#hasColor ? styledLine : textOfLine);
+    if (this.#isClosed) return;
+    this.#texts = lines.map(this.#hasColor ? toAnsiText : toPlainText);
     if (this.#drawing === undefined) this.#screen.paint(this.#texts);
-    else this.#changed();
+    else this.#notifyInk();
   }
 
   /**
-   * Loads Ink, which draws from then on. Ink needs WebAssembly. Without it (`--jitless`), frames are still written
-   * directly, with the same result.
+   * Loads Ink, which draws all later frames. Ink needs WebAssembly; without it (`--jitless`), frames continue to be
+   * written directly and look the same.
    */
   async loadInk(): Promise<void> {
     const ink = await import('./screen-lines.tsx').catch(() => undefined);
-    this.#drawLines = ink?.drawLines;
-    this.#begin();
+    this.#drawLines = ink?.startInkRenderer;
+    this.#startInk();
   }
 
-  /** Clears the screen and draws it again. Terminals move text in different ways when their size changes. */
-  redrawWhole(lines: readonly Line[]): void {
-    this.#drawing?.end();
+  /** Clears the screen and draws `lines`. Needed after a resize, because terminals reflow text in different ways. */
+  clearAndRedraw(lines: readonly Line[]): void {
+    this.#drawing?.stop();
     this.#drawing = undefined;
     this.#screen.clear();
     this.draw(lines);
-    this.#begin();
+    this.#startInk();
   }
 
-  /** Ink first draws the same lines that are on the screen, so that nothing flickers. */
-  #begin(): void {
-    if (this.#isOver || this.#drawLines === undefined) return;
-    this.#screen.goHome();
+  /** Hands drawing over to Ink. Its first frame repeats what is on the screen, so nothing flickers. */
+  #startInk(): void {
+    if (this.#isClosed || this.#drawLines === undefined) return;
+    this.#screen.moveCursorHome();
     const source = {
-      subscribe: (changed: () => void) => {
-        this.#changed = changed;
+      subscribe: (listener: () => void) => {
+        this.#notifyInk = listener;
         return () => {};
       },
-      lines: () => this.#texts,
+      getLines: () => this.#texts,
     };
     this.#drawing = this.#drawLines(source, this.#screen.output);
-    this.#drawing.failed.catch(this.#fail);
+    this.#drawing.failed.catch(this.#onError);
   }
 }

@@ -1,23 +1,23 @@
-import type { Size } from './size.ts';
+import type { TerminalSize } from './size.ts';
 
 const ESCAPE = '\u001b';
 
-/** Switches to the alternate screen, which keeps the other one unchanged, and hides the cursor. */
-const ENTER = `${ESCAPE}[?1049h${ESCAPE}[?25l${ESCAPE}[2J${ESCAPE}[H`;
+/** Switches to the alternate screen, which preserves the main screen, and hides the cursor. */
+const ENTER_ALTERNATE_SCREEN = `${ESCAPE}[?1049h${ESCAPE}[?25l${ESCAPE}[2J${ESCAPE}[H`;
 
-/** Terminals that support this show a frame at once, not in parts. */
+/** Synchronized output: terminals that support it show a frame atomically. */
 const BEGIN_FRAME = `${ESCAPE}[?2026h`;
 const END_FRAME = `${ESCAPE}[?2026l`;
 
 /** Ends a frame, resets colours and wrapping, shows the cursor, and switches back to the main screen. */
-const LEAVE = `${END_FRAME}${ESCAPE}[0m${ESCAPE}[?7h${ESCAPE}[?25h${ESCAPE}[?1049l`;
+const LEAVE_ALTERNATE_SCREEN = `${END_FRAME}${ESCAPE}[0m${ESCAPE}[?7h${ESCAPE}[?25h${ESCAPE}[?1049l`;
 
 /**
- * The wheel sends arrow keys. If it sent itself, people could no longer select text with the mouse. The former mode is kept,
- * because some terminals have this one by default.
+ * Makes the mouse wheel send arrow keys. Real mouse reporting would stop users from selecting text. The previous mode
+ * is saved, because some terminals enable this one by default.
  */
-const WHEEL_ON = `${ESCAPE}[?1007s${ESCAPE}[?1007h`;
-const WHEEL_AS_BEFORE = `${ESCAPE}[?1007r`;
+const ENABLE_WHEEL_KEYS = `${ESCAPE}[?1007s${ESCAPE}[?1007h`;
+const RESTORE_WHEEL_MODE = `${ESCAPE}[?1007r`;
 
 const CLEAR = `${ESCAPE}[2J${ESCAPE}[H`;
 const HOME = `${ESCAPE}[H`;
@@ -26,52 +26,57 @@ const ERASE_LINE = `${ESCAPE}[2K`;
 const WRAP_OFF = `${ESCAPE}[?7l`;
 const WRAP_ON = `${ESCAPE}[?7h`;
 
-/** With this, Ink moves the cursor to the first line before it draws. */
-const UP = new RegExp(`^${ESCAPE}\\[\\d+A`);
+/** The sequence that Ink sends before a frame to move the cursor up to the first line. */
+const LEADING_CURSOR_UP = new RegExp(`^${ESCAPE}\\[\\d+A`);
 
-/** Ink writes a changed line between these two. */
+/** Ink writes each changed line between `TO_LINE_START` and `ERASE_TO_LINE_END`. */
 const TO_LINE_START = `${ESCAPE}[1G`;
-const ERASE_REST = `${ESCAPE}[K`;
+const ERASE_TO_LINE_END = `${ESCAPE}[K`;
 
 /**
- * Takes the whole terminal, and restores it when the view or the process ends, except after SIGKILL. Ink does not use
- * the alternate screen.
+ * Takes over the terminal, and restores it when the view closes or the process exits (except on SIGKILL). Ink does
+ * not switch to the alternate screen itself.
  */
 export class FullScreen {
-  readonly #beforeLeaving: () => void;
-  readonly #leave = () => this.leave();
+  readonly #onBeforeLeave: () => void;
+  readonly #onExit = () => this.leave();
   #isOpen = false;
 
-  /** `beforeLeaving` stops drawing. */
-  constructor(beforeLeaving: () => void) {
-    this.#beforeLeaving = beforeLeaving;
+  /** `onBeforeLeave` runs before the terminal is restored, and must stop all drawing. */
+  constructor(onBeforeLeave: () => void) {
+    this.#onBeforeLeave = onBeforeLeave;
   }
 
   enter(): void {
     this.#isOpen = true;
-    process.on('exit', this.#leave);
-    // Another full screen may have let go of it.
+    process.on('exit', this.#onExit);
+    // An earlier `FullScreen` may have paused and unreferenced stdin.
     process.stdin.setRawMode(true).ref().resume();
-    process.stdout.write(ENTER + WHEEL_ON);
+    process.stdout.write(ENTER_ALTERNATE_SCREEN + ENABLE_WHEEL_KEYS);
   }
 
   /**
-   * The output for Ink. The incremental rendering of Ink 6.8 moves up one line too few, so this moves to the upper left
-   * corner instead. Ink also erases after each line, which would remove the last character of a full line: this erases
-   * before it. Resize events are hidden from Ink, which would draw the old frame on the new screen.
+   * The stream for Ink to write to. It works around three problems of Ink 6.8:
+   * - Incremental rendering moves up one line too few, so the cursor goes to the upper left corner instead.
+   * - Ink erases after each line, which would remove the last character of a full line, so the erase is moved before
+   *   it.
+   * - Ink would draw the old frame on a resized screen, so resize events are hidden from it.
    */
   readonly output: NodeJS.WriteStream = Object.create(process.stdout, {
-    write: { value: (text: string): boolean => process.stdout.write(erasedFirst(text.replace(UP, HOME))) },
+    write: {
+      value: (text: string): boolean =>
+        process.stdout.write(moveEraseToLineStart(text.replace(LEADING_CURSOR_UP, HOME))),
+    },
     on: { value: () => process.stdout },
     off: { value: () => process.stdout },
   });
 
-  /** Takes the terminal again after the process was stopped: the shell has changed its mode. */
-  takeAgain(): void {
+  /** Restores raw mode after the process was suspended, because the shell has changed the terminal mode. */
+  resume(): void {
     if (!this.#isOpen) return;
     process.stdin.setRawMode(false);
     process.stdin.setRawMode(true);
-    // Only programs in the foreground are told about a new size. With this signal, Node looks.
+    // Only foreground processes are notified of a resize. SIGWINCH makes Node read the size again.
     process.kill(process.pid, 'SIGWINCH');
   }
 
@@ -79,7 +84,7 @@ export class FullScreen {
     process.stdout.write(CLEAR);
   }
 
-  goHome(): void {
+  moveCursorHome(): void {
     process.stdout.write(HOME);
   }
 
@@ -92,25 +97,28 @@ export class FullScreen {
   leave(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
-    process.off('exit', this.#leave);
-    this.#beforeLeaving();
+    process.off('exit', this.#onExit);
+    this.#onBeforeLeave();
     process.stdin.setRawMode(false);
     process.stdin.pause();
     process.stdin.unref();
-    // Writes to a terminal are synchronous, so this works even if the process is ending.
-    process.stdout.write(WHEEL_AS_BEFORE + LEAVE);
+    // Writes to a terminal are synchronous, so this works even while the process exits.
+    process.stdout.write(RESTORE_WHEEL_MODE + LEAVE_ALTERNATE_SCREEN);
   }
 }
 
-function erasedFirst(text: string): string {
-  return text.replaceAll(ERASE_REST, '').replaceAll(TO_LINE_START, TO_LINE_START + ERASE_REST);
+function moveEraseToLineStart(text: string): string {
+  return text.replaceAll(ERASE_TO_LINE_END, '').replaceAll(TO_LINE_START, TO_LINE_START + ERASE_TO_LINE_END);
 }
 
-export function terminalSize(): Size {
+export function getTerminalSize(): TerminalSize {
   return { columns: process.stdout.columns || 80, rows: process.stdout.rows || 24 };
 }
 
-/** Gives a text to the clipboard of the terminal, also over SSH. Nothing tells whether the terminal takes it. */
+/**
+ * Copies text to the terminal's clipboard with OSC 52, which also works over SSH. The terminal does not report
+ * whether it succeeded.
+ */
 export function copyToClipboard(text: string): void {
   process.stdout.write(`${ESCAPE}]52;c;${Buffer.from(text).toString('base64')}\u0007`);
 }

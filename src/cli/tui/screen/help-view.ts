@@ -1,13 +1,18 @@
 import type { KeyHelp } from './keys.ts';
 import { type Line, span } from './line.ts';
 import type { Page } from './page-view.ts';
-import type { Size } from './size.ts';
-import { wrapWords } from './width.ts';
+import type { TerminalSize } from './size.ts';
+import { wrapParagraph } from './width.ts';
 
-export function helpPage(keys: readonly KeyHelp[], legend: readonly Line[], { columns }: Size): Page {
+/** Builds a page that lists keys and their descriptions in two columns. */
+export function buildHelpPage(
+  keys: readonly KeyHelp[],
+  legend: readonly Line[],
+  { columns }: TerminalSize,
+): Page {
   const keysWidth = Math.max(...keys.map(([names]) => names.length)) + 2;
-  const lines = keys.flatMap(([names, what]) =>
-    wrapWords(what, Math.max(1, columns - keysWidth)).map(
+  const lines = keys.flatMap(([names, description]) =>
+    wrapParagraph(description, Math.max(1, columns - keysWidth)).map(
       (piece, i): Line => [span((i === 0 ? names : '').padEnd(keysWidth), 'bold'), span(piece)],
     ),
   );

@@ -4,7 +4,7 @@ export type Key = { readonly type: 'text'; readonly character: string } | NamedK
 export type NamedKey = { readonly [Name in KeyName]: ControlKey & { readonly type: Name } }[KeyName];
 
 interface ControlKey {
-  /** The letter that was pressed with Ctrl, if there was one. It edits a line that is being typed. */
+  /** The letter pressed with Ctrl, if any. The prompt uses it for shell-style line editing. */
   readonly control?: string;
 }
 
@@ -21,16 +21,16 @@ type KeyName =
   | 'escape'
   | 'backspace'
   | 'delete'
-  /** Has a function only in a line that is being typed. */
+  /** A Ctrl key that only has a meaning in the prompt. */
   | 'edit'
-  /** These two never reach a view: see `ScreenSession`. */
+  /** `ScreenSession` handles `redraw` and `suspend` itself, so they never reach a view. */
   | 'redraw'
   | 'suspend'
   | 'interrupt';
 
 export type KeyHelp = readonly [keys: string, what: string];
 
-export const KEY_HELP: readonly KeyHelp[] = [
+export const INSPECTOR_KEY_HELP: readonly KeyHelp[] = [
   ['↑ ↓  j k', 'one row up or down'],
   ['PgUp PgDn  b Space', 'one page up or down; u d half a page'],
   ['g G', 'first row, last row; 1000G index 1000, 50% the middle'],

@@ -1,6 +1,8 @@
-import { cutText, textWidth } from './width.ts';
+// Styled text for the full-screen views. A line is a list of spans, and a span is text in one style.
 
-/** The look of a text. Colours never carry information that the text does not have. */
+import { measureText, truncateToWidth } from './width.ts';
+
+/** A named text style. Colour never carries information that the text itself lacks. */
 export type Style =
   | 'plain'
   | 'dim'
@@ -24,7 +26,7 @@ export interface Span {
   readonly style: Style;
 }
 
-/** A line that is wider than the screen is cut when it is drawn. */
+/** One line of the screen. If it is wider than the screen, it is truncated when drawn. */
 export type Line = readonly Span[];
 
 export function span(text: string, style: Style = 'plain'): Span {
@@ -38,58 +40,58 @@ export function line(text: string, style: Style = 'plain'): Line {
 export const EMPTY_LINE: Line = line('');
 
 /** Highlights a span of the selected row. Warnings keep their colour. */
-export function selected(part: Span): Span {
+export function highlightSelected(part: Span): Span {
   return part.style === 'fatal' || part.style === 'note' ? part : { ...part, style: 'selected' };
 }
 
-export function textOfLine(spans: Line): string {
+export function toPlainText(spans: Line): string {
   return spans
     .map(({ text }) => text)
     .join('')
     .trimEnd();
 }
 
-/** A line with a text at its right end. If there is not enough room, the left part is cut. */
-export function justified(left: Line, right: string, columns: number): Line {
+/** Builds a line with `right` aligned to the right edge. `left` is truncated if both do not fit. */
+export function justifyLine(left: Line, right: string, columns: number): Line {
   const room = Math.max(0, columns - right.length - (right === '' ? 0 : 1));
-  const cut = cutLine(left, room);
-  const gap = ' '.repeat(Math.max(0, columns - right.length - widthOf(cut)));
+  const cut = truncateLine(left, room);
+  const gap = ' '.repeat(Math.max(0, columns - right.length - measureLine(cut)));
   return right === '' ? cut : [...cut, span(gap + right, 'dim')];
 }
 
-/** Cuts a line, with an ellipsis at the end. */
-export function cutLine(spans: Line, columns: number): Line {
-  if (widthOf(spans) <= columns) return spans;
+/** Truncates a line to `columns`, ending it with an ellipsis. */
+export function truncateLine(spans: Line, columns: number): Line {
+  if (measureLine(spans) <= columns) return spans;
   const cut: Span[] = [];
   let room = columns - 1;
   for (const { text, style } of spans) {
-    const piece = cutText(text, room);
+    const piece = truncateToWidth(text, room);
     if (piece !== '') cut.push(span(piece, style));
     if (piece !== text) break;
-    room -= textWidth(piece);
+    room -= measureText(piece);
   }
   return columns <= 0 ? [] : [...cut, span('…', 'dim')];
 }
 
-/** A line without its first columns. */
-export function withoutStart(spans: Line, columns: number): Line {
-  let left = columns;
+/** Removes the first `columns` columns of a line, for horizontal scrolling. */
+export function dropLeadingColumns(spans: Line, columns: number): Line {
+  let remaining = columns;
   return spans.flatMap(({ text, style }) => {
-    const cut = cutText(text, left);
-    left -= textWidth(cut);
+    const cut = truncateToWidth(text, remaining);
+    remaining -= measureText(cut);
     return cut === text ? [] : [span(text.slice(cut.length), style)];
   });
 }
 
-/** Puts as many pieces on each line as fit. */
-export function wrapPieces(pieces: readonly Span[], columns: number, gap = '   '): readonly Line[] {
+/** Distributes spans over lines, separated by `gap`, with as many on each line as fit. */
+export function wrapSpans(pieces: readonly Span[], columns: number, gap = '   '): readonly Line[] {
   const lines: Span[][] = [];
   let width = Number.POSITIVE_INFINITY;
   for (const piece of pieces) {
-    const pieceWidth = gap.length + textWidth(piece.text);
+    const pieceWidth = gap.length + measureText(piece.text);
     if (width + pieceWidth > columns) {
       lines.push([piece]);
-      width = textWidth(piece.text);
+      width = measureText(piece.text);
     } else {
       lines.at(-1)?.push(span(gap), piece);
       width += pieceWidth;
@@ -98,17 +100,17 @@ export function wrapPieces(pieces: readonly Span[], columns: number, gap = '   '
   return lines;
 }
 
-/** Cuts or pads a line to an exact width. */
-export function fittedLine(spans: Line, columns: number): Line {
-  const cut = cutLine(spans, columns);
-  return [...cut, span(' '.repeat(Math.max(0, columns - widthOf(cut))))];
+/** Truncates or pads a line to exactly `columns`. */
+export function fitLine(spans: Line, columns: number): Line {
+  const cut = truncateLine(spans, columns);
+  return [...cut, span(' '.repeat(Math.max(0, columns - measureLine(cut))))];
 }
 
-/** Cuts or pads to an exact number of lines, and cuts each to the width. */
-export function filled(lines: readonly Line[], count: number, columns: number): readonly Line[] {
-  return Array.from({ length: count }, (_, i) => cutLine(lines[i] ?? EMPTY_LINE, columns));
+/** Truncates or pads to exactly `count` lines, and truncates each line to `columns`. */
+export function fitLines(lines: readonly Line[], count: number, columns: number): readonly Line[] {
+  return Array.from({ length: count }, (_, i) => truncateLine(lines[i] ?? EMPTY_LINE, columns));
 }
 
-function widthOf(spans: Line): number {
-  return spans.reduce((width, { text }) => width + textWidth(text), 0);
+function measureLine(spans: Line): number {
+  return spans.reduce((width, { text }) => width + measureText(text), 0);
 }

@@ -1,32 +1,32 @@
 import type { Line, Style } from './line.ts';
 
-/** What turns a property of text on, and what turns it off: parameters of the escape sequence SGR. */
-type Code = readonly [on: string, off: string];
+/** The parameters of the SGR escape sequence that turn a text attribute on and off. */
+type SgrCode = readonly [on: string, off: string];
 
-const BOLD: Code = ['1', '22'];
-const UNDERLINE: Code = ['4', '24'];
-const INVERSE: Code = ['7', '27'];
+const BOLD: SgrCode = ['1', '22'];
+const UNDERLINE: SgrCode = ['4', '24'];
+const INVERSE: SgrCode = ['7', '27'];
 
 /**
- * Colours from the fixed part of the 256. The first 16 are different in each terminal, and most of them are legible
- * either on black or on white. These are halfway between, so that nothing must find out which background there is.
+ * Colours from the fixed part of the 256-colour palette. The first 16 vary between terminals, and most are legible
+ * only on black or only on white. These have medium brightness, so the background need not be detected.
  */
-const GREY = ink(243);
-const RED = ink(196);
-const ORANGE = ink(166);
-const GREEN = ink(28);
-const CYAN = ink(30);
-const BLUE = ink(63);
-const MAGENTA = ink(163);
+const GREY = createForegroundCode(243);
+const RED = createForegroundCode(196);
+const ORANGE = createForegroundCode(166);
+const GREEN = createForegroundCode(28);
+const CYAN = createForegroundCode(30);
+const BLUE = createForegroundCode(63);
+const MAGENTA = createForegroundCode(163);
 
-export const LOOKS: Readonly<Record<Style, readonly Code[]>> = {
+export const STYLE_CODES: Readonly<Record<Style, readonly SgrCode[]>> = {
   plain: [],
   dim: [GREY],
   bold: [BOLD],
   heading: [BOLD, UNDERLINE],
   selected: [INVERSE],
-  // Black on yellow, also in the selected row.
-  match: [ink(232), ['48;5;178', '49']],
+  // Black on yellow, even in the selected row.
+  match: [createForegroundCode(232), ['48;5;178', '49']],
   fatal: [BOLD, RED],
   note: [ORANGE],
   crc: [MAGENTA],
@@ -39,15 +39,15 @@ export const LOOKS: Readonly<Record<Style, readonly Code[]>> = {
   added: [GREEN],
 };
 
-/** The line with escape sequences for its looks. */
-export function styledLine(line: Line): string {
-  return line.map(({ text, style }) => (text === '' ? '' : styled(text, LOOKS[style]))).join('');
+/** Converts a line to text with ANSI escape sequences for its styles. */
+export function toAnsiText(line: Line): string {
+  return line.map(({ text, style }) => (text === '' ? '' : applyCodes(text, STYLE_CODES[style]))).join('');
 }
 
-function styled(text: string, codes: readonly Code[]): string {
+function applyCodes(text: string, codes: readonly SgrCode[]): string {
   return codes.reduce((inner, [on, off]) => `\u001b[${on}m${inner}\u001b[${off}m`, text);
 }
 
-function ink(colour: number): Code {
+function createForegroundCode(colour: number): SgrCode {
   return [`38;5;${colour}`, '39'];
 }

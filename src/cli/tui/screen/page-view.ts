@@ -1,61 +1,61 @@
 import type { Key } from './keys.ts';
-import { justified, type Line, line } from './line.ts';
-import type { Size } from './size.ts';
+import { justifyLine, type Line, line } from './line.ts';
+import type { TerminalSize } from './size.ts';
 
-/** A text on the full screen, such as the help. It scrolls if it is too long. */
+/** A text that fills the screen, such as the help. It scrolls if it is too long. */
 export interface Page {
   readonly lines: readonly Line[];
-  /** Always visible below the text. */
+  /** Lines that are always visible below the text. */
   readonly legend: readonly Line[];
-  /** Describes the keys that scroll and the keys that go back. */
+  /** Hints for the status line: which keys scroll, and which close the page. */
   readonly keys: { readonly scroll: string; readonly back: string };
 }
 
-/** The highest possible first line, so that no room is left below the text. */
-export function pageTopMax(page: Page, size: Size): number {
-  return Math.max(0, page.lines.length - pageRows(page, size));
+/** Returns the largest scroll position that leaves no blank space below the text. */
+export function getPageTopMax(page: Page, size: TerminalSize): number {
+  return Math.max(0, page.lines.length - countPageRows(page, size));
 }
 
-/** The page from line `top` on. The last line is `status`, or describes the keys. */
-export function pageFrame(page: Page, size: Size, top: number, status?: Line): readonly Line[] {
+/** Renders the page from line `top` on. The last line is `status`, or else the key hints. */
+export function renderPage(page: Page, size: TerminalSize, top: number, status?: Line): readonly Line[] {
   const { lines, legend, keys } = page;
-  const shown = lines.slice(top, top + pageRows(page, size));
-  const isWhole = shown.length === lines.length;
-  const place = isWhole ? '' : `${top + 1}-${top + shown.length} of ${lines.length}`;
-  const words = isWhole ? keys.back : `${keys.scroll}, ${keys.back}`;
-  return [...shown, ...legend, status ?? justified(line(words, 'dim'), place, size.columns)];
+  const shown = lines.slice(top, top + countPageRows(page, size));
+  const fitsOnScreen = shown.length === lines.length;
+  const position = fitsOnScreen ? '' : `${top + 1}-${top + shown.length} of ${lines.length}`;
+  const keyHint = fitsOnScreen ? keys.back : `${keys.scroll}, ${keys.back}`;
+  return [...shown, ...legend, status ?? justifyLine(line(keyHint, 'dim'), position, size.columns)];
 }
 
-/** The new first line after a key; undefined if the key does not scroll. */
-export function pageTopAfter(page: Page, size: Size, top: number, key: Key): number | undefined {
-  const last = pageTopMax(page, size);
-  const screenful = Math.max(1, pageRows(page, size) - 1);
-  const to = (line: number) => Math.max(0, Math.min(line, last));
+/** Returns the first visible line after a key press, or undefined if the key does not scroll. */
+export function scrollPage(page: Page, size: TerminalSize, top: number, key: Key): number | undefined {
+  const last = getPageTopMax(page, size);
+  const screenful = Math.max(1, countPageRows(page, size) - 1);
+  const clamp = (line: number) => Math.max(0, Math.min(line, last));
   switch (key.type === 'text' ? key.character : key.type) {
     case 'j':
     case 'down':
-      return to(top + 1);
+      return clamp(top + 1);
     case 'k':
     case 'up':
-      return to(top - 1);
+      return clamp(top - 1);
     case ' ':
     case 'page-down':
-      return to(top + screenful);
+      return clamp(top + screenful);
     case 'b':
     case 'page-up':
-      return to(top - screenful);
+      return clamp(top - screenful);
     case 'g':
     case 'home':
-      return to(0);
+      return clamp(0);
     case 'G':
     case 'end':
-      return to(last);
+      return clamp(last);
     default:
       return undefined;
   }
 }
 
-/** The number of visible lines. The last line of the screen stays empty. */
-function pageRows({ legend }: Page, { rows }: Size): number {
+/** Counts the rows available for the text: all but the legend, the status line and the empty last row. */
+function countPageRows({ legend }: Page, { rows }: TerminalSize): number {
   return Math.max(1, rows - 2 - legend.length);
 }

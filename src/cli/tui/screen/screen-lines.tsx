@@ -2,23 +2,23 @@ import { Box, render, Text } from 'ink';
 import { createElement, type ReactNode, useSyncExternalStore } from 'react';
 
 interface LineSource {
-  readonly subscribe: (changed: () => void) => () => void;
-  /** The lines with escape sequences. It must return the same array until a line changes. */
-  readonly lines: () => readonly string[];
+  readonly subscribe: (listener: () => void) => () => void;
+  /** Returns the lines, with escape sequences. It must return the same array until a line changes. */
+  readonly getLines: () => readonly string[];
 }
 
-export interface Drawing {
+export interface InkRenderer {
   /** Stops drawing. */
-  readonly end: () => void;
+  readonly stop: () => void;
   /** Rejects if drawing fails. */
   readonly failed: Promise<unknown>;
 }
 
-/** Ink delays a frame that follows another one too soon. With a high limit, keys take effect at once. */
+/** Ink throttles frames to this rate. A high limit lets key presses take effect at once. */
 const FRAMES_PER_SECOND_MAX = 250;
 
-/** Draws the lines of a source with Ink, again after each change. */
-export function drawLines(source: LineSource, output: NodeJS.WriteStream): Drawing {
+/** Draws the lines of `source` with Ink, and redraws them after each change. */
+export function startInkRenderer(source: LineSource, output: NodeJS.WriteStream): InkRenderer {
   const ink = render(<ScreenLines source={source} />, {
     stdout: output,
     exitOnCtrlC: false,
@@ -26,15 +26,15 @@ export function drawLines(source: LineSource, output: NodeJS.WriteStream): Drawi
     incrementalRendering: true,
     maxFps: FRAMES_PER_SECOND_MAX,
   });
-  return { end: () => ink.unmount(), failed: ink.waitUntilExit() };
+  return { stop: () => ink.unmount(), failed: ink.waitUntilExit() };
 }
 
 function ScreenLines({ source }: { readonly source: LineSource }): ReactNode {
-  const lines = useSyncExternalStore(source.subscribe, source.lines);
-  return createElement(Box, { flexDirection: 'column' }, ...lines.map(screenLine));
+  const lines = useSyncExternalStore(source.subscribe, source.getLines);
+  return createElement(Box, { flexDirection: 'column' }, ...lines.map(renderLine));
 }
 
-/** An empty line gets a space, because Ink gives empty text no height. */
-function screenLine(text: string): ReactNode {
+/** Renders one line. An empty line becomes a space, because Ink gives empty text no height. */
+function renderLine(text: string): ReactNode {
   return createElement(Text, { wrap: 'truncate' }, text === '' ? ' ' : text);
 }

@@ -1,8 +1,8 @@
 /** The size of the terminal in characters. */
-export interface Size {
+export interface TerminalSize {
   readonly columns: number;
   readonly rows: number;
 }
 
 /** The smallest supported terminal. */
-export const SIZE_MIN: Size = { columns: 40, rows: 10 };
+export const TERMINAL_SIZE_MIN: TerminalSize = { columns: 40, rows: 10 };

@@ -4,13 +4,16 @@ type KeyName = NamedKey['type'];
 
 const ESCAPE = '\u001b';
 
-/** One key: an escape sequence, or a character. A terminal sends a sequence at once, so a lone ESC is the key Esc. */
-const KEYS = new RegExp(String.raw`${ESCAPE}(?:\[\[?|O)[0-?]*[ -/]*[@-~]|[\s\S]`, 'gu');
+/**
+ * Matches one key: an escape sequence or a character. A terminal sends a sequence in one piece, so a lone ESC is the
+ * Esc key.
+ */
+const KEY_PATTERN = new RegExp(String.raw`${ESCAPE}(?:\[\[?|O)[0-?]*[ -/]*[@-~]|[\s\S]`, 'gu');
 
-/** A sequence after ESC: its first number, then modifiers such as Shift, then its last character. */
-const SEQUENCE = /^(?:\[|O)(\d*)(?:;\d+)*([A-Z~])$/;
+/** Matches an escape sequence after its ESC: the first number, modifiers such as Shift, and the final character. */
+const SEQUENCE_PATTERN = /^(?:\[|O)(\d*)(?:;\d+)*([A-Z~])$/;
 
-/** By the last character of the sequence, or by its number if that is `~`. */
+/** Key names by the final character of the sequence, or by its number if that character is `~`. */
 const SEQUENCE_NAMES: ReadonlyMap<string, KeyName> = new Map([
   ['A', 'up'],
   ['B', 'down'],
@@ -34,7 +37,7 @@ const CHARACTER_NAMES: ReadonlyMap<string, KeyName> = new Map([
   ['\u007f', 'backspace'],
 ]);
 
-/** Keys with Ctrl do the same as in less. */
+/** Key names by the letter pressed with Ctrl, with the same bindings as `less`. */
 const CONTROL_NAMES: ReadonlyMap<string, KeyName> = new Map([
   ['A', 'edit'],
   ['B', 'page-up'],
@@ -55,22 +58,24 @@ const CONTROL_NAMES: ReadonlyMap<string, KeyName> = new Map([
   ['Z', 'suspend'],
 ]);
 
-/** The keys in what a terminal sent. Keys without a function here, such as F1, are left out. */
-export function typedKeys(text: string): readonly Key[] {
-  return Array.from(text.matchAll(KEYS), ([typed]) => keyOf(typed)).filter((key) => key !== undefined);
+/** Parses terminal input into keys. Keys that no view uses, such as F1, are dropped. */
+export function parseKeys(text: string): readonly Key[] {
+  return Array.from(text.matchAll(KEY_PATTERN), ([input]) => parseKey(input)).filter(
+    (key) => key !== undefined,
+  );
 }
 
-function keyOf(typed: string): Key | undefined {
-  const [, number = '', last = ''] = SEQUENCE.exec(typed.slice(ESCAPE.length)) ?? [];
-  const type = CHARACTER_NAMES.get(typed) ?? SEQUENCE_NAMES.get(last === '~' ? number : last);
+function parseKey(input: string): Key | undefined {
+  const [, number = '', last = ''] = SEQUENCE_PATTERN.exec(input.slice(ESCAPE.length)) ?? [];
+  const type = CHARACTER_NAMES.get(input) ?? SEQUENCE_NAMES.get(last === '~' ? number : last);
   if (type !== undefined) return { type };
-  const control = controlLetter(typed);
-  const controlled = CONTROL_NAMES.get(control);
-  if (controlled !== undefined) return { type: controlled, control };
-  return /\p{C}/u.test(typed) ? undefined : { type: 'text', character: typed };
+  const control = toControlLetter(input);
+  const controlKeyName = CONTROL_NAMES.get(control);
+  if (controlKeyName !== undefined) return { type: controlKeyName, control };
+  return /\p{C}/u.test(input) ? undefined : { type: 'text', character: input };
 }
 
-/** The letter with which Ctrl makes a control character. */
-function controlLetter(typed: string): string {
-  return String.fromCharCode(typed.charCodeAt(0) + 0x40);
+/** Returns the letter that produces a control character together with Ctrl, such as `C` for 0x03. */
+function toControlLetter(input: string): string {
+  return String.fromCharCode(input.charCodeAt(0) + 0x40);
 }

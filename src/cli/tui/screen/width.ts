@@ -1,39 +1,41 @@
+// Measures, truncates and wraps text by its width in terminal columns.
+
 import { eastAsianWidth } from 'get-east-asian-width';
 
-/** Most text has only characters that are one column wide. */
-const PLAIN = /^[\x20-\x7e\u2500-\u259f…]*$/;
+/** Matches text whose characters are all one column wide: the common case, and a fast path. */
+const SINGLE_WIDTH_TEXT = /^[\x20-\x7e\u2500-\u259f…]*$/;
 
 /** Combining characters take no column. */
 const COMBINING = /^\p{M}$/u;
 
-/** The width of a text in terminal columns. */
-export function textWidth(text: string): number {
-  if (PLAIN.test(text)) return text.length;
+/** Returns the width of `text` in terminal columns. */
+export function measureText(text: string): number {
+  if (SINGLE_WIDTH_TEXT.test(text)) return text.length;
   let width = 0;
-  for (const character of text) width += characterWidth(character);
+  for (const character of text) width += measureCharacter(character);
   return width;
 }
 
-export function cutText(text: string, columns: number): string {
+export function truncateToWidth(text: string, columns: number): string {
   const head = text.slice(0, Math.max(0, columns));
-  if (PLAIN.test(head)) return head;
+  if (SINGLE_WIDTH_TEXT.test(head)) return head;
   let end = 0;
   let width = 0;
   for (const character of text) {
-    width += characterWidth(character);
+    width += measureCharacter(character);
     if (width > columns) break;
     end += character.length;
   }
   return text.slice(0, end);
 }
 
-/** Breaks a text into pieces of a width. There is always at least one. */
+/** Splits text into pieces of at most `columns`, ignoring word boundaries. Always returns at least one piece. */
 export function wrapText(text: string, columns: number): readonly string[] {
   const pieces: string[] = [];
   let rest = text;
   do {
-    const piece = cutText(rest, columns);
-    // A character that is too wide gets a piece of its own.
+    const piece = truncateToWidth(rest, columns);
+    // A character that is wider than `columns` gets a piece of its own.
     const length = piece.length === 0 ? (Array.from(rest)[0] ?? '').length : piece.length;
     pieces.push(rest.slice(0, length));
     rest = rest.slice(length);
@@ -41,35 +43,35 @@ export function wrapText(text: string, columns: number): readonly string[] {
   return pieces;
 }
 
-/** Breaks a sentence into lines of a width, between words if possible. */
-export function wrapWords(text: string, columns: number): readonly string[] {
+/** Wraps text to `columns`, breaking between words where possible. */
+export function wrapParagraph(text: string, columns: number): readonly string[] {
   const lines: string[] = [];
   for (const word of text.split(' ')) {
     const line = lines.at(-1);
     const longer = `${line} ${word}`;
-    if (line !== undefined && textWidth(longer) <= columns) lines[lines.length - 1] = longer;
+    if (line !== undefined && measureText(longer) <= columns) lines[lines.length - 1] = longer;
     else lines.push(...wrapText(word, columns));
   }
   return lines;
 }
 
 /**
- * Breaks a shell command between its words, with a backslash at the end of each line, so that all lines can be copied
- * together. Nothing is lost with the end of a comment, so that is not broken.
+ * Wraps a shell command between its words, with backslash continuations so that the lines can be pasted together. A
+ * trailing comment is not wrapped, because truncating it does not break the command.
  */
 export function wrapCommand(text: string, columns: number): readonly string[] {
   const [command = '', ...comment] = text.split(/(?= {3}# )/);
-  if (textWidth(command) <= columns) return [text];
+  if (measureText(command) <= columns) return [text];
   const lines: string[] = [];
   for (const word of command.match(/ *(?:\\.|'[^']*'|[^ ])+/g) ?? []) {
     const longer = `${lines.at(-1) ?? ''}${word}`;
-    if (lines.length > 0 && textWidth(longer) <= columns - 2) lines[lines.length - 1] = longer;
+    if (lines.length > 0 && measureText(longer) <= columns - 2) lines[lines.length - 1] = longer;
     else lines.push(word);
   }
   return `${lines.join(' \\\n')}${comment.join('')}`.split('\n');
 }
 
-function characterWidth(character: string): number {
+function measureCharacter(character: string): number {
   const code = character.codePointAt(0) ?? 0;
   if (code < 0x300) return 1;
   if (COMBINING.test(character)) return 0;

@@ -1,19 +1,19 @@
 import { formatRecentTime } from '../../../lib/sys/time-text.ts';
 import type { ClusterEvent, ClusterOverview } from '../../../operate/health/overview.ts';
 import { type Line, span } from '../screen/line.ts';
-import { textWidth } from '../screen/width.ts';
+import { measureText } from '../screen/width.ts';
 
-/** The events, the newest first: time, node and message. */
-export function eventLines(
+/** Renders one line per event, newest first: time, node and message. */
+export function renderClusterEvents(
   events: readonly ClusterEvent[],
   { atMs }: Pick<ClusterOverview, 'atMs'>,
 ): readonly Line[] {
   const times = events.map((event) => formatRecentTime(event.atMs, atMs));
   const timeWidth = Math.max(0, ...times.map(({ length }) => length));
-  const nameWidth = Math.max(0, ...events.map(({ node }) => textWidth(node)));
+  const nameWidth = Math.max(0, ...events.map(({ node }) => measureText(node)));
   return events.map(({ node, message }, i) => [
     span(`${(times[i] ?? '').padStart(timeWidth)}  `, 'dim'),
-    span(`${node}${' '.repeat(nameWidth - textWidth(node))}  `),
+    span(`${node}${' '.repeat(nameWidth - measureText(node))}  `),
     span(message),
   ]);
 }

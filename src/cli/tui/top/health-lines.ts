@@ -1,3 +1,5 @@
+// Renders the text sections of `raft top`: write availability, problems, membership changes, upgrades and events.
+
 import { formatRecentTime } from '../../../lib/sys/time-text.ts';
 import { pluralize, pluralizeNoun } from '../../../lib/text/counted.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
@@ -10,35 +12,38 @@ import {
 } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, Problem } from '../../../operate/health/overview.ts';
 import { describeUpgrade, isUpgrading } from '../../../operate/health/upgrade.ts';
-import { type Line, line, span, wrapPieces } from '../screen/line.ts';
-import { wrapCommand, wrapWords } from '../screen/width.ts';
+import { type Line, line, span, wrapSpans } from '../screen/line.ts';
+import { wrapCommand, wrapParagraph } from '../screen/width.ts';
 
 const INDENT = '  ';
 
-/** How much room there is for the lines above the table. */
+/** The space available for the sections above the node table. */
 export interface HeaderLayout {
   readonly columns: number;
-  /** How many rows the whole screen has. */
+  /** The height of the whole screen. */
   readonly rows: number;
-  /** The screen is so low that every line above the table costs a node its row. */
+  /** Whether the screen is so short that each line above the table pushes a node out of view. */
   readonly isLow: boolean;
 }
 
-/** What runs there, if it is not a cluster of this program. */
-export function systemLines({ system }: ClusterOverview, { isLow }: HeaderLayout): readonly Line[] {
+/** Renders the name of the monitored system if it is a foreign one, such as etcd. */
+export function renderSystemTitle({ system }: ClusterOverview, { isLow }: HeaderLayout): readonly Line[] {
   return system === undefined || isLow ? [] : [line(system.title, 'bold')];
 }
 
-/** Whether the cluster accepts writes, how many nodes can fail, and who leads since when. */
-export function healthLines(overview: ClusterOverview, { columns, isLow }: HeaderLayout): readonly Line[] {
+/** Renders whether the cluster accepts writes, how many nodes can fail, and which node has been leader since when. */
+export function renderHealthSummary(
+  overview: ClusterOverview,
+  { columns, isLow }: HeaderLayout,
+): readonly Line[] {
   const { canWrite, leader, toleratedFailures } = overview;
   if (canWrite) {
     const health = [
       span('Writes are accepted.', 'healthy'),
       span(describeFaultTolerance(overview), toleratedFailures === 0 ? 'note' : 'plain'),
     ];
-    if (isLow) return wrapPieces([...health, span(leaderWords(overview, 'short'))], columns, ' ');
-    return [...wrapPieces(health, columns, ' '), line(leaderWords(overview))];
+    if (isLow) return wrapSpans([...health, span(describeLeader(overview, 'short'))], columns, ' ');
+    return [...wrapSpans(health, columns, ' '), line(describeLeader(overview))];
   }
   const isUnknown = overview.writes === 'unknown';
   const reason = leader === null ? 'no leader' : `${getNodeLabelById(overview, leader)} refuses them`;
@@ -46,61 +51,64 @@ export function healthLines(overview: ClusterOverview, { columns, isLow }: Heade
     ? line(describeWriteAvailability(overview), 'note')
     : line(`Writes are not possible: ${reason}.`, 'fatal');
   if (isLow) return [sentence];
-  return [sentence, line(leader === null ? turnoutWords(overview) : leaderWords(overview))];
+  return [sentence, line(leader === null ? describeQuorum(overview) : describeLeader(overview))];
 }
 
-function leaderWords(overview: ClusterOverview, length: 'short' | 'long' = 'long'): string {
+function describeLeader(overview: ClusterOverview, length: 'short' | 'long' = 'long'): string {
   const { leader, leaderForMs, atMs } = overview;
   const name = leader === null ? 'none' : getNodeLabelById(overview, leader);
   if (leaderForMs === null || length === 'short') return `Leader: ${name}`;
   return `Leader: ${name} for ${formatDuration(leaderForMs, 'compact')}, since ${formatRecentTime(atMs - leaderForMs, atMs)}`;
 }
 
-/** Whether there are enough voters for an election. */
-function turnoutWords({ nodes, configuration, canElect }: ClusterOverview): string {
+/** Describes how many voters respond, and whether they can elect a leader. */
+function describeQuorum({ nodes, configuration, canElect }: ClusterOverview): string {
   const voters = nodes.filter(isVoter);
   if (voters.length === 0) return 'No node answers.';
-  const answering = voters.filter(({ state }) => state === 'running').length;
-  const turnout = `${answering} of ${pluralize(voters.length, 'voter')} ${pluralizeNoun(answering, 'answers', 'answer')}`;
-  // Then a majority of the old voters and one of the new ones are needed.
-  if (configuration?.phase === 'joint') return `${turnout}.`;
-  if (canElect) return `${turnout}: enough to elect a leader.`;
+  const respondingCount = voters.filter(({ state }) => state === 'running').length;
+  const summary = `${respondingCount} of ${pluralize(voters.length, 'voter')} ${pluralizeNoun(respondingCount, 'answers', 'answer')}`;
+  // A joint configuration needs a majority of both the old and the new voters, so no single number applies.
+  if (configuration?.phase === 'joint') return `${summary}.`;
+  if (canElect) return `${summary}: enough to elect a leader.`;
   const needed = Math.floor(voters.length / 2) + 1;
-  if (answering >= needed) return `${turnout}, but they do not reach each other.`;
-  return `${turnout}, ${needed} are needed to elect a leader.`;
+  if (respondingCount >= needed) return `${summary}, but they do not reach each other.`;
+  return `${summary}, ${needed} are needed to elect a leader.`;
 }
 
-/** The problems and what to type next; the first alone if all would take more than a quarter of the screen. */
-export function problemLines(
+/**
+ * Renders the problems with their suggested commands. Shows only the first if all would take more than a quarter of
+ * the screen.
+ */
+export function renderProblemSummary(
   { problems }: ClusterOverview,
   { columns, rows, isLow }: HeaderLayout,
 ): readonly Line[] {
   const [first] = problems;
-  const hidden = hiddenProblems({ problems }, { columns, rows });
-  if (first === undefined || hidden === undefined) return allProblemLines(problems, columns);
+  const hidden = countHiddenProblems({ problems }, { columns, rows });
+  if (first === undefined || hidden === undefined) return renderAllProblems(problems, columns);
   const brief = { ...first, suggestions: first.suggestions.slice(0, 1) };
-  // On a low screen the sentence is cut at the end of the line.
-  if (isLow) return linesOf(brief, Number.POSITIVE_INFINITY);
+  // On a short screen, truncate the message instead of wrapping it.
+  if (isLow) return renderProblem(brief, Number.POSITIVE_INFINITY);
   const more = `${INDENT}${pluralize(hidden, 'more problem')}: press !`;
-  return [...linesOf(brief, columns), ...(hidden === 0 ? [] : [line(more, 'dim')])];
+  return [...renderProblem(brief, columns), ...(hidden === 0 ? [] : [line(more, 'dim')])];
 }
 
-/** How many problems there are besides the first, if there is only room for that one; undefined if there is room for all. */
-export function hiddenProblems(
+/** Counts the problems that are left out if only the first one fits. Returns undefined if all fit. */
+export function countHiddenProblems(
   { problems }: Pick<ClusterOverview, 'problems'>,
   { columns, rows }: Pick<HeaderLayout, 'columns' | 'rows'>,
 ): number | undefined {
-  return allProblemLines(problems, columns).length <= rows / 4 ? undefined : problems.length - 1;
+  return renderAllProblems(problems, columns).length <= rows / 4 ? undefined : problems.length - 1;
 }
 
-/** All problems, the root cause first. */
-export function allProblemLines(problems: readonly Problem[], columns: number): readonly Line[] {
-  return problems.flatMap((problem) => linesOf(problem, columns));
+/** Renders all problems, root cause first. */
+export function renderAllProblems(problems: readonly Problem[], columns: number): readonly Line[] {
+  return problems.flatMap((problem) => renderProblem(problem, columns));
 }
 
-/** The sentence, and the commands below it, so that each can be copied. */
-function linesOf({ message, suggestions }: Problem, columns: number): readonly Line[] {
-  const sentence = wrapWords(message, columns - INDENT.length);
+/** Renders the message, then each suggested command on its own line so that it can be copied. */
+function renderProblem({ message, suggestions }: Problem, columns: number): readonly Line[] {
+  const sentence = wrapParagraph(message, columns - INDENT.length);
   return [
     ...sentence.map((text, i) => [span(i === 0 ? '! ' : INDENT, 'fatal'), span(text, 'note')]),
     ...suggestions
@@ -109,32 +117,32 @@ function linesOf({ message, suggestions }: Problem, columns: number): readonly L
   ];
 }
 
-/** A running change of members. The table shows it too, so a low screen shows problems instead. */
-export function changeLines(
+/** Renders a membership change in progress. The table shows it too, so a short screen shows problems instead. */
+export function renderMembershipChange(
   overview: ClusterOverview,
   { columns, isLow }: Pick<HeaderLayout, 'columns' | 'isLow'>,
 ): readonly Line[] {
   const { configuration, nodes, problems } = overview;
   if (configuration === null || configuration.phase === 'stable') return [];
   if (isLow && problems.length > 0) return [];
-  const who = nodes.flatMap((node) => {
+  const memberChanges = nodes.flatMap((node) => {
     if (node.part === 'joining') return [`${getNodeLabel(node)} joins`];
     return node.part === 'leaving' ? [`${getNodeLabel(node)} leaves`] : [];
   });
   const names = configuration.waitsFor.map((id) => getNodeLabelById(overview, id));
   const waiting = names.length === 0 ? '' : ` Waiting for ${names.join(', ')}.`;
-  const what = who.length === 0 ? '' : `: ${who.join(', ')}`;
-  const text = `Changing members (${configuration.phase})${what}.${waiting}`;
-  return wrapWords(text, isLow ? Number.POSITIVE_INFINITY : columns).map((piece) => line(piece, 'note'));
+  const details = memberChanges.length === 0 ? '' : `: ${memberChanges.join(', ')}`;
+  const text = `Changing members (${configuration.phase})${details}.${waiting}`;
+  return wrapParagraph(text, isLow ? Number.POSITIVE_INFINITY : columns).map((piece) => line(piece, 'note'));
 }
 
-/** The versions of the nodes while the cluster is being upgraded. A low screen leaves the room to the nodes. */
-export function upgradeLines(
+/** Renders the node versions during an upgrade. Omitted on a short screen, to leave room for the nodes. */
+export function renderUpgradeStatus(
   overview: ClusterOverview,
   { columns, isLow }: Pick<HeaderLayout, 'columns' | 'isLow'>,
 ): readonly Line[] {
   if (isLow || !isUpgrading(overview)) return [];
   return describeUpgrade(overview).flatMap((text) =>
-    wrapWords(text, columns).map((piece) => line(piece, 'note')),
+    wrapParagraph(text, columns).map((piece) => line(piece, 'note')),
   );
 }

@@ -1,3 +1,6 @@
+// Renders the timeline of `raft top`. Each node has a lane: one line that shows its phase (leader, follower, down, …)
+// over time. Charts of write rate and commit latency share the time axis.
+
 import { formatRecentTime } from '../../../lib/sys/time-text.ts';
 import { formatCount, formatDuration } from '../../../lib/text/format.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
@@ -9,12 +12,20 @@ import {
 } from '../../../operate/monitor/timeline/cells.ts';
 import type { Phase } from '../../../operate/monitor/timeline/phase.ts';
 import type { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
-import { cutLine, fittedLine, type Line, type Span, type Style, selected, span } from '../screen/line.ts';
-import { textWidth } from '../screen/width.ts';
-import { sparkline } from './sparkline.ts';
+import {
+  fitLine,
+  highlightSelected,
+  type Line,
+  type Span,
+  type Style,
+  span,
+  truncateLine,
+} from '../screen/line.ts';
+import { measureText } from '../screen/width.ts';
+import { renderSparkline } from './sparkline.ts';
 
-/** How a phase looks. The signs differ, so that the lanes can be read without colours. */
-const LOOKS: Readonly<Record<Phase, readonly [sign: string, words: string, style: Style]>> = {
+/** The symbol, label and style of each phase. The symbols differ, so that lanes are readable without colour. */
+const PHASE_APPEARANCE: Readonly<Record<Phase, readonly [sign: string, words: string, style: Style]>> = {
   leader: ['█', 'leader', 'kind'],
   follower: ['─', 'follower', 'dim'],
   'no-contact': ['░', 'no contact', 'note'],
@@ -24,164 +35,178 @@ const LOOKS: Readonly<Record<Phase, readonly [sign: string, words: string, style
   starting: ['.', 'starting', 'note'],
 };
 
-const PHASES = Object.keys(LOOKS) as readonly Phase[];
+const PHASES = Object.keys(PHASE_APPEARANCE) as readonly Phase[];
 
-/** How much time a column can have, in seconds. */
+/** The possible durations of one column. A scale is an index into this list. */
 const COLUMN_SECONDS = [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1_200, 1_800, 3_600, 7_200];
 
 const MARKER_COLUMNS = 2;
 const VALUE_COLUMNS = '340 ms'.length;
 
-export interface LanesRoom {
+export interface TimelineSize {
   readonly columns: number;
   readonly rows: number;
-  /** The height of the bars, if there is more than enough room. */
+  /** The height of each chart. */
   readonly barRows: number;
 }
 
-export interface LanesView {
+export interface TimelineView {
   readonly overview: ClusterOverview;
   readonly timeline: Timeline;
-  /** In the order of the table. */
+  /** The nodes to show, in the order of the table. */
   readonly nodes: readonly NodeOverview[];
   /** The address of the selected node. */
   readonly selected?: string | undefined;
-  /** How much longer the columns are than without zoom, in steps. */
+  /** How many steps the scale is coarser than the one that fits the whole history. Negative values zoom in. */
   readonly zoom: number;
 }
 
 /**
- * What each node did until now, with the writes and their latency below. A low screen gives up the signs first, then the latency,
- * the writes, and some of the nodes.
+ * Renders one lane per node, with the charts below. A short screen drops the legend first, then the latency chart,
+ * the write chart, and finally some nodes.
  */
-export function laneLines(view: LanesView, { columns, rows, barRows }: LanesRoom): readonly Line[] {
+export function renderTimeline(
+  view: TimelineView,
+  { columns, rows, barRows }: TimelineSize,
+): readonly Line[] {
   const { overview, timeline, nodes, zoom } = view;
-  const labelWidth = labelWidthOf(overview);
-  const headWidth = headWidthOf(overview);
+  const labelWidth = computeLabelWidth(overview);
+  const headWidth = computeHeadWidth(overview);
   const cells = columns - headWidth;
   if (rows < 2 || nodes.length === 0 || cells < 1) return [];
-  const grid = gridOf(overview, timeline, { count: cells, zoom });
-  const shown = around(nodes, view.selected, rows - 1);
+  const grid = buildGrid(overview, timeline, { count: cells, zoom });
+  const shown = selectVisibleNodes(nodes, view.selected, rows - 1);
   const lanes = shown.map((node) => {
     const periods = timeline.lanes.find(({ url, id }) =>
       node.id === null ? url === node.url : id === node.id,
     )?.periods;
     return { node, phases: computePhaseCells(periods ?? [], grid) };
   });
-  const left = rows - 1 - lanes.length;
+  const spareRows = rows - 1 - lanes.length;
   const steps = computeThroughputCells(timeline.steps, grid);
   const { writesPerSecond, commitP99Ms } = overview.history;
-  const chart = (label: string, value: string, values: readonly (number | null)[]) =>
-    sparkline(values, { columns: cells, rows: barRows }).map((bars, i): Line => {
-      // The value is in the last line of the bars.
+  const renderChart = (label: string, value: string, values: readonly (number | null)[]) =>
+    renderSparkline(values, { columns: cells, rows: barRows }).map((bars, i): Line => {
+      // The label and the current value go on the bottom row of the chart.
       const head = i === barRows - 1 ? `${label.padEnd(labelWidth)} ${value.padStart(VALUE_COLUMNS)}` : '';
       return [span(`${' '.repeat(MARKER_COLUMNS)}${head}`.padEnd(headWidth)), span(bars, 'term')];
     });
-  const seen = new Set(lanes.flatMap(({ phases }) => phases));
+  const visiblePhases = new Set(lanes.flatMap(({ phases }) => phases));
   return [
     ...lanes.map(({ node, phases }): Line => {
       const isSelected = node.url === view.selected;
       const name = span(getNodeLabel(node), 'bold');
       const marker = (isSelected ? '>' : '').padEnd(MARKER_COLUMNS);
-      return [...fittedLine([span(marker), isSelected ? selected(name) : name], headWidth), ...lane(phases)];
+      return [
+        ...fitLine([span(marker), isSelected ? highlightSelected(name) : name], headWidth),
+        ...renderLane(phases),
+      ];
     }),
-    ...(left < barRows
+    ...(spareRows < barRows
       ? []
-      : chart(
+      : renderChart(
           'writes/s',
           formatCount(writesPerSecond.at(-1) ?? null),
           steps.map((step) => step.writesPerSecond),
         )),
-    ...(left < 2 * barRows
+    ...(spareRows < 2 * barRows
       ? []
-      : chart(
+      : renderChart(
           'commit p99',
           formatDuration(commitP99Ms.at(-1) ?? null, 'compact'),
           steps.map((step) => step.commitP99Ms),
         )),
-    axis(grid, overview, {
+    renderTimeAxis(grid, overview, {
       headWidth,
-      // The times at both ends also tell how long a column is.
+      // This replaces the column duration, which the times at both ends of the axis imply anyway.
       head: lanes.length < nodes.length ? `${lanes.length} of ${nodes.length} nodes` : undefined,
     }),
-    ...(left > 2 * barRows ? [legend(seen, columns)] : []),
+    ...(spareRows > 2 * barRows ? [renderLegend(visiblePhases, columns)] : []),
   ];
 }
 
-function labelWidthOf({ nodes }: ClusterOverview): number {
-  return Math.max('commit p99'.length, ...nodes.map((node) => textWidth(getNodeLabel(node))));
+function computeLabelWidth({ nodes }: ClusterOverview): number {
+  return Math.max('commit p99'.length, ...nodes.map((node) => measureText(getNodeLabel(node))));
 }
 
-/** What is left of the lanes. */
-function headWidthOf(overview: ClusterOverview): number {
-  return MARKER_COLUMNS + labelWidthOf(overview) + VALUE_COLUMNS + 2;
+/** Computes the width of the area to the left of the lanes: marker, label and current value. */
+function computeHeadWidth(overview: ClusterOverview): number {
+  return MARKER_COLUMNS + computeLabelWidth(overview) + VALUE_COLUMNS + 2;
 }
 
-/** The rows that the lanes and charts of so many nodes take, with bars of one line. */
-export function laneRows(nodes: number): number {
-  return nodes + 4;
+/** Counts the rows of a complete timeline whose charts are one row high. */
+export function countTimelineRows(nodeCount: number): number {
+  return nodeCount + 4;
 }
 
-/** As many nodes as there is room for, with the selected one. */
-export function around(
+/** Returns as many consecutive nodes as fit in `rows`, including the one at `url`. */
+export function selectVisibleNodes(
   nodes: readonly NodeOverview[],
   url: string | undefined,
-  room: number,
+  rows: number,
 ): readonly NodeOverview[] {
-  const place = nodes.findIndex((node) => node.url === url);
-  const top = Math.max(0, place - room + 1);
-  return nodes.slice(top, top + room);
+  const selectedIndex = nodes.findIndex((node) => node.url === url);
+  const top = Math.max(0, selectedIndex - rows + 1);
+  return nodes.slice(top, top + rows);
 }
 
-/** The zoom after `steps` more. Those that would change nothing do not count. */
-export function zoomedBy(
+/** Returns the zoom changed by `steps`. Steps beyond the finest or coarsest scale are ignored. */
+export function adjustZoom(
   steps: number,
-  { overview, timeline, zoom }: Pick<LanesView, 'overview' | 'zoom'> & { readonly timeline: Watched },
+  {
+    overview,
+    timeline,
+    zoom,
+  }: Pick<TimelineView, 'overview' | 'zoom'> & { readonly timeline: TimelineStart },
   columns: number,
 ): number {
-  const fitting = fittingLength(overview, timeline, columns - headWidthOf(overview));
-  return withinLengths(withinLengths(fitting + zoom) + steps) - fitting;
+  const fitting = findFittingScale(overview, timeline, columns - computeHeadWidth(overview));
+  return clampScale(clampScale(fitting + zoom) + steps) - fitting;
 }
 
-type Watched = Pick<Timeline, 'firstMs'>;
+type TimelineStart = Pick<Timeline, 'firstMs'>;
 
-/** Columns of this length are long enough for the time since the first overview. */
-function fittingLength({ atMs }: ClusterOverview, { firstMs = atMs }: Watched, cells: number): number {
+/** Returns the finest scale at which the time since the first overview fits in `cells` columns. */
+function findFittingScale(
+  { atMs }: ClusterOverview,
+  { firstMs = atMs }: TimelineStart,
+  cells: number,
+): number {
   const fitting = COLUMN_SECONDS.findIndex((seconds) => atMs - firstMs <= seconds * 1000 * (cells - 1));
   return fitting === -1 ? COLUMN_SECONDS.length - 1 : fitting;
 }
 
-function withinLengths(at: number): number {
-  return Math.max(0, Math.min(at, COLUMN_SECONDS.length - 1));
+function clampScale(scale: number): number {
+  return Math.max(0, Math.min(scale, COLUMN_SECONDS.length - 1));
 }
 
-function gridOf(
+function buildGrid(
   overview: ClusterOverview,
-  timeline: Watched,
+  timeline: TimelineStart,
   { count: cells, zoom }: { readonly count: number; readonly zoom: number },
 ): TimeGrid {
   const { atMs } = overview;
-  const at = withinLengths(fittingLength(overview, timeline, cells) + zoom);
-  const cellMs = (COLUMN_SECONDS[at] ?? 1) * 1000;
-  // Whole columns, so that the past does not flicker while time goes on.
+  const scale = clampScale(findFittingScale(overview, timeline, cells) + zoom);
+  const cellMs = (COLUMN_SECONDS[scale] ?? 1) * 1000;
+  // Align to a column boundary, so that past columns do not flicker as time advances.
   return { toMs: Math.ceil(atMs / cellMs) * cellMs, cellMs, count: cells };
 }
 
-/** Neighbours of the same phase are one piece. */
-function lane(phases: readonly (Phase | undefined)[]): readonly Span[] {
+/** Renders one lane. Adjacent cells of the same phase are merged into one span. */
+function renderLane(phases: readonly (Phase | undefined)[]): readonly Span[] {
   const pieces: Span[] = [];
   for (const phase of phases) {
-    const [sign, , style] = phase === undefined ? ([' ', '', 'plain'] as const) : LOOKS[phase];
+    const [symbol, , style] = phase === undefined ? ([' ', '', 'plain'] as const) : PHASE_APPEARANCE[phase];
     const last = pieces.at(-1);
-    if (last?.style === style && last.text.startsWith(sign))
-      pieces[pieces.length - 1] = span(last.text + sign, style);
-    else pieces.push(span(sign, style));
+    if (last?.style === style && last.text.startsWith(symbol))
+      pieces[pieces.length - 1] = span(last.text + symbol, style);
+    else pieces.push(span(symbol, style));
   }
   return pieces;
 }
 
-/** How long a column is, or `head`, and the times of the first and the last one. */
-function axis(
+/** Renders the time axis: `head` or else the column duration, then the times of the first and last column. */
+function renderTimeAxis(
   { toMs, cellMs, count: cells }: TimeGrid,
   { atMs }: ClusterOverview,
   { headWidth, head }: { readonly headWidth: number; readonly head: string | undefined },
@@ -196,11 +221,11 @@ function axis(
   ];
 }
 
-/** The signs on the screen. */
-function legend(seen: ReadonlySet<Phase | undefined>, columns: number): Line {
-  const pieces = PHASES.filter((phase) => seen.has(phase)).flatMap((phase) => {
-    const [sign, words, style] = LOOKS[phase];
-    return [span(`${sign.repeat(2)} `, style), span(`${words}   `, 'dim')];
+/** Renders a legend of the phases that appear on the screen. */
+function renderLegend(visiblePhases: ReadonlySet<Phase | undefined>, columns: number): Line {
+  const pieces = PHASES.filter((phase) => visiblePhases.has(phase)).flatMap((phase) => {
+    const [symbol, label, style] = PHASE_APPEARANCE[phase];
+    return [span(`${symbol.repeat(2)} `, style), span(`${label}   `, 'dim')];
   });
-  return cutLine([span(' '.repeat(MARKER_COLUMNS)), ...pieces], columns);
+  return truncateLine([span(' '.repeat(MARKER_COLUMNS)), ...pieces], columns);
 }

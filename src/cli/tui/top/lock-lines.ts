@@ -6,12 +6,12 @@ import { formatLockHolders, type LockHolder } from '../../../raft/model/lock.ts'
 import { parseReservationName } from '../../../raft/model/reservation.ts';
 import { type Line, line, span } from '../screen/line.ts';
 
-/** Who holds which lock since when, in at most `rows` lines. */
-export function lockLines({ locks, atMs, nodes }: ClusterOverview, rows: number): readonly Line[] {
+/** Renders each lock with its holder and the time it was acquired, in at most `rows` lines. */
+export function renderLocks({ locks, atMs, nodes }: ClusterOverview, rows: number): readonly Line[] {
   if (locks === undefined || rows < 1) return [];
-  const holder = ({ owner, sinceMs, token }: LockHolder) =>
+  const describeHolder = ({ owner, sinceMs, token }: LockHolder) =>
     `${owner} since ${formatRecentTime(sinceMs, atMs)} (token ${token})`;
-  const titleOf = (name: string) => {
+  const formatLockName = (name: string) => {
     const reserved = parseReservationName(name);
     return reserved === undefined ? name : `to stop ${getNodeLabelById({ nodes }, reserved.id)}`;
   };
@@ -19,9 +19,11 @@ export function lockLines({ locks, atMs, nodes }: ClusterOverview, rows: number)
     .slice(0, locks.count > rows ? rows - 1 : rows)
     .map((lock) => [
       span('Lock '),
-      span(titleOf(lock.name), 'bold'),
-      span(`: ${formatLockHolders(lock, holder)}${lock.waiting === 0 ? '' : `, ${lock.waiting} waiting`}`),
+      span(formatLockName(lock.name), 'bold'),
+      span(
+        `: ${formatLockHolders(lock, describeHolder)}${lock.waiting === 0 ? '' : `, ${lock.waiting} waiting`}`,
+      ),
     ]);
-  const all = line(`${pluralize(locks.count, 'lock')} in all: raft lock --list`, 'dim');
-  return lines.length === locks.count ? lines : [...lines, all];
+  const totalLine = line(`${pluralize(locks.count, 'lock')} in all: raft lock --list`, 'dim');
+  return lines.length === locks.count ? lines : [...lines, totalLine];
 }

@@ -1,3 +1,5 @@
+// Renders the page of `raft top` that shows one node in detail.
+
 import { formatRecentTime } from '../../../lib/sys/time-text.ts';
 import {
   formatBytes,
@@ -10,56 +12,56 @@ import { parseStopReason } from '../../../lib/text/legacy-messages.ts';
 import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 import { findPhaseStart } from '../../../operate/monitor/timeline/phase.ts';
-import { EMPTY_LINE, fittedLine, type Line, line, span } from '../screen/line.ts';
-import { wrapWords } from '../screen/width.ts';
-import { eventLines } from './event-lines.ts';
-import { allProblemLines } from './health-lines.ts';
+import { EMPTY_LINE, fitLine, type Line, line, span } from '../screen/line.ts';
+import { wrapParagraph } from '../screen/width.ts';
+import { renderClusterEvents } from './event-lines.ts';
+import { renderAllProblems } from './health-lines.ts';
 
 type Field = readonly [label: string, value: string];
 
 const LABEL_COLUMNS = 20;
 
-/** A label with a measured value, and the gap to what the node is. */
-const MEASURE_COLUMNS = LABEL_COLUMNS + 14;
+/** The width of the left column of fields: a label, a metric, and the gap before the right column. */
+const METRIC_COLUMNS = LABEL_COLUMNS + 14;
 
 /** The minimum width for two columns of fields. */
 const TWO_COLUMNS_MIN = 76;
 
-interface DetailOptions {
+interface NodeDetailOptions {
   readonly columns: number;
-  /** Its last output, if that is known. */
+  /** The last lines of the node's process output, if available. */
   readonly output?: readonly string[] | undefined;
 }
 
-/** The problems, fields and events of one node. If it does not answer, also since when and why. */
-export function nodeDetailLines(
+/** Renders the problems, fields and events of a node. For an unresponsive node, also shows since when and why. */
+export function renderNodeDetail(
   node: NodeOverview,
   overview: ClusterOverview,
-  { columns, output = [] }: DetailOptions,
+  { columns, output = [] }: NodeDetailOptions,
 ): readonly Line[] {
   const name = getNodeLabel(node);
   const problems = overview.problems.filter(({ nodes }) => nodes.includes(name));
   const events = overview.events.filter((event) => event.node === name);
   const title: Line = [span(name, 'bold'), span(`  ${formatNodeRole(node, overview.leader)}`)];
   const sections = [
-    [title, ...goneLines(node, overview, { columns, output })],
-    allProblemLines(problems, columns),
-    fieldLines(node, columns),
-    eventLines(events, overview),
+    [title, ...renderOutage(node, overview, { columns, output })],
+    renderAllProblems(problems, columns),
+    renderFields(node, columns),
+    renderClusterEvents(events, overview),
   ];
   return sections
     .filter(({ length }) => length > 0)
     .flatMap((lines, i) => (i === 0 ? lines : [EMPTY_LINE, ...lines]));
 }
 
-/** The last lines of a node that has ended mostly say why. */
+/** How many lines of output to show for a node that is down. The last ones usually explain why it exited. */
 const OUTPUT_LINES = 5;
 
-/** Since when a node does not answer, and why; nothing if it does. */
-function goneLines(
+/** Renders since when a node has been unresponsive, and why. Returns no lines for a running node. */
+function renderOutage(
   node: NodeOverview,
   overview: ClusterOverview,
-  { columns, output = [] }: DetailOptions,
+  { columns, output = [] }: NodeDetailOptions,
 ): readonly Line[] {
   if (node.state === 'running') return [];
   const { atMs } = overview;
@@ -68,9 +70,9 @@ function goneLines(
     sinceMs === null
       ? 'It has not answered since this command began.'
       : `Last sign of life at ${formatRecentTime(sinceMs, atMs)}, ${formatDuration(atMs - sinceMs, 'compact')} ago.`;
-  const why = node.reason || (node.state === 'stopped' ? endingIn(output) : '');
-  const sentence = why === '' ? [] : wrapWords(`${why[0]?.toUpperCase()}${why.slice(1)}.`, columns);
-  const last = output.slice(-OUTPUT_LINES).flatMap((text) => wrapWords(text, columns - 2));
+  const why = node.reason || (node.state === 'stopped' ? inferExitReason(output) : '');
+  const sentence = why === '' ? [] : wrapParagraph(`${why[0]?.toUpperCase()}${why.slice(1)}.`, columns);
+  const last = output.slice(-OUTPUT_LINES).flatMap((text) => wrapParagraph(text, columns - 2));
   return [
     line(time),
     ...sentence.map((text) => line(text, 'note')),
@@ -79,31 +81,31 @@ function goneLines(
   ];
 }
 
-/** Why a process has ended, by its output. One that was killed had no time to say anything. */
-function endingIn(output: readonly string[]): string {
+/** Infers from its output why a process exited. A process that was killed had no time to log a reason. */
+function inferExitReason(output: readonly string[]): string {
   if (output.length === 0) return '';
   const reason = parseStopReason(output);
   if (reason === undefined) return 'it ended without a word: it was killed, or its machine went down';
   return `it was stopped: ${reason}`;
 }
 
-function fieldLines(node: NodeOverview, columns: number): readonly Line[] {
-  // Of a node that has ended, most is unknown.
+function renderFields(node: NodeOverview, columns: number): readonly Line[] {
+  // Most values of a stopped node are unknown, so leave those out.
   const isShown = ([, value]: Field) => node.state === 'running' || value !== UNKNOWN_VALUE;
-  const measures = measuresOf(node).filter(isShown).map(fieldLine);
-  const facts = factsOf(node).filter(isShown).map(fieldLine);
-  if (columns < TWO_COLUMNS_MIN) return [...measures, ...facts];
-  return Array.from({ length: Math.max(measures.length, facts.length) }, (_, i) => [
-    ...fittedLine(measures[i] ?? EMPTY_LINE, MEASURE_COLUMNS),
+  const metrics = listMetrics(node).filter(isShown).map(renderField);
+  const facts = listStatusFields(node).filter(isShown).map(renderField);
+  if (columns < TWO_COLUMNS_MIN) return [...metrics, ...facts];
+  return Array.from({ length: Math.max(metrics.length, facts.length) }, (_, i) => [
+    ...fitLine(metrics[i] ?? EMPTY_LINE, METRIC_COLUMNS),
     ...(facts[i] ?? EMPTY_LINE),
   ]);
 }
 
-function fieldLine([label, value]: Field): Line {
+function renderField([label, value]: Field): Line {
   return [span(label.padEnd(LABEL_COLUMNS), 'dim'), ...line(value)];
 }
 
-function measuresOf(node: NodeOverview): readonly Field[] {
+function listMetrics(node: NodeOverview): readonly Field[] {
   return [
     ['lag', formatDuration(node.lagMs, 'compact')],
     ['entries behind', formatCount(node.lagEntries)],
@@ -119,19 +121,19 @@ function measuresOf(node: NodeOverview): readonly Field[] {
   ];
 }
 
-/** Identity, role and log of the node. */
-function factsOf(node: NodeOverview): readonly Field[] {
-  const text = (value: string | number | null) => (value === null ? UNKNOWN_VALUE : String(value));
+/** Lists the node's identity, role and log positions. */
+function listStatusFields(node: NodeOverview): readonly Field[] {
+  const formatValue = (value: string | number | null) => (value === null ? UNKNOWN_VALUE : String(value));
   return [
     ['process', node.state],
-    ['role', text(node.role)],
-    ['membership', text(node.part)],
-    ['term', text(node.term)],
-    ['last index', text(node.lastIndex)],
-    ['committed index', text(node.commitIndex)],
-    ['applied index', text(node.lastApplied)],
-    ['id', text(node.id)],
-    ['version', text(node.version)],
+    ['role', formatValue(node.role)],
+    ['membership', formatValue(node.part)],
+    ['term', formatValue(node.term)],
+    ['last index', formatValue(node.lastIndex)],
+    ['committed index', formatValue(node.commitIndex)],
+    ['applied index', formatValue(node.lastApplied)],
+    ['id', formatValue(node.id)],
+    ['version', formatValue(node.version)],
     ['address', node.url],
   ];
 }

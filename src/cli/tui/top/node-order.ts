@@ -1,11 +1,13 @@
+// Filters and sorts the nodes that `raft top` lists.
+
 import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 
-/** What the table can be sorted by. */
+/** The columns by which the node table can be sorted. */
 export type SortKey = 'name' | 'lag' | 'disk' | 'rtt' | 'event loop' | 'cpu' | 'memory';
 
-const VALUES: Readonly<Record<SortKey, ((node: NodeOverview) => number | null) | undefined>> = {
-  // The model has the nodes in the order of their names.
+const SORT_VALUES: Readonly<Record<SortKey, ((node: NodeOverview) => number | null) | undefined>> = {
+  // The overview already lists the nodes by name.
   name: undefined,
   lag: ({ lagMs }) => lagMs,
   disk: ({ diskP99Ms }) => diskP99Ms,
@@ -15,37 +17,37 @@ const VALUES: Readonly<Record<SortKey, ((node: NodeOverview) => number | null) |
   memory: ({ memoryBytes }) => memoryBytes,
 };
 
-const KEYS = Object.keys(VALUES) as SortKey[];
+const SORT_KEYS = Object.keys(SORT_VALUES) as SortKey[];
 
-export function nextSortKey(key: SortKey): SortKey {
-  return KEYS[(KEYS.indexOf(key) + 1) % KEYS.length] ?? 'name';
+export function getNextSortKey(key: SortKey): SortKey {
+  return SORT_KEYS[(SORT_KEYS.indexOf(key) + 1) % SORT_KEYS.length] ?? 'name';
 }
 
-interface Choice {
+interface NodeListOptions {
   readonly sort: SortKey;
   readonly filter: string;
   readonly page: { readonly type: string } | undefined;
 }
 
 /**
- * The nodes as the table has them: the highest value first, those without one last. A filter that fits none of them is about the
- * events, and one on the page with the output about that.
+ * Returns the nodes in table order: highest value first, unknown values last. The filter is ignored if it matches no
+ * node (it is then meant for the events), or if the output page is open (it then applies to the output).
  */
-export function shownNodes(
+export function filterAndSortNodes(
   { nodes: all, leader }: ClusterOverview,
-  { sort, filter, page }: Choice,
+  { sort, filter, page }: NodeListOptions,
 ): readonly NodeOverview[] {
-  const isAboutNodes = page?.type !== 'output';
-  const fitting = all.filter(
-    (node) => !isAboutNodes || hasText(`${getNodeLabel(node)} ${formatNodeRole(node, leader)}`, filter),
+  const shouldFilter = page?.type !== 'output';
+  const matching = all.filter(
+    (node) =>
+      !shouldFilter || includesIgnoreCase(`${getNodeLabel(node)} ${formatNodeRole(node, leader)}`, filter),
   );
-  const nodes = fitting.length === 0 ? all : fitting;
-  const measure = VALUES[sort];
-  if (measure === undefined) return nodes;
-  return nodes.toSorted((a, b) => (measure(b) ?? -1) - (measure(a) ?? -1));
+  const nodes = matching.length === 0 ? all : matching;
+  const getValue = SORT_VALUES[sort];
+  if (getValue === undefined) return nodes;
+  return nodes.toSorted((a, b) => (getValue(b) ?? -1) - (getValue(a) ?? -1));
 }
 
-/** Whether a text has another one in it, in upper or lower case. */
-export function hasText(text: string, wanted: string): boolean {
-  return text.toLowerCase().includes(wanted.toLowerCase());
+export function includesIgnoreCase(text: string, query: string): boolean {
+  return text.toLowerCase().includes(query.toLowerCase());
 }

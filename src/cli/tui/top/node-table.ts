@@ -7,17 +7,17 @@ import {
 } from '../../../lib/text/format.ts';
 import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../../../operate/health/overview.ts';
-import { fittedLine, type Line, type Span, type Style, selected, span } from '../screen/line.ts';
-import { textWidth } from '../screen/width.ts';
+import { fitLine, highlightSelected, type Line, type Span, type Style, span } from '../screen/line.ts';
+import { measureText } from '../screen/width.ts';
 
 interface Column {
-  /** 1 for the one that is left out last on a narrow screen. */
+  /** The priority of the column. A narrow screen drops the highest rank first, and rank 1 last. */
   readonly rank: number;
   readonly title: string;
-  /** Room for the longest text, so that nothing moves when values change. */
+  /** Wide enough for the longest value, so that the layout does not shift when values change. */
   readonly widthMin: number;
-  readonly text: (node: NodeOverview) => string;
-  /** The problems that this column is the evidence for. */
+  readonly format: (node: NodeOverview) => string;
+  /** The problems for which this column shows the evidence. */
   readonly shows?: readonly ProblemCode[];
 }
 
@@ -27,125 +27,127 @@ const COLUMNS: readonly Column[] = [
     rank: 1,
     title: 'lag',
     widthMin: 6,
-    text: ({ lagMs }) => formatDuration(lagMs, 'compact'),
+    format: ({ lagMs }) => formatDuration(lagMs, 'compact'),
     shows: ['node-behind'],
   },
-  { rank: 5, title: 'entries', widthMin: 7, text: ({ lagEntries }) => formatCount(lagEntries) },
+  { rank: 5, title: 'entries', widthMin: 7, format: ({ lagEntries }) => formatCount(lagEntries) },
   {
     rank: 2,
     title: 'disk p99',
     widthMin: 6,
-    text: ({ diskP99Ms }) => formatDuration(diskP99Ms, 'compact'),
+    format: ({ diskP99Ms }) => formatDuration(diskP99Ms, 'compact'),
     shows: ['slow-disk'],
   },
   {
     rank: 3,
     title: 'rtt',
     widthMin: 6,
-    text: ({ roundTripMs }) => formatDuration(roundTripMs, 'compact'),
+    format: ({ roundTripMs }) => formatDuration(roundTripMs, 'compact'),
     shows: ['slow-network'],
   },
   {
     rank: 4,
     title: 'event loop',
     widthMin: 6,
-    text: ({ loopDelayMs }) => formatDuration(loopDelayMs, 'compact'),
+    format: ({ loopDelayMs }) => formatDuration(loopDelayMs, 'compact'),
     shows: ['starved'],
   },
-  { rank: 6, title: 'cpu', widthMin: 4, text: ({ cpu }) => formatPercent(cpu), shows: ['overload'] },
-  { rank: 7, title: 'memory', widthMin: 6, text: ({ memoryBytes }) => formatBytes(memoryBytes, 'compact') },
+  { rank: 6, title: 'cpu', widthMin: 4, format: ({ cpu }) => formatPercent(cpu), shows: ['overload'] },
+  { rank: 7, title: 'memory', widthMin: 6, format: ({ memoryBytes }) => formatBytes(memoryBytes, 'compact') },
   {
     rank: 8,
     title: 'last contact',
     widthMin: 6,
-    text: ({ lastContactMs }) => formatDuration(lastContactMs, 'compact'),
+    format: ({ lastContactMs }) => formatDuration(lastContactMs, 'compact'),
   },
-  { rank: 9, title: 'term', widthMin: 4, text: ({ term }) => exact(term) },
-  { rank: 10, title: 'last index', widthMin: 9, text: ({ lastIndex }) => exact(lastIndex) },
-  { rank: 11, title: 'committed', widthMin: 9, text: ({ commitIndex }) => exact(commitIndex) },
-  { rank: 12, title: 'applied', widthMin: 9, text: ({ lastApplied }) => exact(lastApplied) },
-  { rank: 13, title: 'log size', widthMin: 6, text: ({ logBytes }) => formatBytes(logBytes, 'compact') },
-  { rank: 14, title: 'version', widthMin: 6, text: ({ version }) => version ?? UNKNOWN_VALUE },
+  { rank: 9, title: 'term', widthMin: 4, format: ({ term }) => formatExact(term) },
+  { rank: 10, title: 'last index', widthMin: 9, format: ({ lastIndex }) => formatExact(lastIndex) },
+  { rank: 11, title: 'committed', widthMin: 9, format: ({ commitIndex }) => formatExact(commitIndex) },
+  { rank: 12, title: 'applied', widthMin: 9, format: ({ lastApplied }) => formatExact(lastApplied) },
+  { rank: 13, title: 'log size', widthMin: 6, format: ({ logBytes }) => formatBytes(logBytes, 'compact') },
+  { rank: 14, title: 'version', widthMin: 6, format: ({ version }) => version ?? UNKNOWN_VALUE },
 ];
 
 const GAP = '  ';
 const MARKER_COLUMNS = 2;
 const ROLE_WIDTH = 'candidate'.length;
 
-/** What the table shows besides the nodes themselves. */
-export interface TableOptions {
+export interface NodeTableOptions {
   readonly columns: number;
   readonly overview: ClusterOverview;
-  /** The address of the node that is selected. */
+  /** The address of the selected node. */
   readonly selected?: string | undefined;
 }
 
-/** The heading and a line for each of the nodes. */
-export function tableLines(
+/** Renders the heading and one line per node. */
+export function renderNodeTable(
   nodes: readonly NodeOverview[],
-  { columns, overview, selected: selectedUrl }: TableOptions,
+  { columns, overview, selected: selectedUrl }: NodeTableOptions,
 ): readonly Line[] {
-  // As wide as the longest name of all, so that nothing moves while the nodes scroll.
-  const nameWidth = Math.max('node'.length, ...overview.nodes.map((node) => textWidth(getNodeLabel(node))));
-  const shown = columnsFor(columns - MARKER_COLUMNS - nameWidth - GAP.length - ROLE_WIDTH);
-  const titles = ['node'.padEnd(nameWidth), GAP, 'role'.padEnd(ROLE_WIDTH), ...shown.map(titleOf)];
+  // Measure all nodes, not only the visible ones, so that the layout does not shift while scrolling.
+  const nameWidth = Math.max('node'.length, ...overview.nodes.map((node) => measureText(getNodeLabel(node))));
+  const shown = chooseColumns(columns - MARKER_COLUMNS - nameWidth - GAP.length - ROLE_WIDTH);
+  const titles = ['node'.padEnd(nameWidth), GAP, 'role'.padEnd(ROLE_WIDTH), ...shown.map(formatTitle)];
   const heading = [span(' '.repeat(MARKER_COLUMNS)), span(titles.join(''), 'heading')];
   const rows = nodes.map((node): Line => {
     const role = formatNodeRole(node, overview.leader);
     const cells = [
-      ...fittedLine([span(getNodeLabel(node), 'bold')], nameWidth),
+      ...fitLine([span(getNodeLabel(node), 'bold')], nameWidth),
       span(GAP),
-      span(role.padEnd(ROLE_WIDTH), roleStyle(node, role)),
-      ...shown.map((column) => cellOf(column, node, overview)),
+      span(role.padEnd(ROLE_WIDTH), getRoleStyle(node, role)),
+      ...shown.map((column) => renderCell(column, node, overview)),
     ];
     const isSelected = node.url === selectedUrl;
     return [
       span((isSelected ? '>' : '').padEnd(MARKER_COLUMNS)),
-      ...(isSelected ? cells.map(selected) : cells),
+      ...(isSelected ? cells.map(highlightSelected) : cells),
     ];
   });
   return [heading, ...rows];
 }
 
-/** As many columns as there is room for, the most important ones first. */
-function columnsFor(room: number): readonly Column[] {
+/** Chooses as many columns as fit, by rank. */
+function chooseColumns(availableWidth: number): readonly Column[] {
   const byRank = COLUMNS.toSorted((a, b) => a.rank - b.rank);
   let width = 0;
   const tooWide = byRank.find((column) => {
-    width += widthOf(column);
-    return width > room;
+    width += getColumnWidth(column);
+    return width > availableWidth;
   });
   return COLUMNS.filter(({ rank }) => tooWide === undefined || rank < tooWide.rank);
 }
 
-function titleOf(column: Column): string {
-  return column.title.padStart(widthOf(column));
+function formatTitle(column: Column): string {
+  return column.title.padStart(getColumnWidth(column));
 }
 
-/** A value. One that a problem is about has a sign, which takes a column of the gap. */
-function cellOf(column: Column, node: NodeOverview, { problems }: ClusterOverview): Span {
+/** Renders one value. If it is the evidence for a problem, it gets a `!`, which takes one column of the gap. */
+function renderCell(column: Column, node: NodeOverview, { problems }: ClusterOverview): Span {
   const isProblem = problems.some(
     ({ code, nodes }) => column.shows?.includes(code) === true && nodes.includes(getNodeLabel(node)),
   );
-  const text = column.text(node);
-  return span(`${isProblem ? '!' : ''}${text}`.padStart(widthOf(column)), isProblem ? 'note' : styleOf(text));
+  const text = column.format(node);
+  return span(
+    `${isProblem ? '!' : ''}${text}`.padStart(getColumnWidth(column)),
+    isProblem ? 'note' : getValueStyle(text),
+  );
 }
 
-function styleOf(text: string): Style {
+function getValueStyle(text: string): Style {
   return text === UNKNOWN_VALUE ? 'dim' : 'plain';
 }
 
-function roleStyle({ reachable }: NodeOverview, role: string): Style {
+function getRoleStyle({ reachable }: NodeOverview, role: string): Style {
   if (!reachable) return 'fatal';
   if (role === 'leader') return 'bold';
   return role === 'follower' ? 'plain' : 'note';
 }
 
-/** The columns that a column takes, with the gap before it. */
-function widthOf({ title, widthMin }: Column): number {
+/** Returns the width of a column, including the gap before it. */
+function getColumnWidth({ title, widthMin }: Column): number {
   return GAP.length + Math.max(title.length, widthMin);
 }
 
-function exact(value: number | null): string {
+function formatExact(value: number | null): string {
   return value === null ? UNKNOWN_VALUE : String(value);
 }

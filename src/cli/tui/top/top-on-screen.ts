@@ -1,39 +1,42 @@
+// Runs the full-screen view of `raft top`. This file does the I/O (sampling, actions, drawing) and turns the results
+// into events for the pure `reduceTop`.
+
 import { toRaftError } from '../../../lib/errors.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import type { TopActions } from '../../../operate/monitor/top-actions.ts';
-import { type InspectEnd, inspectOnScreen } from '../inspector/inspect-on-screen.ts';
-import { terminalSize } from '../screen/full-screen.ts';
+import { type InspectorExit, runInspector } from '../inspector/inspect-on-screen.ts';
+import { getTerminalSize } from '../screen/full-screen.ts';
 import { type Line, line } from '../screen/line.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
-import { selectedNode } from './top-pages.ts';
+import { findSelectedNode } from './top-pages.ts';
 import { reduceTop } from './top-reducer.ts';
-import { type ActionRequest, initialTopState, type TopEvent, type TopState } from './top-state.ts';
-import type { TopTools } from './top-tools.ts';
-import { topFrame } from './top-view.ts';
+import { type ActionRequest, createTopState, type TopEvent, type TopState } from './top-state.ts';
+import type { LocalNodeFiles } from './top-tools.ts';
+import { renderTopFrame } from './top-view.ts';
 
 export interface TopRequest {
   readonly samples: AsyncIterable<ClusterOverview>;
-  /** The usual time between two of them. */
+  /** The usual interval between two samples. */
   readonly intervalMs: number;
-  /** Without actions, the view is read-only. */
+  /** The actions that change the cluster. Without them, the view is read-only. */
   readonly actions?: TopActions | undefined;
-  /** Only for a local cluster. */
-  readonly tools?: TopTools | undefined;
+  /** Access to the files of the nodes; only for a local cluster. */
+  readonly tools?: LocalNodeFiles | undefined;
 }
 
-/** How the user left the view. */
-export type TopEnd = Exclude<TopState['end'], undefined | 'inspect'>;
+/** How the user left `raft top`. */
+export type TopExit = Exclude<TopState['end'], undefined | 'inspect'>;
 
-/** Time between two frames, in milliseconds. */
+/** The minimum interval between frames. */
 const FRAME_MS = 100;
 
-/** How long a result stays, in milliseconds. Later it may not be true any more. */
-const READING_MS = 4_000;
+/** How long a status message stays on the screen. After that it may no longer be true. */
+const MESSAGE_DISPLAY_MS = 4_000;
 
-/** Used until the nodes have answered. */
-const NOTHING_KNOWN: ClusterOverview = {
+/** A placeholder until the first sample arrives. */
+const EMPTY_OVERVIEW: ClusterOverview = {
   atMs: 0,
   leader: null,
   leaderForMs: null,
@@ -50,64 +53,64 @@ const NOTHING_KNOWN: ClusterOverview = {
 };
 
 /**
- * Shows a cluster on the full screen until the user leaves. Standard input and output must be terminals; they are
+ * Shows a cluster on the full screen until the user quits. Standard input and output must be terminals; they are
  * always restored.
  */
-export async function topOnScreen(request: TopRequest): Promise<TopEnd> {
-  return new Top(request).run();
+export async function runTop(request: TopRequest): Promise<TopExit> {
+  return new TopScreen(request).run();
 }
 
-class Top {
+class TopScreen {
   readonly #request: TopRequest;
-  #session = new ScreenSession<TopEnd | 'inspect'>();
+  #session = new ScreenSession<TopExit | 'inspect'>();
   #watching: Promise<void> | undefined;
   readonly #timeline: Timeline;
   #state: TopState;
-  /** The overview on the screen; undefined until the nodes have answered. */
+  /** The overview on the screen; undefined until the first sample arrives. */
   #overview: ClusterOverview | undefined;
-  #drawnMs = Number.NEGATIVE_INFINITY;
-  #nextFrame: NodeJS.Timeout | undefined;
-  #reading: NodeJS.Timeout | undefined;
+  #lastDrawMs = Number.NEGATIVE_INFINITY;
+  #nextFrameTimer: NodeJS.Timeout | undefined;
+  #messageTimer: NodeJS.Timeout | undefined;
 
   constructor(request: TopRequest) {
     this.#request = request;
     this.#timeline = new Timeline(request);
     const { actions, tools } = request;
-    const can = { mayAct: actions !== undefined, isLocal: tools !== undefined };
-    this.#state = initialTopState(terminalSize(), can);
+    const capabilities = { mayAct: actions !== undefined, isLocal: tools !== undefined };
+    this.#state = createTopState(getTerminalSize(), capabilities);
   }
 
-  async run(): Promise<TopEnd> {
+  async run(): Promise<TopExit> {
     try {
       for (;;) {
         const end = await this.#session.run({
           open: () => this.#open(),
-          onKey: (key) => this.#take({ type: 'key', key }),
-          onResize: () => this.#resized(),
+          onKey: (key) => this.#dispatch({ type: 'key', key }),
+          onResize: () => this.#handleResize(),
         });
         if (end !== 'inspect') return end;
         if ((await this.#inspect()) === 'interrupted') return 'interrupted';
         this.#session = new ScreenSession();
       }
     } finally {
-      clearTimeout(this.#nextFrame);
-      clearTimeout(this.#reading);
+      clearTimeout(this.#nextFrameTimer);
+      clearTimeout(this.#messageTimer);
     }
   }
 
-  /** Shows the log of the selected node until the user leaves it. Meanwhile the nodes are watched. */
-  async #inspect(): Promise<InspectEnd | undefined> {
-    const node = this.#selected();
+  /** Opens the selected node's log in the inspector until the user quits it. Sampling continues meanwhile. */
+  async #inspect(): Promise<InspectorExit | undefined> {
+    const node = this.#getSelectedName();
     let message: TopState['message'];
     try {
       const found = await this.#request.tools?.log(node);
       if (found === undefined) return undefined;
-      return await inspectOnScreen({ ...found, name: node, isFollowing: false, areSecretsMasked: true });
+      return await runInspector({ ...found, name: node, isFollowing: false, areSecretsMasked: true });
     } catch (error) {
       message = { text: toRaftError(error).message, isFailure: true };
       return undefined;
     } finally {
-      this.#state = { ...this.#state, end: undefined, size: terminalSize(), message };
+      this.#state = { ...this.#state, end: undefined, size: getTerminalSize(), message };
     }
   }
 
@@ -118,85 +121,85 @@ class Top {
   }
 
   async #watch(): Promise<void> {
-    let inked: unknown;
+    let sessionWithInk: unknown;
     for await (const overview of this.#request.samples) {
       this.#timeline.add(overview);
       if (!this.#state.isPaused) {
         this.#overview = overview;
-        this.#drawSoon();
+        this.#scheduleDraw();
       }
       this.#readOutput().catch(this.#session.fail);
       // Ink is slow to load, so the first overview is drawn without it.
-      if (inked !== this.#session) await this.#session.canvas.loadInk();
-      inked = this.#session;
+      if (sessionWithInk !== this.#session) await this.#session.canvas.loadInk();
+      sessionWithInk = this.#session;
     }
   }
 
-  #take(event: TopEvent): void {
-    const { request: before, page, message: shown } = this.#state;
-    this.#state = reduceTop(this.#state, event, this.#overview ?? NOTHING_KNOWN, this.#timeline);
+  #dispatch(event: TopEvent): void {
+    const { request: previousRequest, page, message: previousMessage } = this.#state;
+    this.#state = reduceTop(this.#state, event, this.#overview ?? EMPTY_OVERVIEW, this.#timeline);
     const { end, request, message } = this.#state;
-    if (message !== shown) {
-      clearTimeout(this.#reading);
+    if (message !== previousMessage) {
+      clearTimeout(this.#messageTimer);
       if (message?.isFailure === false)
-        this.#reading = setTimeout(() => this.#take({ type: 'read', message }), READING_MS);
+        this.#messageTimer = setTimeout(() => this.#dispatch({ type: 'read', message }), MESSAGE_DISPLAY_MS);
     }
-    if (end !== undefined) this.#session.end(end);
-    if (request?.phase === 'running' && before?.phase !== 'running') {
-      this.#act(request).catch(this.#session.fail);
+    if (end !== undefined) this.#session.finish(end);
+    if (request?.phase === 'running' && previousRequest?.phase !== 'running') {
+      this.#runAction(request).catch(this.#session.fail);
     }
     if (event.type === 'key' && this.#state.page !== page) this.#readOutput().catch(this.#session.fail);
-    this.#drawSoon();
+    this.#scheduleDraw();
   }
 
-  #selected(): string {
-    const node = selectedNode(this.#state, this.#overview ?? NOTHING_KNOWN);
+  #getSelectedName(): string {
+    const node = findSelectedNode(this.#state, this.#overview ?? EMPTY_OVERVIEW);
     return node === undefined ? '' : getNodeLabel(node);
   }
 
-  /** The output of the node whose page is open. */
+  /** Reloads the selected node's process output, if its detail or output page is open. */
   async #readOutput(): Promise<void> {
     const { tools } = this.#request;
     const type = this.#state.page?.type;
     if (tools === undefined || (type !== 'output' && type !== 'node')) return;
-    const node = this.#selected();
+    const node = this.#getSelectedName();
     const lines = await tools.output(node).catch((error) => [toRaftError(error).message]);
-    this.#take({ type: 'output', output: { node, lines } });
+    this.#dispatch({ type: 'output', output: { node, lines } });
   }
 
-  async #act({ action, node }: ActionRequest): Promise<void> {
+  async #runAction({ action, node }: ActionRequest): Promise<void> {
     try {
       const text = await this.#request.actions?.[action](node);
-      this.#take({ type: 'acted', text: text ?? '', isFailure: false });
+      this.#dispatch({ type: 'acted', text: text ?? '', isFailure: false });
     } catch (error) {
-      // The status has one line. Further lines may be the output of a node.
+      // The status line fits only the first line. Further lines may be the output of a node.
       const [text = ''] = toRaftError(error).message.split('\n', 1);
-      this.#take({ type: 'acted', text, isFailure: true });
+      this.#dispatch({ type: 'acted', text, isFailure: true });
     }
   }
 
-  #resized(): void {
-    this.#take({ type: 'resized', size: terminalSize() });
-    this.#session.canvas.redrawWhole(this.#frame());
+  #handleResize(): void {
+    this.#dispatch({ type: 'resized', size: getTerminalSize() });
+    this.#session.canvas.clearAndRedraw(this.#renderFrame());
   }
 
-  /** Draws now, or when `FRAME_MS` have passed since the last frame. */
-  #drawSoon(): void {
-    if (this.#nextFrame !== undefined) return;
-    const waitMs = this.#drawnMs + FRAME_MS - performance.now();
+  /** Draws now, or as soon as `FRAME_MS` has passed since the last frame. */
+  #scheduleDraw(): void {
+    if (this.#nextFrameTimer !== undefined) return;
+    const waitMs = this.#lastDrawMs + FRAME_MS - performance.now();
     if (waitMs <= 0) this.#draw();
-    else this.#nextFrame = setTimeout(() => this.#draw(), waitMs);
+    else this.#nextFrameTimer = setTimeout(() => this.#draw(), waitMs);
   }
 
   #draw(): void {
-    this.#nextFrame = undefined;
-    this.#drawnMs = performance.now();
-    this.#session.canvas.draw(this.#frame());
+    this.#nextFrameTimer = undefined;
+    this.#lastDrawMs = performance.now();
+    this.#session.canvas.draw(this.#renderFrame());
   }
 
-  #frame(): readonly Line[] {
+  #renderFrame(): readonly Line[] {
     return this.#overview === undefined
       ? [line('Asking the nodes...', 'dim')]
-      : topFrame(this.#state, this.#overview, this.#timeline);
+      : renderTopFrame(this.#state, this.#overview, this.#timeline);
   }
 }

@@ -1,34 +1,36 @@
+// The pages that `raft top` shows instead of the cluster view: help, problems, node detail and node output.
+
 import { assertNever } from '../../../lib/assert.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
-import { helpPage } from '../screen/help-view.ts';
+import { buildHelpPage } from '../screen/help-view.ts';
 import type { KeyHelp } from '../screen/keys.ts';
 import { line } from '../screen/line.ts';
 import type { Page } from '../screen/page-view.ts';
-import { wrapWords } from '../screen/width.ts';
-import { allProblemLines } from './health-lines.ts';
-import { nodeDetailLines } from './node-detail.ts';
-import { hasText, shownNodes } from './node-order.ts';
+import { wrapParagraph } from '../screen/width.ts';
+import { renderAllProblems } from './health-lines.ts';
+import { renderNodeDetail } from './node-detail.ts';
+import { filterAndSortNodes, includesIgnoreCase } from './node-order.ts';
 import type { TopState } from './top-state.ts';
 
-/** The selected node; undefined if the cluster has none. */
-export function selectedNode(
+/** Returns the selected node, or else the first one in the table; undefined if the cluster has no nodes. */
+export function findSelectedNode(
   state: Pick<TopState, 'selected' | 'sort' | 'filter' | 'page'>,
   overview: ClusterOverview,
 ): NodeOverview | undefined {
-  const nodes = shownNodes(overview, state);
+  const nodes = filterAndSortNodes(overview, state);
   return nodes.find(({ url }) => url === state.selected) ?? nodes[0];
 }
 
-/** The page that covers the cluster; undefined if none does. */
-export function openPage(state: TopState, overview: ClusterOverview): Page | undefined {
+/** Builds the page that is open; undefined if the cluster view is shown. */
+export function buildOpenPage(state: TopState, overview: ClusterOverview): Page | undefined {
   const { page, size } = state;
   if (page === undefined) return undefined;
   switch (page.type) {
     case 'help':
-      return helpPage(topKeys(state), TOP_LEGEND, size);
+      return buildHelpPage(listHelpEntries(state), TOP_LEGEND, size);
     case 'problems': {
-      const lines = allProblemLines(overview.problems, size.columns);
+      const lines = renderAllProblems(overview.problems, size.columns);
       return {
         lines: lines.length === 0 ? [line('No problems.')] : lines,
         legend: [],
@@ -36,26 +38,26 @@ export function openPage(state: TopState, overview: ClusterOverview): Page | und
       };
     }
     case 'node': {
-      const node = selectedNode(state, overview);
+      const node = findSelectedNode(state, overview);
       return {
         lines:
           node === undefined
             ? []
-            : nodeDetailLines(node, overview, { columns: size.columns, output: outputOf(node, state) }),
+            : renderNodeDetail(node, overview, { columns: size.columns, output: getNodeOutput(node, state) }),
         legend: [],
         keys: { scroll: 'PgUp PgDn move', back: 'Esc goes back' },
       };
     }
     case 'output': {
-      const node = selectedNode(state, overview);
-      const lines = node === undefined ? [] : outputOf(node, state);
+      const node = findSelectedNode(state, overview);
+      const lines = node === undefined ? [] : getNodeOutput(node, state);
       return {
         lines:
           lines === undefined
             ? [line('Reading...', 'dim')]
             : lines
-                .filter((text) => hasText(text, state.filter))
-                .flatMap((text) => wrapWords(text, size.columns).map((part) => line(part))),
+                .filter((text) => includesIgnoreCase(text, state.filter))
+                .flatMap((text) => wrapParagraph(text, size.columns).map((part) => line(part))),
         legend: [],
         keys: {
           scroll: 'j k move',
@@ -68,13 +70,12 @@ export function openPage(state: TopState, overview: ClusterOverview): Page | und
   }
 }
 
-/** What was read of its output; undefined if nothing was. */
-function outputOf(node: NodeOverview, { output }: TopState): readonly string[] | undefined {
+/** Returns the loaded process output of `node`; undefined if it has not been read. */
+function getNodeOutput(node: NodeOverview, { output }: TopState): readonly string[] | undefined {
   return output?.node === getNodeLabel(node) ? output.lines : undefined;
 }
 
-/** The keys of `raft top`, for its help. */
-const KEYS: readonly KeyHelp[] = [
+const GENERAL_KEY_HELP: readonly KeyHelp[] = [
   ['↑ ↓  j k', 'select a node'],
   ['Enter', 'details of this node, or why it has ended; Esc goes back'],
   ['l', 'its output'],
@@ -88,16 +89,16 @@ const KEYS: readonly KeyHelp[] = [
   ['q', 'quit'],
 ];
 
-/** The keys that change the cluster; they ask first. */
-const ACTION_KEYS: readonly KeyHelp[] = [
+/** The keys that change the cluster. Each asks for confirmation. */
+const ACTION_KEY_HELP: readonly KeyHelp[] = [
   ['S', 'stop the selected node'],
   ['R', 'start it again'],
   ['K', 'kill it, as a crash would'],
   ['T', 'transfer leadership to it'],
 ];
 
-/** The columns that need an explanation. */
-const COLUMNS: readonly KeyHelp[] = [
+/** Explanations of the table columns that are not obvious. */
+const COLUMN_HELP: readonly KeyHelp[] = [
   ['', ''],
   ['lag', 'the age of the first entry that the node lacks'],
   ['entries', 'how many entries it lacks'],
@@ -106,8 +107,13 @@ const COLUMNS: readonly KeyHelp[] = [
   ['event loop', 'how late timers fire: high if the process is short of CPU'],
 ];
 
-function topKeys({ mayAct }: { readonly mayAct: boolean }): readonly KeyHelp[] {
-  return [...KEYS.slice(0, -2), ...(mayAct ? ACTION_KEYS : []), ...KEYS.slice(-2), ...COLUMNS];
+function listHelpEntries({ mayAct }: { readonly mayAct: boolean }): readonly KeyHelp[] {
+  return [
+    ...GENERAL_KEY_HELP.slice(0, -2),
+    ...(mayAct ? ACTION_KEY_HELP : []),
+    ...GENERAL_KEY_HELP.slice(-2),
+    ...COLUMN_HELP,
+  ];
 }
 
 const TOP_LEGEND = [line('! marks a problem, - is unknown', 'dim')];

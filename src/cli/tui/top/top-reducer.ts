@@ -3,20 +3,23 @@ import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import type { Key } from '../screen/keys.ts';
-import { pageTopAfter, pageTopMax } from '../screen/page-view.ts';
-import { zoomedBy } from './lane-lines.ts';
-import { nextSortKey, shownNodes } from './node-order.ts';
-import { openPage, selectedNode } from './top-pages.ts';
+import { getPageTopMax, scrollPage } from '../screen/page-view.ts';
+import { adjustZoom } from './lane-lines.ts';
+import { filterAndSortNodes, getNextSortKey } from './node-order.ts';
+import { buildOpenPage, findSelectedNode } from './top-pages.ts';
 import type { ActionRequest, NodeOutput, TopEvent, TopState } from './top-state.ts';
 
-const ACTION_KEYS: Readonly<Record<string, ActionRequest['action']>> = {
+const ACTIONS_BY_KEY: Readonly<Record<string, ActionRequest['action']>> = {
   S: 'stop',
   R: 'start',
   K: 'kill',
   T: 'transfer',
 };
 
-/** The state after an event. `overview` is the one on the screen, and `timeline` has what was before. */
+/**
+ * Returns the state of `raft top` after an event. `overview` is the one on the screen, and `timeline` holds the
+ * history before it.
+ */
 export function reduceTop(
   state: TopState,
   event: TopEvent,
@@ -25,18 +28,18 @@ export function reduceTop(
 ): TopState {
   switch (event.type) {
     case 'key': {
-      const after = pressed({ ...state, message: undefined }, event.key, overview);
+      const after = handleKey({ ...state, message: undefined }, event.key, overview);
       const steps = after.zoom - state.zoom;
       if (steps === 0) return after;
-      const seen = { overview, timeline, zoom: state.zoom };
-      return { ...after, zoom: zoomedBy(steps, seen, state.size.columns) };
+      const view = { overview, timeline, zoom: state.zoom };
+      return { ...after, zoom: adjustZoom(steps, view, state.size.columns) };
     }
     case 'read':
       return state.message === event.message ? { ...state, message: undefined } : state;
     case 'resized':
-      return withinPage({ ...state, size: event.size }, overview);
+      return clampPageScroll({ ...state, size: event.size }, overview);
     case 'output':
-      return withOutput(state, event.output, overview);
+      return handleOutput(state, event.output, overview);
     case 'acted': {
       const { text, isFailure } = event;
       return { ...state, request: undefined, message: { text, isFailure } };
@@ -46,39 +49,39 @@ export function reduceTop(
   }
 }
 
-function pressed(state: TopState, key: Key, overview: ClusterOverview): TopState {
+function handleKey(state: TopState, key: Key, overview: ClusterOverview): TopState {
   if (key.type === 'interrupt') return { ...state, end: 'interrupted' };
-  if (state.request?.phase === 'asked') return answered(state, state.request, key);
-  if (state.isTyping) return withinPage(typed(state, key), overview);
+  if (state.request?.phase === 'asked') return handleConfirmation(state, state.request, key);
+  if (state.isTyping) return clampPageScroll(handleFilterKey(state, key), overview);
   const { page } = state;
-  if (page === undefined) return command(state, key, overview);
+  if (page === undefined) return handleCommandKey(state, key, overview);
   switch (page.type) {
     case 'node':
-      return onNodePage(state, key, overview);
+      return handleNodePageKey(state, key, overview);
     case 'output':
-      if (isBack(key) || (key.type === 'text' && key.character === 'l'))
+      if (isBackKey(key) || (key.type === 'text' && key.character === 'l'))
         return { ...state, page: undefined, filter: '' };
-      return scrolled(state, key, overview) ?? command(state, key, overview);
+      return scrollOpenPage(state, key, overview) ?? handleCommandKey(state, key, overview);
     case 'help':
     case 'problems':
-      return scrolled(state, key, overview) ?? { ...state, page: undefined };
+      return scrollOpenPage(state, key, overview) ?? { ...state, page: undefined };
     default:
       return assertNever(page.type, 'page');
   }
 }
 
-/** Only `y` confirms an action. */
-function answered(state: TopState, request: ActionRequest, key: Key): TopState {
+/** Handles the answer to a confirmation prompt. Only `y` confirms the action. */
+function handleConfirmation(state: TopState, request: ActionRequest, key: Key): TopState {
   const isConfirmed = key.type === 'text' && key.character.toLowerCase() === 'y';
   return { ...state, request: isConfirmed ? { ...request, phase: 'running' } : undefined };
 }
 
-function isBack({ type }: Key): boolean {
+function isBackKey({ type }: Key): boolean {
   return type === 'escape' || type === 'enter' || type === 'backspace';
 }
 
-/** The filter works while it is typed. */
-function typed(state: TopState, key: Key): TopState {
+/** Handles a key while the user types a filter. The filter takes effect with each character. */
+function handleFilterKey(state: TopState, key: Key): TopState {
   const { filter } = state;
   switch (key.type) {
     case 'text':
@@ -94,31 +97,31 @@ function typed(state: TopState, key: Key): TopState {
   }
 }
 
-/** On the page of a node, its keys scroll unless they select another one. */
-function onNodePage(state: TopState, key: Key, overview: ClusterOverview): TopState {
-  if (isBack(key)) return { ...state, page: undefined };
-  const step = stepOf(key);
-  if (step !== 0) return { ...moved(state, step, overview), page: { type: 'node', top: 0 } };
-  return scrolled(state, key, overview) ?? command(state, key, overview);
+/** Handles a key on the node detail page. Up and down select another node; other movement keys scroll. */
+function handleNodePageKey(state: TopState, key: Key, overview: ClusterOverview): TopState {
+  if (isBackKey(key)) return { ...state, page: undefined };
+  const step = getSelectionStep(key);
+  if (step !== 0) return { ...moveSelection(state, step, overview), page: { type: 'node', top: 0 } };
+  return scrollOpenPage(state, key, overview) ?? handleCommandKey(state, key, overview);
 }
 
-function command(state: TopState, key: Key, overview: ClusterOverview): TopState {
-  const step = stepOf(key);
-  if (step !== 0) return moved(state, step, overview);
+function handleCommandKey(state: TopState, key: Key, overview: ClusterOverview): TopState {
+  const step = getSelectionStep(key);
+  if (step !== 0) return moveSelection(state, step, overview);
   switch (key.type === 'text' ? key.character : key.type) {
     case 'g':
     case 'home':
-      return moved(state, Number.NEGATIVE_INFINITY, overview);
+      return moveSelection(state, Number.NEGATIVE_INFINITY, overview);
     case 'G':
     case 'end':
-      return moved(state, Number.POSITIVE_INFINITY, overview);
+      return moveSelection(state, Number.POSITIVE_INFINITY, overview);
     case 'enter':
       return { ...state, page: { type: 'node', top: 0 } };
     case 'escape':
       return { ...state, filter: '' };
     case 'l':
     case 'i':
-      return lookedUp(state, key, overview);
+      return openOutputOrLog(state, key, overview);
     case '/':
       return { ...state, isTyping: true, filter: '' };
     case '!':
@@ -126,7 +129,7 @@ function command(state: TopState, key: Key, overview: ClusterOverview): TopState
     case '?':
       return { ...state, page: { type: 'help', top: 0 } };
     case 's': {
-      const sort = nextSortKey(state.sort);
+      const sort = getNextSortKey(state.sort);
       return { ...state, sort, message: { text: `Sorted by ${sort}.`, isFailure: false } };
     }
     case 'p':
@@ -140,13 +143,16 @@ function command(state: TopState, key: Key, overview: ClusterOverview): TopState
     case 'q':
       return { ...state, end: 'quit' };
     default:
-      return key.type === 'text' ? asked(state, key.character, overview) : state;
+      return key.type === 'text' ? requestAction(state, key.character, overview) : state;
   }
 }
 
-/** The output or the log of the selected node. They are files on its machine. */
-function lookedUp(state: TopState, key: Key, overview: ClusterOverview): TopState {
-  const node = selectedNode(state, overview);
+/**
+ * Opens the selected node's output (`l`) or log (`i`). Both are files on its host, so for a remote node this shows
+ * the command to run there.
+ */
+function openOutputOrLog(state: TopState, key: Key, overview: ClusterOverview): TopState {
+  const node = findSelectedNode(state, overview);
   const isOutput = key.type === 'text' && key.character === 'l';
   if (node === undefined) return state;
   if (state.isLocal)
@@ -161,54 +167,57 @@ function lookedUp(state: TopState, key: Key, overview: ClusterOverview): TopStat
   };
 }
 
-/** New output moves the page up if it is at its end. */
-function withOutput(state: TopState, output: NodeOutput, overview: ClusterOverview): TopState {
-  const before = openPage(state, overview);
+/** Stores new output. If the output page was scrolled to its end, it stays at the end. */
+function handleOutput(state: TopState, output: NodeOutput, overview: ClusterOverview): TopState {
+  const before = buildOpenPage(state, overview);
   const after = { ...state, output };
-  const page = openPage(after, overview);
+  const page = buildOpenPage(after, overview);
   if (before === undefined || page === undefined || state.page?.type !== 'output') return after;
-  const isAtEnd = state.page.top >= pageTopMax(before, state.size);
-  return isAtEnd ? { ...after, page: { ...state.page, top: pageTopMax(page, state.size) } } : after;
+  const isAtEnd = state.page.top >= getPageTopMax(before, state.size);
+  return isAtEnd ? { ...after, page: { ...state.page, top: getPageTopMax(page, state.size) } } : after;
 }
 
-/** Asks whether the action of a letter is to be done to the selected node. */
-function asked(state: TopState, character: string, overview: ClusterOverview): TopState {
-  const action = state.mayAct ? ACTION_KEYS[character] : undefined;
+/** Asks the user to confirm the action bound to `character` for the selected node. */
+function requestAction(state: TopState, character: string, overview: ClusterOverview): TopState {
+  const action = state.mayAct ? ACTIONS_BY_KEY[character] : undefined;
   if (action === undefined) {
     const text = `Unknown key ${JSON.stringify(character)}. Press ? for help.`;
     return { ...state, message: { text, isFailure: false } };
   }
-  const node = selectedNode(state, overview);
-  // One action at a time: its result has one place on the screen.
+  const node = findSelectedNode(state, overview);
+  // Only one action runs at a time, because the status line can show only one result.
   if (node === undefined || state.request !== undefined) return state;
   return { ...state, request: { action, node: getNodeLabel(node), phase: 'asked' } };
 }
 
-function stepOf(key: Key): -1 | 0 | 1 {
+function getSelectionStep(key: Key): -1 | 0 | 1 {
   const name = key.type === 'text' ? key.character : key.type;
   if (name === 'j' || name === 'down') return 1;
   return name === 'k' || name === 'up' ? -1 : 0;
 }
 
-/** Selects another node, `lines` further down. */
-function moved(state: TopState, lines: number, overview: ClusterOverview): TopState {
-  const nodes = shownNodes(overview, state);
-  const from = nodes.findIndex(({ url }) => url === selectedNode(state, overview)?.url);
+/** Moves the selection down by `lines`, or up if negative. */
+function moveSelection(state: TopState, lines: number, overview: ClusterOverview): TopState {
+  const nodes = filterAndSortNodes(overview, state);
+  const from = nodes.findIndex(({ url }) => url === findSelectedNode(state, overview)?.url);
   const to = Math.max(0, Math.min(from + lines, nodes.length - 1));
   return { ...state, selected: nodes[to]?.url };
 }
 
-/** Scrolls the open page; undefined if the key does not scroll. */
-function scrolled(state: TopState, key: Key, overview: ClusterOverview): TopState | undefined {
-  const page = openPage(state, overview);
+/** Scrolls the open page. Returns undefined if the key does not scroll. */
+function scrollOpenPage(state: TopState, key: Key, overview: ClusterOverview): TopState | undefined {
+  const page = buildOpenPage(state, overview);
   if (page === undefined || state.page === undefined) return undefined;
-  const top = pageTopAfter(page, state.size, state.page.top, key);
+  const top = scrollPage(page, state.size, state.page.top, key);
   return top === undefined ? undefined : { ...state, page: { ...state.page, top } };
 }
 
-/** Keeps the end of the page at the end of the screen. */
-function withinPage(state: TopState, overview: ClusterOverview): TopState {
-  const page = openPage(state, overview);
+/** Limits the scroll position, so that no blank space is left below the page. */
+function clampPageScroll(state: TopState, overview: ClusterOverview): TopState {
+  const page = buildOpenPage(state, overview);
   if (page === undefined || state.page === undefined) return state;
-  return { ...state, page: { ...state.page, top: Math.min(state.page.top, pageTopMax(page, state.size)) } };
+  return {
+    ...state,
+    page: { ...state.page, top: Math.min(state.page.top, getPageTopMax(page, state.size)) },
+  };
 }

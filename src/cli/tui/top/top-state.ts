@@ -1,9 +1,9 @@
 import type { TopActions } from '../../../operate/monitor/top-actions.ts';
 import type { Key } from '../screen/keys.ts';
-import type { Size } from '../screen/size.ts';
+import type { TerminalSize } from '../screen/size.ts';
 import type { SortKey } from './node-order.ts';
 
-/** An action on a node, by its name. */
+/** An action to run, and the name of its target node. */
 export interface ActionRequest {
   readonly action: keyof TopActions;
   readonly node: string;
@@ -14,46 +14,54 @@ export interface NodeOutput {
   readonly lines: readonly string[];
 }
 
-/** Everything that the screen depends on, except the cluster. */
+/** Everything that the screen of `raft top` depends on, except the cluster itself. */
 export interface TopState {
-  readonly size: Size;
-  /** Whether there are actions. */
+  readonly size: TerminalSize;
+  /** Whether the user can stop, start and kill nodes and transfer leadership. */
   readonly mayAct: boolean;
-  /** Whether the files of the nodes are on this machine. */
+  /** Whether the files of the nodes are on this host. */
   readonly isLocal: boolean;
-  /** The address of the selected node; the first of the table if that is undefined or gone. */
+  /**
+   * The address of the selected node. If it is undefined or no longer listed, the first node in the table is
+   * selected.
+   */
   readonly selected: string | undefined;
   readonly sort: SortKey;
   readonly isPaused: boolean;
-  /** How much longer the columns of the lanes are than they need to be, in steps. */
+  /**
+   * How many steps the timeline's scale is coarser than the one that fits the whole history. Negative values zoom in.
+   */
   readonly zoom: number;
-  /** What covers the cluster, from its line `top` on. */
+  /** The page that is shown instead of the cluster view, with its first visible line. */
   readonly page: { readonly type: 'help' | 'problems' | 'node' | 'output'; readonly top: number } | undefined;
-  /** What was last read of the output of a node, by its name. */
+  /** The most recently read process output, and the name of its node. */
   readonly output: NodeOutput | undefined;
-  /** Only nodes, events and output with this text are shown. Empty: all. */
+  /** Only nodes, events and output lines that contain this text are shown. Empty means no filter. */
   readonly filter: string;
   readonly isTyping: boolean;
-  /** An action that waits to be confirmed, or for its result. */
+  /** An action that is waiting for confirmation (`asked`) or for its result (`running`). */
   readonly request: (ActionRequest & { readonly phase: 'asked' | 'running' }) | undefined;
-  /** The result of the last action, until the next key. Unless it failed, it also goes after some seconds. */
+  /**
+   * A status message, shown until the next key press. Unless it reports a failure, it also expires after a few
+   * seconds.
+   */
   readonly message: { readonly text: string; readonly isFailure: boolean } | undefined;
-  /** How it ended: by `q`, by Ctrl-C, or by `i`, until the inspector has ended. */
+  /** Set when the view closes: by `q`, by Ctrl-C, or temporarily by `i`, which opens the inspector. */
   readonly end: 'quit' | 'interrupted' | 'inspect' | undefined;
 }
 
-/** Everything that can happen to the screen. */
+/** The events that `reduceTop` handles. */
 export type TopEvent =
   | { readonly type: 'key'; readonly key: Key }
-  | { readonly type: 'resized'; readonly size: Size }
+  | { readonly type: 'resized'; readonly size: TerminalSize }
   | { readonly type: 'output'; readonly output: NodeOutput }
-  /** This message has been on the screen for long enough. */
+  /** `message` has been on the screen long enough, and expires. */
   | { readonly type: 'read'; readonly message: TopState['message'] }
-  /** The running action has ended. */
+  /** The running action has finished. */
   | { readonly type: 'acted'; readonly text: string; readonly isFailure: boolean };
 
-export function initialTopState(
-  size: Size,
+export function createTopState(
+  size: TerminalSize,
   { mayAct, isLocal = mayAct }: Pick<TopState, 'mayAct'> & Partial<Pick<TopState, 'isLocal'>>,
 ): TopState {
   return {
