@@ -14,10 +14,10 @@ import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { isLoopbackUrl } from '../lib/peer-url.ts';
 import { LIMIT_PROBE_MS, measureSingleConnectionLimit, runBenchmark } from '../testing/bench/benchmark.ts';
 
-const CONNECTIONS = 64;
-const DURATION_MS = 10_000;
-const VALUE_BYTES = 128;
-const KEYS = 10_000;
+const DEFAULT_CONNECTIONS = 64;
+const DEFAULT_DURATION_MS = 10_000;
+const DEFAULT_VALUE_BYTES = 128;
+const DEFAULT_KEY_COUNT = 10_000;
 
 export class Bench extends BaseCommand {
   static override summary = 'Measure the throughput and latency of a cluster.';
@@ -36,13 +36,18 @@ latency of a request includes its wait for a free connection. To measure a leade
   static override flags = {
     connections: integerFlag({
       char: 'c',
-      description: `Number of concurrent requests. Default: ${CONNECTIONS}.`,
+      description: `Number of concurrent requests. Default: ${DEFAULT_CONNECTIONS}.`,
       helpValue: 'N',
       min: 1,
       max: 1_000,
     }),
-    duration: secondsFlag({ char: 'd', description: `Default: ${DURATION_MS / 1000}.` }),
-    keys: integerFlag({ description: `Number of keys. Default: ${KEYS}.`, helpValue: 'N', min: 1, max: 1e9 }),
+    duration: secondsFlag({ char: 'd', description: `Default: ${DEFAULT_DURATION_MS / 1000}.` }),
+    keys: integerFlag({
+      description: `Number of keys. Default: ${DEFAULT_KEY_COUNT}.`,
+      helpValue: 'N',
+      min: 1,
+      max: 1e9,
+    }),
     rate: integerFlag({
       description: 'Requests per second. Default: as many as possible.',
       helpValue: 'N',
@@ -56,7 +61,7 @@ latency of a request includes its wait for a free connection. To measure a leade
       max: 100,
     }),
     size: sizeFlag({
-      description: `Length of a value in bytes, or with a unit: 16k and 16KiB are 16384, 16KB is 16000. Default: ${VALUE_BYTES}.`,
+      description: `Length of a value in bytes, or with a unit: 16k and 16KiB are 16384, 16KB is 16000. Default: ${DEFAULT_VALUE_BYTES}.`,
       min: 0,
       max: COMMAND_BYTES_MAX / 2,
     }),
@@ -70,45 +75,45 @@ latency of a request includes its wait for a free connection. To measure a leade
     if (url === null) throw createUsageError('The leader has no address.');
     if (flags.server === undefined && !isLoopbackUrl(url))
       throw createUsageError(`The leader runs on another machine. To measure it, add --server ${url}`);
-    const measured = {
+    const settings = {
       url,
-      connections: flags.connections ?? CONNECTIONS,
-      durationMs: flags.duration ?? DURATION_MS,
-      valueBytes: flags.size ?? VALUE_BYTES,
-      keys: flags.keys ?? KEYS,
+      connections: flags.connections ?? DEFAULT_CONNECTIONS,
+      durationMs: flags.duration ?? DEFAULT_DURATION_MS,
+      valueBytes: flags.size ?? DEFAULT_VALUE_BYTES,
+      keys: flags.keys ?? DEFAULT_KEY_COUNT,
       readShare: (flags.reads ?? 0) / 100,
       ratePerSecond: flags.rate,
     };
-    const options = { ...measured, credentials };
-    const main = new BenchmarkProgress(options.durationMs);
-    const result = await this.#measure('Measuring', main, main, () =>
-      runBenchmark(options, main.recordResponse),
+    const options = { ...settings, credentials };
+    const mainProgress = new BenchmarkProgress(options.durationMs);
+    const result = await this.#measure('Measuring', mainProgress, mainProgress, () =>
+      runBenchmark(options, mainProgress.recordResponse),
     );
-    const loss = describeLeaderLoss(options, result);
-    if (loss !== undefined) this.note(loss);
-    const single = new BenchmarkProgress(LIMIT_PROBE_MS);
+    const leaderLoss = describeLeaderLoss(options, result);
+    if (leaderLoss !== undefined) this.note(leaderLoss);
+    const probeProgress = new BenchmarkProgress(LIMIT_PROBE_MS);
     const optimum =
-      loss === undefined
-        ? await this.#measure('Measuring one connection', single, main, () =>
-            measureSingleConnectionLimit(options, single.recordResponse),
+      leaderLoss === undefined
+        ? await this.#measure('Measuring one connection', probeProgress, mainProgress, () =>
+            measureSingleConnectionLimit(options, probeProgress.recordResponse),
           )
         : null;
-    this.printResult({ leader: name, ...measured, ...result, optimum }, () =>
+    this.printResult({ leader: name, ...settings, ...result, optimum }, () =>
       renderBenchmarkResult(options, result, optimum),
     );
   }
 
-  /** Shows the progress of `shown`. If a signal ends the command, it says how far `main` came. */
+  /** Runs `work` with a progress bar. On a signal, reports how far the main benchmark got and exits. */
   #measure<T>(
-    what: string,
-    shown: BenchmarkProgress,
-    main: BenchmarkProgress,
+    label: string,
+    progress: BenchmarkProgress,
+    mainProgress: BenchmarkProgress,
     work: () => Promise<T>,
   ): Promise<T> {
-    return withLiveBar(what, shown, (bar) => {
+    return withLiveBar(label, progress, (bar) => {
       this.setSignalHandler((signal) => {
         bar.clear();
-        this.note(main.describeInterruption());
+        this.note(mainProgress.describeInterruption());
         process.exit(getSignalExitCode(signal));
       });
       return work();

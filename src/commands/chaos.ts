@@ -18,12 +18,12 @@ import { type InjectedFault, withFaultEvents } from '../operate/recording/with-f
 import { type ChaosReport, ChaosRun } from '../testing/chaos/chaos.ts';
 import { requireHealthyCluster } from '../testing/chaos/healthy-cluster.ts';
 
-const DURATION_MS = 60_000;
-const LOCK_CLIENTS = 4;
+const DEFAULT_DURATION_MS = 60_000;
+const DEFAULT_LOCK_CLIENTS = 4;
 const REFRESH_MS = 500;
 
-/** The time between two overviews of a recording: most faults are short. */
-const RECORDED_MS = 500;
+/** Polling interval for `--record`. It is short because most faults are. */
+const RECORDING_INTERVAL_MS = 500;
 
 export class ChaosCommand extends BaseCommand {
   static override summary = 'Test a local cluster: cause random faults while clients read and write.';
@@ -43,12 +43,12 @@ Ctrl-C ends the faults early.`;
   static override flags = {
     duration: secondsFlag({
       char: 'd',
-      description: `How long faults happen. Default: ${DURATION_MS / 1_000}.`,
+      description: `How long faults happen. Default: ${DEFAULT_DURATION_MS / 1_000}.`,
     }),
     'lock-clients': integerFlag({
       min: 0,
       max: 1_000,
-      description: `How many clients compete for one lock. Default: ${LOCK_CLIENTS}.`,
+      description: `How many clients compete for one lock. Default: ${DEFAULT_LOCK_CLIENTS}.`,
       helpValue: 'N',
     }),
     history: Flags.custom<string>({
@@ -64,15 +64,15 @@ Ctrl-C ends the faults early.`;
   async run(): Promise<void> {
     const { flags } = await this.parse(ChaosCommand);
     const cluster = await requireHealthyCluster(await requireCluster(flags.dir));
-    const durationMs = flags.duration ?? DURATION_MS;
+    const durationMs = flags.duration ?? DEFAULT_DURATION_MS;
     const stop = new AbortController();
-    const recorder = new Recorder({ record: flags.record }, createRecordingHeader(RECORDED_MS));
+    const recorder = new Recorder({ record: flags.record }, createRecordingHeader(RECORDING_INTERVAL_MS));
     const faults: InjectedFault[] = [];
     const area = process.stderr.isTTY && !this.jsonEnabled() ? new LiveArea(process.stderr) : undefined;
     const chaos = new ChaosRun({
       cluster,
       durationMs,
-      lockClients: flags['lock-clients'] ?? LOCK_CLIENTS,
+      lockClients: flags['lock-clients'] ?? DEFAULT_LOCK_CLIENTS,
       stop: stop.signal,
       actions: await createChaosActions(cluster),
       log: (sentence) => {
@@ -89,32 +89,39 @@ Ctrl-C ends the faults early.`;
     this.continueWithoutOutput();
     const timer = setInterval(() => {
       const { elapsedMs, answered } = chaos.getProgress();
-      const left = Math.ceil((durationMs - elapsedMs) / 1_000);
-      const rest = stop.signal.aborted || left <= 0 ? 'repairing and checking the cluster' : `${left} s left`;
-      area?.show([`${answered.toLocaleString('en')} requests answered, ${rest}`]);
+      const secondsLeft = Math.ceil((durationMs - elapsedMs) / 1_000);
+      const statusText =
+        stop.signal.aborted || secondsLeft <= 0
+          ? 'repairing and checking the cluster'
+          : `${secondsLeft} s left`;
+      area?.show([`${answered.toLocaleString('en')} requests answered, ${statusText}`]);
     }, REFRESH_MS);
     const run = () =>
       chaos.run().finally(() => {
         clearInterval(timer);
         area?.clear();
       });
-    const over = new AbortController();
+    const chaosFinished = new AbortController();
     const watch = async () => {
-      const seen = watchCluster({ ...toFoundCluster(cluster), intervalMs: RECORDED_MS, signal: over.signal });
-      for await (const overview of seen) recorder.add(withFaultEvents(overview, faults));
+      const overviews = watchCluster({
+        ...toFoundCluster(cluster),
+        intervalMs: RECORDING_INTERVAL_MS,
+        signal: chaosFinished.signal,
+      });
+      for await (const overview of overviews) recorder.add(withFaultEvents(overview, faults));
     };
     const watching = flags.record === undefined ? undefined : recorder.recordWhile(watch);
-    // The nodes are repaired first, whatever happens to the recording.
-    const problem = watching?.then(() => undefined, toRaftError);
+    // Hold back a recording error until the end, so that the nodes are always repaired first.
+    const recordingResult = watching?.then(() => undefined, toRaftError);
     const report = await (flags.history === undefined
       ? run()
       : writeHistory(flags.history, chaos, run)
-    ).finally(() => over.abort());
+    ).finally(() => chaosFinished.abort());
     this.printResult(report, () => this.makePasteable(renderChaosSummary(report)));
-    const failure = await problem;
-    if (failure === undefined && flags.record !== undefined) this.note(recorder.renderSummary());
+    const recordingError = await recordingResult;
+    if (recordingError === undefined && flags.record !== undefined) this.note(recorder.renderSummary());
     if (report.violation !== null) this.exit(VIOLATION_EXIT_CODE[report.violation.kind]);
-    if (failure !== undefined) throw failure;
+    if (recordingError !== undefined) throw recordingError;
   }
 }
 
@@ -125,17 +132,17 @@ function parseHistoryFile(text: string): string {
   ]);
 }
 
-/** Creates the file before the run, so that a wrong name is noticed at once. */
+/** Calls `run`, then writes the client history to `file`. The file is created first, so that a bad path fails early. */
 async function writeHistory(
   file: string,
   { history }: ChaosRun,
   run: () => Promise<ChaosReport>,
 ): Promise<ChaosReport> {
   let report: ChaosReport | undefined;
-  const lines = async function* () {
+  const generateLines = async function* () {
     report = await run();
     for (const operation of history.operations) yield formatJsonLine(operation);
   };
-  await writeNewFile(file, lines());
+  await writeNewFile(file, generateLines());
   return requirePresent(report, 'the report of a run that has ended');
 }

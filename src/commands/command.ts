@@ -58,21 +58,21 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
       ]);
     }
     if (text === STDIO_PATH) {
-      await withClient(flags, (client) => this.#sendLines(client, this.#inputFor(client, flags.timeout)));
+      await withClient(flags, (client) => this.#sendLines(client, this.#createInput(client, flags.timeout)));
       return;
     }
     const command = flags.file === undefined ? encodeUtf8(text ?? '') : await readFileOrStdin(flags.file);
     if (command.length === 0) throw createUsageError('The command is empty.');
     const result = await withClient(flags, async (client) => {
-      const read = await this.#inputFor(client, flags.timeout).validate(command);
-      if (read === undefined) throw createUsageError('The command is empty.');
-      return this.sendWithInterruptNotice(() => client.command(read));
+      const parsed = await this.#createInput(client, flags.timeout).validate(command);
+      if (parsed === undefined) throw createUsageError('The command is empty.');
+      return this.sendWithInterruptNotice(() => client.command(parsed));
     });
     throwIfKvError(result.response);
-    await this.#show(result);
+    await this.#printResponse(result);
   }
 
-  #inputFor(client: RaftClient, timeoutMs: number | undefined): CommandValidator {
+  #createInput(client: RaftClient, timeoutMs: number | undefined): CommandValidator {
     return new CommandValidator(client, (text) => this.note(text), timeoutMs);
   }
 
@@ -83,15 +83,15 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
       const send = async (): Promise<void> => {
         for await (const result of client.commands(lines.readCommands(readStandardInputLines()))) {
           bar.hideForOutput();
-          await this.#show(result);
+          await this.#printResponse(result);
           lines.recordResponse(findKvErrorMessage(result.response));
         }
       };
-      const interrupted = (): string | undefined => {
+      const describeInterruption = (): string | undefined => {
         bar.clear();
         return lines.describeInterruption();
       };
-      await this.sendWithInterruptNotice(send, interrupted).catch((error) => {
+      await this.sendWithInterruptNotice(send, describeInterruption).catch((error) => {
         throw lines.explainFailure(toRaftError(error));
       });
     });
@@ -99,14 +99,14 @@ refused the command, 69 if it was not applied, 75 if the outcome is unknown.`;
     if (refusal !== undefined) throw refusal;
   }
 
-  async #show({ index, term, response }: CommandResult): Promise<void> {
+  async #printResponse({ index, term, response }: CommandResult): Promise<void> {
     const text = tryDecodeUtf8(response);
     if (this.jsonEnabled()) {
       const responseBase64 = Buffer.from(response).toString('base64');
       await this.writeJson({ index, term, response: text ?? null, responseBase64 });
       return;
     }
-    // Binary data could garble a terminal. A pipe gets the bytes unchanged.
+    // Sanitize output to a terminal, which binary data could garble. A pipe gets the bytes unchanged.
     const hex = `0x${Buffer.from(response).toString('hex')}`;
     const shown = process.stdout.isTTY ? escapeLinesIfTty(text ?? hex) : text;
     await this.write(shown === undefined || shown.endsWith('\n') ? (shown ?? response) : `${shown}\n`);

@@ -12,7 +12,7 @@ export class GuardCommand extends BaseCommand {
 
   async run(): Promise<void> {
     await this.parse(GuardCommand);
-    // A service manager signals all processes at once. This one has to be the last.
+    // Ignore signals: a service manager signals all processes at once, and the guard must be the last to exit.
     this.setSignalHandler(() => {});
     if (!process.stdin.isTTY) await runGuard(process.stdin);
   }

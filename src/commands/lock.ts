@@ -20,8 +20,8 @@ import type { Lock, LockOptions } from '../client/coordination/types.ts';
 import { LEASE_TTL_MS, LOCK_SLOTS_MAX } from '../lib/limits.ts';
 import { formatLockHolders, type LockState } from '../raft/model/lock.ts';
 
-const FORM = 'raft lock NAME -- COMMAND';
-const NO_DASHES = `Put -- before the command (${FORM}).`;
+const SYNTAX = 'raft lock NAME -- COMMAND';
+const MISSING_DASHES_MESSAGE = `Put -- before the command (${SYNTAX}).`;
 
 export class LockCommand extends BaseCommand {
   static override summary = 'Run a command while holding a lock.';
@@ -78,22 +78,22 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
   };
 
   async run(): Promise<void> {
-    const end = this.argv.includes('--') ? this.argv.indexOf('--') : this.argv.length;
-    const command = this.argv.slice(end + 1);
+    const dashesAt = this.argv.includes('--') ? this.argv.indexOf('--') : this.argv.length;
+    const command = this.argv.slice(dashesAt + 1);
     const {
       args: { name },
       argv,
       flags,
-    } = await this.parse(LockCommand, this.argv.slice(0, end)).catch((error: unknown) => {
+    } = await this.parse(LockCommand, this.argv.slice(0, dashesAt)).catch((error: unknown) => {
       throw command.length === 0 && /Nonexistent flag/.test(String(error))
-        ? createUsageError(`${toFailure(error).message} ${NO_DASHES}`)
+        ? createUsageError(`${toFailure(error).message} ${MISSING_DASHES_MESSAGE}`)
         : error;
     });
-    if (argv.length > 1) throw createUsageError(NO_DASHES);
+    if (argv.length > 1) throw createUsageError(MISSING_DASHES_MESSAGE);
     if (flags.list && command.length > 0) throw createUsageError('--list runs no command.');
-    if (flags.list) return await withClient(flags, (client) => this.#list(client, name));
+    if (flags.list) return await withClient(flags, (client) => this.#listLocks(client, name));
     if (!name || !command[0])
-      throw createUsageError(`Give the name of a lock and a command (${FORM}).`, [
+      throw createUsageError(`Give the name of a lock and a command (${SYNTAX}).`, [
         'raft lock --list   # shows the locks',
       ]);
     const options = {
@@ -106,27 +106,28 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
     const ending = await withClient(flags, async (client) => {
       const lock = await this.#acquire(client, name, options);
       if (typeof lock === 'string') return lock;
-      // A lock that was lost is left to expire: the cluster does not answer, or has ended it.
+      // If the lock is lost, this throws and skips the release: the cluster is unreachable, or has already expired
+      // the lock.
       const ending = await runLocked(lock, { argv: command, variables, note: (text) => this.note(text) });
       if (!(await lock.release()))
         this.note('The cluster has not confirmed the release of the lock. It will expire.');
       return ending;
     });
-    this.#endWith(ending);
+    this.#exitLikeCommand(ending);
   }
 
-  #endWith(ending: ExitStatus): void {
-    // A shell gives up its script after Ctrl-C only if its command has died of it.
+  #exitLikeCommand(ending: ExitStatus): void {
+    // Die of SIGINT too: a shell aborts its script after Ctrl-C only if the command was killed by that signal.
     if (ending === 'SIGINT') process.removeAllListeners(ending).kill(process.pid, ending);
     if (ending !== 0) this.exit(typeof ending === 'string' ? getSignalExitCode(ending) : ending);
   }
 
-  /** After a signal, it leaves the queue and returns that. */
+  /** Waits for the lock. If a signal arrives first, leaves the queue and returns the signal. */
   async #acquire(client: RaftClient, name: string, options: LockOptions): Promise<Lock | NodeJS.Signals> {
     const waiting = new AbortController();
     this.setSignalHandler((signal) => waiting.abort(signal));
     const onWait = (lock: LockState): void => {
-      // A script may be waiting for the lock that it holds itself.
+      // Report the wait even without a terminal if a script may be waiting for a lock that it already holds.
       if (process.stderr.isTTY || process.env.RAFT_LOCK_NAME === name)
         this.note(
           escapeLineIfTty(`Waiting for the lock, which is ${formatLockHolders(lock)}.`, process.stderr),
@@ -140,10 +141,10 @@ code is 3 if the lock is not free in time, and 75 if it is lost.`;
     }
   }
 
-  async #list(client: RaftClient, prefix: string | undefined): Promise<void> {
+  async #listLocks(client: RaftClient, prefix: string | undefined): Promise<void> {
     const locks = await client.locks(prefix);
     const { renderLockTable } = await import('../cli/lock/lock-table.ts');
-    const none = `No ${prefix === undefined ? '' : 'such '}lock is held.`;
-    this.printResult({ locks }, () => (locks.length === 0 ? none : renderLockTable(locks)));
+    const emptyMessage = `No ${prefix === undefined ? '' : 'such '}lock is held.`;
+    this.printResult({ locks }, () => (locks.length === 0 ? emptyMessage : renderLockTable(locks)));
   }
 }

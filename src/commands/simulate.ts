@@ -20,8 +20,8 @@ import { RaftError, toRaftError } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/shell-word.ts';
 
 const SEEDS_MAX = 1_000_000;
-const NODES = 5;
-const DURATION_MS = 60_000;
+const DEFAULT_NODES = 5;
+const DEFAULT_DURATION_MS = 60_000;
 
 export class Simulate extends BaseCommand {
   static override summary = 'Search for bugs: run clusters through random faults in simulated time.';
@@ -49,14 +49,14 @@ shows the shortest list of faults that was found, and the command that reproduce
       default: '1..20',
     }),
     nodes: integerFlag({
-      description: `The most nodes that a cluster has. The seed decides how many are members at first. Default: ${NODES}.`,
+      description: `The most nodes that a cluster has. The seed decides how many are members at first. Default: ${DEFAULT_NODES}.`,
       helpValue: 'N',
       min: 1,
       max: 7,
     }),
     duration: secondsFlag({
       char: 'd',
-      description: `Simulated time with faults. Default: ${DURATION_MS / 1_000}.`,
+      description: `Simulated time with faults. Default: ${DEFAULT_DURATION_MS / 1_000}.`,
     }),
     jobs: integerFlag({
       char: 'j',
@@ -88,25 +88,25 @@ shows the shortest list of faults that was found, and the command that reproduce
         `raft simulate --seeds ${from} --record ${quoteShellArg(record)}`,
       ]);
     const machine = flags.machine === undefined ? undefined : await loadMachineModule(flags.machine);
-    // A handler would never run while a machine is in an endless loop.
+    // Restore default signal handling: a handler could never run while the user's state machine is in an infinite loop.
     if (machine !== undefined) this.releaseSignals();
     const options = {
-      nodes: flags.nodes ?? NODES,
-      durationMs: flags.duration ?? DURATION_MS,
+      nodes: flags.nodes ?? DEFAULT_NODES,
+      durationMs: flags.duration ?? DEFAULT_DURATION_MS,
       machineFile: flags.machine,
       loadMachine: machine?.load,
       ...(flags.faults === undefined ? {} : { faults: parseFaults(flags.faults) }),
     };
     if (record !== undefined) {
       const { recordSeed } = await import('../cli/trials/record-seed.ts');
-      // The same seed runs again below, for the report.
+      // This run only records. The same seed runs again below to produce the report.
       await recordSeed(record, { seed: from, ...options });
       this.note(`To watch it: raft top --replay ${quoteShellArg(record)}`);
     }
     const jobs = Math.min(flags.jobs ?? availableParallelism(), to - from + 1);
     const failed: SeedReport[] = [];
     const totals = { seeds: to - from + 1, answered: 0, undecided: 0, stuck: 0, skipped: 0 };
-    await this.#run({ from, to, jobs, ...options }, async (report, bar) => {
+    await this.#runWithProgress({ from, to, jobs, ...options }, async (report, bar) => {
       totals.answered += report.answered;
       if (report.linearizable === null && report.violation === null) totals.undecided++;
       if (report.needsRecovery) totals.stuck++;
@@ -124,13 +124,16 @@ shows the shortest list of faults that was found, and the command that reproduce
     this.exit(VIOLATION_EXIT_CODE[isUnsafe ? 'safety' : 'liveness']);
   }
 
-  /** Runs the seeds, and shows how many are done. With --json, each line says that, also to the command that runs this one. */
-  async #run(
+  /**
+   * Runs the seeds with a progress bar. With `--json` there is no bar: each output line shows the progress, also to a
+   * parent command.
+   */
+  async #runWithProgress(
     request: SeedsRequest,
-    reported: (report: SeedReport, bar: LiveBar) => Promise<void>,
+    onReport: (report: SeedReport, bar: LiveBar) => Promise<void>,
   ): Promise<void> {
     const seeds = new SeedProgress(request);
-    const progress = () => (this.jsonEnabled() ? undefined : seeds.getProgress());
+    const getProgress = () => (this.jsonEnabled() ? undefined : seeds.getProgress());
     await withLiveBar('Simulating', { getProgress, describeRate: seeds.describeRate }, async (bar) => {
       this.setSignalHandler((signal) => {
         bar.clear();
@@ -140,7 +143,7 @@ shows the shortest list of faults that was found, and the command that reproduce
       try {
         for await (const report of runSeeds(request)) {
           seeds.add(report);
-          await reported(report, bar);
+          await onReport(report, bar);
         }
       } catch (thrown) {
         const error = toRaftError(thrown);

@@ -47,18 +47,21 @@ If all members are down, give their data directories, or copies of them: it says
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(Status);
-    if (argv.length > 0) return this.#compare(argv.map(String));
+    if (argv.length > 0) return this.#inspectOffline(argv.map(String));
     const found = await findAnyCluster(flags);
     const overview = rewriteSuggestions(await fetchClusterOverview(found), (text) =>
       this.makePasteable(text),
     );
-    const text = this.makePasteable(await textOf(overview, found));
+    const text = this.makePasteable(await formatStatusReport(overview, found));
     this.printResult(overview, () => escapeLinesIfTty(text));
     this.exit(overview.leader === null ? getExitCode('no-leader') : 0);
   }
 
-  /** What the logs of members say that cannot be asked. */
-  async #compare(directories: readonly string[]): Promise<void> {
+  /**
+   * Reports on members that are down from their data directories: runs `raft log verify` for one, `raft log diff` for
+   * several.
+   */
+  async #inspectOffline(directories: readonly string[]): Promise<void> {
     const url = directories.find((each) => /^https?:/.test(each));
     if (url !== undefined)
       throw createUsageError(`${url} is not a directory.`, [`raft status --server ${quoteShellArg(url)}`]);
@@ -68,20 +71,23 @@ If all members are down, give their data directories, or copies of them: it says
   }
 }
 
-async function textOf(overview: ClusterOverview, { cluster }: FoundCluster): Promise<string> {
+async function formatStatusReport(overview: ClusterOverview, { cluster }: FoundCluster): Promise<string> {
   const text = renderClusterStatus(overview);
   if (cluster === undefined) return text;
-  const more = [
-    ...renderRemovedNodes(removedNodes(overview), cluster.dir),
+  const extraLines = [
+    ...renderRemovedNodes(listRemovedNodes(overview), cluster.dir),
     ...renderNetworkFaults(cluster, await readLinkFaults(cluster)),
   ];
-  return [text, ...(more.length === 0 ? [] : ['', ...more])].join('\n');
+  return [text, ...(extraLines.length === 0 ? [] : ['', ...extraLines])].join('\n');
 }
 
-/** Nodes that were removed and have stopped. Without a leader, the configuration may be too old to tell. */
-function removedNodes({ leader, nodes }: ClusterOverview): readonly string[] {
+/**
+ * Returns the names of nodes that were removed and have stopped. Empty without a leader, because the known
+ * configuration may be stale.
+ */
+function listRemovedNodes({ leader, nodes }: ClusterOverview): readonly string[] {
   if (leader === null) return [];
-  // One that copies its data again leaves the cluster for a moment, and its process runs.
+  // Require `stopped`: a rejoining node is also removed briefly, but its process keeps running.
   return nodes.flatMap(({ name, part, state }) =>
     state === 'stopped' && part === 'removed' ? (name ?? []) : [],
   );

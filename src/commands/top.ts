@@ -20,9 +20,9 @@ import { createTopActions } from '../operate/local/node-actions.ts';
 import { type WatchClusterOptions, watchCluster } from '../operate/monitor/watch-cluster.ts';
 import { readRecording } from '../operate/recording/read-recording.ts';
 
-const INTERVAL_MS = 1_000;
+const DEFAULT_INTERVAL_MS = 1_000;
 
-/** The width of output to a file or a pipe. */
+/** Width of the output if it goes to a file or a pipe. */
 const TEXT_COLUMNS = 100;
 
 export class Top extends BaseCommand {
@@ -44,7 +44,9 @@ recording has the names and addresses of the nodes, but no keys and values.`;
 
   static override flags = {
     once: Flags.boolean({ description: 'Print one frame, or one object with --json, and exit.' }),
-    interval: secondsFlag({ description: `Seconds between refreshes. Default: ${INTERVAL_MS / 1000}.` }),
+    interval: secondsFlag({
+      description: `Seconds between refreshes. Default: ${DEFAULT_INTERVAL_MS / 1000}.`,
+    }),
     'read-only': Flags.boolean({ description: 'Disable the keys that stop, start and kill nodes.' }),
     record: recordingFileFlag({
       description: 'Write what is seen to a new file until Ctrl-C.',
@@ -61,41 +63,41 @@ recording has the names and addresses of the nodes, but no keys and values.`;
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Top);
-    refuseUseless(flags);
+    checkFlagConflicts(flags);
     if (flags.replay !== undefined) return this.#replay(flags.replay, flags.html);
     const found = await findAnyCluster(flags);
-    const intervalMs = flags.interval ?? INTERVAL_MS;
+    const intervalMs = flags.interval ?? DEFAULT_INTERVAL_MS;
     const { record, html } = flags;
     const isRecorded = record !== undefined || html !== undefined;
     const recorder = new Recorder({ record, html }, createRecordingHeader(intervalMs));
-    const ending = new AbortController();
-    // A recording ends in no other way.
-    if (isRecorded) this.setSignalHandler(() => ending.abort());
-    const samples = this.#samples({ ...found, signal: ending.signal, intervalMs }, recorder);
-    let end = 'quit' as TopExit;
+    const stop = new AbortController();
+    // A signal is the normal way to finish a recording, so stop cleanly.
+    if (isRecorded) this.setSignalHandler(() => stop.abort());
+    const samples = this.#watchAndRecord({ ...found, signal: stop.signal, intervalMs }, recorder);
+    let exitReason = 'quit' as TopExit;
     try {
       await recorder.recordWhile(async () => {
         if (canUseFullScreen() && !this.jsonEnabled() && !flags.once) {
-          // Ink takes long to load.
+          // Imported lazily, because Ink is slow to load.
           const { runTop } = await import('../cli/tui/top/top-on-screen.ts');
           const { cluster } = found;
           const actions = cluster === undefined || flags['read-only'] ? undefined : createTopActions(cluster);
           const tools = cluster && createNodeLookup(cluster);
-          end = await runTop({ samples, intervalMs, actions, tools });
+          exitReason = await runTop({ samples, intervalMs, actions, tools });
         } else if (isRecorded && !this.jsonEnabled()) {
           this.note('Recording until Ctrl-C.');
           for await (const _ of samples);
         } else await this.#printAll(samples, flags.once);
-        ending.abort();
+        stop.abort();
       });
     } finally {
-      ending.abort();
+      stop.abort();
     }
     if (isRecorded) this.note(recorder.renderSummary());
-    else if (end === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
+    else if (exitReason === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
   }
 
-  /** Prints one frame, or with --json all overviews. */
+  /** Prints the first overview as text, or with `--json` every overview. */
   async #printAll(overviews: AsyncIterable<ClusterOverview>, isOnce: boolean): Promise<void> {
     const { formatTopText } = await import('../cli/tui/top/top-view.ts');
     for await (const overview of overviews) {
@@ -105,7 +107,7 @@ recording has the names and addresses of the nodes, but no keys and values.`;
     }
   }
 
-  async *#samples(options: WatchClusterOptions, recorder: Recorder): AsyncGenerator<ClusterOverview> {
+  async *#watchAndRecord(options: WatchClusterOptions, recorder: Recorder): AsyncGenerator<ClusterOverview> {
     for await (const overview of watchCluster(options)) {
       recorder.add(overview);
       yield rewriteSuggestions(overview, (text) => this.makePasteable(text));
@@ -136,8 +138,8 @@ recording has the names and addresses of the nodes, but no keys and values.`;
   }
 }
 
-/** What decides how a cluster is watched. */
-const WATCHING = [
+/** Flags that apply only to a live cluster, not to `--replay`. */
+const LIVE_ONLY_FLAGS = [
   'record',
   'once',
   'interval',
@@ -151,12 +153,12 @@ const WATCHING = [
   'user',
 ] as const;
 
-/** Refuses flags that would have no effect beside others. */
-function refuseUseless(flags: Readonly<Record<string, unknown>>): void {
-  const watching = WATCHING.find((name) => flags[name] !== undefined);
-  if (flags.replay !== undefined && watching !== undefined)
-    throw createUsageError(`--replay plays a file, so --${watching} has no effect.`);
-  const kept = ['record', 'html'].find((name) => flags[name] !== undefined);
-  if (flags.once === true && kept !== undefined)
-    throw createUsageError(`--${kept} needs more than one moment: omit --once.`);
+/** Throws `usage` for a flag that would have no effect in combination with another. */
+function checkFlagConflicts(flags: Readonly<Record<string, unknown>>): void {
+  const liveFlag = LIVE_ONLY_FLAGS.find((name) => flags[name] !== undefined);
+  if (flags.replay !== undefined && liveFlag !== undefined)
+    throw createUsageError(`--replay plays a file, so --${liveFlag} has no effect.`);
+  const recordingFlag = ['record', 'html'].find((name) => flags[name] !== undefined);
+  if (flags.once === true && recordingFlag !== undefined)
+    throw createUsageError(`--${recordingFlag} needs more than one moment: omit --once.`);
 }

@@ -36,7 +36,7 @@ function textOfTemplate({ head, templateSpans }: ts.TemplateExpression): string 
   return `${head.text}${spans.join('')}`;
 }
 
-/** Paths in a command without `shellWord`. A shell would split them at a space. */
+/** Paths in a command without `quoteShellArg`. A shell would split them at a space. */
 function bareIn(source: ts.Node): readonly string[] {
   const bare: string[] = [];
   const visit = (node: ts.Node): void => {

@@ -21,10 +21,10 @@ missing, but are no damage.`;
 
   async run(): Promise<void> {
     const { args } = await this.parse(BackupVerify);
-    const verdict = await withProgressBar('Replaying', (bar) =>
+    const result = await withProgressBar('Replaying', (bar) =>
       withBackup(args.backup, (backup) => verifyBackup(backup, bar.update)),
     );
-    this.printResult(verdict, () => renderBackupVerdict(verdict));
-    if (!verdict.ok) this.exit(getExitCode('damaged'));
+    this.printResult(result, () => renderBackupVerdict(result));
+    if (!result.ok) this.exit(getExitCode('damaged'));
   }
 }

@@ -51,15 +51,15 @@ another terminal, it shows their output and stops them with the others.`;
     const joins = flags.learner ? 'learner' : 'voter';
     const added: ClusterNode[] = [];
     for (let count = flags.nodes ?? 1; count > 0; count--) {
-      // Each node joins a cluster with the previous one.
-      const present = await requireCluster(cluster.dir);
+      // Reload the cluster, so that it includes the node added in the previous iteration.
+      const current = await requireCluster(cluster.dir);
       const options = {
         name: args.name,
         joins,
         withProgress: this.withProgress,
         timeoutMs: CHANGE_TIMEOUT_MS,
       } as const;
-      added.push(await joinNode(present, options));
+      added.push(await joinNode(current, options));
     }
     const document = await readClusterDocument(cluster, added);
     this.printResult(document, () =>

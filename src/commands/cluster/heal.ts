@@ -9,8 +9,8 @@ import { setLinkFaults } from '../../operate/local/link-faults.ts';
 import { pollUntil } from '../../operate/local/until.ts';
 import { fetchClusterOverview } from '../../operate/monitor/watch-cluster.ts';
 
-/** The longest time that this may take, in milliseconds. */
-const GREETING_MS = 2_500;
+/** How long to wait for the nodes to reconnect to each other. */
+const RECONNECT_TIMEOUT_MS = 2_500;
 
 export class ClusterHeal extends BaseCommand {
   static override summary = 'End a partition of a local cluster.';
@@ -26,8 +26,11 @@ export class ClusterHeal extends BaseCommand {
     const { flags } = await this.parse(ClusterHeal);
     const cluster = await requireCluster(flags.dir);
     await setLinkFaults(cluster, NO_LINK_FAULTS);
-    // Until the nodes have greeted each other again, raft status would call their links broken.
-    await pollUntil(async () => (await hasCutLinks(cluster)) === false || undefined, GREETING_MS);
+    // Wait for the nodes to reconnect. Until then, `raft status` would report their links as broken.
+    await pollUntil(
+      async () => (await hasBlockedLinks(cluster)) === false || undefined,
+      RECONNECT_TIMEOUT_MS,
+    );
     this.printResult(
       { dir: cluster.dir, network: NO_LINK_FAULTS },
       () => 'All nodes reach each other again.',
@@ -35,8 +38,8 @@ export class ClusterHeal extends BaseCommand {
   }
 }
 
-/** Undefined if no node tells. */
-async function hasCutLinks(cluster: Cluster): Promise<boolean | undefined> {
+/** Whether any link between the nodes is reported as broken. Undefined if no node reports its links. */
+async function hasBlockedLinks(cluster: Cluster): Promise<boolean | undefined> {
   const overview = await fetchClusterOverview(toFoundCluster(cluster)).catch(() => undefined);
   return overview?.cutLinks && overview.cutLinks.length > 0;
 }

@@ -13,7 +13,7 @@ import {
   sortOutputByTime,
 } from '../../operate/local/output.ts';
 
-const LINES_DEFAULT = 20;
+const DEFAULT_LINES = 20;
 const LINES_MAX = 100_000;
 
 export class ClusterLogs extends BaseCommand {
@@ -38,7 +38,7 @@ export class ClusterLogs extends BaseCommand {
       char: 'n',
       min: 0,
       max: LINES_MAX,
-      description: `Start with the last lines of each node. Default: ${LINES_DEFAULT}.`,
+      description: `Start with the last lines of each node. Default: ${DEFAULT_LINES}.`,
       helpValue: 'LINES',
     }),
   };
@@ -52,20 +52,20 @@ export class ClusterLogs extends BaseCommand {
     const readers = new Map<string, OutputReader>();
     const nodes = selectNodes(cluster, splitNodeNames(argv));
     this.#nameWidth = Math.max(...nodes.map(({ name }) => name.length));
-    const last: OutputLine[] = [];
+    const recentLines: OutputLine[] = [];
     for (const node of nodes) {
       const reader = new OutputReader(node.output);
       readers.set(node.name, reader);
-      for (const line of await reader.skipToLast(flags.lines ?? LINES_DEFAULT))
-        last.push({ node: node.name, line });
+      for (const line of await reader.skipToLast(flags.lines ?? DEFAULT_LINES))
+        recentLines.push({ node: node.name, line });
     }
-    for (const line of sortOutputByTime(last)) await this.#show(line, names);
+    for (const line of sortOutputByTime(recentLines)) await this.#printLine(line, names);
     if (!flags.follow) return;
     const { signal } = new AbortController();
-    for await (const line of followOutputs(readers, signal)) await this.#show(line, names);
+    for await (const line of followOutputs(readers, signal)) await this.#printLine(line, names);
   }
 
-  async #show(line: OutputLine, names: NodeNames): Promise<void> {
+  async #printLine(line: OutputLine, names: NodeNames): Promise<void> {
     const text = await names.replaceIds(line.line);
     if (this.jsonEnabled()) await this.writeJson({ ...line, text });
     else await this.write(`${formatOutputLine(line.node, text, this.#nameWidth)}\n`);

@@ -16,8 +16,8 @@ import { waitForState } from '../../operate/local/node-process.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 
-/** How long to wait until removed nodes stop by themselves, in milliseconds. */
-const OWN_END_MS = 5_000;
+/** How long to wait for removed nodes to stop by themselves. */
+const SELF_STOP_TIMEOUT_MS = 5_000;
 
 export class ClusterRemove extends MembershipCommand {
   static override summary = 'Remove nodes from a running local cluster.';
@@ -45,8 +45,8 @@ you add --purge, but the cluster cannot use it again.`;
     const cluster = await requireCluster(flags.dir);
     const nodes = selectNodes(cluster, splitNodeNames(argv));
     const index = await this.#removeMembers(cluster, nodes, flags.force);
-    await Promise.all(nodes.map((node) => waitForState(node, 'stopped', OWN_END_MS)));
-    // A node without contact to the others does not learn of its removal.
+    await Promise.all(nodes.map((node) => waitForState(node, 'stopped', SELF_STOP_TIMEOUT_MS)));
+    // A node that cannot reach the others never learns of its removal, so stop it explicitly.
     await stopNodes(nodes);
     const ids = nodes.map(({ id }) => id);
     await dropNodesFromCluster(cluster, ids);
@@ -57,14 +57,17 @@ you add --purge, but the cluster cannot use it again.`;
       dataDir: flags.purge ? null : dataDir,
     }));
     this.printResult({ dir: cluster.dir, index, removed }, () => {
-      const kept = flags.purge
+      const keptDataLines = flags.purge
         ? []
         : [`Their data is kept: ${nodes.map(({ dataDir }) => dataDir).join(', ')}`];
-      return [`Removed from the cluster: ${nodes.map(({ name }) => name).join(', ')}.`, ...kept].join('\n');
+      return [
+        `Removed from the cluster: ${nodes.map(({ name }) => name).join(', ')}.`,
+        ...keptDataLines,
+      ].join('\n');
     });
   }
 
-  /** Returns the index of the new configuration. */
+  /** Removes `nodes` from the membership and returns the log index of the new configuration. */
   async #removeMembers(cluster: Cluster, nodes: readonly ClusterNode[], isForced: boolean): Promise<number> {
     const plan: PlanMembers = async (_view, leader) => {
       const ids = nodes.map(({ id }) => id).filter((id) => leader.members.some((member) => member.id === id));
@@ -72,13 +75,13 @@ you add --purge, but the cluster cannot use it again.`;
       if (members.voters.length > 0) return members;
       throw createUsageError('This would remove every voter.', ['To stop all nodes: raft cluster down']);
     };
-    const wanted = {
+    const request = {
       found: toFoundCluster(cluster),
       plan,
       isRelative: true,
       isForced,
       timeoutMs: CHANGE_TIMEOUT_MS,
     };
-    return (await changeMembers(wanted, this.withProgress)).index;
+    return (await changeMembers(request, this.withProgress)).index;
   }
 }

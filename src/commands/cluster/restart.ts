@@ -8,9 +8,9 @@ import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts
 import { readClusterDocument } from '../../operate/local/cluster-status.ts';
 import { runRollingRestart } from '../../operate/local/rolling-restart.ts';
 
-const WAIT_MS = 30_000;
+const DEFAULT_TIMEOUT_MS = 30_000;
 
-/** After a signal, the time to start a stopped node and end its reservation, in milliseconds. */
+/** Time allowed after a signal to start a stopped node again and release its stop reservation. */
 const GRACE_MS = 10_000;
 
 export class ClusterRestart extends BaseCommand {
@@ -29,42 +29,47 @@ last. The nodes start with this program, so this also upgrades them.`;
   static override args = optionalNodesArgument;
   static override flags = {
     timeout: secondsFlag({
-      description: `How long to wait until a node may stop, and until it has caught up. Default: ${WAIT_MS / 1_000}.`,
+      description: `How long to wait until a node may stop, and until it has caught up. Default: ${DEFAULT_TIMEOUT_MS / 1_000}.`,
     }),
     ...dirFlags,
   };
 
-  #signalCode = 0;
+  #interruptedExitCode = 0;
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterRestart);
     const cluster = await requireCluster(flags.dir);
     const nodes = selectNodes(cluster, splitNodeNames(argv));
     this.continueWithoutOutput();
-    const signal = this.#interruption();
+    const signal = this.#abortOnSignal();
     try {
-      for await (const { name } of runRollingRestart(cluster, nodes, flags.timeout ?? WAIT_MS, signal))
+      for await (const { name } of runRollingRestart(
+        cluster,
+        nodes,
+        flags.timeout ?? DEFAULT_TIMEOUT_MS,
+        signal,
+      ))
         this.print(`${name} was restarted and has caught up.`);
     } catch (error) {
       if (!(error instanceof Error && error.name === 'AbortError')) throw error;
     }
-    if (signal.aborted) this.exit(this.#signalCode);
+    if (signal.aborted) this.exit(this.#interruptedExitCode);
     const document = await readClusterDocument(cluster, nodes);
     this.printResult(document, () => renderClusterTable(document));
   }
 
-  #interruption(): AbortSignal {
+  #abortOnSignal(): AbortSignal {
     const interrupted = new AbortController();
     this.setSignalHandler((signal) => {
-      // timeout(1) sends its signal twice.
+      // Ignore repeats: timeout(1) sends its signal twice.
       if (interrupted.signal.aborted) return;
-      this.#signalCode = getSignalExitCode(signal);
+      this.#interruptedExitCode = getSignalExitCode(signal);
       interrupted.abort();
       this.note(`Interrupted. Finishing the current step, for at most ${GRACE_MS / 1_000} s.`);
       setTimeout(() => {
         this.note('A node may be stopped: raft cluster start');
         this.note('It may still be reserved: raft node may-stop NODE --release');
-        process.exit(this.#signalCode);
+        process.exit(this.#interruptedExitCode);
       }, GRACE_MS).unref();
     });
     return interrupted.signal;

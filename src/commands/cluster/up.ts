@@ -82,10 +82,10 @@ nodes keep running.`;
   };
 
   readonly #stop = new AbortController();
-  /** What the nodes of a restored cluster begin with. */
-  #source: string | undefined;
+  /** Description of the snapshot that the cluster was restored from. Undefined without `--restore`. */
+  #restoredFrom: string | undefined;
 
-  /** Stops the nodes even if the terminal is closed. */
+  /** Stops the nodes when standard output closes, for example because the terminal was closed. */
   protected override onOutputClosed(): void {
     this.#stop.abort();
   }
@@ -107,8 +107,8 @@ nodes keep running.`;
     const ignored = describeIgnoredFlags(prepared, size);
     if (ignored !== undefined) this.note(ignored);
     if (snapshot !== undefined) {
-      await restoreAll(prepared, snapshot);
-      this.#source = `the state of ${flags.restore === STDIO_PATH ? 'the snapshot' : flags.restore} after ${formatSnapshotPosition(snapshot)}`;
+      await restoreAllNodes(prepared, snapshot);
+      this.#restoredFrom = `the state of ${flags.restore === STDIO_PATH ? 'the snapshot' : flags.restore} after ${formatSnapshotPosition(snapshot)}`;
     }
     const cluster = await markEstablished(prepared);
     await clearLinkFaults(cluster);
@@ -116,12 +116,12 @@ nodes keep running.`;
     if (!flags.detach) await this.#stayInForeground(cluster, children);
   }
 
-  /** Starts all nodes and waits for a leader. If that fails, it stops them. */
+  /** Starts all nodes and waits for a leader. Stops the nodes again if that fails. */
   async #start(cluster: Cluster, attachment: LaunchMode): Promise<readonly LaunchedNode[]> {
     let exitCode = 1;
     this.setSignalHandler((signal) => {
       exitCode = getSignalExitCode(signal);
-      // Supervised nodes stop by themselves when this process ends.
+      // Exit at once on a second signal. Supervised nodes stop by themselves when this process exits.
       if (this.#stop.signal.aborted) process.exit(exitCode);
       this.#stop.abort();
     });
@@ -132,11 +132,11 @@ nodes keep running.`;
       });
       await markEstablished(cluster);
       await this.#printReady(cluster, ready, attachment);
-      // In the foreground, this is an ordinary stop.
+      // With `--detach`, a signal cancels the start. In the foreground, it is a normal shutdown.
       if (attachment === 'detached') this.#stop.signal.throwIfAborted();
       return children;
     } catch (error) {
-      // Another command may have started other nodes of this directory.
+      // Stop only our own children: another command may have started other nodes of this directory.
       await stopChildren(children);
       await markEstablished(cluster);
       if (this.#stop.signal.aborted) this.exit(exitCode);
@@ -153,31 +153,31 @@ nodes keep running.`;
     const running = document.nodes.filter(({ state }) => state !== 'stopped');
     const isAbsent = ({ id }: Pick<ClusterNode, 'id'>) => absent.some((node) => node.id === id);
     const roles = new Map(
-      running.map((node) => [node.id, isAbsent(node) ? 'no answer' : roleOf(node, leader)]),
+      running.map((node) => [node.id, isAbsent(node) ? 'no answer' : getDisplayRole(node, leader)]),
     );
-    const isContinued = cluster.nodes.some(({ established }) => established);
+    const hasExistingData = cluster.nodes.some(({ established }) => established);
     this.printResult({ leader: leader.id, ...document }, () =>
       [
         renderClusterTable(document, roles),
-        ...(isContinued
-          ? [`The nodes continue with ${this.#source ?? `their data in ${cluster.dir}`}.`]
+        ...(hasExistingData
+          ? [`The nodes continue with ${this.#restoredFrom ?? `their data in ${cluster.dir}`}.`]
           : []),
-        nextSteps(cluster, attachment),
+        formatNextSteps(cluster, attachment),
       ].join('\n'),
     );
   }
 
   async #stayInForeground(cluster: Cluster, children: readonly LaunchedNode[]): Promise<void> {
     const names = new NodeNames(cluster.dir);
-    const areStopped = await superviseCluster(cluster, children, {
+    const stoppedCleanly = await superviseCluster(cluster, children, {
       stop: this.#stop.signal,
       onLine: async (line) => {
         const text = await names.replaceIds(line.line);
         this.printResult(line, () => formatOutputLine(line.node, text));
       },
-      onExit: (node, exit) => void this.#reportEnd(cluster, node, exit),
+      onExit: (node, exit) => void this.#reportExit(cluster, node, exit),
     });
-    if (!areStopped) {
+    if (!stoppedCleanly) {
       throw new RaftError('unexpected', `All nodes of the cluster in ${cluster.dir} have died.`, {
         suggestions: ['raft cluster logs   # shows their last output'],
       });
@@ -185,11 +185,11 @@ nodes keep running.`;
     this.print(this.makePasteable('All nodes have stopped. To continue with their data: raft cluster up'));
   }
 
-  /** A removed node stops by itself, with exit code 0. */
-  async #reportEnd({ dir }: Cluster, node: ClusterNode, exit: ProcessExit): Promise<void> {
+  /** Tells the user that a node has exited. Exit code 0 can mean that the node was removed from the cluster. */
+  async #reportExit({ dir }: Cluster, node: ClusterNode, exit: ProcessExit): Promise<void> {
     if (exit.code === 0) {
-      const ran = { ...node, established: true };
-      const [row] = (await readClusterDocument(await requireCluster(dir), [ran])).nodes;
+      const establishedNode = { ...node, established: true };
+      const [row] = (await readClusterDocument(await requireCluster(dir), [establishedNode])).nodes;
       if (row?.removed === true) {
         this.note(`${node.name} was removed from the cluster, and has stopped.`);
         return;
@@ -200,23 +200,26 @@ nodes keep running.`;
   }
 }
 
-/** Gives all nodes of a new cluster the state of a snapshot. */
-async function restoreAll({ clusterId, initialPeers, nodes }: Cluster, snapshot: Snapshot): Promise<void> {
+/** Initializes the data directory of every node of a new cluster from `snapshot`. */
+async function restoreAllNodes(
+  { clusterId, initialPeers, nodes }: Cluster,
+  snapshot: Snapshot,
+): Promise<void> {
   const { restoreNode } = await import('../../operate/recovery/restore-node.ts');
   const members = initialPeers.map(({ id, url }) => ({ id: nodeId(id), url }));
   for (const node of nodes)
     await restoreNode({ snapshot, clusterId, members, node: { ...node, id: nodeId(node.id) } });
 }
 
-function roleOf({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): string {
+function getDisplayRole({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): string {
   if (id === leader.id) return 'leader';
   const part = leader.members.find((member) => member.id === id)?.part;
   if (part === undefined) return 'removed';
   return part === 'learner' ? 'learner' : 'follower';
 }
 
-/** What to type once a cluster is ready. */
-function nextSteps({ dir, nodes, machine }: Cluster, attachment: LaunchMode): string {
+/** Returns the commands to suggest once the cluster is ready. */
+function formatNextSteps({ dir, nodes, machine }: Cluster, attachment: LaunchMode): string {
   const flag = formatDirFlagIfNeeded(dir);
   const isDetached = attachment === 'detached';
   const commands = [

@@ -7,7 +7,7 @@ import { buildConfigReport, renderConfigReport } from '../../cli/members/config-
 import { fetchClusterView } from '../../client/admin/cluster-view.ts';
 import { getExitCode, RaftError } from '../../lib/errors.ts';
 
-/** How long to wait for a leader during an election, in milliseconds. */
+/** How long to wait for a leader while an election is in progress. */
 const LEADER_WAIT_MS = 1_000;
 
 export class ConfigGet extends BaseCommand {

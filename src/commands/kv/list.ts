@@ -45,11 +45,11 @@ while it is read.`;
         limit: flags.limit,
         consistency,
       }))
-        await this.#show(item);
+        await this.#printItem(item);
     });
   }
 
-  async #show(item: ListedItem): Promise<void> {
+  async #printItem(item: ListedItem): Promise<void> {
     if (this.jsonEnabled()) await this.writeJson(item);
     else await this.write(`${escapeLineIfTty(item.key)}\t${escapeLineIfTty(item.value)}\n`);
   }

@@ -50,7 +50,7 @@ export class KvPut extends BaseCommand {
     const value = await readValueArgument(args.value);
     const { ttl: ttlMs } = flags;
     if (flags['keep-alive'])
-      return await withClient(flags, (client) => this.#keep(client, key, value, ttlMs));
+      return await withClient(flags, (client) => this.#keepAlive(client, key, value, ttlMs));
     const put = { op: 'put', key, value } as const;
     const { index } = await this.sendWithInterruptNotice(() =>
       withClient(flags, (client) =>
@@ -60,7 +60,7 @@ export class KvPut extends BaseCommand {
     this.#printWritten(key, index);
   }
 
-  async #keep(client: RaftClient, key: string, value: string, ttlMs: number | undefined): Promise<void> {
+  async #keepAlive(client: RaftClient, key: string, value: string, ttlMs: number | undefined): Promise<void> {
     const signalled = new Promise((resolve) => this.setSignalHandler(resolve));
     this.continueWithoutOutput();
     const onChange = (state: 'lost' | 'written', reason?: Error): void =>

@@ -56,28 +56,28 @@ code is 3 if the nodes no longer keep the changes since --from. Ctrl-C ends the 
       throw createUsageError('Give a KEY or --prefix, not both.');
     const target = key === undefined ? { prefix } : { key };
     await withClient(flags, async (client) => {
-      const onNotice = (notice: WatchNotice): void => this.#note(notice, target);
+      const onNotice = (notice: WatchNotice): void => this.#printNotice(notice, target);
       const watch = client.watchBatches({
         ...target,
         onNotice,
 
         ...(from === undefined ? {} : { from }),
       });
-      let shown = 0;
+      let printedCount = 0;
       for await (const changes of watch) {
-        await this.write(changes.map((change) => this.#lineOf(change)).join(''));
-        shown += changes.length;
-        if (count !== undefined && shown >= count) break;
+        await this.write(changes.map((change) => this.#formatEvent(change)).join(''));
+        printedCount += changes.length;
+        if (count !== undefined && printedCount >= count) break;
       }
     });
   }
 
-  #lineOf({ type, index, key, value, more }: WatchEvent): string {
+  #formatEvent({ type, index, key, value, more }: WatchEvent): string {
     if (this.jsonEnabled()) return formatJsonLine({ index, type, key, value, more });
     return `${index} ${type} ${escapeLineIfTty(key)}${value === null ? '' : ` ${escapeLineIfTty(value)}`}\n`;
   }
 
-  #note(notice: WatchNotice, { key, prefix }: WatchTarget): void {
+  #printNotice(notice: WatchNotice, { key, prefix }: WatchTarget): void {
     switch (notice.type) {
       case 'watching': {
         const keys = key ?? (prefix === '' ? 'all keys' : `keys that start with ${prefix}`);

@@ -59,22 +59,22 @@ The exit code is 3 if no entry makes it true. The command is read-only and works
       }),
     );
     for (const gap of result.gaps) this.note(gap);
-    if (result.type === 'none') throw notFound(result);
+    if (result.type === 'none') throw createNoMatchError(result);
     const { row, changes, keys } = result;
     this.printResult({ ...row, change: changes[0] ?? null, changes, keys }, () =>
-      [formatInspectHeading(), formatInspectRow(row), ...changes.map(changeLine)].join('\n'),
+      [formatInspectHeading(), formatInspectRow(row), ...changes.map(formatKeyChange)].join('\n'),
     );
     this.noteIfDefined(getSecretsWarning(flags, secrets));
   }
 }
 
-function changeLine({ key, before, after, words }: BisectChange): string {
+function formatKeyChange({ key, before, after, words }: BisectChange): string {
   return escapeLineIfTty(
     `${JSON.stringify(key)}: ${words ?? `${formatKvValue(before)} -> ${formatKvValue(after)}`}`,
   );
 }
 
-function notFound({
+function createNoMatchError({
   lastIndex,
   holdsThroughout,
   heldBefore,

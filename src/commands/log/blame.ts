@@ -16,7 +16,6 @@ import { requireLog } from '../../inspect/source/require-log.ts';
 import { createLogSource } from '../../inspect/source/source-of.ts';
 import { RaftError } from '../../lib/errors.ts';
 
-/** Shows who changed a key when. */
 export class LogBlame extends BaseCommand {
   static override summary = 'Show the history of a key or a lock, the oldest change first.';
 

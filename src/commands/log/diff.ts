@@ -65,11 +65,11 @@ common. The command is read-only and works while nodes are writing.`;
     if (names.length < 2 || names.length > MEMBERS_MAX)
       throw createUsageError(
         `Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`,
-        await example(flags.dir),
+        await suggestDiffCommand(flags.dir),
       );
     if (new Set(names).size < names.length)
       throw createUsageError('One log is named twice.', ['Name each log once.']);
-    const { logs, withoutLog } = await this.#find(names, flags.dir);
+    const { logs, withoutLog } = await this.#findLogs(names, flags.dir);
     const locations = logs.map(({ location }) => location);
     await throwIfDifferentPrograms(locations);
     await throwIfDifferentClusters(locations);
@@ -84,17 +84,21 @@ common. The command is read-only and works while nodes are writing.`;
       continueWith: remaining.best ?? null,
       withoutLog,
     };
-    this.printResult(json, () => [renderDiffSummary(summary), ...this.#nextLines(remaining)].join('\n'));
-    const failure = failureIn(summary);
+    this.printResult(json, () =>
+      [renderDiffSummary(summary), ...this.#renderNextSteps(remaining)].join('\n'),
+    );
+    const failure = findFailureCode(summary);
     if (failure !== undefined) this.exit(getExitCode(failure));
   }
 
-  #nextLines({ best, unfit }: RecoveryChoice): readonly string[] {
-    const checks = unfit.map((log) => `  ${this.makePasteable(`raft log verify ${quoteShellArg(log)}`)}`);
+  #renderNextSteps({ best, unfit }: RecoveryChoice): readonly string[] {
+    const verifyCommands = unfit.map(
+      (log) => `  ${this.makePasteable(`raft log verify ${quoteShellArg(log)}`)}`,
+    );
     if (best === undefined)
       return unfit.length === 0
         ? []
-        : ['', 'None of them would start on these files. What is missing or wrong:', ...checks];
+        : ['', 'None of them would start on these files. What is missing or wrong:', ...verifyCommands];
     const { log, command, isRestore } = best;
     return [
       '',
@@ -102,11 +106,13 @@ common. The command is read-only and works while nodes are writing.`;
         ? `If most members are lost, restore the state of ${log}, the newest that is whole:`
         : `If most members are lost, continue with ${log}:`,
       ...command.split('\n').map((line) => `  ${this.makePasteable(line)}`),
-      ...(unfit.length === 0 ? [] : [`Something is wrong with ${unfit.join(', ')}. What it is:`, ...checks]),
+      ...(unfit.length === 0
+        ? []
+        : [`Something is wrong with ${unfit.join(', ')}. What it is:`, ...verifyCommands]),
     ];
   }
 
-  /** Shows the entries if `secrets` says how. */
+  /** Compares the logs. If `secrets` is given, also prints the differing entries, masked accordingly. */
   async #compare(logs: readonly NamedLog[], secrets: SecretMasker | undefined): Promise<DiffSummary> {
     const locations = logs.map(({ location }) => location);
     return await withProgressBar('Comparing', async (bar) => {
@@ -120,13 +126,13 @@ common. The command is read-only and works while nodes are writing.`;
         if (done === true) return value;
         if (secrets === undefined) continue;
         bar.clear();
-        await this.#show(value);
+        await this.#printEntry(value);
       }
     });
   }
 
-  /** Leaves out directories without a usable log, unless fewer than two logs remain. */
-  async #find(names: readonly string[], dir: string | undefined): Promise<FoundLogs> {
+  /** Locates the named logs. Skips directories without a usable log, but throws if fewer than two logs then remain. */
+  async #findLogs(names: readonly string[], dir: string | undefined): Promise<FoundLogs> {
     const logs: NamedLog[] = [];
     const failures = new Map<string, RaftError>();
     for (const name of names) {
@@ -147,7 +153,7 @@ common. The command is read-only and works while nodes are writing.`;
     return { logs, withoutLog: [...failures.keys()] };
   }
 
-  async #show(entry: DiffEntry): Promise<void> {
+  async #printEntry(entry: DiffEntry): Promise<void> {
     if (this.jsonEnabled()) await this.writeJson({ ...entry, unknown: entry.unreadable });
     else await this.write(`${renderDiffEntry(entry)}\n`);
   }
@@ -162,14 +168,14 @@ function isDirectory(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 }
 
-function failureIn(summary: DiffSummary): RaftErrorCode | undefined {
+function findFailureCode(summary: DiffSummary): RaftErrorCode | undefined {
   if (summary.conflicts > 0) return 'damaged';
   if (!isNothingCompared(summary)) return undefined;
   return summary.logs.some(({ problems }) => problems > 0) ? 'damaged' : 'answered-no';
 }
 
-/** How to compare all nodes of the local cluster, if there is one. */
-async function example(dir: string | undefined): Promise<readonly string[]> {
+/** Suggests a `raft log diff` command, naming all nodes of the local cluster if there is one. */
+async function suggestDiffCommand(dir: string | undefined): Promise<readonly string[]> {
   const names = (await findNearbyCluster(dir))?.nodes.map(({ name }) => name) ?? [];
   return [names.length < 2 ? 'raft log diff LOG LOG' : `raft log diff ${names.join(' ')}`];
 }

@@ -9,7 +9,6 @@ import { dumpLog } from '../../inspect/entry/rows.ts';
 import { MatchCount } from '../../inspect/entry/selection.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
 
-/** Prints every entry of a log as JSON. */
 export class LogDump extends BaseCommand {
   static override summary = 'Print the entries and the damage of a log as JSON, one object per line.';
 

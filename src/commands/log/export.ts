@@ -86,27 +86,30 @@ directory that records it. The command is read-only and works while a node is wr
     const secrets = createSecretsFromFlags(flags, 'exact');
     const count: ExportCount = { entries: 0, problems: 0, foreign: 0 };
     await withProgressBar('Exporting', async ({ update }) => {
-      // On a terminal, the bar and the rows would overwrite each other.
+      // Hide the progress bar if the rows go to the terminal too: they would overwrite each other.
       const progress =
         output === undefined && process.stdout.isTTY ? undefined : await createLogProgress(location, update);
       const options = { writer, selection, progress, secrets };
-      await this.#write(await piecesOf(location, { format, committed }, count, options), output);
+      await this.#writeOutput(
+        await createExportStream(location, { format, committed }, count, options),
+        output,
+      );
     });
-    this.#noteCount(location, count);
+    this.#reportCounts(location, count);
     this.noteIfDefined(getSecretsWarning(flags, secrets));
   }
 
-  async #write(pieces: AsyncIterable<string | Uint8Array>, path: string | undefined): Promise<void> {
+  async #writeOutput(chunks: AsyncIterable<string | Uint8Array>, path: string | undefined): Promise<void> {
     if (path === undefined) {
-      // Text may contain control characters from the log. Binary formats never go to a terminal.
-      for await (const piece of pieces)
-        await this.write(typeof piece === 'string' ? escapeLinesIfTty(piece) : piece);
+      // Sanitize text, which may contain control characters from the log. Binary formats never go to a terminal.
+      for await (const chunk of chunks)
+        await this.write(typeof chunk === 'string' ? escapeLinesIfTty(chunk) : chunk);
       return;
     }
-    await writeNewFile(path, pieces);
+    await writeNewFile(path, chunks);
   }
 
-  #noteCount({ path }: LogLocation, { problems, foreign }: ExportCount): void {
+  #reportCounts({ path }: LogLocation, { problems, foreign }: ExportCount): void {
     if (problems > 0)
       this.note(
         `Skipped ${pluralize(problems, 'damaged range')}. To list them: raft log verify ${quoteShellArg(path)}`,
@@ -118,7 +121,7 @@ directory that records it. The command is read-only and works while a node is wr
   }
 }
 
-async function piecesOf(
+async function createExportStream(
   location: LogLocation,
   { format, committed }: { readonly format: Format; readonly committed: bigint | undefined },
   count: ExportCount,
@@ -131,13 +134,18 @@ async function piecesOf(
     case 'parquet':
       return exportParquet(location, count, options);
     case 'original':
-      return exportPeterbourgonLog(location, await committedOf(location, committed), count, options.progress);
+      return exportPeterbourgonLog(
+        location,
+        await resolveCommitIndex(location, committed),
+        count,
+        options.progress,
+      );
     default:
       return assertNever(format, 'format');
   }
 }
 
-async function committedOf(location: LogLocation, given: bigint | undefined): Promise<bigint> {
+async function resolveCommitIndex(location: LogLocation, given: bigint | undefined): Promise<bigint> {
   const known = given ?? (await readCommitHint(location));
   if (known > 0n) return known;
   throw createUsageError(`${location.path} does not record which entries are committed.`, [

@@ -19,7 +19,6 @@ import { followLog } from '../../inspect/source/follow.ts';
 import type { LogLocation } from '../../inspect/source/locate.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
 
-/** Shows a log: on the whole terminal, or as a table. */
 export class LogInspect extends BaseCommand {
   static override summary = 'Browse the entries and the damage of a log.';
 
@@ -59,11 +58,11 @@ and works while a node is writing: an unfinished write does not count as damage.
     const selection = await resolveSelection(location, flags, (text) => this.note(text));
     if (canUseFullScreen() && !this.jsonEnabled()) {
       const filter = describeSelection(flags);
-      const chosen = filter === undefined ? {} : { selection, filter };
+      const filterOptions = filter === undefined ? {} : { selection, filter };
       const areSecretsMasked = !flags.secrets;
       const isFollowing = flags.follow;
-      const given = { location, writer, ...chosen, name: args.log };
-      await this.#onScreen({ ...given, isFollowing, areSecretsMasked, timeNear: parseTimeNear });
+      const request = { location, writer, ...filterOptions, name: args.log };
+      await this.#runFullScreen({ ...request, isFollowing, areSecretsMasked, timeNear: parseTimeNear });
       return;
     }
     this.print(formatInspectHeading());
@@ -80,21 +79,24 @@ and works while a node is writing: an unfinished write does not count as damage.
       selection,
       matches,
       secrets,
-      previewMax: this.#previewMax,
+      previewMax: this.#previewLengthMax,
     }))
-      await this.#show(row);
+      await this.#printRow(row);
     noteSecrets();
     this.noteIfDefined(describeNoMatch(flags, matches));
   }
 
-  /** Text is only cut to fit a terminal. In JSON, `log dump` has all of it. */
-  get #previewMax(): number | undefined {
+  /**
+   * Maximum length of an entry's preview. Text output is truncated only to fit a terminal. JSON uses the default
+   * length, because `raft log dump` has the full text.
+   */
+  get #previewLengthMax(): number | undefined {
     if (this.jsonEnabled()) return undefined;
     return process.stdout.isTTY ? computeCommandWidth(process.stdout.columns) : Number.POSITIVE_INFINITY;
   }
 
-  async #onScreen(request: InspectRequest): Promise<void> {
-    // Ink takes long to load, and rewrites what it prints into a pipe.
+  async #runFullScreen(request: InspectRequest): Promise<void> {
+    // Imported lazily: Ink is slow to load, and rewrites what it prints into a pipe.
     const { runInspector } = await import('../../cli/tui/inspector/inspect-on-screen.ts');
     if ((await runInspector(request)) === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
   }
@@ -112,14 +114,15 @@ and works while a node is writing: an unfinished write does not count as damage.
         continue;
       }
       const { isShown, isOver } = selector.evaluate(event.item);
-      const isNoted = secrets.hasShown;
-      if (isShown) await this.#show(toInspectRow(applySecretMasking(event, secrets), this.#previewMax));
-      if (!isNoted) noteSecrets();
+      const hasNotedSecrets = secrets.hasShown;
+      if (isShown)
+        await this.#printRow(toInspectRow(applySecretMasking(event, secrets), this.#previewLengthMax));
+      if (!hasNotedSecrets) noteSecrets();
       if (isOver) return;
     }
   }
 
-  async #show(row: InspectRow): Promise<void> {
+  async #printRow(row: InspectRow): Promise<void> {
     if (this.jsonEnabled()) await this.writeJson(row);
     else await this.write(`${formatInspectRow(row)}\n`);
   }

@@ -73,23 +73,23 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogRepair);
-    refuseStream(args.log);
+    throwIfStdin(args.log);
     const found = await findNativeLog(args.log, flags.dir, (text) => this.note(text));
-    refusePart(found.location);
-    if (flags.apply) refuseRunning(found);
-    const other =
+    throwIfSingleSegment(found.location);
+    if (flags.apply) throwIfInUse(found);
+    const donorLog =
       flags.from === undefined
         ? undefined
         : await findNativeLog(flags.from, flags.dir, (text) => this.note(text));
-    if (other !== undefined) {
-      await refuseSame(found, other);
-      await requireSameCluster(found.location, other.location);
+    if (donorLog !== undefined) {
+      await throwIfSameLog(found, donorLog);
+      await requireSameCluster(found.location, donorLog.location);
     }
-    if (flags.apply) await this.#apply(found.location, other);
-    else await this.#show(await planFor(found.location, other));
+    if (flags.apply) await this.#apply(found.location, donorLog);
+    else await this.#printPlan(await buildRepairPlan(found.location, donorLog));
   }
 
-  async #apply(location: LogLocation, other: FoundLog | undefined): Promise<void> {
+  async #apply(location: LogLocation, donorLog: FoundLog | undefined): Promise<void> {
     this.continueWithoutOutput();
     const directory = getDataDirectory(location);
     const lock =
@@ -97,29 +97,29 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
         ? undefined
         : await acquireLock(directory, createSystemProcessTable(), { id: 'repair' });
     try {
-      // Plan under the lock, because the log may have changed before.
-      const plan = await planFor(location, other);
-      await this.#show(plan);
+      // Plan while holding the lock, because the log may change until the lock is taken.
+      const plan = await buildRepairPlan(location, donorLog);
+      await this.#printPlan(plan);
       if (plan.verdict !== 'repairable') return;
       const files = await withProgressBar('Writing', async ({ update }) => {
-        // A donor is read once from its start, so the one that made the plan cannot be used again.
-        await using donor = other === undefined ? undefined : await donorOf(other, () => {});
+        // Open the donor again: it can be read only once, and planning has consumed the first one.
+        await using donor = donorLog === undefined ? undefined : await openDonor(donorLog, () => {});
         return await applyRepair(plan, donor, update);
       });
       for (const file of files) {
         if (this.jsonEnabled()) await this.writeJson({ type: 'done', ...file });
         else await this.write(`${formatRepairedFile(file)}\n`);
       }
-      await this.#check(location, plan);
+      await this.#verifyRepaired(location, plan);
     } finally {
       await lock?.release();
     }
   }
 
-  /** Prints a plan and what it would lose. Ends the command if nothing can be done. */
-  async #show(plan: RepairPlan): Promise<void> {
+  /** Prints the plan and the entries that it would lose. Exits if no safe repair exists. */
+  async #printPlan(plan: RepairPlan): Promise<void> {
     const directory = getDataDirectory(plan.survey.location);
-    const report = await withDonor(toPlanReport(plan), directory);
+    const report = await withSuggestedDonor(toPlanReport(plan), directory);
     this.printResult(report, () => this.makePasteable(renderRepairPlan(report, directory !== undefined)));
     const loss: RepairLoss = { entries: 0, damages: 0, from: undefined, to: undefined };
     for await (const row of readLostRows(plan)) {
@@ -136,7 +136,7 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
     if (plan.verdict === 'refused') this.exit(getExitCode('damaged'));
   }
 
-  async #check(location: LogLocation, { abstainThrough }: RepairPlan): Promise<void> {
+  async #verifyRepaired(location: LogLocation, { abstainThrough }: RepairPlan): Promise<void> {
     const repaired = await locateRepairedLog(location);
     await withProgressBar('Checking', async ({ update }) => {
       for await (const { file, ok, problems } of verifyLog(repaired, { onProgress: update })) {
@@ -156,8 +156,8 @@ it. The exit code is 73 if a node is using the log, and 65 if no safe repair exi
   }
 }
 
-/** Names the other node that a suggestion needs, if the log is that of a local cluster. */
-async function withDonor(report: PlanReport, directory: string | undefined): Promise<PlanReport> {
+/** Replaces `--from NODE` in the suggestions with an actual node, if the log belongs to a local cluster. */
+async function withSuggestedDonor(report: PlanReport, directory: string | undefined): Promise<PlanReport> {
   const node = directory === undefined ? undefined : await findMostCommittedPeer(directory);
   if (node === undefined) return report;
   const from = `--from ${quoteShellArg(node.dataDir)}`;
@@ -165,30 +165,30 @@ async function withDonor(report: PlanReport, directory: string | undefined): Pro
   return { ...report, suggestions };
 }
 
-async function planFor(location: LogLocation, other: FoundLog | undefined): Promise<RepairPlan> {
+async function buildRepairPlan(location: LogLocation, donorLog: FoundLog | undefined): Promise<RepairPlan> {
   const survey = await withProgressBar('Reading', async ({ update }) =>
     surveyLog(location, await createLogProgress(location, update)),
   );
-  if (other === undefined) return await planRepair(survey, undefined);
+  if (donorLog === undefined) return await planRepair(survey, undefined);
   return await withProgressBar('Comparing', async ({ update }) => {
-    await using donor = await donorOf(other, update);
+    await using donor = await openDonor(donorLog, update);
     return await planRepair(survey, donor);
   });
 }
 
-async function donorOf({ location, writer }: FoundLog, onProgress: OnProgress): Promise<Donor> {
+async function openDonor({ location, writer }: FoundLog, onProgress: OnProgress): Promise<Donor> {
   const progress = await createLogProgress(location, onProgress);
   return await Donor.open({ name: location.path, location, writer, progress });
 }
 
-function refuseStream(log: string): void {
+function throwIfStdin(log: string): void {
   if (log !== STDIO_PATH) return;
   throw createUsageError('A log from standard input cannot be repaired.', [
     'Save it to a file first: raft log repair FILE',
   ]);
 }
 
-function refusePart(location: LogLocation): void {
+function throwIfSingleSegment(location: LogLocation): void {
   const directory = getDataDirectory(location);
   if (location.kind !== 'file' || directory === undefined) return;
   throw new RaftError('usage', `${location.path} is only one segment of a log. Repair the whole log.`, {
@@ -196,15 +196,15 @@ function refusePart(location: LogLocation): void {
   });
 }
 
-async function refuseSame({ location }: FoundLog, other: FoundLog): Promise<void> {
-  const [path, otherPath] = await Promise.all(
-    [location, other.location].map(({ segments }) => realpath(segments[0].path)),
+async function throwIfSameLog({ location }: FoundLog, donorLog: FoundLog): Promise<void> {
+  const [path, donorPath] = await Promise.all(
+    [location, donorLog.location].map(({ segments }) => realpath(segments[0].path)),
   );
-  if (path !== otherPath) return;
+  if (path !== donorPath) return;
   throw createUsageError('--from must be the log of another node.');
 }
 
-function refuseRunning({ location, writer }: FoundLog): void {
+function throwIfInUse({ location, writer }: FoundLog): void {
   if (writer === 'none') return;
   const node = basename(getDataDirectory(location) ?? 'NODE');
   const why = writer === 'running' ? 'A node is using' : 'A node may be using';

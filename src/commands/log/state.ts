@@ -71,12 +71,12 @@ command is read-only and works while a node is writing.`;
     if (wanted !== undefined) return await this.#writeValue(wanted, shown[0], secrets);
     const document = { type: 'state', index, term, keys: all.length, committedThrough: committed };
     this.printResult(document, () =>
-      stateLine({ index, term, keys: all.length, prefix, shown: shown.length }),
+      formatStateHeading({ index, term, keys: all.length, prefix, shown: shown.length }),
     );
     for (const item of shown) {
       const value = secrets.maskValue(item);
-      if (this.jsonEnabled()) await this.writeJson({ type: 'item', ...jsonItem(item, value) });
-      else await this.write(itemLine(item, value));
+      if (this.jsonEnabled()) await this.writeJson({ type: 'item', ...toJsonItem(item, value) });
+      else await this.write(formatItemLine(item, value));
     }
     this.noteIfDefined(getSecretsWarning(flags, secrets));
   }
@@ -109,8 +109,8 @@ interface StateFlags {
   readonly dir?: string | undefined;
 }
 
-/** A value that is no text is in base64. */
-function jsonItem({ key, index, revision, properties }: KeyStateItem, value: Uint8Array) {
+/** Converts an item for `--json`. A value that is not valid UTF-8 is given in `base64` instead. */
+function toJsonItem({ key, index, revision, properties }: KeyStateItem, value: Uint8Array) {
   const text = tryDecodeUtf8(value);
   return {
     key,
@@ -121,12 +121,14 @@ function jsonItem({ key, index, revision, properties }: KeyStateItem, value: Uin
   };
 }
 
-function itemLine(item: KeyStateItem, value: Uint8Array): string {
+function formatItemLine(item: KeyStateItem, value: Uint8Array): string {
   const { key, words, isSecret, index, revision, properties } = item;
-  const facts = Object.entries({ index, revision, ...properties }).filter(([, fact]) => fact !== undefined);
-  const where = facts.map((fact) => fact.join(' ')).join(', ');
-  const shown = oneLine(isSecret === true ? value : (words ?? value));
-  return `${oneLine(key)} = ${shown}${where === '' ? '' : `  (${where})`}\n`;
+  const metadata = Object.entries({ index, revision, ...properties }).filter(
+    ([, fact]) => fact !== undefined,
+  );
+  const metadataText = metadata.map((fact) => fact.join(' ')).join(', ');
+  const shown = formatPreview(isSecret === true ? value : (words ?? value));
+  return `${formatPreview(key)} = ${shown}${metadataText === '' ? '' : `  (${metadataText})`}\n`;
 }
 
 interface StateSummary {
@@ -134,22 +136,22 @@ interface StateSummary {
   readonly term: bigint;
   readonly keys: number;
   readonly prefix: string;
-  /** How many of the keys begin with the prefix. */
+  /** Number of keys that start with `prefix`. */
   readonly shown: number;
 }
 
-function stateLine({ index, term, keys, prefix, shown }: StateSummary): string {
+function formatStateHeading({ index, term, keys, prefix, shown }: StateSummary): string {
   if (index === 0n) return 'Before the first entry there are no keys.';
   const after = `After index ${index} (term ${term})`;
   if (keys === 0) return `${after} there are no keys.`;
   if (prefix !== '') {
-    const begin = `${shown} of ${pluralize(keys, 'key')} ${shown === 1 ? 'begins' : 'begin'}`;
-    return `${after} ${begin} with "${oneLine(prefix)}"${shown === 0 ? '.' : ':'}`;
+    const matchText = `${shown} of ${pluralize(keys, 'key')} ${shown === 1 ? 'begins' : 'begin'}`;
+    return `${after} ${matchText} with "${formatPreview(prefix)}"${shown === 0 ? '.' : ':'}`;
   }
   return `${after} there ${keys === 1 ? 'is' : 'are'} ${pluralize(keys, 'key')}:`;
 }
 
-/** A text on one line, whatever is in it. */
-function oneLine(text: string | Uint8Array): string {
+/** Formats any text or bytes as one short, printable line. */
+function formatPreview(text: string | Uint8Array): string {
   return formatCommandPreview(toBytes(text), 200);
 }

@@ -77,7 +77,7 @@ writing.`;
         progress: await createLogProgress(location, update),
       }),
     );
-    // A selection asks about the entries only.
+    // With a selection, the user wants statistics of entries only, so skip measuring the database.
     const space =
       describeSelection(flags) === undefined
         ? await withProgressBar('Measuring', ({ update }) => createLogSource(location).measureSpace(update))

@@ -40,8 +40,8 @@ The command is read-only and works while a node is writing: an unfinished write 
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogVerify);
-    const state = await this.#checkState(args.log);
-    if (state !== undefined) return this.#showState(state);
+    const state = await this.#verifyStateFile(args.log);
+    if (state !== undefined) return this.#printStateReport(state);
     const { location, writer } = await findLog(args.log, flags.dir, (text) => this.note(text));
     const verdict = await withProgressBar('Checking', async (bar) => {
       const reports = createLogSource(location).verify({ writer, onProgress: bar.update });
@@ -63,8 +63,8 @@ The command is read-only and works while a node is writing: an unfinished write 
     if (!ok) this.exit(getExitCode('damaged'));
   }
 
-  /** Undefined if the argument is a log. */
-  async #checkState(log: string): Promise<CheckedState | undefined> {
+  /** Verifies the argument if it is a state file, such as a snapshot or database. Returns undefined if it is a log. */
+  async #verifyStateFile(log: string): Promise<CheckedState | undefined> {
     if (log === STDIO_PATH) requireRedirectedInput('A log');
     const path = log === STDIO_PATH ? await getSeekableInputPath() : log;
     const quotedPath = log === STDIO_PATH ? 'FILE' : quoteShellArg(log);
@@ -72,7 +72,7 @@ The command is read-only and works while a node is writing: an unfinished write 
     return state && { ...state, report: { ...state.report, file: log } };
   }
 
-  #showState({ report, advice }: CheckedState): void {
+  #printStateReport({ report, advice }: CheckedState): void {
     this.printResult(toStateFileJson(report, advice), () => renderStateFileReport(report));
     for (const line of advice) this.print(line);
     if (!report.ok) this.exit(getExitCode('damaged'));

@@ -52,9 +52,9 @@ A reservation ends when the node has started again and caught up, or its time is
     const { args, flags } = await this.parse(NodeMayStop);
     const found = await findCluster(flags);
     if (flags.release) {
-      const ended = await releaseStopReservations(found, args.node);
-      return this.printResult(ended, () =>
-        escapeLineIfTty(`${ended.name} ${ended.index === null ? 'was not' : 'is no longer'} reserved.`),
+      const released = await releaseStopReservations(found, args.node);
+      return this.printResult(released, () =>
+        escapeLineIfTty(`${released.name} ${released.index === null ? 'was not' : 'is no longer'} reserved.`),
       );
     }
     const permit = await requestStopPermit(found, args.node, {

@@ -53,11 +53,11 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     const dataDir = flags['data-dir'];
     if ((args.node === undefined) === (dataDir === undefined))
       throw createUsageError('Give the name of a node of the local cluster, or --data-dir.');
-    if (dataDir === undefined) await this.#rejoinLocal(args.node ?? '', flags.dir);
-    else await this.#rejoinHere(dataDir, flags);
+    if (dataDir === undefined) await this.#rejoinLocalClusterNode(args.node ?? '', flags.dir);
+    else await this.#rejoinByDataDir(dataDir, flags);
   }
 
-  async #rejoinLocal(name: string, dir: string | undefined): Promise<void> {
+  async #rejoinLocalClusterNode(name: string, dir: string | undefined): Promise<void> {
     const cluster = await requireCluster(dir);
     const [node] = selectNodes(cluster, [name]);
     if (node === undefined) return;
@@ -69,26 +69,26 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
     await stopNodes([node]);
     const part = (await removeStoppedMember(found, node.id, this.withProgress)) ?? node.joins ?? 'voter';
     this.note(`The old data is in ${await moveDataAside(node.dataDir, node.id)}.`);
-    const blank = { ...node, joins: part, established: false };
-    const after = await editCluster(cluster, async (before) => ({
+    const resetNode = { ...node, joins: part, established: false };
+    const updatedCluster = await editCluster(cluster, async (before) => ({
       ...before,
-      nodes: before.nodes.map((each) => (each.id === node.id ? blank : each)),
+      nodes: before.nodes.map((each) => (each.id === node.id ? resetNode : each)),
     }));
-    await startMember(after, blank, {
+    await startMember(updatedCluster, resetNode, {
       joins: part,
       timeoutMs: CHANGE_TIMEOUT_MS,
       withProgress: this.withProgress,
     });
-    const document = await readClusterDocument(after, [blank]);
+    const document = await readClusterDocument(updatedCluster, [resetNode]);
     this.printResult(document, () => renderClusterTable(document, new Map([[node.id, part]]), 'part'));
   }
 
-  async #rejoinHere(dataDir: string, flags: ServerFlags): Promise<void> {
+  async #rejoinByDataDir(dataDir: string, flags: ServerFlags): Promise<void> {
     const cluster = await readCluster(dirname(resolve(dataDir))).catch(() => undefined);
-    const own = cluster?.nodes.find((node) => node.dataDir === resolve(dataDir));
-    if (cluster !== undefined && own !== undefined) {
+    const localNode = cluster?.nodes.find((node) => node.dataDir === resolve(dataDir));
+    if (cluster !== undefined && localNode !== undefined) {
       this.overrideClusterFlags({ dir: cluster.dir });
-      return this.#rejoinLocal(own.name, cluster.dir);
+      return this.#rejoinLocalClusterNode(localNode.name, cluster.dir);
     }
     const startup = await readStartupSettings(dataDir);
     if (startup === undefined) {
@@ -97,10 +97,10 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
         suggestJoinCommand(flags.server?.[0], dataDir),
       ]);
     }
-    const peers = flags.server === undefined ? await initialPeers(dataDir, startup.id) : [];
+    const peers = flags.server === undefined ? await readInitialPeerUrls(dataDir, startup.id) : [];
     const certificate = await loadCredentials(startup.tls?.files);
     const credentials = flags.tls === undefined ? certificate : await loadCredentials(flags.tls);
-    const { servers } = peers.length > 0 ? { servers: peers } : await othersOf(dataDir, flags);
+    const { servers } = peers.length > 0 ? { servers: peers } : await findOtherMembers(dataDir, flags);
     const running = await readLiveLock(dataDir, createSystemProcessTable());
     if (running !== undefined) {
       throw new RaftError(
@@ -122,14 +122,18 @@ of the local cluster, or --data-dir on the machine of the node. With --data-dir,
       withProgress,
     });
     this.note(`The old data is in ${kept}.`);
-    // From here on, a signal stops the node, and not this command under it.
+    // Ignore signals from here on: `raft node run` handles them, and this command must not exit before the node has
+    // stopped.
     this.setSignalHandler(() => {});
     await NodeRun.run(['--data-dir', dataDir], this.config);
   }
 }
 
-/** For a node that has joined later, or has begun the cluster alone. */
-async function othersOf(
+/**
+ * Finds the other members from the flags. Needed if the node has no initial peers, because it joined later or
+ * bootstrapped the cluster alone.
+ */
+async function findOtherMembers(
   dataDir: string,
   flags: ServerFlags,
 ): Promise<{ readonly servers: readonly string[] }> {
@@ -144,8 +148,8 @@ async function othersOf(
   }
 }
 
-/** The other initial members, as far as the data directory still knows them. */
-async function initialPeers(dataDir: string, id: NodeId): Promise<readonly string[]> {
+/** Returns the URLs of the other initial members, if the data directory still records them. */
+async function readInitialPeerUrls(dataDir: string, id: NodeId): Promise<readonly string[]> {
   const { peers = [] } = (await readNodeIdentity(dataDir)) ?? {};
   return peers.filter((peer) => peer.id !== id).map(({ url }) => url);
 }

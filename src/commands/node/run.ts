@@ -33,7 +33,7 @@ import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { DEFAULT_TIMING } from '../../raft/timing.ts';
 
 const ELECTION_TIMEOUT_MS_MAX = 60_000;
-const STANDARD_OUTPUT = 1;
+const STDOUT_FD = 1;
 
 export class NodeRun extends BaseCommand {
   static override summary = 'Run one node in the foreground.';
@@ -74,7 +74,8 @@ if the configuration is inconsistent.`;
     name: Flags.custom<string>({
       description: 'Display name of the node.',
       helpValue: 'NAME',
-      // Nobody could type the blanks of a name, and an empty one is a variable without a value.
+      // Trim whitespace, which nobody could type later. An empty name comes from an unset shell variable, so treat it
+      // as absent.
       parse: async (text) => text.trim() || undefined,
     })(),
     'data-dir': directoryFlag({ description: "Directory of the node's data.", required: true }),
@@ -171,7 +172,7 @@ if the configuration is inconsistent.`;
     }),
   };
 
-  /** A node keeps running without its output. */
+  /** Does nothing: a node keeps running when its output is closed. */
   protected override onOutputClosed(): void {}
 
   async run(): Promise<void> {
@@ -179,7 +180,7 @@ if the configuration is inconsistent.`;
     const dataDir = resolve(flags['data-dir']);
     const given = {
       ...flags,
-      join: flags.join === undefined ? undefined : { servers: flags.join, part: partOf(flags) },
+      join: flags.join === undefined ? undefined : { servers: flags.join, part: getJoinRole(flags) },
       tls:
         flags.tls === undefined
           ? undefined
@@ -187,24 +188,25 @@ if the configuration is inconsistent.`;
       electionTimeoutMs: flags['election-timeout-ms'],
       heartbeatMs: flags['heartbeat-ms'],
     };
-    // Who gives everything does not need the file, so it may be damaged.
-    const isComplete = flags.id !== undefined && flags.listen !== undefined && flags.machine !== undefined;
-    const last = await readStartupSettings(dataDir).catch((error) => {
-      if (!isComplete) throw error;
+    // If the flags give every setting, the saved startup file is not needed, so tolerate damage to it.
+    const hasAllSettings =
+      flags.id !== undefined && flags.listen !== undefined && flags.machine !== undefined;
+    const savedStartup = await readStartupSettings(dataDir).catch((error) => {
+      if (!hasAllSettings) throw error;
       return undefined;
     });
-    const settings = resolveNodeSettings(given, last, dataDir);
-    const plain = checkTlsMismatch({
+    const settings = resolveNodeSettings(given, savedStartup, dataDir);
+    const plaintextWarning = checkTlsMismatch({
       settings,
-      // Without flags, a directory that was created from a snapshot knows the address.
-      url: settings.advertise ?? (await initialPeers(dataDir)).find(({ id }) => id === settings.id)?.url,
-      hasRun: last !== undefined,
+      // A data directory that was restored from a snapshot records the address, so it needs no flag.
+      url: settings.advertise ?? (await readInitialPeers(dataDir)).find(({ id }) => id === settings.id)?.url,
+      hasRun: savedStartup !== undefined,
       command: ['raft node run', ...this.argv.map(quoteShellArg)].join(' '),
     });
-    const logger = createSafeLogger(this.#logger(flags['output-file']));
-    if (plain !== undefined) logger.warn(plain);
+    const logger = createSafeLogger(this.#createLogger(flags['output-file']));
+    if (plaintextWarning !== undefined) logger.warn(plaintextWarning);
     const stop = new AbortController();
-    void this.#whenAskedToStop(flags.supervised).then((why) => {
+    void this.#waitForStopRequest(flags.supervised).then((why) => {
       logger.info(`stopping: ${why}`);
       stop.abort();
     });
@@ -216,10 +218,10 @@ if the configuration is inconsistent.`;
       networkFile: flags['network-file'],
       quickHttp: !flags['no-quick-http'],
       moved: flags.moved,
-      // One that still has to join is blank.
-      blankDirectory: flags.established && last?.join === undefined ? 'refuse' : 'initialize',
+      // A node that has yet to join has no data, so its empty directory is not a data loss.
+      blankDirectory: flags.established && savedStartup?.join === undefined ? 'refuse' : 'initialize',
     };
-    // It takes long to load.
+    // Imported lazily, because it is slow to load.
     const { runNode } = await import('../../node/run-node.ts');
     const reason = await runNode(options, {
       signal: stop.signal,
@@ -230,54 +232,61 @@ if the configuration is inconsistent.`;
       },
     });
     if (reason !== null && reason.code !== 'removed') throw reason;
-    // A removal is not a failure.
+    // The node was removed from the cluster, which is not a failure.
     if (reason !== null) {
-      const others = (await initialPeers(dataDir)).filter(({ id }) => id !== settings.id);
+      const others = (await readInitialPeers(dataDir)).filter(({ id }) => id !== settings.id);
       logger.info(reason.message);
       logger.info(
         `To add it again: ${suggestRejoinCommand(dataDir, others.length > 0, settings.join?.servers)}`,
       );
     }
     logger.info(`${settings.name} has stopped`);
-    // The open standard input of a supervised node would keep the process alive.
+    // Exit explicitly: the open standard input of a supervised node would keep the process alive.
     this.exit(0);
   }
 
-  /** Writes lines synchronously to the output file, so that the last ones before a crash are not lost. */
-  #logger(outputFile: string | undefined): Logger {
+  /**
+   * Creates the node's logger. It writes to an output file synchronously, so that the last lines before a crash are
+   * not lost.
+   */
+  #createLogger(outputFile: string | undefined): Logger {
     return createLineLogger(this.jsonEnabled() ? 'json' : 'text', (line) => {
       if (outputFile === undefined) {
         process.stdout.write(line);
         return;
       }
-      rotateOutputIfFull(outputFile, STANDARD_OUTPUT);
-      writeSync(STANDARD_OUTPUT, line);
+      rotateOutputIfFull(outputFile, STDOUT_FD);
+      writeSync(STDOUT_FD, line);
     });
   }
 
-  /** Resolves with the reason to stop. Without a supervisor, a second signal ends the process at once. */
-  #whenAskedToStop(isSupervised: boolean): Promise<string> {
+  /**
+   * Resolves with the reason when the node is asked to stop. Without a supervisor, a second signal exits the process
+   * at once.
+   */
+  #waitForStopRequest(isSupervised: boolean): Promise<string> {
     return new Promise((resolve) => {
-      let asked = false;
+      let isStopping = false;
       this.setSignalHandler((signal) => {
         if (signal === 'SIGINT' && isSupervised) return;
-        // When a terminal closes, a supervised node gets its SIGHUP and the supervisor's SIGTERM.
-        if (asked && !isSupervised) process.exit(getSignalExitCode(signal));
-        asked = true;
+        // Two signals are normal for a supervised node: when the terminal closes, it gets SIGHUP and then the
+        // supervisor's SIGTERM.
+        if (isStopping && !isSupervised) process.exit(getSignalExitCode(signal));
+        isStopping = true;
         resolve(signal);
       });
-      // The pipe closes when the supervisor ends, however it ends.
+      // The pipe closes when the supervisor exits, even if it is killed.
       if (isSupervised) process.stdin.resume().on('close', () => resolve('the supervisor has ended'));
     });
   }
 }
 
-/** The first members of the cluster. A node that has joined a running one does not know them. */
-async function initialPeers(dataDir: string): Promise<readonly IdentityPeer[]> {
+/** Reads the cluster's initial members from the data directory. Empty for a node that joined a running cluster. */
+async function readInitialPeers(dataDir: string): Promise<readonly IdentityPeer[]> {
   return (await readNodeIdentity(dataDir))?.peers ?? [];
 }
 
-function partOf(flags: { readonly learner: boolean; readonly standby: boolean }): JoinOptions['part'] {
+function getJoinRole(flags: { readonly learner: boolean; readonly standby: boolean }): JoinOptions['part'] {
   if (flags.standby) return 'none';
   return flags.learner ? 'learner' : 'voter';
 }

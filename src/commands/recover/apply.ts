@@ -79,29 +79,31 @@ refused.`;
           ],
         },
       );
-    const loss = lossOf(plan);
+    const loss = describeDataLoss(plan);
     if (loss !== undefined && !flags.force)
       throw new RaftError('answered-no', `${loss} Nothing was changed.`, {
         suggestions: [`${planCommand}   # shows what each node has`, 'Or continue without them: --force'],
       });
     if (cluster !== undefined) await requireStopped(cluster);
-    // If the last attempt was interrupted, the others already wait for the new cluster.
-    const isRepeated = cluster !== undefined && cluster.clusterId !== best.identity.clusterId;
-    const clusterId = isRepeated ? cluster.clusterId : randomUUID();
-    const url = urlOf(best);
-    if (cluster !== undefined) await letOthersJoin(cluster, best, clusterId);
-    const kept = await recoverNode(best, url, clusterId);
-    this.printResult({ startFrom: best.name, clusterId, safeThrough: String(plan.safeThrough), kept }, () =>
-      [
-        `${best.name} is the only member of a new cluster. Its old data is in ${kept}.`,
-        ...nextSteps(best, url, cluster).map((line) => this.makePasteable(line)),
-      ].join('\n'),
+    // After an interrupted attempt, the other nodes already expect the new cluster id, so reuse it.
+    const isRetry = cluster !== undefined && cluster.clusterId !== best.identity.clusterId;
+    const clusterId = isRetry ? cluster.clusterId : randomUUID();
+    const url = getSurvivorUrl(best);
+    if (cluster !== undefined) await resetOtherNodes(cluster, best, clusterId);
+    const oldDataDir = await recoverNode(best, url, clusterId);
+    this.printResult(
+      { startFrom: best.name, clusterId, safeThrough: String(plan.safeThrough), kept: oldDataDir },
+      () =>
+        [
+          `${best.name} is the only member of a new cluster. Its old data is in ${oldDataDir}.`,
+          ...suggestNextSteps(best, url, cluster).map((line) => this.makePasteable(line)),
+        ].join('\n'),
     );
   }
 }
 
-/** A sentence about the committed entries that the new cluster would not have, if there are any. */
-function lossOf(plan: RecoveryPlan): string | undefined {
+/** Describes the committed entries that the new cluster would lack. Returns undefined if there are none. */
+function describeDataLoss(plan: RecoveryPlan): string | undefined {
   const { survivors, safeThrough, committedThrough } = plan;
   const [{ name, lastIndex }] = survivors;
   if (isContradictory(plan))
@@ -119,8 +121,8 @@ async function requireStopped({ nodes }: Cluster): Promise<void> {
   }
 }
 
-/** The other nodes of a local cluster begin without data, and join the new one. */
-async function letOthersJoin(cluster: Cluster, { identity }: Survivor, clusterId: string): Promise<void> {
+/** Moves the data of the local cluster's other nodes aside, and configures them to join the new cluster. */
+async function resetOtherNodes(cluster: Cluster, { identity }: Survivor, clusterId: string): Promise<void> {
   await editCluster(cluster, async (before) => ({
     ...before,
     clusterId,
@@ -132,14 +134,18 @@ async function letOthersJoin(cluster: Cluster, { identity }: Survivor, clusterId
     if (id !== identity.id && existsSync(dataDir)) await moveDataAside(dataDir, id);
 }
 
-function urlOf({ identity, configuration }: Survivor): string {
+function getSurvivorUrl({ identity, configuration }: Survivor): string {
   const members = [...(configuration?.voters ?? []), ...(configuration?.learners ?? []), ...identity.peers];
   const url = members.find(({ id }) => id === identity.id)?.url;
   if (typeof url === 'string') return url;
   throw new RaftError('configuration', `The address of node ${identity.id} is not known.`);
 }
 
-function nextSteps({ directory }: Survivor, url: string, cluster: Cluster | undefined): readonly string[] {
+function suggestNextSteps(
+  { directory }: Survivor,
+  url: string,
+  cluster: Cluster | undefined,
+): readonly string[] {
   if (cluster !== undefined) return ['Next: raft cluster start'];
   return [
     `Start it as before: raft node run --data-dir ${quoteShellArg(directory)}`,

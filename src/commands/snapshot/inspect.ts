@@ -26,19 +26,19 @@ export class SnapshotInspect extends BaseCommand {
     const stats = computeSnapshotStats(
       await loadSnapshotArgument(args.file, flags, (text) => this.note(text)),
     );
-    this.printResult({ file: args.file, ...stats }, () => statsText(args.file, stats));
+    this.printResult({ file: args.file, ...stats }, () => formatSnapshotStats(args.file, stats));
   }
 }
 
-function statsText(
+function formatSnapshotStats(
   file: string,
   { clusterId, index, term, time, members, bytes, keys, prefixes }: SnapshotStats,
 ): string {
   const state = keys === null ? 'the state of another machine' : pluralize(keys, 'key');
-  const groups = prefixes.map(({ name, entries, bytes: ofGroup }) => [
+  const groups = prefixes.map(({ name, entries, bytes: groupBytes }) => [
     name === null ? '(others)' : name || '(none)',
     String(entries),
-    formatBytes(ofGroup, 'binary'),
+    formatBytes(groupBytes, 'binary'),
   ]);
   return [
     `${file}: ok, ${state} in ${formatBytes(bytes, 'binary')}`,

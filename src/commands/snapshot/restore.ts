@@ -81,9 +81,9 @@ empty prefix and the backup of another cluster get a warning with the number of 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SnapshotRestore);
     const { peers, output, prefix, to } = flags;
-    const state = () => loadSnapshotArgument(args.file, flags, (text) => this.note(text));
+    const loadState = () => loadSnapshotArgument(args.file, flags, (text) => this.note(text));
     if (peers !== undefined && output !== undefined)
-      return await this.#createNodes(await state(), peers, output);
+      return await this.#createNodes(await loadState(), peers, output);
     if (prefix === undefined || to === undefined)
       throw createUsageError(
         'Give --peers and --output for a new cluster, or --prefix and --to for a running one.',
@@ -92,17 +92,18 @@ empty prefix and the backup of another cluster get a warning with the number of 
     const cluster = parseClusterTarget(to, flags.tls);
     this.overrideClusterFlags(cluster);
     const found = await findCluster(cluster);
-    const saved = await state();
+    const saved = await loadState();
     const timeoutMs = flags.timeout ?? CLIENT_TIMEOUT_MS;
     const live = await fetchLiveState(found, timeoutMs);
     const comparison = compareKeys(saved, live, prefix);
     const { servers, credentials } = found;
-    // The conditions of the transaction are indexes of the cluster that was compared.
+    // Pin the cluster id: the transaction's conditions are log indexes, which are valid only in the cluster that was
+    // compared.
     const client = createClient({ servers, credentials, clusterId: live.info.clusterId, timeoutMs });
-    await this.#writeBack(client, saved, comparison, flags).finally(() => client.close());
+    await this.#restoreKeys(client, saved, comparison, flags).finally(() => client.close());
   }
 
-  async #writeBack(
+  async #restoreKeys(
     client: RaftClient,
     snapshot: Snapshot,
     comparison: KeyComparison,
@@ -118,7 +119,7 @@ empty prefix and the backup of another cluster get a warning with the number of 
       isDryRun || changes.length === 0
         ? undefined
         : await this.sendWithInterruptNotice(() => sendRestoreTransaction(client, transaction));
-    const what = `${pluralize(changes.length, 'key')} to the state after ${formatSnapshotPosition(snapshot)}`;
+    const description = `${pluralize(changes.length, 'key')} to the state after ${formatSnapshotPosition(snapshot)}`;
     this.printResult(
       { index: snapshot.info.index, changes, leased, writtenAt: written?.index ?? null },
       () => {
@@ -127,8 +128,8 @@ empty prefix and the backup of another cluster get a warning with the number of 
         if (changes.length === 0)
           return `No key with this prefix has to change for the state after ${formatSnapshotPosition(snapshot)}.`;
         return written === undefined
-          ? `Without --dry-run, this restores ${what}.`
-          : `Restored ${what}, at index ${written.index}.`;
+          ? `Without --dry-run, this restores ${description}.`
+          : `Restored ${description}, at index ${written.index}.`;
       },
     );
   }
@@ -157,7 +158,10 @@ empty prefix and the backup of another cluster get a warning with the number of 
   }
 }
 
-/** An unset shell variable as the prefix, or the wrong backup, can delete most keys of a cluster. */
+/**
+ * Returns a warning if the prefix is empty (as from an unset shell variable) or the backup is from another cluster.
+ * Either can delete most keys.
+ */
 function formatWarning(
   { changes, isOtherCluster }: KeyComparison,
   hasEmptyPrefix: boolean,

@@ -47,12 +47,12 @@ writes continue meanwhile. The command checks the file before it reports success
         ]);
     }
     const found = await findCluster(flags);
-    const pieces = fetchClusterSnapshot(found.servers, found, flags.timeout ?? CLIENT_TIMEOUT_MS);
-    if (isStream) return this.#pass(pieces);
+    const chunks = fetchClusterSnapshot(found.servers, found, flags.timeout ?? CLIENT_TIMEOUT_MS);
+    if (isStream) return this.#streamToStdout(chunks);
     let info: SnapshotInfo | undefined;
-    await writeNewFile(args.file, pieces, async (temporary) => {
+    await writeNewFile(args.file, chunks, async (temporary) => {
       info = await verifySnapshotFile(temporary);
-      if (info === undefined) throw arrivedDamaged('Nothing was saved. Try again.');
+      if (info === undefined) throw createDamagedDownloadError('Nothing was saved. Try again.');
     });
     const { size: bytes } = await stat(args.file);
     const { clusterId, index, term } = requirePresent(info, 'what was checked');
@@ -62,22 +62,22 @@ writes continue meanwhile. The command checks the file before it reports success
     );
   }
 
-  /** Writes a snapshot to standard output, and checks it on the way. */
-  async #pass(pieces: AsyncIterable<Uint8Array>): Promise<void> {
-    const write = (piece: Uint8Array): Promise<void> => this.write(piece);
-    const passed = (async function* () {
-      for await (const piece of pieces) {
-        await write(piece);
-        yield piece;
+  /** Writes the snapshot to standard output, verifying it as it streams through. */
+  async #streamToStdout(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const write = (chunk: Uint8Array): Promise<void> => this.write(chunk);
+    const writtenChunks = (async function* () {
+      for await (const chunk of chunks) {
+        await write(chunk);
+        yield chunk;
       }
     })();
-    const info = await checkSnapshot(createStreamReader(passed));
-    // Closes the connection.
-    await passed.return();
-    if (info === undefined) throw arrivedDamaged('Do not use what was written. Try again.');
+    const info = await checkSnapshot(createStreamReader(writtenChunks));
+    // Finish the generator to close the connection.
+    await writtenChunks.return();
+    if (info === undefined) throw createDamagedDownloadError('Do not use what was written. Try again.');
   }
 }
 
-function arrivedDamaged(advice: string): RaftError {
+function createDamagedDownloadError(advice: string): RaftError {
   return new RaftError('unreachable', 'The snapshot arrived damaged.', { suggestions: [advice] });
 }

@@ -16,8 +16,8 @@ import { CertificateAuthority } from '../../net/tls/authority.ts';
 import { type Caller, CLIENT_ROLES } from '../../net/tls/roles.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 
-/** The name is also that of a file. */
-const NAME = /^[A-Za-z0-9][\w.@-]{0,63}$/;
+/** Valid client names. They are restricted because the name is also used as a file name. */
+const NAME_PATTERN = /^[A-Za-z0-9][\w.@-]{0,63}$/;
 
 export class TlsIssue extends BaseCommand {
   static override summary = 'Issue a certificate or a token for a node, a person or a program.';
@@ -69,7 +69,7 @@ name with each write. A token is for clients that cannot use a certificate: they
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TlsIssue);
     const { node, days = DEFAULT_VALIDITY_DAYS, host } = flags;
-    const caller = callerOf(args.name, node, flags.role);
+    const caller = resolveCaller(args.name, node, flags.role);
     const authority = CertificateAuthority.open(resolveCaDirectory(flags.ca));
     if (flags.token) {
       const token = authority.issueToken(caller, days);
@@ -77,11 +77,11 @@ name with each write. A token is for clients that cannot use a certificate: they
       return;
     }
     const fileName = node === undefined ? caller.name : `node-${node}`;
-    const before = authority.readCaller(fileName);
-    if (before !== undefined && (before.name !== caller.name || before.role !== caller.role))
+    const existing = authority.readCaller(fileName);
+    if (existing !== undefined && (existing.name !== caller.name || existing.role !== caller.role))
       throw new RaftError(
         'cannot-create',
-        `${fileName}.pem has another certificate: ${before.name}, ${before.role}.`,
+        `${fileName}.pem has another certificate: ${existing.name}, ${existing.role}.`,
         {
           suggestions: ['Choose another name, or delete the file.'],
         },
@@ -92,14 +92,14 @@ name with each write. A token is for clients that cannot use a certificate: they
   }
 }
 
-function callerOf(
+function resolveCaller(
   name: string | undefined,
   node: NodeId | undefined,
   role: (typeof CLIENT_ROLES)[number] | undefined,
 ): Caller {
   if ((name === undefined) === (node === undefined)) throw createUsageError('Give a NAME or --node ID.');
   if (node !== undefined) return { name: node, role: 'peer' };
-  if (name === undefined || !NAME.test(name) || /^(node-.*|ca)$/.test(name))
+  if (name === undefined || !NAME_PATTERN.test(name) || /^(node-.*|ca)$/.test(name))
     throw createUsageError(
       `"${name}" is not a valid name. Use up to 64 letters, digits, and . _ @ -, but not ca or node-….`,
     );
