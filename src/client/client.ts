@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import { encodeUtf8, toBytes } from '../lib/bytes.ts';
 import type { RaftError } from '../lib/errors.ts';
+import { createNotUpgradedError } from '../lib/errors.ts';
 import {
   CHANGE_TIMEOUT_MS,
   CLIENT_CONNECTIONS_MAX,
@@ -9,7 +10,6 @@ import {
   SESSION_TRY_TIMEOUT_MS,
 } from '../lib/limits.ts';
 import { getDefaultScheme, parseBaseUrl, parseBaseUrls } from '../lib/node-url.ts';
-import { createNotUpgradedError } from '../lib/not-upgraded.ts';
 import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import type { ExchangeResult } from '../net/http/exchange.ts';
 import { PATHS } from '../net/http/paths.ts';

@@ -1,6 +1,5 @@
 import { concatBytes } from '../lib/bytes.ts';
-import { RaftError, toRaftError } from '../lib/errors.ts';
-import { createNotUpgradedError } from '../lib/not-upgraded.ts';
+import { createNotUpgradedError, RaftError, toRaftError } from '../lib/errors.ts';
 import { decodeEntries } from '../logfmt/frame.ts';
 import type { HttpAgents } from '../net/http/agents.ts';
 import { parseErrorBody } from '../net/http/error-body.ts';

@@ -11,7 +11,7 @@ import {
   renderBenchmarkResult,
 } from '../cli/trials/benchmark-report.ts';
 import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
-import { isLoopbackUrl } from '../lib/peer-url.ts';
+import { isLoopbackUrl } from '../lib/node-url.ts';
 import { LIMIT_PROBE_MS, measureSingleConnectionLimit, runBenchmark } from '../testing/bench/benchmark.ts';
 
 const DEFAULT_CONNECTIONS = 64;

@@ -7,6 +7,8 @@ const strictDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
+const BEYOND_LATIN_1 = /[\u0100-\uffff]/;
+
 export function encodeUtf8(text: string): Uint8Array {
   return (text.length <= SHORT_TEXT_LENGTH_MAX ? tryEncodeAscii(text) : undefined) ?? encoder.encode(text);
 }
@@ -116,4 +118,13 @@ export function startsWith(bytes: Uint8Array, prefix: Uint8Array, start = 0): bo
   if (bytes.length < start + prefix.length) return false;
   for (let i = 0; i < prefix.length; i++) if (bytes[start + i] !== prefix[i]) return false;
   return true;
+}
+
+/**
+ * Returns the size of `text` in memory or in UTF-8, whichever is larger. V8 uses two bytes for every character of a
+ * string if any of them is beyond Latin-1.
+ */
+export function estimateTextBytes(text: string): number {
+  const bytes = Buffer.byteLength(text);
+  return bytes > text.length && BEYOND_LATIN_1.test(text) ? Math.max(bytes, 2 * text.length) : bytes;
 }

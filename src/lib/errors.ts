@@ -151,3 +151,31 @@ export function createApplyError(reason: RaftError): RaftError {
     cause: reason,
   });
 }
+
+/**
+ * Creates the error for a feature that needs a higher cluster feature level. It names the nodes that run an older
+ * release, and those that do not respond.
+ */
+export function createNotUpgradedError(
+  oldNodes: readonly string[],
+  unresponsiveNodes: readonly string[] = [],
+): RaftError {
+  const reasons = [
+    ...(oldNodes.length === 0 ? [] : [`${oldNodes.join(', ')} must be upgraded first`]),
+    ...(unresponsiveNodes.length === 0 ? [] : [`${unresponsiveNodes.join(', ')} must run`]),
+  ];
+  const message = `Not every node can do this: ${reasons.join('; ')}. Nothing was done.`;
+  return new RaftError('unsupported', message, {
+    suggestions: ['raft status   # shows the version of each node'],
+  });
+}
+
+/**
+ * Creates the error for data that is intact, but in a format that this version does not know. This is not damage: the
+ * node stops, changes nothing and stays a member. `what` is a clause without a full stop.
+ */
+export function createOtherVersionError(what: string): RaftError {
+  return new RaftError('unsupported', `${what}: another version of raft wrote it. Nothing was changed.`, {
+    suggestions: ['Start the node with the version that wrote its data, or with a newer one.'],
+  });
+}

@@ -1,6 +1,7 @@
 // Parses the node addresses that users type or paste into base URLs, and catches common mistakes.
 
 import { RaftError } from './errors.ts';
+import { MEMBER_URL_BYTES_MAX } from './limits.ts';
 
 /** Invisible characters that get copied along with text from web pages and chats. */
 const INVISIBLE_CHARACTERS = /[\u00AD\u200B-\u200F\u202A-\u202E\u2060\uFEFF]/g;
@@ -10,6 +11,9 @@ const IPV6_WITHOUT_BRACKETS = /^[\da-f]*:[\da-f]*:[\da-f:]*$/i;
 const PORT_ONLY = /^(?:https?:\/\/)?:?(\d{1,5})\/?$/i;
 
 export type Scheme = 'http' | 'https';
+
+/** Wildcard addresses, as `URL` normalizes them. `0` and `[::ffff:0.0.0.0]` become one of these. */
+const WILDCARD_HOSTS: ReadonlySet<string> = new Set(['0.0.0.0', '[::]', '[::ffff:0:0]']);
 
 /** Returns https if there is a certificate, otherwise http. */
 export function getDefaultScheme(certificate: object | undefined): Scheme {
@@ -97,4 +101,32 @@ export function parseBaseUrls(servers: unknown, scheme: Scheme): readonly string
   throw new RaftError('usage', 'A client needs the address of at least one server.', {
     suggestions: ["createClient({ servers: 'http://127.0.0.1:7600' })"],
   });
+}
+
+/** Whether `text` is a valid peer address: the base URL of an HTTP server. */
+export function isPeerUrl(text: string): boolean {
+  if (text.length > MEMBER_URL_BYTES_MAX) return false;
+  const match = /^https?:\/\/[^/?#@\s]+\/?$/.exec(text);
+  return match !== null;
+}
+
+/**
+ * Whether a URL has a wildcard address. A server can listen on one, but a node on another host that connects to it
+ * reaches its own host.
+ */
+export function isWildcardUrl(url: string): boolean {
+  return URL.canParse(url) && WILDCARD_HOSTS.has(new URL(url).hostname);
+}
+
+/** Throws `usage` if a member's URL has a wildcard address. */
+export function throwIfWildcardUrl(url: string): void {
+  if (!isWildcardUrl(url)) return;
+  throw new RaftError('usage', `Other nodes cannot reach a member at ${url}.`, {
+    suggestions: ['Use its name or address on the network: http://HOST:PORT'],
+  });
+}
+
+/** Whether `url` is reachable only from the same host. */
+export function isLoopbackUrl(url: string): boolean {
+  return URL.canParse(url) && /^(localhost|127\..*|\[::1\])$/.test(new URL(url).hostname);
 }

@@ -3,9 +3,9 @@
 // the others hold the state. An empty block ends the file, so that truncation is detected.
 
 import { areBytesEqual, concatBytes, decodeUtf8, encodeUtf8 } from '../lib/bytes.ts';
+import { createOtherVersionError } from '../lib/errors.ts';
 import { isRecord, type JsonObject } from '../lib/json.ts';
-import { createOtherVersionError } from '../lib/other-version.ts';
-import { isWallTime } from '../lib/wall-time.ts';
+import { isWallTime } from '../lib/time.ts';
 import { logIndex, term } from '../raft/model/brands.ts';
 import { decodeConfiguration } from '../raft/model/configuration.ts';
 import type { Snapshot, SnapshotInfo } from '../raft/model/snapshot.ts';

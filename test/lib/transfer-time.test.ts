@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { transferTimeoutMs } from '../../src/lib/transfer-time.ts';
+import { transferTimeoutMs } from '../../src/lib/limits.ts';
 
 it('a message of 1 MB has time to arrive over a link of 4 Mbit/s, and a short one does not wait longer', () => {
   const linkBytesPerMs = 500;

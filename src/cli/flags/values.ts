@@ -7,9 +7,9 @@ import {
   splitAddresses,
   suggestAddress,
   throwIfAmbiguousIp,
+  throwIfWildcardUrl,
   tryParseBaseUrl,
 } from '../../lib/node-url.ts';
-import { throwIfWildcardUrl } from '../../lib/peer-url.ts';
 import { compareNodeIds, type NodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 

@@ -1,7 +1,7 @@
 // Output of `raft log diff`.
 
 import type { DiffEntry, DiffLogSummary, DiffRange, DiffSummary } from '../../inspect/report/diff.ts';
-import { maxBigInt } from '../../lib/bigint.ts';
+import { maxBigInt } from '../../lib/sum.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 import { renderStandings } from './verdict-lines.ts';
 

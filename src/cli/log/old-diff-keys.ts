@@ -1,7 +1,7 @@
 import type { DiffSummary } from '../../inspect/report/diff.ts';
 import { readLogIdentity } from '../../inspect/source/identity-of.ts';
 import type { NamedLog } from '../../inspect/source/log-cursor.ts';
-import { maxBigInt } from '../../lib/bigint.ts';
+import { maxBigInt } from '../../lib/sum.ts';
 
 /** Adds the JSON keys of the first release (f11d6a8) that can be computed without knowing the voters. */
 export async function addLegacyDiffKeys(summary: DiffSummary, logs: readonly NamedLog[]): Promise<object> {

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { RaftError } from '../../lib/errors.ts';
-import { isWildcardUrl } from '../../lib/peer-url.ts';
+import { isWildcardUrl } from '../../lib/node-url.ts';
 import type { NodeOptions } from '../../node/start-node.ts';
 import type { StartupSettings } from '../../node/startup.ts';
 import { MACHINE_NAMES } from '../../raft/create-machine.ts';

@@ -3,7 +3,7 @@
 
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
-import { isPeerUrl } from '../../lib/peer-url.ts';
+import { isPeerUrl } from '../../lib/node-url.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { type LogIndex, logIndex, type NodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';

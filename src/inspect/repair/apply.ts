@@ -1,13 +1,11 @@
 import { link, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { requirePresent } from '../../lib/assert.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { classifyDiskError, describeSystemError, getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { SCAN_CHUNK_BYTES, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import { createOtherVersionError } from '../../lib/other-version.ts';
 import { sum } from '../../lib/sum.ts';
-import { syncDirectory } from '../../lib/sys/sync-directory.ts';
-import { writeFileAtomic } from '../../lib/sys/whole-file.ts';
+import { syncDirectory, writeFileAtomic } from '../../lib/sys/whole-file.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { encodeRawFrame } from '../../logfmt/frame.ts';
 import { decodeState, encodeState } from '../../logfmt/records.ts';

@@ -1,8 +1,8 @@
 // Plans the repair of a damaged log without changing any file. Holes are filled from a donor, which is the log of
 // another node. The log is truncated at the first hole that cannot be filled.
 
-import { maxBigInt } from '../../lib/bigint.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
+import { maxBigInt } from '../../lib/sum.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { FRAME_BYTES_MIN } from '../../logfmt/frame.ts';
 import { getDataDirectory, type SegmentFile } from '../source/locate.ts';

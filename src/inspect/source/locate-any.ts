@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { maxBigInt } from '../../lib/bigint.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { isNotFoundError } from '../../lib/fs-errors.ts';
+import { maxBigInt } from '../../lib/sum.ts';
 import { BOLT_HEAD_BYTES } from '../../logfmt/containers/bbolt-pages.ts';
 import { FOREIGN_FORMATS, MISSING_LOG_CASES } from '../systems/formats.ts';
 import type { ForeignFormat, LogFileLayout } from '../systems/log-format.ts';

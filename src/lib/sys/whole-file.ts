@@ -4,7 +4,6 @@ import { link, lstat, open, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { getSystemErrorCode } from '../fs-errors.ts';
 import { inheritDirectoryOwner, trySetOwner } from './owner.ts';
-import { syncDirectory } from './sync-directory.ts';
 
 export interface AtomicWriteOptions {
   /** Whether to replace an existing file, keeping its owner and mode. By default, an existing file causes EEXIST. */
@@ -18,6 +17,12 @@ export interface AtomicWriteOptions {
    */
   readonly choosePath?: (temporary: string) => Promise<string>;
 }
+
+/**
+ * Error codes for a directory that cannot be fsynced: some network file systems do not support it, or the user has
+ * only write permission.
+ */
+const SYNC_UNSUPPORTED_CODES: ReadonlySet<string | undefined> = new Set(['EINVAL', 'ENOTSUP', 'EACCES']);
 
 /**
  * Writes a file atomically: writes a temporary file beside it, fsyncs it, then renames or links it. An error or a
@@ -89,4 +94,18 @@ async function linkWithoutReplacing(temporary: string, path: string): Promise<vo
 
 function createExistsError(path: string): Error {
   return Object.assign(new Error(`EEXIST: file already exists, open '${path}'`), { code: 'EEXIST' });
+}
+
+/** Fsyncs a directory if possible, so that files created, renamed or removed in it are durable. */
+export async function syncDirectory(path: string): Promise<void> {
+  try {
+    const directory = await open(path, 'r');
+    try {
+      await directory.sync();
+    } finally {
+      await directory.close();
+    }
+  } catch (error) {
+    if (!SYNC_UNSUPPORTED_CODES.has(getSystemErrorCode(error))) throw error;
+  }
 }

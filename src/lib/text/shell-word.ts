@@ -1,3 +1,5 @@
+import { tryParseJson } from '../json.ts';
+
 /** Quotes `text`, if needed, as one argument of a shell command that the user can paste. */
 export function quoteShellArg(text: string): string {
   return /^[\w./:@%+=,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
@@ -6,4 +8,11 @@ export function quoteShellArg(text: string): string {
 /** Returns ` --tls FILE` for a suggested command, or an empty string if there is no certificate. */
 export function formatTlsFlag(files: readonly string[] | undefined): string {
   return files === undefined ? '' : ` --tls ${quoteShellArg(files.join(','))}`;
+}
+
+/** Formats a value on one line: a JSON object or array as it is, any other text in quotes. */
+export function quoteValue(text: string): string {
+  if (!/^\s*[[{]/.test(text) || tryParseJson(text) === undefined) return JSON.stringify(text);
+  // Joining the lines is safe, because a JSON string cannot contain a raw line break.
+  return text.trim().replace(/\r?\n\s*/g, ' ');
 }

@@ -1,6 +1,5 @@
 import { Replay } from '../../inspect/replay/replay.ts';
-import { RaftError } from '../../lib/errors.ts';
-import { createOtherVersionError } from '../../lib/other-version.ts';
+import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { isKvSnapshot } from '../../raft/kv/kv-snapshot.ts';
 import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import { decodeConfigurationEntry } from '../../raft/model/entry.ts';

@@ -8,9 +8,8 @@ import {
   listSnapshotFiles,
   verifySnapshotFile,
 } from '../../inspect/source/snapshot-file.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import { createOtherVersionError } from '../../lib/other-version.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { decodeIdentity, type NodeIdentity } from '../../logfmt/identity.ts';
 import { findOutdatedReporter } from '../../logfmt/outdated-record.ts';

@@ -1,5 +1,4 @@
-import { RaftError } from '../../lib/errors.ts';
-import { createOtherVersionError } from '../../lib/other-version.ts';
+import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { createDisk, openDataDirectory } from '../../node/data-directory.ts';
 import { buildRestoredState } from '../../raft/kv/kv-snapshot.ts';

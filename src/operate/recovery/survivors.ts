@@ -2,8 +2,8 @@
 // directories, and picks the one to recover from.
 
 import { type DiffSummary, diffLogs } from '../../inspect/report/diff.ts';
-import { compareBigInts, maxBigInt, minBigInt } from '../../lib/bigint.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { compareBigInts, maxBigInt, minBigInt } from '../../lib/sum.ts';
 import { canVote, canVoteAfterRepair, canWinElection, isOutdated, mayHaveRunAlone } from './can-vote.ts';
 import { readSurvivor, type Survivor } from './read-survivor.ts';
 

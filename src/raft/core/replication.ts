@@ -2,7 +2,7 @@
 // retries.
 
 import { assert, requirePresent } from '../../lib/assert.ts';
-import { transferTimeoutMs } from '../../lib/transfer-time.ts';
+import { transferTimeoutMs } from '../../lib/limits.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 import type { Draft } from './draft.ts';

@@ -1,6 +1,5 @@
 import { concatBytes, decodeUtf8, encodeUtf8, startsWith } from '../../lib/bytes.ts';
-import { RaftError } from '../../lib/errors.ts';
-import { createOtherVersionError } from '../../lib/other-version.ts';
+import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { decodeSessionSnapshot, encodeSessions } from '../machine/session-snapshot.ts';
 import { type LogIndex, logIndex } from '../model/brands.ts';
 import type { Change } from '../state-machine.ts';

@@ -1,9 +1,8 @@
-import { encodeUtf8 } from '../../lib/bytes.ts';
+import { encodeUtf8, estimateTextBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { hashText } from '../../lib/hash.ts';
 import { LIST_BYTES_MAX } from '../../lib/limits.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
-import { estimateTextBytes } from '../../lib/text/text-bytes.ts';
 import { ATTACH, type BuiltInMachine, type MachineHost, type MachineService } from '../built-in-machine.ts';
 import type { LogIndex } from '../model/brands.ts';
 import type { Condition } from '../model/transaction.ts';

@@ -1,8 +1,8 @@
 import { requirePresent } from '../../lib/assert.ts';
+import { estimateTextBytes } from '../../lib/bytes.ts';
 import { hashText } from '../../lib/hash.ts';
 import { LEASE_KEYS_MAX } from '../../lib/limits.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
-import { estimateTextBytes } from '../../lib/text/text-bytes.ts';
 import type { LeaseTimes, LockHolder, LockState } from '../model/lock.ts';
 import type { KvProblem } from './protocol.ts';
 

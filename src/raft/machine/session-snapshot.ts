@@ -1,6 +1,5 @@
 import { areBytesEqual, concatBytes, encodeUtf8 } from '../../lib/bytes.ts';
-import { RaftError } from '../../lib/errors.ts';
-import { createOtherVersionError } from '../../lib/other-version.ts';
+import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { logIndex, term } from '../model/brands.ts';
 import { decodeSessionId, encodeSessionId } from '../model/session-command.ts';
 import type { CachedResponse, SessionRecord, SessionTableState } from './session-table.ts';

@@ -12,7 +12,7 @@ import {
   tryDecodeUtf8,
 } from '../../lib/bytes.ts';
 import { CALLER_NAME_BYTES_MAX } from '../../lib/limits.ts';
-import { getWallTime, setWallTime, TIME_BYTES } from '../../lib/wall-time.ts';
+import { getWallTime, setWallTime, TIME_BYTES } from '../../lib/time.ts';
 import type { LogIndex, Term } from './brands.ts';
 import { type Configuration, decodeConfiguration, encodeConfiguration } from './configuration.ts';
 import { decodeFormat1Session, FORMAT_1_LEVEL, type Format1Session } from './format-1.ts';

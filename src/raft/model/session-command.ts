@@ -4,7 +4,7 @@
 import { assert } from '../../lib/assert.ts';
 import { concatBytes, getUint64, setUint64 } from '../../lib/bytes.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
-import { getWallTime, setWallTime, TIME_BYTES } from '../../lib/wall-time.ts';
+import { getWallTime, setWallTime, TIME_BYTES } from '../../lib/time.ts';
 import { parseSessionId, type SessionId } from './brands.ts';
 
 /** A command's position in its client's session (§8; dissertation 6.3). */

@@ -3,7 +3,7 @@
 
 import { type LeaderHint, RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, MEMBERS_MAX } from '../../lib/limits.ts';
-import { throwIfWildcardUrl } from '../../lib/peer-url.ts';
+import { throwIfWildcardUrl } from '../../lib/node-url.ts';
 import { suggestLargerHeap } from '../../lib/state-limit.ts';
 import type { LogIndex, NodeId } from '../model/brands.ts';
 import type { PeerAddress } from '../model/configuration.ts';

@@ -1,5 +1,4 @@
-import { RaftError } from '../../lib/errors.ts';
-import { createNotUpgradedError } from '../../lib/not-upgraded.ts';
+import { createNotUpgradedError, RaftError } from '../../lib/errors.ts';
 import { isConfigurationCommitted } from '../core/configuration-log.ts';
 import { type CoreState, hasCommittedInTerm } from '../core/state.ts';
 import type { SessionMachine } from '../machine/sessions.ts';

@@ -2,7 +2,7 @@
 
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
-import { throwIfWildcardUrl } from '../../lib/peer-url.ts';
+import { throwIfWildcardUrl } from '../../lib/node-url.ts';
 import { isReplaced } from '../core/abstention.ts';
 import type { CoreState } from '../core/state.ts';
 import { listAllMembers, type Member, type PeerAddress } from '../model/configuration.ts';

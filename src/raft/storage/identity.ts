@@ -1,8 +1,7 @@
 // Reads and creates `node.json`, which records the node and cluster that a data directory belongs to.
 
-import { RaftError } from '../../lib/errors.ts';
+import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import { createOtherVersionError } from '../../lib/other-version.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import {
   decodeIdentity,

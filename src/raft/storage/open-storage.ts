@@ -1,5 +1,5 @@
+import { createOtherVersionError } from '../../lib/errors.ts';
 import { BATCH_BYTES_MAX, SEGMENT_BYTES_MAX, SEGMENT_FILL_BYTES } from '../../lib/limits.ts';
-import { createOtherVersionError } from '../../lib/other-version.ts';
 import type { NodeIdentity } from '../../logfmt/identity.ts';
 import { logIndex } from '../model/brands.ts';
 import { LEVEL_MAX } from '../model/level.ts';

@@ -1,7 +1,6 @@
 import { requirePresent } from '../../lib/assert.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import { createOtherVersionError } from '../../lib/other-version.ts';
 import { decodeState, encodeState, type StateRecord } from '../../logfmt/records.ts';
 import type { LoggedConfiguration } from '../core/configuration.ts';
 import { INDEX_ZERO, type LogIndex, logIndex } from '../model/brands.ts';

@@ -1,9 +1,8 @@
 // Scans and verifies the log segments at startup, without changing them.
 
 import { requirePresent } from '../../lib/assert.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
-import { createOtherVersionError } from '../../lib/other-version.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import { type ScanResult, type ScanVisitor, scanLog } from '../../logfmt/scan.ts';

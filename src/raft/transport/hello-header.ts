@@ -3,7 +3,7 @@
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { INDEX_MAX, MEMBERS_MAX } from '../../lib/limits.ts';
-import { isPeerUrl } from '../../lib/peer-url.ts';
+import { isPeerUrl } from '../../lib/node-url.ts';
 import { getField } from '../../net/http/json.ts';
 import { HEADERS } from '../../net/http/paths.ts';
 import { parseNodeId } from '../model/brands.ts';

@@ -2,7 +2,7 @@
 // its data running elsewhere. A `run` is the id of one process.
 
 import { MEMBERS_MAX } from '../../lib/limits.ts';
-import { isLoopbackUrl, isWildcardUrl } from '../../lib/peer-url.ts';
+import { isLoopbackUrl, isWildcardUrl } from '../../lib/node-url.ts';
 import { formatTlsFlag, quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { NodeId } from '../model/brands.ts';
 import type { Member, PeerAddress } from '../model/configuration.ts';

@@ -1,4 +1,4 @@
-import { isWildcardUrl } from '../../lib/peer-url.ts';
+import { isWildcardUrl } from '../../lib/node-url.ts';
 import type { Clock, Hello } from '../ports.ts';
 import type { Greet } from './member-addresses.ts';
 

@@ -5,8 +5,8 @@ import {
   PEER_REQUESTS_MAX,
   PEER_TIMEOUT_MS,
   SMALL_BODY_BYTES_MAX,
+  transferTimeoutMs,
 } from '../../lib/limits.ts';
-import { transferTimeoutMs } from '../../lib/transfer-time.ts';
 import { decodeEntries } from '../../logfmt/frame.ts';
 import { cacheFrames, encodeFramesCached } from '../../logfmt/frame-cache.ts';
 import type { Request, Response } from '../core/messages.ts';

@@ -6,7 +6,7 @@ import type { KeyChange } from '../../../inspect/replay/log-replay.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { type ComparedLine, compareLines } from '../../../lib/text/difference.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
-import { quoteValue } from '../../../lib/text/quoted-value.ts';
+import { quoteValue } from '../../../lib/text/shell-word.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { EMPTY_LINE, type Line, line, type Style, span, wrapSpans } from '../screen/line.ts';
 import { measureText, truncateToWidth, wrapParagraph } from '../screen/width.ts';

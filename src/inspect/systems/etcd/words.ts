@@ -3,7 +3,7 @@
 
 import { areBytesEqual, compareBytes, decodeUtf8, encodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { pluralize } from '../../../lib/text/counted.ts';
-import { quoteValue } from '../../../lib/text/quoted-value.ts';
+import { quoteValue } from '../../../lib/text/shell-word.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ForeignMember, ForeignPayload, KeyChange } from '../foreign-entry.ts';
 import { formatKubernetesValue, summarizeKubernetesValue } from './kubernetes/kubernetes.ts';

@@ -2,7 +2,7 @@
 
 import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { pluralize } from '../../../lib/text/counted.ts';
-import { quoteValue } from '../../../lib/text/quoted-value.ts';
+import { quoteValue } from '../../../lib/text/shell-word.ts';
 import { isMsgpackMap, type MsgpackValue } from '../../../logfmt/containers/msgpack.ts';
 import type { ForeignPayload, KeyChange } from '../foreign-entry.ts';
 

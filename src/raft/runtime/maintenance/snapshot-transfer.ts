@@ -1,7 +1,6 @@
-import { RaftError } from '../../../lib/errors.ts';
+import { createOtherVersionError, RaftError } from '../../../lib/errors.ts';
 import { SNAPSHOT_PART_BYTES } from '../../../lib/limits.ts';
 import type { Logger } from '../../../lib/logger.ts';
-import { createOtherVersionError } from '../../../lib/other-version.ts';
 import { containsEntry } from '../../core/install-snapshot.ts';
 import type { InstallSnapshot } from '../../core/messages.ts';
 import type { CoreState } from '../../core/state.ts';

@@ -1,7 +1,7 @@
 import { Coordinator } from '../../../client/coordination/coordinator.ts';
 import type { KvCallOptions } from '../../../client/coordination/store.ts';
 import type { RaftError } from '../../../lib/errors.ts';
-import { createNotUpgradedError } from '../../../lib/not-upgraded.ts';
+import { createNotUpgradedError } from '../../../lib/errors.ts';
 import type { Server } from '../../../raft/server.ts';
 import type { CommandResult } from '../../../raft/service.ts';
 import type { SimCluster } from '../cluster.ts';

@@ -1,6 +1,6 @@
-import { compareBigInts } from '../../../../lib/bigint.ts';
 import { compareBytes } from '../../../../lib/bytes.ts';
 import { SortedKeys } from '../../../../lib/sorted-keys.ts';
+import { compareBigInts } from '../../../../lib/sum.ts';
 import { copyOrFingerprint } from '../../kept-value.ts';
 import { type BinaryKey, type Compare, isKeyInRange, type KeyRange, NO_KEY } from '../request.ts';
 
