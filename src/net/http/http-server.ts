@@ -1,4 +1,10 @@
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import {
+  createServer,
+  type IncomingHttpHeaders,
+  type IncomingMessage,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
 import type { Socket } from 'node:net';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
@@ -25,11 +31,11 @@ import {
   type AnyRoute,
   buildErrorResponse,
   type FastPathRoute,
+  type RouteRequest,
   type RouteResponse,
   type RouteStream,
+  type StreamRequest,
 } from './route.ts';
-import { sendResponseStream } from './send-stream.ts';
-import { NodeHttpRequest } from './served-request.ts';
 import { TlsAcceptor, type TlsOptions } from './tls-connections.ts';
 
 /** The access rule for the CONNECT request that opens a stream between nodes. */
@@ -84,6 +90,12 @@ export interface StreamConnection {
 export interface ListenAddress {
   readonly host: string;
   readonly port: number;
+}
+
+/** How to treat a client that reads nothing for `timeoutMs`. */
+interface SlowClientPolicy {
+  readonly timeoutMs: number;
+  disconnect(): void;
 }
 
 /**
@@ -407,4 +419,98 @@ function splitTarget(target: string): readonly [path: string, query: string] {
   const relative = target.startsWith('/') ? target : target.replace(/^https?:\/\/[^/?]*/i, '');
   const queryStart = relative.indexOf('?');
   return queryStart === -1 ? [relative, ''] : [relative.slice(0, queryStart), relative.slice(queryStart + 1)];
+}
+
+/**
+ * Sends a streamed response with backpressure: at most one chunk waits outside the socket's buffer. Resolves when all
+ * chunks are sent or the connection has closed. The connection is not reused, so a closing server need not wait for
+ * it to become idle.
+ */
+async function sendResponseStream(
+  response: ServerResponse,
+  { status, contentType, chunks }: RouteStream,
+  headers: Readonly<Record<string, string>>,
+  slowClient: SlowClientPolicy,
+): Promise<void> {
+  const closed = new Promise<void>((resolve) => response.once('close', resolve));
+  response.writeHead(status, {
+    'content-type': contentType,
+    connection: 'close',
+    // Otherwise nginx would buffer 4 KiB before passing anything on.
+    'x-accel-buffering': 'no',
+    ...headers,
+  });
+  // Tell the client at once that its request was accepted, even if the first chunk is slow to come.
+  response.flushHeaders();
+  for await (const chunk of chunks) {
+    if (response.destroyed) return;
+    if (response.write(chunk)) continue;
+    // The timeout applies only while the client has unread data. The stream itself may pause indefinitely.
+    response.setTimeout(slowClient.timeoutMs, slowClient.disconnect);
+    await Promise.race([closed, waitForDrain(response)]);
+    response.setTimeout(0);
+    response.off('timeout', slowClient.disconnect);
+  }
+}
+
+function waitForDrain(response: ServerResponse): Promise<void> {
+  return new Promise((resolve) => response.once('drain', resolve));
+}
+
+/** Adapts a `node:http` request for routes. Expensive fields that few routes need are created on demand. */
+class NodeHttpRequest implements RouteRequest, StreamRequest {
+  readonly headers: IncomingHttpHeaders;
+  readonly caller: Caller | undefined;
+  readonly headersOnly: boolean;
+  readonly body: Uint8Array;
+  readonly rest: string;
+  readonly #request: IncomingMessage;
+  readonly #query: string;
+  readonly #response: ServerResponse;
+  readonly #inProgress: Set<AbortController>;
+  #signal: AbortSignal | undefined;
+
+  /** `inProgress` collects the controllers that the server must abort when it closes. */
+  constructor(
+    request: IncomingMessage,
+    response: ServerResponse,
+    content: Pick<NodeHttpRequest, 'caller' | 'body' | 'rest'> & { readonly query: string },
+    inProgress: Set<AbortController>,
+  ) {
+    this.#request = request;
+    this.headers = request.headers;
+    this.headersOnly = request.method === 'HEAD';
+    this.caller = content.caller;
+    this.body = content.body;
+    this.rest = content.rest;
+    this.#query = content.query;
+    this.#response = response;
+    this.#inProgress = inProgress;
+  }
+
+  get query(): URLSearchParams {
+    return new URLSearchParams(this.#query);
+  }
+
+  /** Ending the iteration does not destroy the request, so the route can still respond. */
+  get chunks(): AsyncIterable<Uint8Array> {
+    return this.#request.iterator({ destroyOnReturn: false });
+  }
+
+  get signal(): AbortSignal {
+    this.#signal ??= this.#createSignal();
+    return this.#signal;
+  }
+
+  #createSignal(): AbortSignal {
+    const controller = new AbortController();
+    if (this.#response.destroyed) controller.abort();
+    this.#inProgress.add(controller);
+    this.#response.once('close', () => {
+      this.#inProgress.delete(controller);
+      // Aborting is expensive, because it creates an error with a stack trace. Skip it after a complete response.
+      if (!this.#response.writableFinished) controller.abort();
+    });
+    return controller.signal;
+  }
 }
