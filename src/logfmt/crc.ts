@@ -1,5 +1,6 @@
 import { crc32 as crc32OfLarge } from 'node:zlib';
 import smallCrc32 from 'crc-32';
+import crc32cModule from 'crc-32/crc32c.js';
 
 /**
  * The input size from which the native CRC is used. Below it, JavaScript is faster than a call into native code. On
@@ -14,4 +15,9 @@ const NATIVE_CRC_BYTES_MIN = 448;
 export function crc32(bytes: Uint8Array, start = 0, end: number = bytes.length): number {
   const range = start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end);
   return range.length < NATIVE_CRC_BYTES_MIN ? smallCrc32.buf(range) >>> 0 : crc32OfLarge(range);
+}
+
+/** Computes the CRC-32C (Castagnoli) of `bytes`, continuing from the checksum of the preceding data. */
+export function crc32c(bytes: Uint8Array, previousCrc = 0): number {
+  return crc32cModule.buf(bytes, previousCrc) >>> 0;
 }

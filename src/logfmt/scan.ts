@@ -1,4 +1,5 @@
 import { BATCH_BYTES_MAX, PROBLEMS_KEPT_MAX, SCAN_CHUNK_BYTES } from '../lib/limits.ts';
+import { crc32 } from './crc.ts';
 import {
   classifyDamage,
   countEntriesThatFit,
@@ -7,13 +8,11 @@ import {
   getDeclaredFrameEnd,
   type Problem,
 } from './damage.ts';
-import { findSizeIfBitFlipped } from './flipped-bit.ts';
 import type { BatchCrcChecker } from './fold.ts';
 import { FRAME_FIELDS, FRAME_HEADER_BYTES, type Position } from './frame.ts';
-import { countPlausibleFields, isPlausibleSize, readFrameHeader } from './header.ts';
+import { countPlausibleFields, isPlausibleSize, type RawFrameHeader, readFrameHeader } from './header.ts';
 import { findDataEnd, findNextFrame, WorkBudget } from './resync.ts';
 import { type FrameCallback, FrameWalker, type OrderViolation } from './run.ts';
-import { hasLostSector } from './sectors.ts';
 import { FileWindow, type Reading } from './window.ts';
 
 export interface ScanOptions {
@@ -90,6 +89,33 @@ export interface ScanResult {
   readonly fatal: boolean;
   /** The torn tail, if any. A node may truncate it only if no problem is fatal. */
   readonly tornTail: TornTail | undefined;
+}
+
+/** The reflected polynomial of CRC-32. */
+const CRC32_POLYNOMIAL = 0xedb88320;
+
+/** Disks write sectors of this size, or a multiple of it, atomically. */
+const SECTOR_BYTES = 512;
+
+/**
+ * The minimum overlap between a frame and a sector for zeros to prove a lost write. A command may end in a few zeros
+ * of its own.
+ */
+const SECTOR_OVERLAP_BYTES_MIN = 16;
+
+/** The length of a frame's CRC and TERM fields. Together they are never all zeros, because TERM is at least 1. */
+const NONZERO_PREFIX_BYTES = FRAME_FIELDS.index;
+
+/** The file offsets that bound a search for a lost sector. */
+interface SectorSearch {
+  /** The start of the damaged frame. */
+  readonly from: number;
+  /** The start of the next valid frame, or the end of the damaged frame. */
+  readonly to: number;
+  /** Only sectors that end before this offset count. */
+  readonly before: number;
+  /** The offset just past the last nonzero byte of the file. */
+  readonly dataEnd: number;
 }
 
 /**
@@ -307,4 +333,124 @@ class LogScanner {
       ...(lastIndex === undefined ? {} : { lastIndex }),
     };
   }
+}
+
+/**
+ * Returns the correct SIZE of a damaged frame that is intact except for one flipped bit, otherwise undefined. There
+ * are no false negatives. The false positive rate is the frame's length in bits divided by 2^32, so treat a match as
+ * a reason for caution and never use it to repair.
+ */
+function* findSizeIfBitFlipped(
+  window: FileWindow,
+  offset: number,
+  header: RawFrameHeader,
+): Reading<number | undefined> {
+  // Try flips in SIZE first. With a wrong SIZE, the check below would cover the wrong bytes, and an accidental match
+  // would hide later frames.
+  for (let bit = 0; bit < 32; bit++) {
+    const size = (header.size ^ (1 << bit)) >>> 0;
+    const resized = yield* copyFrameWithSize(window, offset, size);
+    if (resized !== undefined && crc32(resized, FRAME_FIELDS.term) === header.crc) return size;
+  }
+  const frame = yield* copyFrameWithSize(window, offset, header.size);
+  return frame !== undefined && isExplainedByBitFlip(frame, header.crc) ? header.size : undefined;
+}
+
+/**
+ * Copies the frame at `offset` with its SIZE field replaced by `size`. Returns undefined if that size is invalid or
+ * exceeds the file.
+ */
+function* copyFrameWithSize(
+  window: FileWindow,
+  offset: number,
+  size: number,
+): Reading<Uint8Array | undefined> {
+  const length = FRAME_HEADER_BYTES + size;
+  if (!isPlausibleSize(size) || offset + length > window.fileBytes) return undefined;
+  if (!(yield* window.load(offset, length))) return undefined;
+  const at = offset - window.base;
+  const frame = new Uint8Array(window.bytes.subarray(at, at + length));
+  new DataView(frame.buffer).setUint32(FRAME_FIELDS.size, size, true);
+  return frame;
+}
+
+/**
+ * Whether one flipped bit explains a wrong checksum. A CRC is linear: the difference between the stored and the computed
+ * checksum is the CRC of the error alone. So running the register backwards from that difference leaves a single bit at
+ * the byte where the error entered.
+ */
+function isExplainedByBitFlip(frame: Uint8Array, storedCrc: number): boolean {
+  let register = crc32(frame, FRAME_FIELDS.term) ^ storedCrc;
+  if (hasOneBitSet(register)) return true;
+  for (let at = frame.length - 1; at >= FRAME_FIELDS.term; at--) {
+    for (let bit = 0; bit < 8; bit++)
+      register = register < 0 ? ((register ^ CRC32_POLYNOMIAL) << 1) | 1 : register << 1;
+    if (register >>> 8 === 0 && hasOneBitSet(register)) return true;
+  }
+  return false;
+}
+
+function hasOneBitSet(value: number): boolean {
+  return value !== 0 && (value & (value - 1)) === 0;
+}
+
+/**
+ * Whether a range contains an aligned sector of zeros, which means that a write to a preallocated file never reached
+ * the disk. In the first sector, only the bytes from the damaged frame on count, because the older frames before it
+ * survive.
+ */
+function* hasLostSector(window: FileWindow, search: SectorSearch, header: RawFrameHeader): Reading<boolean> {
+  const { from, to, before } = search;
+  const firstAligned = Math.ceil(from / SECTOR_BYTES) * SECTOR_BYTES;
+  if (firstAligned > from && firstAligned <= before) {
+    if (yield* isRestOfSectorLost(window, from, firstAligned, header)) return true;
+  }
+  for (let sector = firstAligned; sector < to; sector += SECTOR_BYTES) {
+    const end = Math.min(sector + SECTOR_BYTES, window.fileBytes);
+    if (end > before) return false;
+    const overlapsFrame = Math.min(to, end) - sector >= SECTOR_OVERLAP_BYTES_MIN;
+    // If data follows the sector, another frame started inside it, and no frame starts with zeros.
+    const containedNextFrame = end < search.dataEnd && end - to >= NONZERO_PREFIX_BYTES;
+    if ((overlapsFrame || containedNextFrame) && (yield* isAllZeros(window, sector, end))) return true;
+  }
+  return false;
+}
+
+/** Whether the write from the start of the damaged frame to the end of its first sector was lost. */
+function* isRestOfSectorLost(
+  window: FileWindow,
+  from: number,
+  to: number,
+  header: RawFrameHeader,
+): Reading<boolean> {
+  if (!(yield* isAllZeros(window, from, to))) return false;
+  if (to - from >= NONZERO_PREFIX_BYTES || header.term === 0n) return true;
+  return yield* isOnlyChecksumLost(window, from, to - from, header);
+}
+
+/**
+ * Whether a lost sector that ends inside the CRC field explains the mismatch: the surviving checksum bytes must
+ * match. A single flipped bit would look the same, so at least two bits must differ.
+ */
+function* isOnlyChecksumLost(
+  window: FileWindow,
+  from: number,
+  zeroBytes: number,
+  header: RawFrameHeader,
+): Reading<boolean> {
+  const length = FRAME_HEADER_BYTES + header.size;
+  if (!isPlausibleSize(header.size) || !(yield* window.load(from, length))) return false;
+  const at = from - window.base;
+  const difference = (crc32(window.bytes, at + FRAME_FIELDS.term, at + length) ^ header.crc) >>> 0;
+  const lostBits = 8 * Math.min(FRAME_FIELDS.term, zeroBytes);
+  const differsOutsideLostBytes = lostBits < 32 && difference >>> lostBits !== 0;
+  const isSingleBit = (difference & (difference - 1)) === 0;
+  return !differsOutsideLostBytes && !isSingleBit;
+}
+
+function* isAllZeros(window: FileWindow, from: number, to: number): Reading<boolean> {
+  if (!(yield* window.load(from, to - from))) return false;
+  const { bytes, base } = window;
+  for (let at = from - base; at < to - base; at++) if (bytes[at] !== 0) return false;
+  return true;
 }

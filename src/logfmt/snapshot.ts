@@ -2,7 +2,7 @@
 // the rest of the block (4 bytes), block number (4), length (4), content. Block 0 is the `SnapshotInfo` as JSON, and
 // the others hold the state. An empty block ends the file, so that truncation is detected.
 
-import { areBytesEqual, concatBytes, decodeUtf8, encodeUtf8 } from '../lib/bytes.ts';
+import { areBytesEqual, concatBytes, decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../lib/bytes.ts';
 import { createOtherVersionError } from '../lib/errors.ts';
 import { isRecord, type JsonObject } from '../lib/json.ts';
 import { isWallTime } from '../lib/time.ts';
@@ -160,5 +160,25 @@ function parseSnapshotInfo({
     timeMs,
     ...(level === 0 ? {} : { level: Number(level) }),
     configuration: { index: logIndex(Number(configurationEntry.index)), configuration },
+  };
+}
+
+/** Adapts a stream to the `ReadFile` interface. Positions must never decrease from one call to the next. */
+export function createStreamReader(stream: AsyncIterable<Uint8Array>): ReadFile {
+  const chunks = stream[Symbol.asyncIterator]();
+  let start = 0;
+  let buffered = EMPTY_BYTES;
+  return async (position, length) => {
+    buffered = buffered.subarray(position - start);
+    start = position;
+    const parts = [buffered];
+    for (let missing = length - buffered.length; missing > 0; ) {
+      const { done, value } = await chunks.next();
+      if (done === true) break;
+      parts.push(value);
+      missing -= value.length;
+    }
+    if (parts.length > 1) buffered = concatBytes(parts);
+    return buffered.subarray(0, length);
   };
 }

@@ -1,5 +1,5 @@
 import { concatBytes, setUint32 } from '../../src/lib/bytes.ts';
-import { crc32c } from '../../src/logfmt/containers/crc32c.ts';
+import { crc32c } from '../../src/logfmt/crc.ts';
 
 const TYPES = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as const;
 

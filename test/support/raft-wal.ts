@@ -1,4 +1,4 @@
-import { crc32c } from '../../src/logfmt/containers/crc32c.ts';
+import { crc32c } from '../../src/logfmt/crc.ts';
 
 interface Written {
   readonly index: number;

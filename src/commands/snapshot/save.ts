@@ -13,8 +13,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { formatBytes } from '../../lib/text/format.ts';
-import { createStreamReader } from '../../logfmt/read-stream.ts';
-import { checkSnapshot } from '../../logfmt/snapshot.ts';
+import { checkSnapshot, createStreamReader } from '../../logfmt/snapshot.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 
 export class SnapshotSave extends BaseCommand {

@@ -1,6 +1,5 @@
 import { requirePresent } from '../../lib/assert.ts';
-import { getFrameBytes } from '../../logfmt/frame.ts';
-import { encodeFramesCached } from '../../logfmt/frame-cache.ts';
+import { encodeFramesCached, getFrameBytes } from '../../logfmt/frame.ts';
 import type { LogIndex } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 import type { Disk, DiskFile } from './disk.ts';

@@ -7,8 +7,7 @@ import {
   SMALL_BODY_BYTES_MAX,
   transferTimeoutMs,
 } from '../../lib/limits.ts';
-import { decodeEntries } from '../../logfmt/frame.ts';
-import { cacheFrames, encodeFramesCached } from '../../logfmt/frame-cache.ts';
+import { cacheFrames, decodeEntries, encodeFramesCached } from '../../logfmt/frame.ts';
 import type { Request, Response } from '../core/messages.ts';
 import type { NodeId } from '../model/brands.ts';
 import type { PeerAddress } from '../model/configuration.ts';

@@ -2,7 +2,7 @@
 // CRC continues from the CRC of the previous record.
 
 import { getUint32 } from '../../../lib/bytes.ts';
-import { crc32c } from '../../../logfmt/containers/crc32c.ts';
+import { crc32c } from '../../../logfmt/crc.ts';
 import type { FileWindow, Reading } from '../../../logfmt/window.ts';
 import { decodeRecordHead, RECORD_HEAD_BYTES, type RecordHead } from './record.ts';
 

@@ -1,6 +1,6 @@
 import { SCAN_CHUNK_BYTES, TERM_JUMP_MAX } from '../../../lib/limits.ts';
-import { crc32c } from '../../../logfmt/containers/crc32c.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
+import { crc32c } from '../../../logfmt/crc.ts';
 import type { Problem } from '../../../logfmt/damage.ts';
 import type { Position } from '../../../logfmt/frame.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';

@@ -1,8 +1,8 @@
 // Decodes etcd's snapshot files, `member/snap/TERM-INDEX.snap`.
 
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
-import { crc32c } from '../../../logfmt/containers/crc32c.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
+import { crc32c } from '../../../logfmt/crc.ts';
 import type { ForeignMember } from '../foreign-entry.ts';
 import { parseMemberAttributes } from './words.ts';
 

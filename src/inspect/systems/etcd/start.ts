@@ -1,7 +1,7 @@
 import { areBytesEqual, EMPTY_BYTES, getUint32 } from '../../../lib/bytes.ts';
 import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
-import { crc32c } from '../../../logfmt/containers/crc32c.ts';
 import { FieldReader, ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
+import { crc32c } from '../../../logfmt/crc.ts';
 import { findDataEnd } from '../../../logfmt/resync.ts';
 import { FileWindow, type Reading } from '../../../logfmt/window.ts';
 import type { ForeignFile } from '../log-format.ts';

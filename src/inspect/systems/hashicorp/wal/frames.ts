@@ -1,5 +1,5 @@
 import { getUint32, startsWith } from '../../../../lib/bytes.ts';
-import { crc32c } from '../../../../logfmt/containers/crc32c.ts';
+import { crc32c } from '../../../../logfmt/crc.ts';
 import type { FileWindow, Reading } from '../../../../logfmt/window.ts';
 
 /**
