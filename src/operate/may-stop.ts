@@ -18,7 +18,7 @@ import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import { quoteShellArg } from '../lib/text/shell-word.ts';
 import { nodeId } from '../raft/model/brands.ts';
 import type { LockHolder } from '../raft/model/lock.ts';
-import { parseReservationName, RESERVATION_PREFIX } from '../raft/model/reservation.ts';
+import { parseReservationName, RESERVATION_PREFIX } from '../raft/model/lock.ts';
 import type { FoundCluster } from './found-cluster.ts';
 import { findStopBlocker } from './health/may-stop.ts';
 import { observeCluster } from './monitor/watch-cluster.ts';

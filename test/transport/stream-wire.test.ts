@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { INDEX_ZERO, logIndex, nodeId, TERM_ZERO, term } from '../../src/raft/model/brands.ts';
-import type { Dial } from '../../src/raft/transport/stream.ts';
 import { StreamWire } from '../../src/raft/transport/stream-wire.ts';
+import type { Dial } from '../../src/raft/transport/wire.ts';
 import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { helloOf } from './hellos.ts';
 

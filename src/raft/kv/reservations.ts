@@ -15,7 +15,7 @@ import {
   RESERVATION_PREFIX,
   type ReservedNode,
   UNKNOWN_START_COUNT,
-} from '../model/reservation.ts';
+} from '../model/lock.ts';
 import { createRejectionError } from '../runtime/refusals.ts';
 import { pollUntil } from '../runtime/waiting.ts';
 import type { RequestOptions, ReservationRequest, ReservationResult } from '../service.ts';

@@ -22,7 +22,6 @@ import type {
   StateSnapshot,
   TransferResult,
 } from '../service.ts';
-import { validateSeries } from './accept-series.ts';
 import type { Applier } from './applier.ts';
 import {
   createNoKnownLeaderError,
@@ -62,6 +61,12 @@ interface RetryState {
   readonly expectsLeaderChange?: boolean;
   /** The error of an earlier attempt that may have been applied. It is reported instead of later errors. */
   outcomeUnknownError?: RaftError;
+}
+
+interface AcceptedSeries {
+  readonly accepted: readonly ClientCommand[];
+  /** Why the first command after `accepted` was rejected; undefined if all were accepted. */
+  readonly refusal?: RaftError;
 }
 
 /** Handles client requests. The leader processes them; every other node forwards them to the leader. */
@@ -430,4 +435,34 @@ function getFirstResult({ results }: SeriesResult): CommandResult {
  */
 function isLeaderChangeError({ code }: RaftError): boolean {
   return code === 'not-leader' || code === 'no-leader';
+}
+
+/** Validates and normalizes a series of commands in order, stopping at the first one that is rejected. */
+async function validateSeries(
+  commands: readonly ClientCommand[],
+  options: RequestOptions,
+  {
+    machine,
+    clusterLevel,
+    machineService,
+  }: {
+    readonly machine: Pick<SessionMachine, 'correctCommand'>;
+    readonly clusterLevel: Pick<ClusterLevel, 'supportsCommand' | 'requireSupport'>;
+    readonly machineService: Pick<MachineService, 'needsScreening' | 'screen'>;
+  },
+): Promise<AcceptedSeries> {
+  const accepted: ClientCommand[] = [];
+  try {
+    for (const { command: rawCommand, place } of commands) {
+      validateClientCommand(rawCommand, place);
+      let command = machine.correctCommand(rawCommand, options.forwarded !== true);
+      if (!clusterLevel.supportsCommand(command)) await clusterLevel.requireSupport(command, options);
+      if (options.lacksAdmin === true && machineService.needsScreening(command))
+        command = await machineService.screen(command, options);
+      accepted.push({ command, place, caller: options.caller });
+    }
+  } catch (error) {
+    return { accepted, refusal: toRaftError(error) };
+  }
+  return { accepted };
 }

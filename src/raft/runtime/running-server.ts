@@ -1,21 +1,25 @@
 import { assertNever } from '../../lib/assert.ts';
-import { type RaftError, toRaftError } from '../../lib/errors.ts';
-import { SNAPSHOT_LOG_BYTES_MIN } from '../../lib/limits.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
+import {
+  APPEND_BYTES_MAX,
+  APPEND_ENTRIES_MAX,
+  LOG_PAGE_BYTES_MAX,
+  SNAPSHOT_LOG_BYTES_MIN,
+} from '../../lib/limits.ts';
 import { ATTACH, type MachineHost, type MachineService } from '../built-in-machine.ts';
 import type { Committed, CoreEvent, Outcome, Outgoing } from '../core/effects.ts';
 import type { CoreState } from '../core/state.ts';
 import { ApplyError } from '../machine/apply-error.ts';
 import type { ApplyResult, SessionMachine } from '../machine/sessions.ts';
-import type { LogIndex } from '../model/brands.ts';
+import { type LogIndex, logIndex } from '../model/brands.ts';
 import { listAllMembers } from '../model/configuration.ts';
 import type { Entry } from '../model/entry.ts';
-import type { Clock, Connection, OpenedStore } from '../ports.ts';
+import type { Clock, Connection, LogStore, OpenedStore } from '../ports.ts';
 import type { LogPage, RequestOptions, ServiceStatus } from '../service.ts';
 import type { ServiceStats } from '../stats.ts';
 import { Applier, type ApplierHandlers, createInitialPosition } from './applier.ts';
 import { createNodeRemovedError } from './checks.ts';
 import { ClusterLevel } from './cluster-level.ts';
-import { readCommittedPage } from './committed-entries.ts';
 import { CoreDriver, type DriverHandlers } from './core-driver.ts';
 import { createDefaultService } from './default-service.ts';
 import { DiskCheck } from './maintenance/disk-check.ts';
@@ -55,6 +59,13 @@ export interface RunningServerParts {
   readonly stateHashes: StateHashes;
   /** Tells the owning `Server` that it must stop. */
   requestStop(reason: RaftError): void;
+}
+
+interface LogPageParts {
+  readonly core: Pick<CoreState, 'durableIndex' | 'leaderId' | 'leaderCommit' | 'commitIndex'>;
+  readonly applier: Pick<Applier, 'lastApplied'>;
+  readonly machine: Pick<SessionMachine, 'hash'>;
+  readonly store: Pick<LogStore, 'read' | 'firstIndex'>;
 }
 
 /**
@@ -336,4 +347,35 @@ function runPeriodically(clock: Clock, pauseMs: number, work: () => Promise<void
     isStopped = true;
     cancel();
   };
+}
+
+/** Reads one page of committed entries from the local log: see `RaftService.readLog`. */
+async function readCommittedPage(
+  { core, applier, machine, store }: LogPageParts,
+  from: LogIndex,
+): Promise<LogPage> {
+  const { lastApplied } = applier;
+  const hash = from > lastApplied ? undefined : machine.hash();
+  const commitIndex = core.leaderId === null ? null : logIndex(Math.max(core.commitIndex, core.leaderCommit));
+  const entries: Entry[] = [];
+  let next: number = from;
+  // Beyond `durableIndex`, the disk may still contain entries from a former leader.
+  const countRemaining = () => Math.min(lastApplied, core.durableIndex) - next + 1;
+  for (let bytes = 0; countRemaining() > 0 && bytes < LOG_PAGE_BYTES_MAX; ) {
+    const batch = await store.read(
+      logIndex(next),
+      APPEND_BYTES_MAX,
+      Math.min(APPEND_ENTRIES_MAX, countRemaining()),
+    );
+    if (batch.length === 0) break;
+    for (const entry of batch) bytes += entry.command.length;
+    entries.push(...batch);
+    next += batch.length;
+  }
+  if (entries.length === 0 && from < store.firstIndex())
+    throw new RaftError(
+      'compacted',
+      `A snapshot has replaced entry ${from}. The log begins at ${store.firstIndex()}.`,
+    );
+  return { entries, commitIndex, stateHash: next > lastApplied ? hash : undefined };
 }

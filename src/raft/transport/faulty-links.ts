@@ -1,6 +1,6 @@
 import { isLinkBlocked, type LinkFaults, NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import type { Clock } from '../ports.ts';
-import type { Dial } from './stream.ts';
+import type { Dial } from './wire.ts';
 
 type TimerClock = Pick<Clock, 'nowMs' | 'after'>;
 

@@ -1,11 +1,13 @@
 import { assertNever } from '../../lib/assert.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { isWildcardUrl } from '../../lib/node-url.ts';
 import type { Envelope, Request, Response } from '../core/messages.ts';
-import { logIndex, type NodeId, term } from '../model/brands.ts';
+import { compareNodeIds, logIndex, type NodeId, term } from '../model/brands.ts';
 import type { Member, PeerAddress } from '../model/configuration.ts';
 import type {
   Clock,
+  ClusterDescription,
   Comparison,
   Hello,
   KnownMembers,
@@ -23,7 +25,7 @@ import {
   isDataLoss,
 } from './admission.ts';
 import { DataFindings, describeDispute, findOwnComparison, toDataFinding } from './findings.ts';
-import { describeMemberDifference, isOutnumbered, summarizeOwnCluster } from './foreign-cluster.ts';
+import { HELLO_TEXT_LENGTH_MAX, MEMBERS_TEXT_LENGTH_MAX } from './hello-header.ts';
 import { ReachabilityTracker } from './links.ts';
 import {
   collectOperatorMoves,
@@ -33,8 +35,6 @@ import {
   MemberAddresses,
 } from './member-addresses.ts';
 import { getSenderId } from './message-json.ts';
-import { OwnAddressChecker } from './own-address.ts';
-import { OwnHelloCache } from './own-hello.ts';
 import type { Wire, WireMessage, WireReply } from './wire.ts';
 
 /** How often nodes exchange greetings: messages with only a hello, which reports their progress. */
@@ -81,6 +81,43 @@ interface Peer {
   comparison?: Omit<Comparison, 'voters'> | undefined;
   /** If a node of another cluster responds at the peer's address, the size of that node's group; otherwise 0. */
   foreignNodes: number;
+}
+
+/** What is needed about another member to compare this cluster with another one. */
+interface PeerSummary {
+  readonly member: Member;
+  readonly admitsThisNode: boolean;
+  readonly foreignNodes: number;
+}
+
+type PeerSummaries = ReadonlyMap<NodeId, PeerSummary>;
+
+/** The delay between a node's attempts to reach itself at its own address. */
+const OWN_ADDRESS_RETRY_MS = 1_000;
+
+/** A node that cannot reach itself at its own address after this many attempts has the wrong address. */
+const OWN_ADDRESS_ATTEMPTS = 3;
+
+interface OwnAddressCheckerOptions {
+  readonly greet: Greet;
+  readonly clock: Clock;
+  readonly self: Pick<Hello, 'id' | 'clusterId' | 'run'>;
+  /**
+   * Called if another process responds as this node. One of the two runs on a copy of the data, and this one must
+   * stop.
+   */
+  onDuplicateProcess(reason: string): void;
+  /** Called if this node cannot be reached at its current address. */
+  onUnreachable(url: string): void;
+}
+
+/** How long a hello is reused, in milliseconds. */
+const HELLO_REUSE_MS = 1_000;
+
+interface OwnHelloOptions
+  extends Pick<NetworkNode, 'self' | 'name' | 'levelMax' | 'startCount' | 'progress'>,
+    Pick<Hello, 'format' | 'machine' | 'run'> {
+  readonly clock: Clock;
 }
 
 /**
@@ -435,5 +472,120 @@ export class PeerTransport implements Transport {
     if (this.#warnings.has(warning) || this.#warnings.size >= MEMBERS_MAX) return;
     this.#warnings.add(warning);
     this.#options.logger.warn(warning);
+  }
+}
+
+/**
+ * Returns what this node reports to a node of another cluster: its member list, and how many nodes work with it,
+ * including itself.
+ */
+function summarizeOwnCluster(own: Member | undefined, peers: PeerSummaries): ClusterDescription {
+  const others = [...peers.values()];
+  const members = [...(own === undefined ? [] : [own]), ...others.map(({ member }) => member)]
+    .sort((a, b) => compareNodeIds(a.id, b.id))
+    .map(({ id, url }) => `${id}=${url}`)
+    .join(',');
+  return {
+    members: members.length > MEMBERS_TEXT_LENGTH_MAX ? '' : members,
+    size:
+      1 + others.filter(({ admitsThisNode, foreignNodes }) => admitsThisNode && foreignNodes === 0).length,
+  };
+}
+
+/**
+ * Whether a new node should stop because other members were bootstrapped differently. That is so if the remaining
+ * members are not a majority, or do not outnumber the other group. As a result, at most one of two groups continues.
+ */
+function isOutnumbered(
+  peers: PeerSummaries,
+  isQuorum: (includes: (id: NodeId) => boolean) => boolean,
+): boolean {
+  const foreignNodes = [...peers.values()].map((peer) => peer.foreignNodes);
+  const rest = 1 + foreignNodes.filter((count) => count === 0).length;
+  return !isQuorum((id) => !peers.get(id)?.foreignNodes) || Math.max(...foreignNodes) >= rest;
+}
+
+/**
+ * Describes how the member lists of two groups differ, as a clause; undefined if they are equal or one is
+ * unavailable. Neither list is known to be the right one.
+ */
+function describeMemberDifference(
+  own: ClusterDescription,
+  id: NodeId,
+  other: ClusterDescription,
+): string | undefined {
+  if (own.members === '' || other.members === '') return undefined;
+  const [here, there] = [own.members.split(','), other.members.split(',')];
+  const onlyHere = here.filter((member) => !there.includes(member));
+  const onlyThere = there.filter((member) => !here.includes(member));
+  const parts = [
+    ...(onlyHere.length === 0 ? [] : [`only this node has ${onlyHere.join(' and ')}`]),
+    ...(onlyThere.length === 0 ? [] : [`only node ${id} has ${onlyThere.join(' and ')}`]),
+  ];
+  return parts.length === 0 ? undefined : `the members differ: ${parts.join(', ')}`;
+}
+
+/** Greets this node's own address, to check that this process is the one that responds there. */
+class OwnAddressChecker {
+  readonly #options: OwnAddressCheckerOptions;
+  #urls: ReadonlySet<string | null> = new Set();
+
+  constructor(options: OwnAddressCheckerOptions) {
+    this.#options = options;
+  }
+
+  /** Starts checking these addresses and stops checking all others. The first is the node's current address. */
+  check(urls: readonly (string | null)[]): void {
+    const checked = new Set(urls);
+    this.#urls = checked;
+    for (const url of checked) if (url !== null) this.#probe(url, 1, checked);
+  }
+
+  #probe(url: string, attempt: number, checked: ReadonlySet<string | null>): void {
+    const { greet, clock, self, onDuplicateProcess, onUnreachable } = this.#options;
+    if (checked !== this.#urls) return;
+    const [current] = checked;
+    greet({ id: self.id, url }, (hello) => {
+      if (hello?.run === self.run || checked !== this.#urls) return;
+      if (hello?.id === self.id && hello.clusterId === self.clusterId)
+        onDuplicateProcess(`another process runs as node ${self.id} at ${url}`);
+      else if (attempt === OWN_ADDRESS_ATTEMPTS && url === current) onUnreachable(url);
+      clock.after(OWN_ADDRESS_RETRY_MS, () => this.#probe(url, attempt + 1, checked));
+    });
+    if (attempt === 1 && url === current && isWildcardUrl(url)) onUnreachable(url);
+  }
+}
+
+/**
+ * Builds and caches the hello of this process. Peers save it to disk, so it changes at most once a second, except for
+ * a new term, a new address or a data loss.
+ */
+class OwnHelloCache {
+  readonly #options: OwnHelloOptions;
+  #hello: Hello;
+  #builtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: OwnHelloOptions) {
+    const { self, startCount, format, machine, run, levelMax } = options;
+    const { id, clusterId, incarnation } = self;
+    const name = options.name.slice(0, HELLO_TEXT_LENGTH_MAX);
+    const node = { id, clusterId, incarnation, format, machine, startCount, run, name, levelMax };
+    const progress = options.progress();
+    const atStart = { term: progress.term, lastIndex: progress.lastIndex };
+    this.#options = options;
+    this.#hello = { ...node, url: null, ...progress, atStart };
+  }
+
+  /** Returns the current hello. It is the same object until it changes, so that a stream can tell when to resend it. */
+  get(url: string | null, hasMoved: boolean): Hello {
+    const nowMs = this.#options.clock.nowMs();
+    const progress = this.#options.progress();
+    const last = this.#hello;
+    const isCurrent =
+      last.term === progress.term && last.url === url && last.isOutdated === progress.isOutdated;
+    if (isCurrent && nowMs - this.#builtMs < HELLO_REUSE_MS) return last;
+    this.#builtMs = nowMs;
+    this.#hello = { ...last, ...progress, url, hasMoved };
+    return this.#hello;
   }
 }

@@ -7,7 +7,7 @@ import { STREAM_TARGET } from '../../net/http/paths.ts';
 import { isPlaintextForbidden, type TlsOptions } from '../../net/http/tls-connections.ts';
 import { classifyTlsError, describeTlsError, type TlsCause } from '../../net/http/tls-problem.ts';
 import { parseCertificateSubject } from '../../net/tls/roles.ts';
-import type { Accept, Dial, Stream, StreamEvents } from './stream.ts';
+import type { Accept, Dial, Stream, StreamEvents } from './wire.ts';
 
 /** The TCP keep-alive delay. A peer whose host has lost power does not close its connections. */
 const KEEP_ALIVE_MS = 10_000;

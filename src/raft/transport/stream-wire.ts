@@ -28,9 +28,8 @@ import {
   encodeResponse,
   type RequestType,
 } from './message-json.ts';
-import type { Accept, Dial, Stream } from './stream.ts';
 import { encodeStreamFrame, type StreamFrame, StreamFrameReader } from './stream-frames.ts';
-import type { Wire, WireMessage, WireReply } from './wire.ts';
+import type { Accept, Dial, Stream, Wire, WireMessage, WireReply } from './wire.ts';
 
 /** The kinds of frames. A frame's `kind` byte is an index into this list. */
 const FRAME_KINDS = [

@@ -2,8 +2,7 @@ import { formatRecentTime } from '../../../lib/sys/time-text.ts';
 import { pluralize } from '../../../lib/text/counted.ts';
 import { getNodeLabelById } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
-import { formatLockHolders, type LockHolder } from '../../../raft/model/lock.ts';
-import { parseReservationName } from '../../../raft/model/reservation.ts';
+import { formatLockHolders, type LockHolder, parseReservationName } from '../../../raft/model/lock.ts';
 import { type Line, line, span } from '../screen/line.ts';
 
 /** Renders each lock with its holder and the time it was acquired, in at most `rows` lines. */

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../raft/ports.ts';
-import type { Accept, Dial, Stream, StreamEvents } from '../../../raft/transport/stream.ts';
+import type { Accept, Dial, Stream, StreamEvents } from '../../../raft/transport/wire.ts';
 
 /** Sends a packet from one address to another. Calls `onArrival` later, or never if the packet is lost. */
 export type SendPacket = (from: string, to: string, bytes: number, onArrival: () => void) => void;
