@@ -1,7 +1,6 @@
 import { hostname } from 'node:os';
 import { encodeUtf8, toBytes } from '../lib/bytes.ts';
-import type { RaftError } from '../lib/errors.ts';
-import { createNotUpgradedError } from '../lib/errors.ts';
+import { createNotUpgradedError, type RaftError } from '../lib/errors.ts';
 import {
   CHANGE_TIMEOUT_MS,
   CLIENT_CONNECTIONS_MAX,
@@ -30,9 +29,8 @@ import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient } fro
 import { batchCommands, type CommandBatch, type Commands, checkCommandLength } from './command-batches.ts';
 import { Coordinator } from './coordination/coordinator.ts';
 import type { KvCallOptions } from './coordination/store.ts';
-import { type CallKind, Deadline } from './deadline.ts';
+import { type CallKind, Deadline, retryUntilDone } from './deadline.ts';
 import { type PostRequest, postToServer } from './http-call.ts';
-import { LeaderWatchdog } from './leader-watchdog.ts';
 import { buildSessionHeaders } from './protocol/command-headers.ts';
 import {
   parseIndexResponse,
@@ -50,7 +48,6 @@ import {
   classifyCommandResult,
   classifyQueryResult,
 } from './response-outcome.ts';
-import { retryUntilDone } from './retry.ts';
 import {
   chooseStaleReadServer,
   chooseWriteServer,
@@ -80,6 +77,15 @@ const LEADER_PROBE_TIMEOUT_MS = 250;
 /** One command, or several in one body. */
 interface CommandRequest extends CommandBatch {
   readonly path: string;
+}
+
+/** If a request is unanswered for this long, the watchdog checks whether the leader hangs. */
+const WATCHDOG_INTERVAL_MS = 300;
+
+interface PendingRequest {
+  readonly server: string;
+  readonly sinceMs: number;
+  readonly replaced: AbortController;
 }
 
 /**
@@ -445,5 +451,47 @@ class HttpClient extends Coordinator implements RaftClient {
       fetchReport(server),
     ]);
     return serverReport.type === 'silent' && findLeaderReport(reports) !== undefined;
+  }
+}
+
+/**
+ * Cancels requests to a hung leader as soon as another node is elected. A paused or starved process keeps its
+ * connections open, so these requests would otherwise wait for their full timeout.
+ */
+class LeaderWatchdog {
+  readonly #isReplaced: (server: string) => Promise<boolean>;
+  /** Requests in flight, oldest first. */
+  readonly #pending = new Set<PendingRequest>();
+  #timer: NodeJS.Timeout | undefined;
+
+  /** `isReplaced` checks whether a server is unresponsive while another one is the leader. It must not reject. */
+  constructor(isReplaced: (server: string) => Promise<boolean>) {
+    this.#isReplaced = isReplaced;
+  }
+
+  /** Calls `send` with a signal that is aborted if `server` hangs and is replaced as the leader. */
+  async guard<T>(server: string, send: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const request = { server, sinceMs: performance.now(), replaced: new AbortController() };
+    this.#pending.add(request);
+    this.#timer ??= this.#scheduleCheck();
+    try {
+      return await send(request.replaced.signal);
+    } finally {
+      this.#pending.delete(request);
+    }
+  }
+
+  #scheduleCheck(): NodeJS.Timeout {
+    return setTimeout(() => void this.#checkOldestRequest(), WATCHDOG_INTERVAL_MS).unref();
+  }
+
+  async #checkOldestRequest(): Promise<void> {
+    const [oldest] = this.#pending;
+    if (oldest !== undefined && performance.now() - oldest.sinceMs >= WATCHDOG_INTERVAL_MS) {
+      const isReplaced = await this.#isReplaced(oldest.server);
+      for (const { server, replaced } of this.#pending)
+        if (isReplaced && server === oldest.server) replaced.abort();
+    }
+    this.#timer = this.#pending.size > 0 ? this.#scheduleCheck() : undefined;
   }
 }

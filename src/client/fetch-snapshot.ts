@@ -4,14 +4,13 @@ import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import { parseErrorBody } from '../net/http/error-body.ts';
 import { PATHS } from '../net/http/paths.ts';
 import type { ClusterAccess } from './ask-statuses.ts';
-import { Deadline } from './deadline.ts';
+import { Deadline, retryUntilDone } from './deadline.ts';
 import { openStream } from './line-stream.ts';
 import {
   classifyReadError,
   createUnexpectedStatusError,
   createUnreachableError,
 } from './response-outcome.ts';
-import { retryUntilDone } from './retry.ts';
 import {
   chooseWriteServer,
   computeResponseCounts,
