@@ -1,13 +1,17 @@
+import { randomInt } from 'node:crypto';
+import { getHeapStatistics } from 'node:v8';
 import { RaftError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
+import { computeStateLimit } from '../lib/state-limit.ts';
+import { systemClock } from '../raft/clock.ts';
 import { type LogIndex, parseNodeId } from '../raft/model/brands.ts';
-import { createSystemProcessTable } from '../raft/processes.ts';
-import type { Server } from '../raft/server.ts';
+import { createSystemProcessTable, readProcessUsage } from '../raft/processes.ts';
+import type { ServerOptions } from '../raft/runtime/server-options.ts';
+import { Server } from '../raft/server.ts';
 import type { StateMachine } from '../raft/state-machine.ts';
 import { acquireLock } from '../raft/storage/lock.ts';
 import { DEFAULT_TIMING, type Timing } from '../raft/timing.ts';
 import { createDisk, openDataDirectory } from './data-directory.ts';
-import { createSystemServer } from './make-server.ts';
 
 /**
  * Applies one committed command and returns the response (ApplyFunc in peterbourgon/raft). Calls never overlap, and
@@ -32,6 +36,10 @@ export interface CreateServerOptions {
 }
 
 const NOOP_LOGGER: Logger = { info: () => {}, warn: () => {} };
+
+const SEED_RANGE = 2 ** 47;
+
+const stateBytesMax = computeStateLimit(getHeapStatistics().heap_size_limit);
 
 /**
  * Creates a server (NewServer in peterbourgon/raft). Set its members with `setConfiguration`, connect it with
@@ -90,4 +98,15 @@ function toStateMachine(apply: ApplyFunction | StateMachine): StateMachine {
       throw new RaftError('machine-error', 'This state machine does not support queries.');
     },
   };
+}
+
+/** Creates a server with the system clock, this process's resource usage and a random seed. */
+export function createSystemServer(options: Omit<ServerOptions, 'clock' | 'usage' | 'seed'>): Server {
+  return new Server({
+    stateBytesMax,
+    ...options,
+    clock: systemClock,
+    usage: readProcessUsage,
+    seed: randomInt(SEED_RANGE),
+  });
 }

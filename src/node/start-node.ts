@@ -1,7 +1,12 @@
+import { readFileSync, watchFile } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
 import { requirePresent } from '../lib/assert.ts';
 import type { RaftError } from '../lib/errors.ts';
+import { LINK_FAULTS_POLL_MS, NO_LINK_FAULTS, parseLinkFaults } from '../lib/link-faults.ts';
 import type { Logger } from '../lib/logger.ts';
+import { pluralize } from '../lib/text/counted.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
+import type { Validity } from '../net/tls/validity.ts';
 import { systemClock } from '../raft/clock.ts';
 import { createMachine } from '../raft/create-machine.ts';
 import type { NodeId } from '../raft/model/brands.ts';
@@ -9,17 +14,15 @@ import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { OpenedStore } from '../raft/ports.ts';
 import { createSystemProcessTable } from '../raft/processes.ts';
 import type { Server } from '../raft/server.ts';
+import type { MembershipRequest, ServiceStatus } from '../raft/service.ts';
 import type { Disk } from '../raft/storage/disk.ts';
 import { acquireLock, type HeldLock } from '../raft/storage/lock.ts';
 import { FaultyLinks } from '../raft/transport/faulty-links.ts';
+import { createSystemServer } from './create-server.ts';
 import { createDisk, openDataDirectory, readNodeIdentity } from './data-directory.ts';
-import { watchLinkFaults } from './follow-link-faults.ts';
-import { transferBeforeCertificateExpiry } from './hand-over-before-expiry.ts';
 import { HttpNetwork } from './http-network.ts';
 import { fetchClusterId, joinCluster } from './join-cluster.ts';
-import { createSystemServer } from './make-server.ts';
 import { loadNodeTls } from './node-tls.ts';
-import { commitMovedAddresses } from './save-addresses.ts';
 import { type StartupSettings, saveStartupSettings } from './startup.ts';
 import { VERSION } from './version.ts';
 
@@ -56,6 +59,18 @@ export interface RunningNode {
   readonly joined: Promise<void>;
   stop(): Promise<void>;
 }
+
+const CERTIFICATE_CHECK_INTERVAL_MS = 5_000;
+/** How long before its certificate expires a leader transfers leadership, so that the transfer completes in time. */
+const CERTIFICATE_EXPIRY_MARGIN_MS = 2 * CERTIFICATE_CHECK_INTERVAL_MS;
+
+const ADDRESS_POLL_MS = 500;
+
+/** How long a follower waits before it proposes new addresses: the leader may have been started with the same ones. */
+const LEADER_HEAD_START_MS = 3_000;
+
+/** How long to wait for a leader before logging a warning. */
+const NO_LEADER_WARNING_MS = 15_000;
 
 /**
  * Starts one node: locks the data directory, listens, reads the log and takes part in the cluster. Errors:
@@ -225,4 +240,119 @@ function createNodeServer(
       return store;
     },
   });
+}
+
+/**
+ * Applies the simulated network faults in a local cluster's `network.json`, and reloads the file whenever it changes.
+ */
+function watchLinkFaults(file: string, links: FaultyLinks, logger: Logger): void {
+  let previousText = '';
+  const reload = (): void => {
+    const text = readFileOrEmpty(file);
+    if (text === previousText) return;
+    previousText = text;
+    const faults = text === '' ? NO_LINK_FAULTS : parseLinkFaults(text);
+    if (faults === undefined) {
+      logger.warn(`${file} is damaged, and was ignored`);
+      return;
+    }
+    links.set(faults);
+    const { cuts, delayMs } = faults;
+    const activeFaults = [
+      ...(cuts.length > 0 ? [`${pluralize(cuts.length, 'link is', 'links are')} cut`] : []),
+      ...(delayMs > 0 ? [`messages take ${delayMs} ms longer`] : []),
+    ];
+    logger.info(
+      `for a test: ${activeFaults.length === 0 ? 'the network is whole again' : activeFaults.join(', ')}`,
+    );
+  };
+  watchFile(file, { interval: LINK_FAULTS_POLL_MS, persistent: false }, reload);
+  reload();
+}
+
+function readFileOrEmpty(file: string): string {
+  try {
+    return readFileSync(file, 'utf8');
+  } catch {
+    return '';
+  }
+}
+
+/**
+ * Transfers leadership shortly before this node's certificate expires: its peers would keep their connections, but no
+ * client could open a new one. Transfers only once per certificate, because those of the peers may be expiring too.
+ */
+function transferBeforeCertificateExpiry(
+  server: Server,
+  getValidity: () => Validity | undefined,
+  logger: Logger,
+): void {
+  let handledExpiryMs: number | undefined;
+  const timer = setInterval(() => {
+    const { endsMs } = getValidity() ?? {};
+    const expiresSoon =
+      endsMs !== undefined &&
+      endsMs < Date.now() + CERTIFICATE_EXPIRY_MARGIN_MS &&
+      endsMs !== handledExpiryMs;
+    if (!expiresSoon || !server.isRunning || server.status().role !== 'leader') return;
+    logger.warn('The certificate of this node expires, so it hands over the leadership.');
+    // If the transfer fails, the next check retries it.
+    server.transferLeadership(null).then(
+      () => {
+        handledExpiryMs = endsMs;
+      },
+      () => {},
+    );
+  }, CERTIFICATE_CHECK_INTERVAL_MS).unref();
+  void server.stopped.then(() => clearInterval(timer));
+}
+
+/**
+ * Commits the new addresses of moved members to the configuration as soon as there is a leader. Resolves when the
+ * configuration contains them, or the server has stopped.
+ */
+async function commitMovedAddresses(
+  server: Server,
+  moved: ReadonlyMap<NodeId, string>,
+  logger: Logger,
+): Promise<void> {
+  let leaderKnownForMs = 0;
+  let lastWarning = '';
+  const startedMs = performance.now();
+  const warnOnce = (message: string) => {
+    if (message !== lastWarning) logger.warn(message);
+    lastWarning = message;
+  };
+  while (server.isRunning) {
+    const status = server.status();
+    const { role, leaderId, members, configuration } = status;
+    if (members.every(({ id, url }) => (moved.get(id) ?? url) === url)) return;
+    leaderKnownForMs = leaderId === null ? 0 : leaderKnownForMs + ADDRESS_POLL_MS;
+    const shouldPropose = role === 'leader' || leaderKnownForMs > LEADER_HEAD_START_MS;
+    if (shouldPropose && configuration.phase === 'stable') {
+      await server.changeConfiguration(buildAddressChange(status, moved)).then(
+        ({ index }) => logger.info(`the new addresses are in the configuration (${index})`),
+        (error: unknown) => warnOnce(`The new addresses are not in the configuration yet: ${String(error)}`),
+      );
+    } else if (leaderId === null && performance.now() - startedMs > NO_LEADER_WARNING_MS) {
+      warnOnce('There is no leader yet. Start the other nodes; those that run 0.1.0 need the same --moved.');
+    }
+    await delay(ADDRESS_POLL_MS);
+  }
+}
+
+function buildAddressChange(
+  { members, configuration }: ServiceStatus,
+  moved: ReadonlyMap<NodeId, string>,
+): MembershipRequest {
+  const listWithRole = (part: ServiceStatus['members'][number]['part']) =>
+    members
+      .filter((member) => member.part === part)
+      .map(({ id, url }) => ({ id, url: moved.get(id) ?? url ?? undefined }));
+  return {
+    voters: listWithRole('voter'),
+    learners: listWithRole('learner'),
+    expectIndex: configuration.index,
+    isForced: false,
+  };
 }

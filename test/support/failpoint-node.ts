@@ -5,9 +5,9 @@
  *   failpoint-node.ts ID PORT DATA_DIR CLUSTER_ID [PEERS]      PEERS is ID=URL,…; without it the node waits to be added
  */
 import { existsSync, readFileSync } from 'node:fs';
+import { createSystemServer } from '../../src/node/create-server.ts';
 import { createDisk, openDataDirectory } from '../../src/node/data-directory.ts';
 import { HttpNetwork } from '../../src/node/http-network.ts';
-import { createSystemServer } from '../../src/node/make-server.ts';
 import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import type { Configuration } from '../../src/raft/model/configuration.ts';
