@@ -11,7 +11,7 @@ import { diffLogs } from '../../src/inspect/report/diff.ts';
 import { computeLogStats } from '../../src/inspect/report/stats.ts';
 import { followLog } from '../../src/inspect/source/follow.ts';
 import { ForeignIndexer } from '../../src/inspect/source/foreign/indexer.ts';
-import { verifyForeignLog } from '../../src/inspect/source/foreign/verify.ts';
+import { verifyForeignLog } from '../../src/inspect/source/foreign/source.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import type { NamedLog } from '../../src/inspect/source/log-cursor.ts';
 import { createLogSource } from '../../src/inspect/source/source-of.ts';

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { dumpLog } from '../../src/inspect/entry/rows.ts';
 import { followLog } from '../../src/inspect/source/follow.ts';
 import { createServerFiles } from '../../src/inspect/source/foreign/server-files.ts';
-import { verifyForeignLog } from '../../src/inspect/source/foreign/verify.ts';
+import { verifyForeignLog } from '../../src/inspect/source/foreign/source.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
 import type { VerifySummary } from '../../src/inspect/source/log-source.ts';
 import { createLogSource } from '../../src/inspect/source/source-of.ts';

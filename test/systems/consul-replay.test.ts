@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { SecretMasker } from '../../src/inspect/entry/secrets.ts';
 import { readKeyHistory } from '../../src/inspect/replay/blame.ts';
 import type { KeyState } from '../../src/inspect/replay/key-state.ts';
-import { readKeyState } from '../../src/inspect/replay/state-after.ts';
+import { readKeyState } from '../../src/inspect/replay/log-replay.ts';
 import type { ForeignKeyChange } from '../../src/inspect/source/foreign/key-history.ts';
 import { readStateFileKeys } from '../../src/inspect/source/foreign/state-file.ts';
 import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';

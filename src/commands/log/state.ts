@@ -12,7 +12,7 @@ import { createIndexOrTimeFlag } from '../../cli/log/selection.ts';
 import { formatCommandPreview } from '../../inspect/entry/preview.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import type { KeyStateItem } from '../../inspect/replay/key-state.ts';
-import { readKeyState } from '../../inspect/replay/state-after.ts';
+import { readKeyState } from '../../inspect/replay/log-replay.ts';
 import { readStateFileKeys } from '../../inspect/source/foreign/state-file.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';

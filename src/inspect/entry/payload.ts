@@ -1,8 +1,9 @@
 // Accessors that work the same for entries of native and foreign logs.
 
 import { FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
+import type { KvCommand } from '../../raft/kv/protocol.ts';
 import { decodeCallerName, decodePayload, type Payload, type PayloadKind } from '../../raft/model/entry.ts';
-import type { ForeignPayload, LogEntry } from '../systems/foreign-entry.ts';
+import type { ForeignPayload, KeyChange, LogEntry } from '../systems/foreign-entry.ts';
 
 /** The decoded content of a native or foreign entry. */
 export type AnyPayload = Payload | ForeignPayload;
@@ -36,4 +37,12 @@ export function getCommandSize({ command, foreign }: Pick<LogEntry, 'command' | 
 /** Returns the size of the entry on disk in bytes, including its header. */
 export function getStoredSize({ command, foreign }: Pick<LogEntry, 'command' | 'foreign'>): number {
   return foreign?.recordBytes ?? FRAME_HEADER_BYTES + command.length;
+}
+
+/**
+ * Lists the changes that a transaction makes if its conditions hold. Empty for other commands, which have at most one
+ * key.
+ */
+export function listTransactionChanges(command: KvCommand | null): readonly KeyChange[] {
+  return command?.op === 'txn' ? command.changes.map((change) => ({ value: '', ...change })) : [];
 }

@@ -6,10 +6,10 @@ import type { LogLocation } from '../source/locate.ts';
 import type { LogItem } from '../source/log-file.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { TimeHint } from '../systems/foreign-replay.ts';
-import { EntryClock } from './entry-clock.ts';
 import { listSearchableTexts } from './entry-words.ts';
 import { EntryValues, WHERE_SUBJECT } from './expression/entry-values.ts';
 import { Expression } from './expression/expression.ts';
+import { decodeEntryPayload, getPayloadTime } from './payload.ts';
 
 /** The filters for a log. An entry is selected if it passes all that are given. */
 export interface SelectionRequest {
@@ -203,5 +203,19 @@ function compileGrepPattern(pattern: string): RegExp {
       suggestions: ['To match a special character itself, put a backslash before it: --grep "a\\.b"'],
       cause: error,
     });
+  }
+}
+
+/** Assigns times to the entries of a log. The entries must arrive in order. */
+class EntryClock {
+  #timeMs: number | undefined;
+
+  /**
+   * Returns the entry's own time, or else the latest time of an earlier entry. Undefined if no entry has had a time
+   * yet.
+   */
+  observe(frame: LogEntry): number | undefined {
+    this.#timeMs = getPayloadTime(decodeEntryPayload(frame)) ?? this.#timeMs;
+    return this.#timeMs;
   }
 }

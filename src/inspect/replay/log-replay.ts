@@ -11,7 +11,7 @@ import type { ReadOptions } from '../source/read-log.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';
 import type { ForeignChange, TimeHint } from '../systems/foreign-replay.ts';
 import type { ChangeWindow } from './change-window.ts';
-import type { KeyStateItem } from './key-state.ts';
+import type { KeyState, KeyStateItem } from './key-state.ts';
 import type { LockChange } from './lock-changes.ts';
 
 export interface ReplaySource {
@@ -167,4 +167,15 @@ export interface KeyChange {
    * new holder's fencing token.
    */
   readonly lock?: { readonly slot: number; readonly token: number | null };
+}
+
+/** Replays a log and returns the keys after an entry or at a time. Errors: `usage`, `unsupported`, `damaged`. */
+export async function readKeyState(
+  source: ReplaySource,
+  options: Omit<StateRequest, 'goal'>,
+): Promise<KeyState> {
+  const replay = await source.replay({ ...options, goal: 'state' });
+  let last = replay.start;
+  for await (const batch of replay.batches) last = batch.at(-1)?.frame ?? last;
+  return { index: last.index, term: last.term, items: replay.listItems(), note: replay.note };
 }

@@ -13,8 +13,7 @@ import { decodeEntryPayload, getCommandSize, getPayloadKind, getStoredSize } fro
 import { formatPayloadPreview, type RowOptions, readSelectedItems } from '../entry/rows.ts';
 import type { LogLocation, SegmentFile } from '../source/locate.ts';
 import { createLogSource } from '../source/source-of.ts';
-import type { EntryWrites } from '../systems/entry-writes.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
+import type { EntryWrites, LogEntry } from '../systems/foreign-entry.ts';
 import { type HeavyHitter, HeavyHitters } from './heavy-hitters.ts';
 import {
   addToBoundedTally,

@@ -1,6 +1,6 @@
 import type { Indexer, IndexOptions } from '../browse/log-indexer.ts';
 import type { ReplaySource } from '../replay/log-replay.ts';
-import type { WritesExtractor } from '../systems/entry-writes.ts';
+import type { WritesExtractor } from '../systems/foreign-entry.ts';
 import type { RestorableState, StateReport, StateSpace } from '../systems/log-format.ts';
 import type { LogTimes } from './foreign/log-times.ts';
 import type { SegmentItem } from './log-file.ts';

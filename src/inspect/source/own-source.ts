@@ -1,15 +1,17 @@
+import { requirePresent } from '../../lib/assert.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { type IndexOptions, LogIndexer } from '../browse/log-indexer.ts';
+import { EntryValues } from '../entry/expression/entry-values.ts';
+import { findEntryCaller, getPayloadKind } from '../entry/payload.ts';
 import type { LogReplay, ReplayRequest } from '../replay/log-replay.ts';
 import { openNativeReplay } from '../replay/own-replay.ts';
-import type { WritesExtractor } from '../systems/entry-writes.ts';
+import type { EntryWrites, KeyWrite, LogEntry, WritesExtractor } from '../systems/foreign-entry.ts';
 import { readCommitHint } from './commit-hint.ts';
 import { readLogIdentity } from './identity-of.ts';
 import { getDataDirectory, type LogLocation } from './locate.ts';
 import type { SegmentItem } from './log-file.ts';
 import type { LogSource, LogWriter, VerifySummary } from './log-source.ts';
 import { NativeFollower } from './own-follower.ts';
-import { decodeNativeWrites } from './own-writes.ts';
 import { hasSnapshotBefore, type ReadOptions, readLog } from './read-log.ts';
 import { type SnapshotReport, verifySnapshots } from './snapshot-file.ts';
 import { type VerifyOptions, type VerifyReport, verifyLog } from './verify.ts';
@@ -92,4 +94,23 @@ export class NativeSource implements LogSource {
 function getRepairPath(location: LogLocation): string {
   if (location.segments[0].shownAs !== undefined) return 'FILE';
   return (location.kind === 'file' ? getDataDirectory(location) : undefined) ?? location.path;
+}
+
+/** Returns the keys that a native entry writes, and the client that sent it. */
+function decodeNativeWrites(entry: LogEntry): EntryWrites {
+  const [first, ...parts] = EntryValues.listForEntry(entry);
+  const command = requirePresent(first, 'the values of an entry');
+  // A transaction counts as one operation with several keys.
+  const changes =
+    parts.length === 0
+      ? toKeyWrites(command)
+      : [{ op: command.op, key: '' }, ...parts.flatMap(toKeyWrites).map((write) => ({ ...write, op: '' }))];
+  return { kind: getPayloadKind(command.payload), client: findEntryCaller(entry), changes };
+}
+
+function toKeyWrites({ op, key, written }: EntryValues): readonly KeyWrite[] {
+  if (op === '') return [];
+  if (op === 'lock' || op === 'release' || op === 'expire') return [{ op, key: '' }];
+  const value = written === null ? {} : { valueBytes: Buffer.byteLength(written) };
+  return [{ op, key, isRead: op === 'get' || op === 'list', ...value }];
 }

@@ -1,6 +1,7 @@
 // The interfaces for replaying a foreign log (etcd, Consul, Nomad or Vault) to reconstruct its keys and their
 // history. The start of the log may be missing, so some changes are only assumed or unknown.
 
+import { crc32 } from '../../logfmt/crc.ts';
 import type { LogEntry } from './foreign-entry.ts';
 
 /** The effect of an entry on one key. */
@@ -37,6 +38,9 @@ export interface ChangeDescription {
   /** The program that made the change, if the value names one. */
   readonly program?: string | undefined;
 }
+
+/** How many leading bytes of a value are retained if the caller does not want its key. */
+const RETAINED_PREFIX_BYTES = 64;
 
 /** Formats a change's assumption as an `if …` clause, or returns an empty string if it has none. */
 export function formatAssumption({ assumes }: Pick<ForeignChange, 'assumes'>): string {
@@ -116,4 +120,17 @@ export interface SavedStateSource {
   readonly index?: bigint;
   /** Loads the state. Returns undefined if it is missing or damaged, or if the server keeps writing to it. */
   read(isWanted: (key: string) => boolean): Promise<SavedReplay | undefined>;
+}
+
+/**
+ * Returns a copy of a value, because log bytes are views of large buffers. A long value that is not wanted shrinks to
+ * a fingerprint (prefix, length and CRC), which is enough for comparisons.
+ */
+export function copyOrFingerprint(value: Uint8Array, isWanted: boolean): Uint8Array {
+  if (value.length <= RETAINED_PREFIX_BYTES || isWanted) return value.slice();
+  const fingerprint = Buffer.allocUnsafe(RETAINED_PREFIX_BYTES + 8);
+  fingerprint.set(value.subarray(0, RETAINED_PREFIX_BYTES));
+  fingerprint.writeUInt32BE(value.length, RETAINED_PREFIX_BYTES);
+  fingerprint.writeUInt32BE(crc32(value), RETAINED_PREFIX_BYTES + 4);
+  return fingerprint;
 }

@@ -4,8 +4,7 @@
 import type { Problem } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { Reading } from '../../logfmt/window.ts';
-import type { WritesExtractor } from './entry-writes.ts';
-import type { EntryContent, ForeignMember, LogEntry } from './foreign-entry.ts';
+import type { EntryContent, ForeignMember, LogEntry, WritesExtractor } from './foreign-entry.ts';
 import type {
   ForeignClock,
   ForeignReplay,
@@ -237,4 +236,11 @@ export interface ForeignFormat {
   readonly quorumLossRecovery: QuorumLossRecovery;
   /** Checks the log against the server's other files, and predicts whether the server would start. */
   diagnoseStartup(log: CheckedLog, files: ServerFiles): Promise<StartupDiagnosis>;
+}
+
+/** Returns the first of `name`, `name2`, `name3` … that is not in `taken`. */
+export function findUnusedName(name: string, taken: readonly string[]): string {
+  let candidate = name;
+  for (let suffix = 2; taken.includes(candidate); suffix++) candidate = `${name}${suffix}`;
+  return candidate;
 }

@@ -3,11 +3,7 @@
 import { formatKvCommand } from '../../../inspect/entry/entry-words.ts';
 import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
 import { type AnyPayload, getPayloadTime } from '../../../inspect/entry/payload.ts';
-import {
-  parseJsonContainer,
-  renderIndentedJson,
-  renderValueLines,
-} from '../../../inspect/entry/value-lines.ts';
+import { parseJsonContainer, renderIndentedJson, renderValueLines } from '../../../inspect/entry/preview.ts';
 import type { KeyChange } from '../../../inspect/systems/foreign-entry.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';

@@ -1,8 +1,11 @@
 import type { RowIndex, RowLookup } from '../../../inspect/browse/log-index.ts';
 import { decodeRowEntry, type RowBytes } from '../../../inspect/browse/row-content.ts';
 import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
-import { listTransactionChanges } from '../../../inspect/entry/kv-changes.ts';
-import { type AnyPayload, decodeEntryPayload } from '../../../inspect/entry/payload.ts';
+import {
+  type AnyPayload,
+  decodeEntryPayload,
+  listTransactionChanges,
+} from '../../../inspect/entry/payload.ts';
 import {
   KeyHistoryLoader,
   type KeyHistoryLoaderOptions,

@@ -6,7 +6,6 @@ import type { KvCommand } from '../../../raft/kv/protocol.ts';
 import { getPayloadLevel } from '../../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../../raft/model/level.ts';
 import type { KeyChange, LogEntry } from '../../systems/foreign-entry.ts';
-import { listTransactionChanges } from '../kv-changes.ts';
 import {
   type AnyPayload,
   decodeEntryPayload,
@@ -14,6 +13,7 @@ import {
   getCommandSize,
   getPayloadKind,
   getPayloadTime,
+  listTransactionChanges,
 } from '../payload.ts';
 import { getLossyPayloadText } from '../readable.ts';
 import type { ExpressionSubject } from './expression.ts';

@@ -1,19 +1,30 @@
 import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { ETCD_SNAPSHOT_BYTES_MAX } from '../../../lib/limits.ts';
+import { ETCD_SNAPSHOT_BYTES_MAX, PROBLEMS_KEPT_MAX } from '../../../lib/limits.ts';
+import type { Position } from '../../../logfmt/frame.ts';
 import type { IndexOptions } from '../../browse/log-indexer.ts';
 import type { LogReplay, ReplayRequest } from '../../replay/log-replay.ts';
-import type { WritesExtractor } from '../../systems/entry-writes.ts';
-import type { ForeignDetails, ForeignMember } from '../../systems/foreign-entry.ts';
-import { type ForeignFormat, type ForeignReader, findFact } from '../../systems/log-format.ts';
-import type { LogLocation } from '../locate.ts';
+import type { ForeignDetails, ForeignMember, WritesExtractor } from '../../systems/foreign-entry.ts';
+import {
+  type CheckedLog,
+  type ForeignFormat,
+  type ForeignReader,
+  findFact,
+} from '../../systems/log-format.ts';
+import type { LogLocation, SegmentFile } from '../locate.ts';
 import { readBytes, type SegmentItem } from '../log-file.ts';
 import type { LogSource, LogWriter, SpaceReport, VerifySummary } from '../log-source.ts';
-import type { LogProgress, OnProgress } from '../progress.ts';
-import type { ReadOptions } from '../read-log.ts';
-import type { VerifyOptions, VerifyReport } from '../verify.ts';
+import type { FollowEvent, Follower } from '../own-follower.ts';
+import { type LogProgress, type OnProgress, readFileSize, readLogSize } from '../progress.ts';
+import { isUnfinishedTail, type ReadOptions } from '../read-log.ts';
+import {
+  toPositionJson,
+  toProblemJson,
+  type VerifyOptions,
+  type VerifyProblem,
+  type VerifyReport,
+} from '../verify.ts';
 import { ForeignChangeReplay } from './entry-replay.ts';
-import { ForeignFollower } from './follower.ts';
 import { ForeignIndexer } from './indexer.ts';
 import type { LogTimes } from './log-times.ts';
 import { readForeignLog } from './read.ts';
@@ -22,7 +33,7 @@ import { ForeignScan } from './scan.ts';
 import { createServerFiles } from './server-files.ts';
 import { measureLogAndState } from './space.ts';
 import { openStateReplay } from './state-after.ts';
-import { verifyForeignLog } from './verify.ts';
+import { ForeignTail, type TailItem } from './tail.ts';
 
 /** The `LogSource` for a foreign log: one written by etcd, Consul, Nomad or Vault. */
 export class ForeignSource implements LogSource {
@@ -152,5 +163,99 @@ export class ForeignSource implements LogSource {
       .at(-1);
     if (newest === undefined) return [];
     return layout.decodeMembers(await readBytes(join(directory, newest), 0, ETCD_SNAPSHOT_BYTES_MAX));
+  }
+}
+
+/** Follows a foreign log as it grows. */
+class ForeignFollower implements Follower {
+  readonly #tail: ForeignTail;
+  /** Damage that the previous poll found at the tail. It may be a write in progress. */
+  #suspectedDamage: TailItem | undefined;
+
+  constructor(location: LogLocation) {
+    this.#tail = new ForeignTail(location);
+  }
+
+  async *poll(): AsyncGenerator<FollowEvent, void> {
+    // If the files are unchanged since the previous poll, the suspected damage is not a write in progress.
+    let confirmedDamage = this.#suspectedDamage;
+    for await (const items of this.#tail.poll()) {
+      confirmedDamage = undefined;
+      this.#suspectedDamage = undefined;
+      for (const found of items) {
+        if (!found.isProvisional) yield { type: 'item', ...found };
+        else if (found.item.type === 'problem' && !isUnfinishedTail(found.item.problem))
+          this.#suspectedDamage = found;
+      }
+    }
+    if (confirmedDamage === undefined) return;
+    this.#suspectedDamage = undefined;
+    yield { type: 'item', ...confirmedDamage };
+  }
+}
+
+/** Verifies a foreign log, and yields a report for each file. */
+export async function* verifyForeignLog(
+  location: LogLocation,
+  { onProgress }: VerifyOptions = {},
+): AsyncGenerator<VerifyReport, Omit<CheckedLog, 'readMembers' | 'isWhole'>> {
+  const totalBytes = await readLogSize(location);
+  let tally = new SegmentTally();
+  const scan = new ForeignScan(location, {
+    onEntry: (frame) => tally.addEntry(frame),
+    onProblem: (problem) => tally.addProblem(toProblemJson(problem)),
+  });
+  let bytesBefore = 0;
+  let ok = true;
+  let first: Position | undefined;
+  let last: Position | undefined;
+  for (const segment of location.segments) {
+    tally = new SegmentTally();
+    const bytes = await readFileSize(segment.path);
+    for await (const _ of scan.read(segment, location)) onProgress?.(bytesBefore + tally.offset, totalBytes);
+    bytesBefore += bytes;
+    const report = tally.toReport(segment, bytes);
+    yield report;
+    ok &&= report.ok;
+    first ??= tally.first;
+    last = tally.last ?? last;
+  }
+  const { facts, committedThrough } = scan.reader;
+  return { ok, facts, committedThrough, first, last };
+}
+
+class SegmentTally {
+  offset = 0;
+  #entries = 0;
+  first: Position | undefined;
+  last: Position | undefined;
+  #ok = true;
+  readonly #problems: VerifyProblem[] = [];
+  #problemsLeftOut = 0;
+
+  addEntry({ offset, index, term }: Position & { readonly offset: number }): void {
+    this.offset = offset;
+    this.#entries++;
+    this.last = { index, term };
+    this.first ??= this.last;
+  }
+
+  addProblem(problem: VerifyProblem): void {
+    if (problem.fatal) this.#ok = false;
+    if (this.#problems.length < PROBLEMS_KEPT_MAX) this.#problems.push(problem);
+    else this.#problemsLeftOut++;
+  }
+
+  toReport({ path, shownAs = path }: SegmentFile, bytes: number): VerifyReport {
+    return {
+      file: shownAs,
+      bytes,
+      entries: this.#entries,
+      first: toPositionJson(this.first),
+      last: toPositionJson(this.last),
+      problems: this.#problems,
+      problemsLeftOut: this.#problemsLeftOut,
+      ok: this.#ok,
+    };
   }
 }

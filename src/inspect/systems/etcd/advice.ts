@@ -2,10 +2,10 @@
 
 import { quoteShellArg } from '../../../lib/text/shell-word.ts';
 import type { ForeignMember } from '../foreign-entry.ts';
-import { findUnusedName } from '../free-name.ts';
 import {
   type CheckedLog,
   findFact,
+  findUnusedName,
   type RestorableState,
   type ServerFiles,
   type StateReport,

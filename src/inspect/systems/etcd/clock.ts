@@ -2,10 +2,11 @@
 // bits of the member ID, 40 bits of the process start time in milliseconds, and an 8-bit counter that overflows into
 // the time.
 
-import type { LogEntry } from '../foreign-entry.ts';
+import type { ForeignMember, LogEntry } from '../foreign-entry.ts';
 import type { TimeHint } from '../foreign-replay.ts';
 import { findKubernetesWriteTime } from './kubernetes/kubernetes.ts';
-import { decodeEtcdRequest, decodeLegacyRequestId, type EtcdRequest } from './request.ts';
+import { decodeEtcdRequest, decodeLegacyRequestId, type EtcdRequest, type RequestHeader } from './request.ts';
+import { formatEtcdId } from './words.ts';
 
 const COUNTER_BITS = 8;
 
@@ -14,6 +15,9 @@ const TIMESTAMP_WRAP_MS = 2 ** 40;
 
 /** The shortest time in which a member can restart and accept a request. */
 const RESTART_GAP_MS_MIN = 500;
+
+/** How many low bits of the receiving member's ID form the start of a request ID (pkg/idutil). */
+const MEMBER_ID_BITS = 16;
 
 /** Infers approximate times for etcd entries, which have no timestamps, from request IDs and Kubernetes objects. */
 export class EtcdClock {
@@ -50,4 +54,18 @@ function findObjectTimeHint(operation: EtcdRequest['operation']): TimeHint | und
   const [step] = operation.type === 'transaction' ? operation.success : [operation];
   const timeMs = step?.type === 'put' ? findKubernetesWriteTime(step.value) : undefined;
   return timeMs === undefined ? undefined : { timeMs, is: 'about' };
+}
+
+/** Maps a request ID to the name of the member that received the request. */
+export class RequestOrigins {
+  readonly #names = new Map<bigint, string>();
+
+  addMember({ id, name }: ForeignMember): void {
+    if (name !== undefined) this.#names.set(BigInt.asUintN(MEMBER_ID_BITS, BigInt(`0x${id}`)), name);
+  }
+
+  findMemberName({ id }: Pick<RequestHeader, 'id'>): string | undefined {
+    const idSuffix = id >> 48n;
+    return id === 0n ? undefined : (this.#names.get(idSuffix) ?? `…${formatEtcdId(idSuffix)}`);
+  }
 }

@@ -1,9 +1,9 @@
 // Describes etcd's write-ahead log and database to the log inspector.
 
-import type { ForeignFormat, StateFormat } from '../log-format.ts';
+import { quoteShellArg } from '../../../lib/text/shell-word.ts';
+import type { ForeignFormat, QuorumLossRecovery, StateFormat } from '../log-format.ts';
 import { suggestOtherBackup, suggestRestoreWithoutHash } from './advice.ts';
 import { EtcdClock } from './clock.ts';
-import { FORCE_NEW_CLUSTER } from './continuation.ts';
 import { decodeWalEntry } from './entry.ts';
 import { formatKubernetesValue } from './kubernetes/kubernetes.ts';
 import { WalReader } from './log.ts';
@@ -35,6 +35,17 @@ export const ETCD_STATE: StateFormat = {
     file: 'member/snap/db',
     suggestRecovery: suggestRecoveryWithoutWal,
     findRestorable: findRestorableWithoutWal,
+  },
+};
+
+/** Matches the path of a WAL file inside a data directory. The part before the match is the data directory. */
+const WAL_PATH_PATTERN = /(?:^|\/)member\/wal\/[^/]+$/;
+
+const FORCE_NEW_CLUSTER: QuorumLossRecovery = {
+  discardsUncommitted: true,
+  suggestCommand: (file) => {
+    const directory = WAL_PATH_PATTERN.test(file) ? file.replace(WAL_PATH_PATTERN, '') || '.' : 'DIRECTORY';
+    return `etcd --data-dir ${quoteShellArg(directory)} --force-new-cluster   # only once, with its other options`;
   },
 };
 

@@ -1,3 +1,4 @@
+import { quoteShellArg } from '../../../lib/text/shell-word.ts';
 import type {
   CheckedLog,
   RestorableState,
@@ -5,6 +6,7 @@ import type {
   StartupDiagnosis,
   StateReport,
 } from '../log-format.ts';
+import { findUnusedName } from '../log-format.ts';
 import {
   buildRestorableState,
   collectMemberArguments,
@@ -12,13 +14,17 @@ import {
   suggestMemberRejoin,
   suggestStateRestore,
 } from './advice.ts';
-import { findStartupFailure } from './failure.ts';
+import { findStartupFailure, type StartupFailure } from './failure.ts';
 import { readMemberFiles, readStateFile, STATE_FILE } from './member-files.ts';
-import { findMisplacedFiles, suggestRecoverStrayFiles } from './misplaced.ts';
 import type { EtcdState } from './replay/state.ts';
 
 const MISSING_DATABASE_WARNING =
   'member/snap/db is missing or empty. etcd would make it again from its log, without what a restored backup had.';
+
+/** Matches a `wal` directory outside `member`, as after a backup of `member` was restored one level too high. */
+const MISPLACED_WAL_PATTERN = /^(.*)(?<!\/member)\/wal$/;
+
+const MEMBER_WAL_PATTERN = /^(.*)\/member\/wal$/;
 
 /** Predicts whether an etcd member would start on its files, and suggests repair steps if not. */
 export async function diagnoseEtcdStartup(log: CheckedLog, files: ServerFiles): Promise<StartupDiagnosis> {
@@ -77,5 +83,45 @@ function suggestMemberReplacement(args: MemberArguments, state: EtcdState | unde
     ...suggestMemberRejoin(args),
     `If most of them are lost, ${restoreHeading}`,
     ...commands,
+  ];
+}
+
+/** Returns a failure if `wal` and `snap` are outside `member`, where etcd does not look for them. */
+async function findMisplacedFiles(files: ServerFiles): Promise<StartupFailure | undefined> {
+  const directory = MISPLACED_WAL_PATTERN.exec(files.absoluteDirectory)?.[1];
+  if (directory === undefined) return undefined;
+  const path = quoteShellArg(directory);
+  return {
+    text: `With ${path} as its data directory, etcd would start empty: it looks for wal and snap in ${path}/member.`,
+    notes: [
+      'To move them, with etcd stopped:',
+      ...suggestMoveIntoMember(path, await files.list('..')),
+      'If this is only a copy of `member`, it is whole.',
+    ],
+    remedy: 'none',
+  };
+}
+
+/**
+ * Returns advice if stray `wal` and `snap` directories sit next to `member`. etcd ignored them when it created the
+ * member.
+ */
+async function suggestRecoverStrayFiles(files: ServerFiles): Promise<readonly string[]> {
+  const directory = MEMBER_WAL_PATTERN.exec(files.absoluteDirectory)?.[1];
+  if (directory === undefined || !(await files.list('../../snap')).includes('db')) return [];
+  const path = quoteShellArg(directory);
+  return [
+    `etcd does not use ${path}/wal and ${path}/snap. If they have the data that you miss, with etcd stopped:`,
+    ...suggestMoveIntoMember(path, await files.list('../..')),
+  ];
+}
+
+function suggestMoveIntoMember(path: string, takenNames: readonly string[]): readonly string[] {
+  return [
+    ...(takenNames.includes('member')
+      ? [`  mv ${path}/member ${path}/${findUnusedName('member.old', takenNames)}`]
+      : []),
+    `  mkdir -m 700 ${path}/member && mv ${path}/wal ${path}/snap ${path}/member/`,
+    `  chown -R --reference=${path} ${path}/member`,
   ];
 }

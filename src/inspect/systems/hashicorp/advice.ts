@@ -1,7 +1,7 @@
 // Builds the recovery instructions for a damaged Consul, Nomad or Vault server, using each program's own commands.
 
 import { quoteShellArg } from '../../../lib/text/shell-word.ts';
-import { findUnusedName } from '../free-name.ts';
+import { findUnusedName, type QuorumLossRecovery } from '../log-format.ts';
 import { CONSUL_COMMANDS } from './consul/operator-commands.ts';
 import { NOMAD_COMMANDS } from './nomad/operator-commands.ts';
 import type { OperatorCommands } from './operator-commands.ts';
@@ -29,6 +29,19 @@ export interface ServerDetails {
    */
   readonly ownState: string | undefined;
 }
+
+/**
+ * Recovery from a loss of quorum: on startup, Consul, Nomad and Vault take their members from `peers.json`, and then
+ * delete the file.
+ */
+export const PEERS_JSON_RECOVERY: QuorumLossRecovery = {
+  discardsUncommitted: false,
+  suggestCommand: (file) => {
+    const directory = /^(.*raft)\/(?:raft\.db|wal\/.*)$/.exec(file)?.[1] ?? 'DIRECTORY/raft';
+    const members = '[{"id": "ID", "address": "HOST:PORT"}]';
+    return `echo '${members}' > ${quoteShellArg(`${directory}/peers.json`)}   # then start only this server`;
+  },
+};
 
 /** Returns instructions for rebuilding a server: from the other servers, from its own state, or from a backup. */
 export function suggestServerReplacement(program: Program, server: ServerDetails): readonly string[] {

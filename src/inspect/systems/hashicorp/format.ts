@@ -1,7 +1,7 @@
 import { isBoltFile } from '../../../logfmt/containers/bbolt-pages.ts';
 import { measureMsgpack } from '../../../logfmt/containers/msgpack.ts';
 import type { ForeignFormat } from '../log-format.ts';
-import { PEERS_JSON_RECOVERY } from './continuation.ts';
+import { PEERS_JSON_RECOVERY } from './advice.ts';
 import { BoltReader, decodeBoltEntry } from './log.ts';
 import { ChunkAssembler } from './parts.ts';
 import { ProgramReplay } from './program-replay.ts';

@@ -12,8 +12,7 @@ import type { Position } from '../../../logfmt/frame.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import type { ForeignFact, ForeignFile, ForeignReader, ForeignVisitor } from '../log-format.ts';
 import { EntryDecoder } from './entries.ts';
-import { decodeGoTimeMs, decodeMsgpackTimeMs, type RaftLog } from './raft-log.ts';
-import { listStableStoreFacts } from './stable.ts';
+import { decodeGoTimeMs, decodeMsgpackTimeMs, listStableStoreFacts, type RaftLog } from './raft-log.ts';
 
 /** How many times in a row reading may restart without progress because the file changed. */
 const REREADS_MAX = 200;

@@ -1,7 +1,9 @@
 // The data that every log store of hashicorp/raft keeps, in raft-boltdb and raft-wal alike: entries with their
 // timestamps, and the term and vote.
 
+import { decodeUtf8 } from '../../../lib/bytes.ts';
 import type { Position } from '../../../logfmt/frame.ts';
+import type { ForeignFact } from '../log-format.ts';
 
 /** An entry as hashicorp/raft stores it (`raft.Log`). */
 export interface RaftLog extends Position {
@@ -17,6 +19,9 @@ const UNIX_EPOCH_SECONDS = 62_135_596_800n;
 
 /** The length of Go's binary time by format version. Version 2 adds the seconds of the time zone offset. */
 const GO_TIME_BYTES: Readonly<Record<number, number>> = { 1: 15, 2: 16 };
+
+/** The content of hashicorp/raft's stable store: a server's term and vote, under the library's key names. */
+export type StableValues = ReadonlyMap<string, Uint8Array>;
 
 /**
  * Decodes Go's big-endian binary time: version (one byte), seconds since the year 1 (int64), nanoseconds (int32) and
@@ -43,4 +48,18 @@ function toUnixMs(seconds: bigint, nanoseconds: number): number | undefined {
   return seconds === -UNIX_EPOCH_SECONDS
     ? undefined
     : Number(seconds) * 1_000 + Math.floor(nanoseconds / 1e6);
+}
+
+export function listStableStoreFacts(
+  values: StableValues,
+  decodeNumber: (bytes: Uint8Array) => bigint | undefined,
+): readonly ForeignFact[] {
+  const getNumber = (name: string) => decodeNumber(values.get(name) ?? new Uint8Array()) ?? 0n;
+  const term = getNumber('CurrentTerm');
+  const vote = values.get('LastVoteCand');
+  const hasVoted = vote !== undefined && getNumber('LastVoteTerm') === term;
+  return [
+    { name: 'term', value: String(term) },
+    ...(hasVoted ? [{ name: 'votedFor', value: decodeUtf8(vote) }] : []),
+  ];
 }

@@ -9,7 +9,7 @@ import type {
   ForeignReplay,
   ForeignReplayOptions,
 } from '../foreign-replay.ts';
-import { copyOrFingerprint } from '../kept-value.ts';
+import { copyOrFingerprint } from '../foreign-replay.ts';
 
 interface StoredItem {
   readonly value: Uint8Array;

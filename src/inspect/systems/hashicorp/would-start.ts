@@ -3,7 +3,7 @@ import { quoteShellArg } from '../../../lib/text/shell-word.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import { type CheckedLog, findFact, type ServerFiles, type StartupDiagnosis } from '../log-format.ts';
 import { type ServerDetails, suggestServerReplacement } from './advice.ts';
-import type { SavedState } from './saved-state.ts';
+import type { SavedState } from './snapshots.ts';
 import { checkSnapshots } from './snapshots.ts';
 import type { Program } from './value-words.ts';
 import { readVaultState, VAULT_DATABASE_FILE } from './vault/state.ts';

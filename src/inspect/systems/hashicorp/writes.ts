@@ -1,5 +1,4 @@
-import type { EntryWrites } from '../entry-writes.ts';
-import type { KeyChange, LogEntry } from '../foreign-entry.ts';
+import type { EntryWrites, KeyChange, LogEntry } from '../foreign-entry.ts';
 
 /** The operations that write a value. */
 const OPERATIONS_WITH_VALUE: ReadonlySet<string> = new Set(['put', 'set', 'cas', 'lock', 'unlock']);

@@ -10,14 +10,13 @@ import {
   type ForeignReplayOptions,
   UNKNOWN_CHANGE,
 } from '../../foreign-replay.ts';
-import { EtcdClock } from '../clock.ts';
+import { EtcdClock, RequestOrigins } from '../clock.ts';
 import {
   decodeKubernetesObject,
   describeObjectDiff,
   type KubernetesObject,
   summarizeKubernetesObject,
 } from '../kubernetes/kubernetes.ts';
-import { RequestOrigins } from '../origin.ts';
 import { type BinaryKey, decodeEtcdRequest, toBinaryKey, toKeyBytes } from '../request.ts';
 import { isKubernetesSecret } from '../secrets.ts';
 import { formatEtcdId } from '../words.ts';

@@ -1,7 +1,7 @@
 import { compareBytes } from '../../../../lib/bytes.ts';
 import { SortedKeys } from '../../../../lib/sorted-keys.ts';
 import { compareBigInts } from '../../../../lib/sum.ts';
-import { copyOrFingerprint } from '../../kept-value.ts';
+import { copyOrFingerprint } from '../../foreign-replay.ts';
 import { type BinaryKey, type Compare, isKeyInRange, type KeyRange, NO_KEY } from '../request.ts';
 
 export interface StoredKey {

@@ -1,8 +1,7 @@
 import { decodeUtf8, tryDecodeUtf8 } from '../../../../lib/bytes.ts';
 import { FieldReader } from '../../../../logfmt/containers/protobuf.ts';
-import type { EntryWrites, KeyWrite, WritesExtractor } from '../../entry-writes.ts';
-import type { ForeignMember, LogEntry } from '../../foreign-entry.ts';
-import { RequestOrigins } from '../origin.ts';
+import type { EntryWrites, ForeignMember, KeyWrite, LogEntry, WritesExtractor } from '../../foreign-entry.ts';
+import { RequestOrigins } from '../clock.ts';
 import { decodeEtcdRequest, decodeLegacyRequestId } from '../request.ts';
 import { findResourcePrefix } from '../words.ts';
 import { findKubernetesWriter } from '../writer-of.ts';

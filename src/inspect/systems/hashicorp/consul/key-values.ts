@@ -1,6 +1,6 @@
 import { areBytesEqual, EMPTY_BYTES } from '../../../../lib/bytes.ts';
 import type { MsgpackMap } from '../../../../logfmt/containers/msgpack.ts';
-import { copyOrFingerprint } from '../../kept-value.ts';
+import { copyOrFingerprint } from '../../foreign-replay.ts';
 import { getTextField, getUint64Field } from './fields.ts';
 import { type RowLookup, Table, type UndoJournal } from './tables.ts';
 

@@ -1,18 +1,19 @@
 import { isMsgpackMap, type MsgpackMap } from '../../../../logfmt/containers/msgpack.ts';
 import type {
+  ChangeDescription,
   ForeignChange,
   ForeignEffect,
   ForeignItem,
   ForeignReplayOptions,
 } from '../../foreign-replay.ts';
 import type { MsgpackCommand } from '../message.ts';
+import { formatStoredValue } from '../replay.ts';
 import { isSecretValue } from '../secret-values.ts';
 import { quote } from '../value-words.ts';
-import { ConsulCatalog } from './catalog.ts';
-import { describeKeyEvent, describeSession } from './change-words.ts';
+import { ConsulCatalog, type ConsulSession } from './catalog.ts';
 import { getListField, getMapField, getTextField } from './fields.ts';
-import { ConsulKeyStore, type KeyEvent } from './key-values.ts';
-import { UndoJournal } from './tables.ts';
+import { type ConsulItem, ConsulKeyStore, type KeyEvent } from './key-values.ts';
+import { type RowLookup, UndoJournal } from './tables.ts';
 
 /**
  * The message types that change keys, or the catalog that sessions depend on. A snapshot uses the same types for its
@@ -172,4 +173,53 @@ export class ConsulReplay {
 
 function isSecretKeyValue(key: string, value: Uint8Array): boolean {
   return isSecretValue(value, '.DirEnt.Value', key);
+}
+
+/** Describes what an entry did to a key. `describeHolder` names the session that acquired its lock. */
+function describeKeyEvent(
+  event: KeyEvent,
+  describeHolder: () => string,
+): Pick<ChangeDescription, 'words' | 'more'> {
+  const { before, after, cause, assumes } = event;
+  const because = cause === undefined ? [] : [`because ${cause}`];
+  if (after === undefined)
+    return { words: '', more: ['released or DELETED, if it held the lock', ...because].join(', ') };
+  if (after === null)
+    return {
+      words: 'DELETED',
+      more: before === undefined && assumes === undefined ? 'if it existed' : because.join(),
+    };
+  const words = describeValueChange(before, after);
+  const lock = describeLockChange(event, after, describeHolder);
+  return {
+    words: words || (lock === '' ? 'written again' : ''),
+    more: [lock, ...because].filter(Boolean).join(', '),
+  };
+}
+
+/** Names a session by its ID prefix, its name and its node. */
+function describeSession(id: string, session: RowLookup<ConsulSession>): string {
+  const name = session?.name ? ` ${quote(session.name)}` : '';
+  return `session ${id.slice(0, 8)}${name}${session?.node ? ` of node ${session.node}` : ''}`;
+}
+
+function describeValueChange(before: RowLookup<ConsulItem>, { value, flags }: ConsulItem): string {
+  const newValue = formatStoredValue(value);
+  if (before === null) return `created: ${newValue}`;
+  if (before === undefined) return `written: ${newValue}`;
+  const oldValue = formatStoredValue(before.value);
+  if (oldValue !== newValue) return `${oldValue} -> ${newValue}`;
+  return before.flags === flags ? '' : `flags ${before.flags} -> ${flags}`;
+}
+
+function describeLockChange(
+  { before, isUnsure }: KeyEvent,
+  after: ConsulItem,
+  describeHolder: () => string,
+): string {
+  const holder = before?.session ?? '';
+  if (holder === (after.session ?? '') && !isUnsure) return '';
+  const words = after.session ? `locked by ${describeHolder()}` : 'released';
+  if (!isUnsure) return words;
+  return after.session ? `${words}, if it was free` : `${words}, if its session held the lock`;
 }

@@ -4,16 +4,22 @@ import { decodeUtf8, EMPTY_BYTES } from '../../../../lib/bytes.ts';
 import { quoteShellArg } from '../../../../lib/text/shell-word.ts';
 import { readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
 import { type BoltItem, readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
+import { readPageUsage } from '../../../../logfmt/containers/bbolt-usage.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 import { readAhead } from '../../../../logfmt/read-ahead.ts';
 import type { Reading } from '../../../../logfmt/window.ts';
 import type { SavedReplay } from '../../foreign-replay.ts';
-import { findFact, type ServerFiles, type StateFormat, type StateReport } from '../../log-format.ts';
+import {
+  findFact,
+  type ServerFiles,
+  type StateFormat,
+  type StateReport,
+  type StateSpace,
+} from '../../log-format.ts';
 import { suggestServerReplacement } from '../advice.ts';
 import { formatServerList } from '../entries.ts';
 import { KeyReplay } from '../replay.ts';
-import type { SavedState } from '../saved-state.ts';
-import { readVaultSpace } from './space.ts';
+import type { SavedState } from '../snapshots.ts';
 
 export const VAULT_DATABASE_FILE = 'vault.db';
 
@@ -169,5 +175,30 @@ function* readDatabase(
     term,
     servers: formatServerList(servers),
     transaction: found?.meta.transaction,
+  };
+}
+
+/**
+ * Breaks down the space used by `vault.db`. The file has no old versions of keys, because the secrets engines store
+ * those as separate keys.
+ */
+function* readVaultSpace(fileBytes: number): Reading<StateSpace | undefined> {
+  let keyBytes = 0;
+  const usage = yield* readPageUsage(fileBytes, (_, items) => {
+    for (const { key, value } of items) keyBytes += key.length + value.length;
+  });
+  if (usage === undefined) return undefined;
+  return {
+    isExact: usage.isExact,
+    parts: [
+      { name: 'currentKeys', bytes: keyBytes },
+      { name: 'pageOverhead', bytes: Math.max(0, usage.used - keyBytes) },
+      {
+        name: 'freePages',
+        bytes: usage.free,
+        freedBy: 'bbolt compact -o compacted.db vault.db   # while Vault is stopped',
+      },
+      { name: 'unusedEnd', bytes: usage.unusedEnd },
+    ],
   };
 }

@@ -1,5 +1,5 @@
 import type { ForeignFormat } from '../../log-format.ts';
-import { PEERS_JSON_RECOVERY } from '../continuation.ts';
+import { PEERS_JSON_RECOVERY } from '../advice.ts';
 import { ChunkAssembler } from '../parts.ts';
 import { ProgramReplay } from '../program-replay.ts';
 import { listSavedStates } from '../saved-keys.ts';
@@ -10,9 +10,8 @@ import { diagnoseHashicorpStartup } from '../would-start.ts';
 import { extractHashicorpWrites } from '../writes.ts';
 import { findWalOpenFailure } from './catalog.ts';
 import { decodeRaftWalEntry } from './entry.ts';
-import { decodeWalFrame, isRaftWalSegment, measureWalFrame } from './frames.ts';
+import { decodeWalFrame, isRaftWalSegment, measureWalFrame, parseWalSegmentName } from './frames.ts';
 import { RaftWalReader, readLastWalIndex } from './log.ts';
-import { parseWalSegmentName } from './names.ts';
 
 /**
  * The log of hashicorp/raft in raft-wal files: the default for new Consul servers, and an option in Nomad and Vault.

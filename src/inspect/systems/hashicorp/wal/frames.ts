@@ -24,6 +24,9 @@ const MAGIC = Uint8Array.of(0x0d, 0x6b, 0xeb, 0x58, 0, 0, 0, 0);
 /** raft-wal rejects longer entries. */
 const FRAME_BYTES_MAX = 64 * 1024 * 1024;
 
+/** `FIRSTINDEX-ID.wal`, with 20 decimal and 16 hexadecimal digits. */
+const SEGMENT_NAME_PATTERN = /^(\d{20})-([0-9a-f]{16})\.wal$/;
+
 export function isRaftWalSegment(bytes: Uint8Array): boolean {
   return startsWith(bytes, MAGIC);
 }
@@ -96,4 +99,21 @@ function computePaddedFrameBytes(dataBytes: number): number {
 
 function getFrameData(frame: Uint8Array): Uint8Array {
   return frame.subarray(FRAME_HEADER_BYTES, FRAME_HEADER_BYTES + getUint32(frame, 4));
+}
+
+export function parseWalSegmentName(
+  name: string,
+): { readonly firstIndex: bigint; readonly id: bigint } | undefined {
+  const [, firstIndex, id] = SEGMENT_NAME_PATTERN.exec(name) ?? [];
+  return firstIndex === undefined ? undefined : { firstIndex: BigInt(firstIndex), id: BigInt(`0x${id}`) };
+}
+
+export function formatWalSegmentName({
+  firstIndex,
+  id,
+}: {
+  readonly firstIndex: number;
+  readonly id: number;
+}): string {
+  return `${String(firstIndex).padStart(20, '0')}-${id.toString(16).padStart(16, '0')}.wal`;
 }

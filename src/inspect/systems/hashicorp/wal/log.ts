@@ -11,11 +11,10 @@ import type {
   ServerFiles,
 } from '../../log-format.ts';
 import { EntryDecoder } from '../entries.ts';
-import { listStableStoreFacts } from '../stable.ts';
+import { listStableStoreFacts } from '../raft-log.ts';
 import { CATALOG_FILE, readWalCatalog, type WalCatalog } from './catalog.ts';
 import { decodeRaftWalEntry } from './entry.ts';
-import { readWalBatch, type WalBatch } from './frames.ts';
-import { parseWalSegmentName } from './names.ts';
+import { parseWalSegmentName, readWalBatch, type WalBatch } from './frames.ts';
 
 /** Frames start at multiples of this offset. */
 const FRAME_ALIGNMENT_BYTES = 8;
