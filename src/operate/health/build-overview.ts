@@ -1,16 +1,17 @@
+import { SECOND_MS } from '../../lib/time.ts';
+import type { History } from '../../raft/stats.ts';
 import { mergeNodeEvents } from './cluster-events.ts';
 import { diagnose } from './diagnose.ts';
-import { buildRecentHistory } from './last-minute.ts';
+import { listLeaderships } from './leaderships.ts';
 import { listCutLinks } from './links.ts';
-import type { Observation, ObservedNode } from './observation.ts';
+import { isRunning, type Observation, type ObservedNode } from './observation.ts';
 import type { ClusterOverview, NodeOverview } from './overview.ts';
 import { findLargestVoterGroup, isMajority } from './reach.ts';
-import { countFrequentElections } from './rules/availability-rules.ts';
-import { isStateFull } from './rules/full-state-rule.ts';
-import { markLostLogsAsDown } from './rules/lost-log-rule.ts';
+import { countFrequentElections, listUnreachableMajority } from './rules/availability-rules.ts';
+import { findSlowLink } from './rules/link-rule.ts';
+import { markLostLogsAsDown } from './rules/lost-data-rules.ts';
+import { isStateFull } from './rules/performance-rules.ts';
 import type { SuggestionContext } from './rules/run-rules.ts';
-import { findSlowLink } from './rules/slow-network-rule.ts';
-import { listUnreachableMajority } from './rules/unreachable-majority-rule.ts';
 import { countToleratedFailures } from './tolerance.ts';
 import { computeUpgradeProgress } from './upgrade.ts';
 import { hasWriteQuorum, isNewlyElected, isQuorumKeepingUp } from './write-quorum.ts';
@@ -100,4 +101,49 @@ function buildNodeOverview(node: ObservedNode, { leader, source }: Observation):
     logBytes: report?.stats.disk.logBytes ?? null,
     diskFreeBytes: report?.stats.disk.freeBytes ?? null,
   };
+}
+
+/**
+ * Merges the nodes' per-second metrics of the last minute, during which several may have led. A leader loses its
+ * metrics when it exits, so its seconds are null.
+ */
+function buildRecentHistory(
+  nodes: readonly ObservedNode[],
+  { atMs, events }: Pick<ClusterOverview, 'atMs' | 'events'>,
+): ClusterOverview['history'] {
+  const writes = combineSeries(
+    nodes,
+    ({ commandsPerSecond }) => commandsPerSecond,
+    (a, b) => a + b,
+  );
+  const lostPeriods = listLeaderships({ atMs, events }).filter(({ node, fromMs }) => {
+    const isStillRunning = nodes.some((each) => each.name === node && isRunning(each));
+    return (
+      !isStillRunning ||
+      events.some((event) => event.type === 'started' && event.node === node && event.atMs > fromMs)
+    );
+  });
+  const isInLostPeriod = (secondMs: number): boolean =>
+    lostPeriods.some(({ fromMs, toMs }) => secondMs > fromMs && secondMs - SECOND_MS < toMs);
+  return {
+    writesPerSecond: writes.map((value, i) =>
+      value === 0 && isInLostPeriod(atMs - (writes.length - 1 - i) * SECOND_MS) ? null : value,
+    ),
+    commitP99Ms: combineSeries(nodes, ({ commitP99Ms }) => commitP99Ms, Math.max),
+  };
+}
+
+/** Combines one per-second series from each running node into a single series. */
+function combineSeries(
+  nodes: readonly ObservedNode[],
+  getSeries: (history: History) => readonly (number | null)[],
+  combine: (a: number, b: number) => number,
+): readonly (number | null)[] {
+  const all = nodes.filter(isRunning).map(({ report }) => getSeries(report.stats.history));
+  const length = Math.max(0, ...all.map((values) => values.length));
+  return Array.from({ length }, (_, i) => {
+    // Align the series at their ends, where the newest value is.
+    const known = all.map((values) => values.at(i - length) ?? null).filter((value) => value !== null);
+    return known.length === 0 ? null : known.reduce((a, b) => combine(a, b));
+  });
 }

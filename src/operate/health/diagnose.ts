@@ -3,6 +3,7 @@ import type { Observation } from './observation.ts';
 import type { Problem } from './overview.ts';
 import {
   findCopiedNodes,
+  findExpiringCertificates,
   findMovedNodes,
   findNodesOutOfReach,
   findOtherClusters,
@@ -14,34 +15,35 @@ import {
   findFrequentElections,
   findIncompatibleNodes,
   findLostQuorum,
+  findMajorityOutOfReach,
   findMissingLeader,
   findMissingNodes,
+  findNodesNotAdded,
   findPartitionedFollowers,
   findStuckMembershipChange,
+  findUnresponsiveLeader,
 } from './rules/availability-rules.ts';
-import { findExpiringCertificates } from './rules/certificate-rule.ts';
 import { findClockSkew, findClocksRejectingCertificates } from './rules/clock-rule.ts';
-import { findDivergedStates } from './rules/difference-rule.ts';
-import { findFullState } from './rules/full-state-rule.ts';
-import { findLargeWrites } from './rules/large-writes-rule.ts';
-import { findBrokenLinks } from './rules/link-rule.ts';
-import { findOutdatedMajority, findOutdatedNodes } from './rules/lost-data-rules.ts';
-import { findLostLogs } from './rules/lost-log-rule.ts';
-import { findNodesNotAdded } from './rules/not-added-rule.ts';
+import { findBrokenLinks, findSlowNetwork } from './rules/link-rule.ts';
+import {
+  findDivergedStates,
+  findLostLogs,
+  findOutdatedMajority,
+  findOutdatedNodes,
+} from './rules/lost-data-rules.ts';
 import {
   findCpuStarvation,
   findFailingDisks,
   findFullDisks,
+  findFullState,
   findLaggingNodes,
+  findLargeWrites,
   findOverload,
   findSlowDisks,
+  findWatchOverload,
 } from './rules/performance-rules.ts';
 import { findRestartLoopsWhileDown, findRestartLoopsWhileUp } from './rules/restart-rule.ts';
 import { runRules, type SuggestionContext } from './rules/run-rules.ts';
-import { findUnresponsiveLeader } from './rules/silent-leader-rule.ts';
-import { findSlowNetwork } from './rules/slow-network-rule.ts';
-import { findMajorityOutOfReach } from './rules/unreachable-majority-rule.ts';
-import { findWatchOverload } from './rules/watches-rule.ts';
 
 /**
  * All health rules. Order matters: causes come before their effects, and many rules skip nodes that an earlier rule

@@ -3,7 +3,7 @@
 import { getVoterSets } from '../../client/protocol/leadership.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { Observation, ObservedNode } from './observation.ts';
-import { markLostLogsAsDown } from './rules/lost-log-rule.ts';
+import { markLostLogsAsDown } from './rules/lost-data-rules.ts';
 import { canSurviveWithout, listReliableVoters } from './tolerance.ts';
 
 /** A follower that lags by at least this much counts as still catching up. */

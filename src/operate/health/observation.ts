@@ -13,7 +13,6 @@ import type { Denial } from '../../lib/denial.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
 import type { BlockedLink } from '../../lib/link-faults.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
-import type { ClockOffset } from './clock-reading.ts';
 import type { NodeOverview } from './overview.ts';
 
 /** The result of probing one address from this host. */
@@ -77,6 +76,13 @@ export interface ObservedNode {
 }
 
 export type RunningNode = ObservedNode & { readonly report: NodeReport };
+
+/** How far a node's clock is ahead of a reference clock that all measurements share, in milliseconds. */
+export interface ClockOffset {
+  readonly aheadMs: number;
+  /** Maximum error of `aheadMs`: the node read its clock at some point between request and response. */
+  readonly errorMs: number;
+}
 
 export function isRunning(node: ObservedNode): node is RunningNode {
   return node.report !== null;
@@ -343,4 +349,14 @@ function classifyNodeState(
     default:
       return probeFailure.type;
   }
+}
+
+/** Estimates a node's clock offset from one request. `sentMs` and `receivedMs` are times on this program's clock. */
+export function estimateClockOffset(nodeTimeMs: number, sentMs: number, receivedMs: number): ClockOffset {
+  return { aheadMs: nodeTimeMs - (sentMs + receivedMs) / 2, errorMs: (receivedMs - sentMs) / 2 };
+}
+
+/** Returns the smallest difference between two clocks that the measurement errors allow. */
+export function computeMinClockSkewMs(a: ClockOffset, b: ClockOffset): number {
+  return Math.max(0, Math.abs(a.aheadMs - b.aheadMs) - a.errorMs - b.errorMs);
 }

@@ -4,7 +4,6 @@ import { appendFileSync } from 'node:fs';
 import { RaftError } from '../../lib/errors.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
 import { toFoundCluster } from '../found-cluster.ts';
-import type { TopActions } from '../monitor/top-actions.ts';
 import { transferLeadership } from '../transfer-leadership.ts';
 import { markEstablished, requireCluster, selectNodes } from './cluster-file.ts';
 import type { Cluster } from './cluster-format.ts';
@@ -18,6 +17,14 @@ import { stopNodes } from './stop-nodes.ts';
 
 /** How long to wait for a signal to take effect. */
 const STATE_WAIT_MS = 5_000;
+
+/** The actions that `raft top` can perform on a node. Each resolves with a sentence that describes the result. */
+export interface TopActions {
+  stop(name: string): Promise<string>;
+  start(name: string): Promise<string>;
+  kill(name: string): Promise<string>;
+  transfer(name: string): Promise<string>;
+}
 
 /**
  * Starts the named nodes that are stopped, or all stopped nodes if none is named, and waits until they respond. Skips

@@ -9,10 +9,10 @@ import { sleep } from '../../lib/sys/sleep.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import type { ClusterPoller, FoundCluster } from '../found-cluster.ts';
 import { buildOverview } from '../health/build-overview.ts';
-import { estimateClockOffset } from '../health/clock-reading.ts';
 import { HealedLinkFilter } from '../health/healing-links.ts';
 import {
   buildObservation,
+  estimateClockOffset,
   type Observation,
   type ObservationContext,
   type PeerProbe,
@@ -23,10 +23,10 @@ import type { ClusterOverview } from '../health/overview.ts';
 import { type PeerProbeRequest, planPeerProbes } from '../health/peer-probes.ts';
 import { listRestartingNodes } from '../health/rules/restart-rule.ts';
 import { ProblemDebouncer } from '../health/steady-problems.ts';
-import { readLastError } from '../local/last-error.ts';
 import { readLinkFaults } from '../local/link-faults.ts';
 import { TLS_DIR } from '../local/names.ts';
 import { findNodeProcess } from '../local/node-process.ts';
+import { readLastError } from '../local/output.ts';
 import { ClusterEventHistory } from './seen-events.ts';
 import { computeLastMinuteHistory } from './timeline/cells.ts';
 import { Timeline } from './timeline/timeline.ts';

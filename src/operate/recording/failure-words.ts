@@ -1,7 +1,12 @@
 import { formatDuration } from '../../lib/text/format.ts';
 import type { NodeFailure } from './failures.ts';
-import { overlaps, type TimeSpan, type WriteInterruptions } from './interruptions.ts';
-import { type LeadershipPeriod, NOTICEABLE_GAP_MS } from './reigns.ts';
+import {
+  type LeadershipPeriod,
+  NOTICEABLE_GAP_MS,
+  overlaps,
+  type TimeSpan,
+  type WriteInterruptions,
+} from './interruptions.ts';
 
 /**
  * The interval between one leader and the next. If both are undefined, writes were interrupted without a change of

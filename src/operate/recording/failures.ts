@@ -1,10 +1,10 @@
 // Derives node failures and network partitions from the timeline of a recording.
 
+import { getNodeLabel } from '../health/describe-overview.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import type { Phase } from '../monitor/timeline/phase.ts';
 import type { Lane, Period } from '../monitor/timeline/timeline.ts';
-import { findPartitions } from './partitions.ts';
-import { ELECTION_MS_MAX, type LeadershipPeriod } from './reigns.ts';
+import { ELECTION_MS_MAX, type LeadershipPeriod } from './interruptions.ts';
 
 export type AbsentPhase = Exclude<Phase, 'leader' | 'follower'>;
 
@@ -16,6 +16,21 @@ export interface NodeFailure {
   readonly names: readonly string[];
   readonly reason: AbsentPhase | 'cut-off';
   /** For a partition, the number of nodes on the other side. */
+  readonly others: number;
+}
+
+/**
+ * A network partition: an interval in which some nodes were running, but could reach none of the others. Times are
+ * Unix times.
+ */
+interface Partition {
+  /** When the partition was first seen. */
+  readonly fromMs: number;
+  /** When the partition was last seen. */
+  readonly toMs: number;
+  /** Names of the nodes outside the largest group. */
+  readonly names: readonly string[];
+  /** Number of nodes in the largest group. */
   readonly others: number;
 }
 
@@ -154,4 +169,41 @@ function groupSimultaneous(absences: readonly NodeFailure[]): readonly NodeFailu
       };
   }
   return groups;
+}
+
+function findPartitions(overviews: readonly ClusterOverview[]): readonly Partition[] {
+  const found: Partition[] = [];
+  let previousKey = '';
+  for (const overview of overviews) {
+    const [largest = [], ...rest] = findConnectedGroups(overview);
+    const names = rest.flat().toSorted();
+    const key = names.join();
+    const last = found.at(-1);
+    if (key !== '' && key === previousKey && last !== undefined)
+      found[found.length - 1] = { ...last, toMs: overview.atMs };
+    else if (key !== '')
+      found.push({ fromMs: overview.atMs, toMs: overview.atMs, names, others: largest.length });
+    previousKey = key;
+  }
+  return found;
+}
+
+/** Groups the names of the running nodes by which of them can reach each other, largest group first. */
+function findConnectedGroups({ nodes, cutLinks = [] }: ClusterOverview): readonly (readonly string[])[] {
+  if (cutLinks.length === 0) return [];
+  const cuts = new Set(cutLinks.map(({ from, to }) => `${from} ${to}`));
+  const rest = new Map(nodes.flatMap((node) => (node.state === 'running' ? [[node.id, node]] : [])));
+  const sides: string[][] = [];
+  for (const [first, node] of rest) {
+    rest.delete(first);
+    const side = [node];
+    for (const { id } of side)
+      for (const [other, next] of rest)
+        if (!cuts.has(`${id} ${other}`) || !cuts.has(`${other} ${id}`)) {
+          rest.delete(other);
+          side.push(next);
+        }
+    sides.push(side.map(getNodeLabel));
+  }
+  return sides.toSorted((a, b) => b.length - a.length);
 }

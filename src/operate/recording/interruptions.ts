@@ -1,11 +1,6 @@
 import type { ClusterOverview } from '../health/overview.ts';
-import type { Lane } from '../monitor/timeline/timeline.ts';
-import {
-  ELECTION_MS_MAX,
-  findLeadershipPeriods,
-  type LeadershipPeriod,
-  NOTICEABLE_GAP_MS,
-} from './reigns.ts';
+import type { Phase } from '../monitor/timeline/phase.ts';
+import type { Lane, Period } from '../monitor/timeline/timeline.ts';
 
 /** An interval between two Unix times. */
 export interface TimeSpan {
@@ -21,6 +16,19 @@ export interface WriteInterruptions {
   readonly refused: readonly TimeSpan[];
   readonly unknown: readonly TimeSpan[];
 }
+
+/** A period in which one node was the leader. */
+export interface LeadershipPeriod extends Period {
+  readonly name: string;
+  /** The node's next phase. Undefined if it was the leader until the end. */
+  readonly next: Phase | undefined;
+}
+
+/** Users do not notice a shorter time without a leader. */
+export const NOTICEABLE_GAP_MS = 100;
+
+/** The longest that an election takes if a majority is available. */
+export const ELECTION_MS_MAX = 3_000;
 
 /**
  * Finds when writes were impossible. An overview covers only one instant, so this also uses the lanes, which show
@@ -105,4 +113,21 @@ function mergeOverlapping(spans: readonly TimeSpan[]): readonly TimeSpan[] {
     else joined[joined.length - 1] = { ...last, toMs: Math.max(last.toMs, span.toMs) };
   }
   return joined;
+}
+
+/** Returns the leadership periods of all nodes in chronological order. */
+export function findLeadershipPeriods(lanes: readonly Lane[]): readonly LeadershipPeriod[] {
+  const leaderships = lanes.flatMap(({ name, periods }) => {
+    const nodeLeaderships: LeadershipPeriod[] = [];
+    for (const [i, period] of periods.entries()) {
+      if (period.phase !== 'leader') continue;
+      const [last, next] = [nodeLeaderships.at(-1), periods[i + 1]?.phase];
+      // Merge periods of the same term: the node remained leader while it was not observed.
+      if (last !== undefined && last.term === period.term)
+        nodeLeaderships[nodeLeaderships.length - 1] = { ...last, toMs: period.toMs, next };
+      else nodeLeaderships.push({ ...period, name, next });
+    }
+    return nodeLeaderships;
+  });
+  return leaderships.toSorted((a, b) => a.fromMs - b.fromMs);
 }

@@ -1,6 +1,6 @@
 import type { ClusterOverview } from '../health/overview.ts';
 import type { Phase } from '../monitor/timeline/phase.ts';
-import type { ThroughputStep } from '../monitor/timeline/steps.ts';
+import type { ThroughputStep } from '../monitor/timeline/timeline.ts';
 import { type Lane, type Period, SILENCE_BEFORE_DOWN_MS, Timeline } from '../monitor/timeline/timeline.ts';
 
 /**

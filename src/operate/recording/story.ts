@@ -1,7 +1,9 @@
 // Turns a recording into a plain-language account of what happened: failures, leader changes and their effect on
 // writes.
 
+import { sum } from '../../lib/sum.ts';
 import { pluralize } from '../../lib/text/counted.ts';
+import { formatDuration } from '../../lib/text/format.ts';
 import { describeWriteAvailability, getNodeLabel } from '../health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../health/overview.ts';
 import { classifyPhase } from '../monitor/timeline/phase.ts';
@@ -14,8 +16,15 @@ import {
   type LeaderChange,
 } from './failure-words.ts';
 import { type AbsentPhase, findNodeFailures, isAbsentPhase, type NodeFailure } from './failures.ts';
-import { findWriteInterruptions, overlaps, type TimeSpan, type WriteInterruptions } from './interruptions.ts';
-import { ELECTION_MS_MAX, findLeadershipPeriods, type LeadershipPeriod } from './reigns.ts';
+import {
+  ELECTION_MS_MAX,
+  findLeadershipPeriods,
+  findWriteInterruptions,
+  type LeadershipPeriod,
+  overlaps,
+  type TimeSpan,
+  type WriteInterruptions,
+} from './interruptions.ts';
 
 /** One event of the narrative, described in a few sentences. */
 export interface NarrativeEvent {
@@ -212,4 +221,37 @@ function collectLastingProblems(overviews: readonly ClusterOverview[]): readonly
         seen.set(key, { atMs, text: message, ...seen.get(key), untilMs: atMs });
     }
   return [...seen.values()].filter(({ atMs, untilMs }) => untilMs - atMs >= PROBLEM_DURATION_MS_MIN);
+}
+
+/** Summarizes a recording in a sentence or two, starting with whether writes were possible. */
+export function buildHeadline(lanes: readonly Lane[], overviews: readonly ClusterOverview[]): string {
+  const { refused, unknown } = findWriteInterruptions(lanes, overviews);
+  const endMs = overviews.at(-1)?.atMs ?? 0;
+  const span = formatDuration(endMs - (overviews[0]?.atMs ?? 0));
+  const lengths = refused.map(getDurationMs);
+  const longest = Math.max(0, ...lengths);
+  const total = sum(lengths);
+  const changes = findLeadershipPeriods(lanes).length - 1;
+  const writes =
+    refused.length > 0
+      ? `Nobody could write for ${formatPreciseDuration(total)}${refused.length > 1 ? ` in total, at most ${formatPreciseDuration(longest)} at a time` : ''}.`
+      : unknown.length > 0
+        ? `As far as is known, writes were always possible.`
+        : 'Writes were always possible.';
+  return [
+    writes,
+    ...(unknown.length > 0
+      ? [`For ${formatPreciseDuration(sum(unknown.map(getDurationMs)))}, this is unknown.`]
+      : []),
+    ...(overviews.at(-1)?.writes === 'refused' ? ['At the end, nobody could write.'] : []),
+    changes < 0
+      ? `No node led in ${span}.`
+      : changes === 0
+        ? `The leader did not change in ${span}.`
+        : `The leader changed ${changes === 1 ? 'once' : pluralize(changes, 'time')} in ${span}.`,
+  ].join(' ');
+}
+
+function getDurationMs({ fromMs, toMs }: TimeSpan): number {
+  return toMs - fromMs;
 }

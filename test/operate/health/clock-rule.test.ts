@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { estimateClockOffset } from '../../../src/operate/health/clock-reading.ts';
 import { diagnose } from '../../../src/operate/health/diagnose.ts';
-import { buildObservation } from '../../../src/operate/health/observation.ts';
+import { buildObservation, estimateClockOffset } from '../../../src/operate/health/observation.ts';
 import { threeNodes } from './reports.ts';
 
 interface Read {

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { readLastError } from '../../../src/operate/local/last-error.ts';
+import { readLastError } from '../../../src/operate/local/output.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 it('the last error of a node is that of its last run, with what the node suggests', async () => {

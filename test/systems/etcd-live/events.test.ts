@@ -3,7 +3,7 @@ import { collectEtcdEvents } from '../../../src/operate/etcd/events.ts';
 import { parsePrometheusText } from '../../../src/operate/etcd/metrics.ts';
 import { buildEtcdObservation } from '../../../src/operate/etcd/observation.ts';
 import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
-import { reconstructPeriods } from '../../../src/operate/monitor/timeline/recalled.ts';
+import { reconstructPeriods } from '../../../src/operate/monitor/timeline/timeline.ts';
 
 /** One member that started at 1 s, and leads or does not. */
 function seenAt(atMs: number, leaderId: string | null) {

@@ -4,8 +4,8 @@
 import { toRaftError } from '../../../lib/errors.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
+import type { TopActions } from '../../../operate/local/node-actions.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
-import type { TopActions } from '../../../operate/monitor/top-actions.ts';
 import { type InspectorExit, runInspector } from '../inspector/inspect-on-screen.ts';
 import { getTerminalSize } from '../screen/full-screen.ts';
 import { type Line, line } from '../screen/line.ts';

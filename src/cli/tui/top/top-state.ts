@@ -1,4 +1,4 @@
-import type { TopActions } from '../../../operate/monitor/top-actions.ts';
+import type { TopActions } from '../../../operate/local/node-actions.ts';
 import type { Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/size.ts';
 import type { SortKey } from './node-order.ts';

@@ -4,8 +4,11 @@
 import type { NodeReport } from '../../../client/protocol/schema.ts';
 import type { DenialCause } from '../../../lib/denial.ts';
 import { withoutScheme } from '../../../lib/node-url.ts';
+import { pluralize } from '../../../lib/text/counted.ts';
+import { DAY_MS } from '../../../lib/time.ts';
+import { isDueForRenewal } from '../../../net/tls/validity.ts';
 import { type Finding, findDenial, formatNodeNames, type Suggestion } from '../finding.ts';
-import type { Observation, ObservedNode } from '../observation.ts';
+import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
 import { isCutOffFromLeader } from './availability-rules.ts';
 
 /**
@@ -247,4 +250,35 @@ export function findNodesOutOfReach(
   const reasons = hidden.map(({ name, probeFailure }) => `${name} (${probeFailure?.reason})`);
   const message = `This machine gets no response from ${reasons.join(', ')}, but the other nodes do.`;
   return [{ code: 'out-of-reach', nodes: hidden, message, next: [] }];
+}
+
+/** Reports node certificates that expire soon, as one problem, because one command renews them all. */
+export function findExpiringCertificates({ nodes }: Observation): readonly Finding[] {
+  const expiring = nodes.filter(isRunning).flatMap((node) => {
+    // Nodes without TLS and nodes of earlier releases report no certificate.
+    const { certificate, stats } = node.report;
+    if (certificate === undefined || !isDueForRenewal(certificate, stats.atMs)) return [];
+    return [{ node, leftMs: certificate.endsMs - stats.atMs }];
+  });
+  if (expiring.length === 0) return [];
+  const affected = expiring.map(({ node }) => node);
+  const subject = `The ${affected.length === 1 ? 'certificate' : 'certificates'} of ${formatNodeNames(affected)}`;
+  const next = {
+    authority: 'tls renew',
+    else: 'raft tls renew   # then copy the new files over the old ones on each machine',
+  };
+  return [
+    {
+      code: 'certificate-expires',
+      nodes: affected,
+      message: `${subject} ${describeExpiry(expiring.map(({ leftMs }) => leftMs))}.`,
+      next: [next],
+    },
+  ];
+}
+
+function describeExpiry(leftMs: readonly number[]): string {
+  const days = Math.floor(Math.min(...leftMs) / DAY_MS);
+  const first = days < 0 ? 'has expired' : `expires ${days === 0 ? 'today' : `in ${pluralize(days, 'day')}`}`;
+  return leftMs.length === 1 ? first : `expire soon: the first ${first}`;
 }

@@ -15,12 +15,17 @@ import {
   suggestRestarts,
 } from '../finding.ts';
 import { canReach, isWarmedUp } from '../links.ts';
-import type { Observation, ObservedNode } from '../observation.ts';
+import {
+  isRunning,
+  type Observation,
+  type ObservedNode,
+  type ProbeFailure,
+  type RunningNode,
+} from '../observation.ts';
 import { canVote, findLargestVoterGroup, isMajority } from '../reach.ts';
 import { detectSlowWrites } from '../slow-writes.ts';
 import { isNewlyElected } from '../write-quorum.ts';
 import { findOutdatedMajority } from './lost-data-rules.ts';
-import { listUnreachableMajority } from './unreachable-majority-rule.ts';
 
 /** Number of elections in one minute at which they are reported as a problem. */
 const FREQUENT_ELECTIONS_PER_MINUTE = 5;
@@ -45,6 +50,12 @@ const OTHER_HOST_SUGGESTION: Suggestion = {
 };
 
 export const HEAL_SUGGESTION: Suggestion = { local: 'cluster heal', else: 'raft cluster heal' };
+
+/** Probe failures despite which a node may be running and serving others. */
+const INCONCLUSIVE_FAILURES: readonly ProbeFailure['type'][] = ['unreachable', 'unresolved', 'forbidden'];
+
+/** A new node that asks to join becomes a member within this time after it starts. */
+const JOIN_GRACE_MS = 10_000;
 
 /**
  * Reports nodes of the first release (data format 1). They work with each other, but this program cannot query them.
@@ -316,4 +327,94 @@ function isHeardByLeader({ id, probeFailure }: ObservedNode, leader: NodeReport 
 
 function isMember({ id }: ObservedNode, members: readonly MemberStatus[]): boolean {
   return members.some((member) => member.id === id);
+}
+
+/**
+ * Reports a leader that accepts no new connections, or none from this host. It still leads, because its followers
+ * hear from it over existing connections.
+ */
+export function findUnresponsiveLeader(
+  { silentLeader: node, nodes, source }: Observation,
+  explained: ReadonlySet<ObservedNode>,
+): readonly Finding[] {
+  if (node === null || explained.has(node)) return [];
+  const message =
+    `${node.name}, the leader, ${describeProbeFailure([node])}. The others still follow it. ` +
+    'It is unknown whether clients can write; those that are already connected to it may.';
+  const check: Suggestion =
+    node.state === 'silent'
+      ? {
+          text: `Check the machine of ${node.name}: the node may have as many open files as its limit allows (ulimit -n), or be overloaded.`,
+        }
+      : {
+          text: `curl -m 2 ${node.url.startsWith('https:') ? '-k ' : ''}${node.url}/raft/id   # from here: is there a firewall in between?`,
+        };
+  const others = nodes.filter((other) => other !== node && canVote(other));
+  const lastResort: readonly Suggestion[] = isMajority(others, source?.members ?? [])
+    ? [{ text: `If neither helps, restart ${node.name}: the others then elect another leader.` }]
+    : [];
+  return [
+    {
+      code: 'leader-silent',
+      nodes: [node],
+      message,
+      next: [{ raft: 'leader transfer' }, check, ...lastResort],
+    },
+  ];
+}
+
+/**
+ * Returns the nodes that neither this host nor any responding node can reach, if they form a majority and so may have
+ * their own leader. Otherwise returns an empty list.
+ */
+export function listUnreachableMajority({
+  leader,
+  silentLeader,
+  source,
+  nodes,
+}: Observation): readonly ObservedNode[] {
+  if (leader !== null || silentLeader !== null || source === null) return [];
+  const unreachable = nodes.filter(
+    ({ report, probeFailure }) =>
+      report === null && probeFailure !== undefined && INCONCLUSIVE_FAILURES.includes(probeFailure.type),
+  );
+  return isMajority(unreachable, source.members) ? unreachable : [];
+}
+
+/** Reports that this host may be on the minority side of a partition. */
+export function findMajorityOutOfReach(
+  observation: Observation,
+  explained: ReadonlySet<ObservedNode>,
+): readonly Finding[] {
+  const unreachable = listUnreachableMajority(observation);
+  if (unreachable.every((node) => explained.has(node))) return [];
+  const reachableNames = formatNodeNames(observation.nodes.filter(({ report }) => report !== null));
+  const message = `${describeMissingNodes(unreachable)}. If they run and reach each other, they accept writes without ${reachableNames}.`;
+  const [first] = unreachable;
+  const check: Suggestion = {
+    text: `raft status --server ${first?.url}${first?.url.startsWith('https:') === true ? ' --tls FILE' : ''}   # on the machine of ${first?.name}: does it run?`,
+  };
+  return [{ code: 'no-quorum', nodes: unreachable, message, next: [check] }];
+}
+
+/** Reports nodes that are running but have never been part of a configuration. */
+export function findNodesNotAdded({ nodes, leader, source }: Observation): readonly Finding[] {
+  const isBeingAdded = (id: string): boolean =>
+    source?.members.some((member) => member.id === id) === true ||
+    leader?.status.configuration.waitsFor.includes(id) === true;
+  return nodes
+    .filter(isRunning)
+    .filter(({ report: { status, stats } }) => status.members.length === 0 && stats.uptimeMs >= JOIN_GRACE_MS)
+    .filter(({ report }) => !isBeingAdded(report.status.id))
+    .map((node) => ({
+      code: 'not-added',
+      nodes: [node],
+      message: `${node.name} runs, but has not been added to the cluster.`,
+      next: [suggestAddingNode(node, source !== null)],
+    }));
+}
+
+function suggestAddingNode({ url, report }: RunningNode, isMemberKnown: boolean): Suggestion {
+  const add = `config add ${report.status.id}=${url}`;
+  return isMemberKnown ? { raft: add } : { text: `raft ${add} --server URL   # the address of a member` };
 }

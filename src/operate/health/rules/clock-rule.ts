@@ -2,9 +2,9 @@
 
 import { formatDuration } from '../../../lib/text/format.ts';
 import { DAY_MS, MINUTE_MS } from '../../../lib/time.ts';
-import { type ClockOffset, computeMinClockSkewMs } from '../clock-reading.ts';
 import { type Finding, findDenial, formatNodeNames, type Suggestion } from '../finding.ts';
 import type { Observation, ObservedNode } from '../observation.ts';
+import { type ClockOffset, computeMinClockSkewMs } from '../observation.ts';
 
 /** Largest skew that is not reported. Synchronized clocks differ by a few milliseconds. */
 const CLOCK_SKEW_MS_MAX = 1_000;

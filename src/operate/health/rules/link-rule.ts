@@ -2,11 +2,13 @@
 // timeout.
 
 import { withoutScheme } from '../../../lib/node-url.ts';
+import { DEFAULT_TIMING } from '../../../raft/timing.ts';
 import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
 import { canReach } from '../links.ts';
-import type { Observation, ObservedNode } from '../observation.ts';
+import { isRunning, type Observation, type ObservedNode, type RunningNode } from '../observation.ts';
 import { isStalling } from '../process-load.ts';
 import { canVote } from '../reach.ts';
+import { STARTUP_GRACE_MS } from '../slow-writes.ts';
 import { canReplaceLeader } from '../tolerance.ts';
 import { HEAL_SUGGESTION, isCutOffFromLeader, suggestConnectionTest } from './availability-rules.ts';
 
@@ -20,6 +22,19 @@ interface BrokenLink {
   /** Whether `to` reaches `from`; undefined if unknown. */
   readonly worksInReverse: boolean | undefined;
 }
+
+/** How many round trips should fit in one election timeout. Fewer than `ROUND_TRIPS_MIN` is reported as a problem. */
+const ROUND_TRIPS_RECOMMENDED = 10;
+const ROUND_TRIPS_MIN = 5;
+
+/** A link counts as blocked after this long without contact, plus three round trips. */
+const LINK_SILENCE_MS = 500;
+
+/**
+ * The window that `RecentLatency` covers. A link needs one sample per election timeout in this window: fewer samples
+ * are messages delayed by a partition, and do not measure the network.
+ */
+const LATENCY_WINDOW_MS = 5_000;
 
 /** Reports members that follow the leader but cannot reach each other. This has no effect until another node fails. */
 export function findBrokenLinks(observation: Observation): readonly Finding[] {
@@ -76,4 +91,63 @@ function suggestFirewallCheck({ from, to, worksInReverse }: BrokenLink): Suggest
   return {
     text: `Let the machine of ${from.name} connect to ${withoutScheme(to.url)}${also}: check firewalls, routes and lost packets.`,
   };
+}
+
+/**
+ * Reports latency so high that a few late messages cause an election. Without a leader, all pairs of nodes are
+ * checked and no node is marked as explained, so that the missing leader is still reported.
+ */
+export function findSlowNetwork(
+  { leader, nodes }: Observation,
+  explained: ReadonlySet<ObservedNode>,
+): readonly Finding[] {
+  if (leader !== null && [...explained].some(({ id }) => id === leader.status.id)) return [];
+  const slowest = findSlowLink({ leader, nodes }, explained);
+  if (slowest === undefined) return [];
+  const { from, to, roundTripMs, timeoutMs } = slowest;
+  const neededMs = 100 * Math.ceil((ROUND_TRIPS_RECOMMENDED * roundTripMs) / 100);
+  const message = `A round trip between ${from.name} and ${to.name} takes ${Math.round(roundTripMs)} ms, which is long for an election timeout of ${timeoutMs} ms: they are far apart, or packets are lost.`;
+  const next = [
+    {
+      text: `ping -c 20 ${new URL(to.url).hostname}   # on the machine of ${from.name}: shows the time, and lost packets`,
+    },
+    {
+      text: `If they are that far apart, start all nodes with --election-timeout-ms ${neededMs}, one after the other.`,
+    },
+  ];
+  return [{ code: 'slow-network', nodes: leader === null ? [] : [to], message, next }];
+}
+
+/** Returns the link with the longest round trip, if that is too long for the election timeout. */
+export function findSlowLink(
+  { leader, nodes }: Pick<Observation, 'leader' | 'nodes'>,
+  explained: ReadonlySet<ObservedNode> = new Set(),
+) {
+  const running = nodes.filter(isRunning).filter(({ report }) => report.stats.uptimeMs >= STARTUP_GRACE_MS);
+  const links = running
+    .filter(({ report }) => leader === null || report === leader)
+    .flatMap((from) => running.filter((to) => !explained.has(to)).flatMap((to) => measureLink(from, to)))
+    .filter(({ from, count }) => count * getElectionTimeoutMs(from) >= LATENCY_WINDOW_MS);
+  const timeoutMs = Math.min(...running.map(getElectionTimeoutMs));
+  const slowest = links.toSorted((a, b) => b.roundTripMs - a.roundTripMs)[0];
+  if (slowest === undefined || slowest.roundTripMs * ROUND_TRIPS_MIN < timeoutMs) return undefined;
+  return { ...slowest, timeoutMs };
+}
+
+/**
+ * Returns the median round trip between two nodes. Empty if the link is blocked, or if the receiver's disk or event
+ * loop explains the delay.
+ */
+function measureLink(from: RunningNode, to: RunningNode) {
+  const { roundTrip, lastContactMs = 0 } = from.report.stats.peers.find(({ id }) => id === to.id) ?? {};
+  const roundTripMs = roundTrip?.p50Ms ?? 0;
+  // Skip a blocked link: its last responses arrived late.
+  if (lastContactMs > 3 * roundTripMs + LINK_SILENCE_MS) return [];
+  const { disk, loopDelay } = to.report.stats.latencies;
+  const processingMs = (disk.recent.p99Ms ?? 0) + (loopDelay.recent.p99Ms ?? 0);
+  return roundTripMs > 3 * processingMs ? [{ from, to, roundTripMs, count: roundTrip?.count ?? 0 }] : [];
+}
+
+function getElectionTimeoutMs({ report }: RunningNode): number {
+  return report.stats.electionTimeoutMs ?? DEFAULT_TIMING.electionTimeoutMsMin;
 }

@@ -1,9 +1,22 @@
 // Health rules for lost or diverged data: nodes that run on an older copy of their data ("outdated"), logs deleted
 // under a running node, and state machines that differ.
 
-import { type Finding, formatNodeNames } from '../finding.ts';
-import type { Observation, ObservedNode } from '../observation.ts';
-import { hasLostData, isMajority } from '../reach.ts';
+import { quoteShellArg } from '../../../lib/text/shell-word.ts';
+import {
+  type Finding,
+  formatNodeNames,
+  hasDamagedData,
+  type Suggestion,
+  suggestRestarts,
+} from '../finding.ts';
+import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
+import { canVote, hasLostData, isMajority } from '../reach.ts';
+
+/** For when the nodes with an intact log are not a majority. */
+const BACKUP_SUGGESTIONS: readonly Suggestion[] = [
+  { raft: 'snapshot save backup.snapshot   # before you stop any of them' },
+  { text: 'Then start a new cluster from the backup: raft snapshot restore --help' },
+];
 
 /**
  * Reports that so many voters are outdated that the rest can never elect a leader, as after a rollback of all nodes.
@@ -74,4 +87,93 @@ function formatWitnessNames(outdated: readonly ObservedNode[], nodes: readonly O
   return [...ids]
     .map((id) => nodes.find((node) => node.id === id)?.name ?? `node ${id} (not a member)`)
     .join(', ');
+}
+
+/** Whether a node's log file was deleted or replaced while the node was running. */
+function hasLostLog({ report }: ObservedNode): boolean {
+  return report?.stats.disk.isLogLost === true;
+}
+
+/**
+ * Returns the observation with nodes that lost their log marked as stopped: what they acknowledge is lost when they
+ * exit.
+ */
+export function markLostLogsAsDown(observation: Observation): Observation {
+  const nodes = observation.nodes.map(
+    (node): ObservedNode => (hasLostLog(node) ? { ...node, report: null, state: 'stopped' } : node),
+  );
+  return { ...observation, nodes };
+}
+
+export function findLostLogs({ nodes, source }: Observation): readonly Finding[] {
+  const lost = nodes.filter(hasLostLog);
+  if (lost.length === 0) return [];
+  const [log, was, its, stops] =
+    lost.length === 1 ? ['log', 'was', 'Its', 'it stops'] : ['logs', 'were', 'Their', 'they stop'];
+  const message = `The ${log} of ${formatNodeNames(lost)} ${was} deleted or replaced while ${lost.length === 1 ? 'it runs' : 'they run'}. ${its} data is lost when ${stops}.`;
+  const intact = nodes.filter((node) => canVote(node) && !hasLostLog(node));
+  const members = source?.members ?? [];
+  if (isMajority(intact, members))
+    return [{ code: 'log-lost', nodes: lost, message, next: [suggestRestartToCopyLog(lost)] }];
+  const absent = nodes.filter((node) => node.report === null && !hasDamagedData(node));
+  const next = isMajority([...intact, ...absent], members)
+    ? [...suggestRestarts(absent), suggestRestartToCopyLog(lost, absent)]
+    : BACKUP_SUGGESTIONS;
+  return [{ code: 'log-lost', nodes: lost, message, next }];
+}
+
+/**
+ * Suggests a restart, after which a node without a log copies it from the others. That needs a quorum, for which the
+ * nodes in `absent` must return first.
+ */
+function suggestRestartToCopyLog(
+  lost: readonly ObservedNode[],
+  absent: readonly ObservedNode[] = [],
+): Suggestion {
+  const nodeArguments = lost.map(({ name }) => quoteShellArg(name)).join(' ');
+  const [first, once] =
+    absent.length === 0
+      ? ['', '']
+      : [`once ${formatNodeNames(absent)} can vote: `, ` once ${formatNodeNames(absent)} can vote`];
+  return {
+    local: `cluster stop ${nodeArguments} && raft cluster start ${nodeArguments}   # ${first}copies the log from the others`,
+    else:
+      lost.length === 1
+        ? `Restart ${formatNodeNames(lost)}${once}: it copies the log from the others.`
+        : `Restart ${formatNodeNames(lost)}${once}, one after the other: each copies the log from the others.`,
+  };
+}
+
+/** Reports nodes whose state machines differ although they have applied the same commands. */
+export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
+  const differences = nodes
+    .filter(isRunning)
+    .flatMap(({ id, report }) =>
+      report.stats.differences.map((difference) => ({ ...difference, ids: [id, difference.id] })),
+    );
+  if (differences.length === 0) return [];
+  const countDisagreements = ({ id }: ObservedNode): number =>
+    new Set(differences.filter(({ ids }) => ids.includes(id)).flatMap(({ ids }) => ids)).size;
+  // An outlier differs from all other nodes, so it has the most disagreements.
+  const most = Math.max(...nodes.map(countDisagreements));
+  const outliers = nodes.filter((node) => countDisagreements(node) === most);
+  const first = Math.max(...differences.map(({ after }) => after)) + 1;
+  const last = Math.min(...differences.map(({ through }) => through));
+  const [node] = outliers;
+  const hasSingleOutlier = node !== undefined && outliers.length === 1;
+  const subject = hasSingleOutlier
+    ? `The state of ${formatNodeNames(outliers)} differs from that of the others`
+    : `The states of ${formatNodeNames(outliers)} differ`;
+  const message = `${subject}: a command between entries ${first} and ${last} had a different effect.`;
+  const dump = {
+    local: `log dump ${node?.name} --from ${first} --to ${last}   # shows these commands`,
+    else: `raft log dump DIR --from ${first} --to ${last}   # shows these commands`,
+  };
+  const rejoin = {
+    local: `node rejoin ${node?.name}   # copies the log again`,
+    else: `raft node rejoin --data-dir DIR   # on the machine of ${node?.name}; copies the log again`,
+  };
+  return [
+    { code: 'states-differ', nodes: outliers, message, next: hasSingleOutlier ? [dump, rejoin] : [dump] },
+  ];
 }

@@ -1,11 +1,13 @@
 // Health rules for performance and capacity: slow, full or failing disks, the state size limit, large writes, too
 // many watches, overload, CPU starvation, and lagging followers.
 
+import type { NodeReport } from '../../../client/protocol/schema.ts';
+import { suggestLargerHeap } from '../../../lib/state-limit.ts';
 import { pluralize } from '../../../lib/text/counted.ts';
-import { formatDuration } from '../../../lib/text/format.ts';
-import { type Finding, formatNodeNames } from '../finding.ts';
+import { formatBytes, formatDuration } from '../../../lib/text/format.ts';
+import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
 import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
-import { isBusy, isEventLoopDelayed, OVERLOAD_PROPOSALS } from '../process-load.ts';
+import { isBusy, isCpuSaturated, isEventLoopDelayed, OVERLOAD_PROPOSALS } from '../process-load.ts';
 import { detectSlowWrites, STARTUP_GRACE_MS, STUCK_WRITE_MS } from '../slow-writes.ts';
 import { canTransferLeadership } from '../tolerance.ts';
 import { hasWriteQuorum, isReplicationStuck } from '../write-quorum.ts';
@@ -17,6 +19,12 @@ const BEHIND_ENTRIES = 10_000;
 
 /** An event loop delay (p99) this high suggests that the process is waiting for the CPU. */
 const LOOP_DELAY_MS = 50;
+
+/** Number of watches that can slow a node down. With 200, a leader's write throughput drops to a fifth. */
+const MANY_WATCHES = 100;
+
+/** Share of a core below which watches cannot be the cause of a node's delays. */
+const WATCH_CPU_MIN = 0.2;
 
 export function findFullDisks({ nodes }: Observation): readonly Finding[] {
   const full = nodes.filter(({ report }) => report?.stats.disk.isAlmostFull === true);
@@ -144,5 +152,85 @@ export function findLaggingNodes(
     if (stats.queues.applies < BEHIND_ENTRIES) return [];
     const message = `${node.name} is still applying its log: ${stats.queues.applies} entries are left.`;
     return [{ code: 'node-behind', nodes: [node], message, next }];
+  });
+}
+
+/**
+ * Whether a leader's state is over its size limit, so that it rejects commands that add data. False for earlier
+ * releases, which do not report the size.
+ */
+export function isStateFull({ stats: { state } }: NodeReport): boolean {
+  return state !== undefined && state.bytes > state.bytesMax;
+}
+
+export function findFullState({ leader, nodes }: Observation): readonly Finding[] {
+  if (leader === null || leader.stats.state === undefined || !isStateFull(leader)) return [];
+  const { bytesMax } = leader.stats.state;
+  const message = `The state has reached its limit of ${Math.round(bytesMax / 2 ** 20)} MiB, so only deletes are accepted.`;
+  const leaderNodes = nodes.filter(({ report }) => report === leader);
+  const next = [
+    { text: 'Delete keys that are no longer needed: raft kv delete KEY' },
+    ...suggestMoreMemory(bytesMax),
+  ];
+  return [{ code: 'state-full', nodes: leaderNodes, message, next }];
+}
+
+/** Suggests a larger heap for all nodes: each has its own limit, and any of them may become leader. */
+function suggestMoreMemory(bytesMax: number): readonly Suggestion[] {
+  const heap = suggestLargerHeap(bytesMax);
+  if (heap === undefined) return [];
+  return [
+    {
+      local: `cluster down && NODE_OPTIONS=${heap} raft cluster start   # gives all nodes more memory`,
+      else: `Or start all nodes again with more memory: NODE_OPTIONS=${heap}`,
+    },
+  ];
+}
+
+/**
+ * Reports nodes whose disk writes are slow because the commands are large. This is one problem, because all nodes
+ * write the same commands.
+ */
+export function findLargeWrites({ nodes }: Observation): readonly Finding[] {
+  const affected = nodes.filter(isRunning).flatMap((node) => {
+    const { tookMs = 0, large } = detectSlowWrites(node.report) ?? {};
+    return large === undefined ? [] : [{ node, tookMs, ...large }];
+  });
+  const [first] = affected.toSorted((a, b) => b.tookMs - a.tookMs);
+  if (first === undefined) return [];
+  const all = affected.map(({ node }) => node);
+  const message =
+    `Large commands slow down writes: they average ${formatBytes(first.commandBytes)}, and ${formatNodeNames(all)} ` +
+    `${all.length === 1 ? 'writes' : 'write'} ${formatBytes(first.writeBytes)} at a time, which takes ${first.tookMs} ms.`;
+  const next: Suggestion = {
+    local: `log stats ${first.node.name}   # lists the largest commands`,
+    else: `raft log stats DIR   # on the machine of ${first.node.name}: lists the largest commands`,
+  };
+  return [{ code: 'large-writes', nodes: all, message, next: [next] }];
+}
+
+/** Reports nodes that are slow because they serve many watches. */
+export function findWatchOverload(
+  observation: Observation,
+  explained: ReadonlySet<ObservedNode>,
+): readonly Finding[] {
+  return observation.nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
+    const { stats, status } = node.report;
+    // Release d840308 does not report `watches`.
+    const { watches = 0, latencies } = stats;
+    const cpu = stats.process?.cpu ?? 0;
+    const isSlowed = isCpuSaturated(node.report) || isEventLoopDelayed(node.report);
+    if (explained.has(node) || watches < MANY_WATCHES || cpu < WATCH_CPU_MIN || !isSlowed) return [];
+    const lateMs = Math.round(latencies.loopDelay.recent.p99Ms ?? 0);
+    const message =
+      `${node.name} serves ${watches} watches, and each of them slows down every write: ` +
+      `it uses ${Math.round(100 * cpu)}% of a core, and its timers fire up to ${lateMs} ms late.`;
+    const next = [
+      ...(status.role === 'leader' && canTransferLeadership(observation)
+        ? [{ raft: 'leader transfer   # the watches stay here' }]
+        : []),
+      { text: 'Watch a prefix instead of many keys, or open watches on other nodes.' },
+    ];
+    return [{ code: 'many-watches', nodes: [node], message, next }];
   });
 }

@@ -3,8 +3,7 @@
 import { SECOND_MS } from '../../../lib/time.ts';
 import type { ClusterOverview } from '../../health/overview.ts';
 import type { Phase } from './phase.ts';
-import type { ThroughputStep } from './steps.ts';
-import type { Period, Timeline } from './timeline.ts';
+import type { Period, ThroughputStep, Timeline } from './timeline.ts';
 
 /** `count` consecutive cells of `cellMs` each, ending at `toMs`. */
 export interface TimeGrid {

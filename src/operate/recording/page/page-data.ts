@@ -1,12 +1,11 @@
 import { SECOND_MS } from '../../../lib/time.ts';
 import type { ClusterOverview } from '../../health/overview.ts';
 import type { Phase } from '../../monitor/timeline/phase.ts';
-import type { ThroughputStep } from '../../monitor/timeline/steps.ts';
+import type { ThroughputStep } from '../../monitor/timeline/timeline.ts';
 import type { RecordingHeader } from '../format.ts';
-import { buildHeadline } from '../headline.ts';
 import { findWriteInterruptions, type TimeSpan } from '../interruptions.ts';
 import { buildRecordedTimeline } from '../lanes.ts';
-import { buildNarrative, type NarrativeEvent } from '../story.ts';
+import { buildHeadline, buildNarrative, type NarrativeEvent } from '../story.ts';
 
 /**
  * The data embedded in the recording page for its script. All times except `fromMs` are milliseconds since `fromMs`.
