@@ -8,21 +8,21 @@ import { SessionMachine } from '../../raft/machine/sessions.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
-import type { Clock, LocalIdentity, OpenedStore } from '../../raft/ports.ts';
+import type { Clock, Hello, LocalIdentity, OpenedStore } from '../../raft/ports.ts';
 import { Server } from '../../raft/server.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
 import { openStorage } from '../../raft/storage/open-storage.ts';
 import type { LogLimits } from '../../raft/storage/segmented-log.ts';
 import { DEFAULT_TIMING } from '../../raft/timing.ts';
+import { isDataLoss } from '../../raft/transport/admission.ts';
 import { PeerTransport } from '../../raft/transport/peer-transport.ts';
 import { StreamWire, serveStream } from '../../raft/transport/stream-wire.ts';
+import type { Wire, WireMessage, WireReply } from '../../raft/transport/wire.ts';
 import { createSimulatedForward } from './clients/forward.ts';
-import { HelloFilter } from './faults/hello-filter.ts';
 import { type AppliedCommand, formatIncarnation, getNodeStatus, type SimNode } from './node.ts';
 import { type Tap, tapStore, tapTransport } from './taps.ts';
 import { SimClock } from './world/clock.ts';
 import { FakeDisk } from './world/disk.ts';
-import { type SimNetworkOptions, Uplinks } from './world/network.ts';
 import { SimStreams } from './world/streams.ts';
 
 /** The first `generation` of a copied node, high enough that its processes never share a number with the original's. */
@@ -51,6 +51,18 @@ export interface SimClusterOptions {
   /** Returns the bytes to store in `AppliedCommand.state`. */
   captureState?(machine: BuiltInMachine): Uint8Array | undefined;
   createMachine(release: number, node: SimNode): BuiltInMachine;
+}
+
+type Receive = (parcel: WireMessage, reply: (reply: WireReply) => void) => void;
+
+/** The behaviour of the simulated network. Times are in milliseconds. */
+export interface SimNetworkOptions {
+  readonly delayMsMin: number;
+  readonly delayMsMax: number;
+  /** The probability that a packet is lost, from 0 to 1. */
+  readonly lossProbability: number;
+  /** The outgoing bandwidth of each node; unlimited by default. */
+  readonly bytesPerMs?: number;
 }
 
 /**
@@ -408,4 +420,68 @@ function findChangedFile(
 
 function buildIdentity(node: SimNode, clusterId: string): LocalIdentity {
   return { id: node.id, clusterId, incarnation: formatIncarnation(node) };
+}
+
+/**
+ * Sits between a process's transport and the network, and reports to the taps whenever a peer says that this process
+ * lost data. With `hasOldRules`, the process looks like release 0.2.0 to its peers: its hellos lack `atStart` and
+ * `isOutdated`, and it ignores unsolicited reports of data loss.
+ */
+class HelloFilter {
+  readonly #runId: string;
+  readonly #hasOldRules: boolean;
+  readonly #getTaps: () => readonly Tap[];
+  /** Cached, because a connection resends the hello whenever its object identity changes. */
+  readonly #strippedHellos = new WeakMap<Hello, Hello>();
+
+  constructor(runId: string, hasOldRules: boolean, getTaps: () => readonly Tap[]) {
+    this.#runId = runId;
+    this.#hasOldRules = hasOldRules;
+    this.#getTaps = getTaps;
+  }
+
+  wrapWire(wire: Wire): Wire {
+    return {
+      retain: (addresses) => wire.retain(addresses),
+      stop: () => wire.stop(),
+      send: (to, parcel, onReply) =>
+        wire.send(to, this.#stripNewFields(parcel), (reply) => {
+          if (reply.type === 'refused' && isDataLoss(reply.problem))
+            for (const tap of this.#getTaps()) tap.onDataLossReported?.(reply.hello.id, reply.problem);
+          onReply(this.#stripNewFields(reply));
+        }),
+    };
+  }
+
+  wrapReceive(receive: Receive): Receive {
+    return (parcel, reply) => {
+      const { comparison, ...hello } = parcel.hello;
+      const isLoss = comparison?.run === this.#runId && isDataLoss(comparison.finding);
+      if (isLoss && !this.#hasOldRules)
+        for (const tap of this.#getTaps()) tap.onDataLossReported?.(hello.id, comparison.finding);
+      const passed = isLoss && this.#hasOldRules ? { ...parcel, hello } : parcel;
+      receive(this.#stripNewFields(passed), (ownReply) => reply(this.#stripNewFields(ownReply)));
+    };
+  }
+
+  #stripNewFields<Message extends WireMessage | WireReply>(message: Message): Message {
+    if (!this.#hasOldRules || message.hello === undefined) return message;
+    const { atStart: _atStart, isOutdated: _isOutdated, ...old } = message.hello;
+    const hello = this.#strippedHellos.get(message.hello) ?? old;
+    this.#strippedHellos.set(message.hello, hello);
+    return { ...message, hello };
+  }
+}
+
+/** Models limited bandwidth: each node transmits its packets one at a time. */
+class Uplinks {
+  /** For each address, the time when its queued packets will have been transmitted. */
+  readonly #busyUntilMs = new Map<string, number>();
+
+  /** Queues a packet that takes `sendMs` to transmit. Returns the delay until it has left the sender. */
+  send(from: string, sendMs: number, nowMs: number): number {
+    const sentMs = Math.max(nowMs, this.#busyUntilMs.get(from) ?? 0) + sendMs;
+    this.#busyUntilMs.set(from, sentMs);
+    return sentMs - nowMs;
+  }
 }

@@ -4,8 +4,11 @@
 import { createHash } from 'node:crypto';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { createPrng, nextChance, nextUint32, type Prng, pickRandom } from '../../lib/prng.ts';
+import { WATCH_SILENCE_MS } from '../../lib/limits.ts';
+import { createPrng, nextChance, nextInteger, nextUint32, type Prng, pickRandom } from '../../lib/prng.ts';
 import { sum } from '../../lib/sum.ts';
+import { logIndex } from '../../raft/model/brands.ts';
+import type { WatchNews } from '../../raft/service.ts';
 import { History } from '../check/history.ts';
 import { checkLinearizability } from '../check/linearizability.ts';
 import { LockWorkload } from '../check/lock-workload.ts';
@@ -17,10 +20,11 @@ import {
   needsRecovery,
 } from './checks/liveness.ts';
 import { SafetyChecks } from './checks/safety.ts';
+import type { ModelChange, StoreModel } from './checks/store-model.ts';
+import type { ReportViolation } from './checks/term-check.ts';
 import { EdgeCaseClient } from './clients/awkward-client.ts';
 import { SimCoordinator } from './clients/coordinator.ts';
 import { SimOperator } from './clients/operator.ts';
-import { SimWatcher } from './clients/watcher.ts';
 import { SimClient } from './clients/workload.ts';
 import { SimCluster } from './cluster.ts';
 import {
@@ -43,7 +47,7 @@ import {
   type UserMachineModule,
 } from './user-machine.ts';
 import { generateRunConfig, type SimRunConfig } from './variety.ts';
-import { createNodeChooser } from './world/connection.ts';
+import { classifyFailure, createNodeChooser, sendToNode } from './world/connection.ts';
 
 export interface SimulationOptions {
   readonly seed: number;
@@ -103,6 +107,13 @@ export const SIM_POLL_INTERVAL_MS = 100;
 
 /** The deadline for each liveness requirement after the faults stop, in simulated time. */
 const RECOVERY_MS_MAX = 60_000;
+
+interface SimWatcherOptions {
+  readonly cluster: SimCluster;
+  readonly model: Pick<StoreModel, 'changes'>;
+  readonly prng: Prng;
+  readonly fail: ReportViolation;
+}
 
 /** Runs a simulated cluster of production servers through the faults of a seed, and checks its guarantees. */
 export async function simulate(options: SimulationOptions): Promise<SimulationReport> {
@@ -485,5 +496,76 @@ class Simulation implements LivenessContext {
 
   #derivePrng(purpose: string): Prng {
     return createPrng(`${purpose} ${this.#options.seed}`);
+  }
+}
+
+/**
+ * A simulated client that watches keys, moving from node to node. It must receive each change exactly once and in
+ * order, or else the error `compacted`.
+ */
+class SimWatcher {
+  readonly #options: SimWatcherOptions;
+  readonly #prefix: string;
+  /**
+   * The index up to which the watcher has seen all changes. Undefined if the next watch starts at the current index.
+   */
+  #seenThrough: number | undefined = 0;
+
+  constructor(options: SimWatcherOptions) {
+    this.#options = options;
+    this.#prefix = pickRandom(options.prng, ['', '', 'key/', 'brief/']);
+  }
+
+  async run(stop: AbortSignal): Promise<void> {
+    const { cluster, prng } = this.#options;
+    while (!stop.aborted) {
+      await this.#watchRandomNode(stop).catch((error: unknown) => {
+        if (toRaftError(error).code === 'compacted') this.#seenThrough = undefined;
+        else classifyFailure(error);
+      });
+      await cluster.clock.sleep(nextInteger(prng, 1, 200));
+    }
+  }
+
+  async #watchRandomNode(stop: AbortSignal): Promise<void> {
+    const { cluster, prng, model, fail } = this.#options;
+    const node = pickRandom(prng, cluster.nodes);
+    const lastIndexAtStart = model.changes.at(-1)?.index ?? 0;
+    const from = this.#seenThrough === undefined ? {} : { from: logIndex(this.#seenThrough + 1) };
+    const selector = { type: 'prefix', prefix: this.#prefix } as const;
+    const watch = await sendToNode(cluster, node, WATCH_SILENCE_MS, (server) =>
+      server.watch(selector, { ...from, together: true }),
+    );
+    try {
+      for (let pages = nextInteger(prng, 1, 15); pages > 0 && !stop.aborted; pages--) {
+        const update = await sendToNode(cluster, node, WATCH_SILENCE_MS, () => watch.next());
+        if (update === undefined) return;
+        const [first] = update.changes;
+        if (this.#seenThrough === undefined && first !== undefined && first.index <= lastIndexAtStart)
+          fail('watches', `a new watch reports the old entry ${first.index}`);
+        this.#seenThrough ??= first && first.index - 1;
+        this.#compareWithModel(update);
+        await cluster.clock.sleep(nextInteger(prng, 0, 300));
+      }
+    } finally {
+      watch.close();
+    }
+  }
+
+  #compareWithModel({ changes, index }: WatchNews): void {
+    const after = this.#seenThrough;
+    if (after === undefined) return;
+    const all = this.#options.model.changes;
+    const expected = all
+      .slice(all.findLastIndex((change) => change.index <= after) + 1)
+      .filter((change) => change.index <= index && change.key.startsWith(this.#prefix));
+    const formatChanges = (list: readonly ModelChange[]) =>
+      list.map((each) => `${each.index} ${each.key}=${each.value}`).join(', ');
+    if (formatChanges(changes) !== formatChanges(expected))
+      this.#options.fail(
+        'watches',
+        `after index ${after}, a watch reports [${formatChanges(changes)}], not [${formatChanges(expected)}]`,
+      );
+    this.#seenThrough = Math.max(after, index);
   }
 }
