@@ -1,9 +1,8 @@
-import { BaseCommand } from '../cli/base-command.ts';
+import { BaseCommand, prose } from '../cli/base-command.ts';
 import { findCluster, withClient } from '../cli/cluster/find-cluster.ts';
 import { integerFlag, secondsFlag, serverFlags, sizeFlag } from '../cli/flags/flags.ts';
 import { createUsageError } from '../cli/flags/values.ts';
 import { withLiveBar } from '../cli/io/progress-bar.ts';
-import { prose } from '../cli/io/prose.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import {
   BenchmarkProgress,

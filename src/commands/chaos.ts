@@ -1,13 +1,12 @@
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../cli/base-command.ts';
+import { BaseCommand, prose } from '../cli/base-command.ts';
 import { createRecordingHeader, Recorder, recordingFileFlag } from '../cli/cluster/recording.ts';
 import { dirFlags, integerFlag, secondsFlag } from '../cli/flags/flags.ts';
 import { createUsageError, STDIO_PATH } from '../cli/flags/values.ts';
 import { LiveArea } from '../cli/io/live-area.ts';
 import { writeNewFile } from '../cli/io/new-file.ts';
-import { prose } from '../cli/io/prose.ts';
 import { createChaosActions, renderChaosSummary } from '../cli/trials/chaos-report.ts';
-import { VIOLATION_EXIT_CODE } from '../cli/trials/violation-exit-code.ts';
+import { VIOLATION_EXIT_CODE } from '../cli/trials/simulation-report.ts';
 import { requirePresent } from '../lib/assert.ts';
 import { toRaftError } from '../lib/errors.ts';
 import { formatJsonLine } from '../lib/text/json-line.ts';

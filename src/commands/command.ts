@@ -1,12 +1,11 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../cli/base-command.ts';
+import { BaseCommand, prose } from '../cli/base-command.ts';
 import { withClient } from '../cli/cluster/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../cli/flags/flags.ts';
 import { onceFlag } from '../cli/flags/old-flags.ts';
 import { createUsageError, STDIO_PATH } from '../cli/flags/values.ts';
 import { withLiveBar } from '../cli/io/progress-bar.ts';
-import { prose } from '../cli/io/prose.ts';
 import { readFileOrStdin, readStandardInputLines } from '../cli/io/standard-input.ts';
 import { escapeLinesIfTty } from '../cli/io/terminal.ts';
 import { CommandValidator } from '../cli/kv/command-input.ts';

@@ -1,6 +1,6 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../cli/base-command.ts';
+import { BaseCommand, prose } from '../cli/base-command.ts';
 import { buildClusterEnvironment, withClient } from '../cli/cluster/find-cluster.ts';
 import { toFailure } from '../cli/failure.ts';
 import {
@@ -11,7 +11,6 @@ import {
   timeoutFlags,
 } from '../cli/flags/flags.ts';
 import { createUsageError } from '../cli/flags/values.ts';
-import { prose } from '../cli/io/prose.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { escapeLineIfTty } from '../cli/io/terminal.ts';
 import { type ExitStatus, runLocked } from '../cli/lock/run-locked.ts';

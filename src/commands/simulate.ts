@@ -1,11 +1,10 @@
 import { availableParallelism } from 'node:os';
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../cli/base-command.ts';
+import { BaseCommand, prose } from '../cli/base-command.ts';
 import { recordingFileFlag } from '../cli/cluster/recording.ts';
 import { integerFlag, secondsFlag } from '../cli/flags/flags.ts';
 import { createUsageError, parseRange } from '../cli/flags/values.ts';
 import { type LiveBar, withLiveBar } from '../cli/io/progress-bar.ts';
-import { prose } from '../cli/io/prose.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { loadMachineModule } from '../cli/trials/load-machine.ts';
 import { runSeeds, type SeedReport, type SeedsRequest } from '../cli/trials/run-seeds.ts';
@@ -14,8 +13,8 @@ import {
   formatSimulationSummary,
   renderSeedFailure,
   SeedProgress,
+  VIOLATION_EXIT_CODE,
 } from '../cli/trials/simulation-report.ts';
-import { VIOLATION_EXIT_CODE } from '../cli/trials/violation-exit-code.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/shell-word.ts';
 

@@ -1,11 +1,10 @@
 import * as Args from '@oclif/core/args';
-import { BaseCommand } from '../cli/base-command.ts';
+import { BaseCommand, prose } from '../cli/base-command.ts';
+import { renderNetworkFaults } from '../cli/cluster/cluster-rows.ts';
 import { etcdFlags, findAnyCluster } from '../cli/cluster/find-etcd.ts';
-import { renderNetworkFaults } from '../cli/cluster/network-lines.ts';
 import { renderClusterStatus, rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { serverFlags } from '../cli/flags/flags.ts';
 import { createUsageError } from '../cli/flags/values.ts';
-import { prose } from '../cli/io/prose.ts';
 import { escapeLinesIfTty } from '../cli/io/terminal.ts';
 import { getExitCode } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/shell-word.ts';

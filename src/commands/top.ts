@@ -1,5 +1,5 @@
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../cli/base-command.ts';
+import { BaseCommand, prose } from '../cli/base-command.ts';
 import { etcdFlags, findAnyCluster } from '../cli/cluster/find-etcd.ts';
 import {
   createRecordingHeader,
@@ -10,7 +10,6 @@ import {
 import { rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { secondsFlag, serverFlags } from '../cli/flags/flags.ts';
 import { createUsageError } from '../cli/flags/values.ts';
-import { prose } from '../cli/io/prose.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { canUseFullScreen } from '../cli/io/terminal.ts';
 import { createNodeLookup } from '../cli/node/look-up.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { LiveArea } from '../../src/cli/io/live-area.ts';
-import { renderChangeProgress } from '../../src/cli/members/change-progress.ts';
 import { buildConfigReport, renderConfigReport } from '../../src/cli/members/config-report.ts';
+import { renderChangeProgress } from '../../src/cli/members/membership-command.ts';
 import {
   buildClusterView,
   getNodeNameOrId,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { prose } from '../../src/cli/base-command.ts';
 import { renderFailure, toFailure, toFailureJson } from '../../src/cli/failure.ts';
-import { prose } from '../../src/cli/io/prose.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { createLineLogger } from '../../src/lib/sys/line-logger.ts';
 import { formatJsonLine } from '../../src/lib/text/json-line.ts';

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { formatProgressLine } from '../../src/cli/io/progress-bar.ts';
-import { formatMibPerSecond } from '../../src/cli/log/progress.ts';
+import { formatMibPerSecond, formatProgressLine } from '../../src/cli/io/progress-bar.ts';
 
 it('a bar says how much is done, how fast, and how long it will take', () => {
   const mib = 1024 * 1024;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseSize } from '../../src/cli/flags/size.ts';
+import { parseSize } from '../../src/cli/flags/flags.ts';
 
 const LIMITS = { min: 0, max: 10_000_000 };
 

@@ -14,8 +14,8 @@ import {
 } from '../../src/cli/tui/inspector/screen-content.ts';
 import { StateLoader } from '../../src/cli/tui/inspector/state-loader.ts';
 import { EntryEffectLoader, findChangeJumpTarget } from '../../src/cli/tui/inspector/story-loader.ts';
+import type { TerminalSize } from '../../src/cli/tui/screen/line.ts';
 import { type Line, toPlainText } from '../../src/cli/tui/screen/line.ts';
-import type { TerminalSize } from '../../src/cli/tui/screen/size.ts';
 import { FilteredLog } from '../../src/inspect/browse/filtered-log.ts';
 import { findRowByTime } from '../../src/inspect/browse/find-time.ts';
 import { LogIndexer } from '../../src/inspect/browse/log-indexer.ts';

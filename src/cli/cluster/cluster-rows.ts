@@ -1,5 +1,7 @@
 // The process states of the nodes of a local cluster, as the `raft cluster` commands print them.
 
+import type { LinkFaults } from '../../lib/link-faults.ts';
+import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { type ClusterDocument, renderRemovedNodes } from '../../operate/local/cluster-status.ts';
 import { type Column, renderTable } from '../io/table.ts';
 
@@ -26,4 +28,16 @@ export function renderClusterTable(
   ]);
   const removed = document.nodes.filter((node) => node.removed).map(({ name }) => name);
   return [renderTable(columns, rows), ...renderRemovedNodes(removed, document.dir)].join('\n');
+}
+
+/**
+ * Lists the network faults injected into a local cluster, and the command that removes them. Empty if there are none.
+ */
+export function renderNetworkFaults({ nodes }: Cluster, { cuts, delayMs }: LinkFaults): readonly string[] {
+  const lines = nodes.flatMap(({ name, url }) => {
+    const lost = nodes.filter((to) => cuts.some((cut) => cut.from === url && cut.to === to.url));
+    return lost.length === 0 ? [] : [`${name} does not reach ${lost.map((to) => to.name).join(', ')}.`];
+  });
+  if (delayMs > 0) lines.push(`The network between the nodes takes ${delayMs} ms longer.`);
+  return lines.length === 0 ? [] : [...lines, 'To repair the network: raft cluster heal'];
 }

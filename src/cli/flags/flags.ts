@@ -7,12 +7,23 @@ import type { Scheme } from '../../lib/node-url.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { getTlsVariable } from '../cluster/cluster-flags.ts';
 import { parseLongDuration, parseSeconds } from './duration.ts';
-import { parseSize } from './size.ts';
-import { parseDirectory, parseNodeUrls, parseTlsFiles, parseWholeNumber } from './values.ts';
+import {
+  createUsageError,
+  parseDirectory,
+  parseNodeUrls,
+  parseTlsFiles,
+  parseWholeNumber,
+} from './values.ts';
 
 export const integerFlag = Flags.custom<number, { readonly min: number; readonly max: number }>({
   parse: async (text, _context, { min, max }) => parseWholeNumber(text, { min, max }),
 });
+
+/** Unit prefixes. Without a following `B` they are powers of 1024, as in `head`, `dd` and `docker`. */
+const SIZE_PREFIXES = ['k', 'm', 'g'];
+
+/** Matches a number, with optional thousands separators, and an optional unit. */
+const SIZE_PATTERN = /^(\d+|\d{1,3}(?:[,_]\d{3})+)(?:\.(\d+))? ?(?:([kmg])(i?b?)|b|bytes?)?$/i;
 
 /** A size, parsed to bytes. */
 export const sizeFlag = Flags.custom<number, { readonly min: number; readonly max: number }>({
@@ -85,3 +96,38 @@ export const serverFlags = {
   })(),
   tls: createTlsFlag('Certificate for nodes with TLS. Default: $RAFT_TLS, or that of the cluster directory.'),
 };
+
+/** Parses a size to bytes. `16384`, `16KiB` and `16k` are equal, and `16KB` is 16000. */
+export function parseSize(
+  text: string,
+  { min, max }: { readonly min: number; readonly max: number },
+): number {
+  const given = text.trim();
+  rejectAmbiguousSize(given);
+  const [, integerPart, fraction = '', letter, suffix = ''] = SIZE_PATTERN.exec(given) ?? [];
+  const power = letter === undefined ? 0 : SIZE_PREFIXES.indexOf(letter.toLowerCase()) + 1;
+  const unit = (suffix.toLowerCase() === 'b' ? 1_000 : 1_024) ** power;
+  // Multiply the digits as an integer and divide last, so that 1.1MB is exact.
+  const digits =
+    integerPart === undefined ? Number.NaN : Number(integerPart.replaceAll(/[,_]/g, '') + fraction);
+  const bytes = (digits * unit) / 10 ** fraction.length;
+  if (Number.isSafeInteger(bytes) && bytes >= min && bytes <= max) return bytes;
+  throw createUsageError(
+    `Expected a size from ${min} to ${max} bytes, such as 16384 or 16KiB, not "${text}".`,
+  );
+}
+
+/**
+ * Throws `usage` for a size that depends on the locale: `1.000` is one or a thousand, and `1,5MB` one and a half or
+ * fifteen.
+ */
+function rejectAmbiguousSize(text: string): void {
+  const [, integerPart = '', rest = '', unit = ''] =
+    /^(\d+)(?:\.(?=\d{3}\D*$)|,(?!\d{3}))(\d+)(.*)$/.exec(text) ?? [];
+  if (integerPart === '') return;
+  throw createUsageError(`"${text}" is ambiguous: a point or a comma can separate thousands or decimals.`, [
+    rest.length === 3
+      ? `Write ${integerPart}${rest}${unit} or ${integerPart}.${rest}0${unit}`
+      : `Write ${integerPart}.${rest}${unit}`,
+  ]);
+}

@@ -3,7 +3,7 @@ import type { KeyChange } from '../../inspect/replay/log-replay.ts';
 import type { ForeignKeyChange } from '../../inspect/source/foreign/key-history.ts';
 import { formatLocalTime } from '../../lib/sys/time-text.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
-import { formatEntryTime } from './entry-time.ts';
+import { formatEntryTime } from './log-lines.ts';
 
 const ARROW = ' -> ';
 

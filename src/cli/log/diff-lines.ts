@@ -1,9 +1,11 @@
 // Output of `raft log diff`.
 
 import type { DiffEntry, DiffLogSummary, DiffRange, DiffSummary } from '../../inspect/report/diff.ts';
+import type { DeposedEntries } from '../../inspect/report/diff-verdict.ts';
+import { readLogIdentity } from '../../inspect/source/identity-of.ts';
+import type { NamedLog } from '../../inspect/source/log-cursor.ts';
 import { maxBigInt } from '../../lib/sum.ts';
-import { pluralize } from '../../lib/text/counted.ts';
-import { renderStandings } from './verdict-lines.ts';
+import { pluralize, pluralizeNoun } from '../../lib/text/counted.ts';
 
 /** Renders one line for the index, and one for each version of the entry. */
 export function renderDiffEntry({ index, versions, ended, unreadable, isConflict }: DiffEntry): string {
@@ -108,4 +110,56 @@ function describeCommitted(logs: readonly DiffLogSummary[]): string {
 
 function findHighestIndex(indexes: readonly (string | null)[]): bigint {
   return indexes.map((index) => BigInt(index ?? 0)).reduce(maxBigInt, 0n);
+}
+
+/** Adds the JSON keys of the first release (f11d6a8) that can be computed without knowing the voters. */
+export async function addLegacyDiffKeys(summary: DiffSummary, logs: readonly NamedLog[]): Promise<object> {
+  const owners = await Promise.all(logs.map(({ location }) => readLogIdentity(location)));
+  const lastIndex = summary.logs.map(({ last }) => BigInt(last ?? 0)).reduce(maxBigInt);
+  return {
+    ...summary,
+    logs: summary.logs.map((log, at) => {
+      const { id = null, clusterId = null } = owners[at] ?? {};
+      return { ...log, id, clusterId };
+    }),
+    areStrangers: false,
+    partAt: summary.divergeAt,
+    // An upper bound for any set of voters: these logs contain no later entry.
+    committedAtMost: lastIndex === 0n ? null : lastIndex,
+  };
+}
+
+/**
+ * Renders how each log compares with the newest one, or nothing if all are equal. Logs with the same result share a
+ * line.
+ */
+function renderStandings({ logs, newest }: DiffSummary): readonly string[] {
+  const last = logs.find(({ standing }) => standing === 'newest')?.last;
+  if (last === undefined || last === null || newest.length === logs.length) return [];
+  const groups = new Map([[`the newest, up to ${last}`, [...newest]]]);
+  for (const log of logs) {
+    const description = describeStanding(log, last);
+    if (description !== undefined) groups.set(description, [...(groups.get(description) ?? []), log.log]);
+  }
+  return [...groups].map(([description, names]) => `${names.join(', ')}: ${description}`);
+}
+
+function describeStanding(
+  { standing, agreesThrough, deposed, last, endsInDamage }: DiffLogSummary,
+  newestLast: string,
+): string | undefined {
+  if (standing === 'newest' || last === null) return undefined;
+  if (standing === 'unknown') return 'ends before the newest log begins, so they cannot be compared';
+  const same = agreesThrough === null ? 'not the same at any index' : `the same up to ${agreesThrough}`;
+  if (deposed !== null) return `${same}; ${describeDeposedEntries(deposed)}`;
+  const missing = pluralize(BigInt(newestLast) - BigInt(last), 'entry', 'entries');
+  return `${same}, ${missing} behind${endsInDamage ? ', if its damaged end had no more' : ''}`;
+}
+
+function describeDeposedEntries({ from, to, terms, isReplaced }: DeposedEntries): string {
+  const isOne = from === to;
+  const entries = isOne ? `entry ${from} is` : `entries ${from} to ${to} are`;
+  const leaders = terms.length === 1 ? 'a deposed leader' : 'deposed leaders';
+  const fate = isReplaced ? `, and ${isOne ? 'another was' : 'others were'} committed instead` : '';
+  return `${entries} from ${leaders} (${pluralizeNoun(terms.length, 'term')} ${terms.join(', ')})${fate}`;
 }

@@ -2,13 +2,14 @@
 
 import { PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
 import type { InspectRow } from '../../inspect/entry/rows.ts';
+import type { ForeignKeyChange } from '../../inspect/source/foreign/key-history.ts';
 import type { LogSummary, StateFileReport, VerifySummary } from '../../inspect/source/log-source.ts';
 import type { SnapshotReport } from '../../inspect/source/snapshot-file.ts';
 import type { VerifyProblem, VerifyReport } from '../../inspect/source/verify.ts';
 import { sum } from '../../lib/sum.ts';
+import { formatLocalTime } from '../../lib/sys/time-text.ts';
 import { pluralize } from '../../lib/text/counted.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
-import { formatEntryTime } from './entry-time.ts';
 
 /** The fixed widths of all columns but the last. Rows are streamed, so a longer value shifts the rest of its line. */
 const WIDTHS = { offset: 10, index: 8, term: 6, time: 19, size: 8, kind: 8 } as const;
@@ -143,4 +144,14 @@ function formatCells({ offset, index, term, time, size, kind, command }: Cells):
   ]
     .join('  ')
     .trimEnd();
+}
+
+/** Formats the time of an entry in the local zone. The prefix `~` marks an estimate, and `>` a lower bound. */
+export function formatEntryTime(
+  time: string,
+  timeIs: NonNullable<ForeignKeyChange['timeIs']> = 'exact',
+): string {
+  const sign = { exact: '', about: '~', after: '>' }[timeIs];
+  // Round an estimate to the nearest second: it comes from a nearby entry, and is no more precise than that.
+  return `${sign}${formatLocalTime(Date.parse(time) + (timeIs === 'about' ? 500 : 0))}`;
 }

@@ -6,7 +6,7 @@ import { createLogSource } from '../../inspect/source/source-of.ts';
 import { formatZonedTime } from '../../lib/sys/time-text.ts';
 import { describeTimeFlags } from '../flags/time-flag.ts';
 import { createUsageError } from '../flags/values.ts';
-import { withProgressBar } from './progress.ts';
+import { withProgressBar } from '../io/progress-bar.ts';
 
 /**
  * Builds the selection of log entries that `flags` ask for. Reports through `note` how time flags were interpreted,

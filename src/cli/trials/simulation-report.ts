@@ -14,6 +14,11 @@ const USUAL_CAUSES: Readonly<Record<string, readonly string[]>> = {
   responses: ['  Check that the machine does not change the bytes that apply has returned.'],
 };
 
+/**
+ * The exit codes of `raft simulate` and `raft chaos` for a safety violation, and for a cluster that did not recover.
+ */
+export const VIOLATION_EXIT_CODE = { safety: 4, liveness: 5 } as const;
+
 /** Renders the violation that a seed found, and the command that reproduces it. */
 export function renderSeedFailure(
   { seed, violation, faults, transcript }: SeedReport,

@@ -1,10 +1,9 @@
 import * as Flags from '@oclif/core/flags';
 import { backupArgument, parseRetention } from '../../cli/backup/arguments.ts';
 import { describeBackupEvent } from '../../cli/backup/backup-lines.ts';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags } from '../../cli/flags/flags.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { formatLocalTime } from '../../lib/sys/time-text.ts';
 import { runBackup } from '../../operate/backup/follow.ts';

@@ -1,7 +1,6 @@
 import { backupArgument } from '../../cli/backup/arguments.ts';
 import { renderBackupContents } from '../../cli/backup/backup-lines.ts';
-import { BaseCommand } from '../../cli/base-command.ts';
-import { prose } from '../../cli/io/prose.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { getExitCode } from '../../lib/errors.ts';
 import { readBackupContents } from '../../operate/backup/contents.ts';
 import { withBackup } from '../../operate/backup/directory.ts';

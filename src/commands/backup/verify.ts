@@ -1,8 +1,7 @@
 import { backupArgument } from '../../cli/backup/arguments.ts';
 import { renderBackupVerdict } from '../../cli/backup/backup-lines.ts';
-import { BaseCommand } from '../../cli/base-command.ts';
-import { prose } from '../../cli/io/prose.ts';
-import { withProgressBar } from '../../cli/log/progress.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { withProgressBar } from '../../cli/io/progress-bar.ts';
 import { getExitCode } from '../../lib/errors.ts';
 import { withBackup } from '../../operate/backup/directory.ts';
 import { verifyBackup } from '../../operate/backup/verify.ts';

@@ -1,6 +1,5 @@
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
 import { readClusterDocument } from '../../operate/local/cluster-status.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';

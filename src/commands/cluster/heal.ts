@@ -1,6 +1,5 @@
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { toFoundCluster } from '../../operate/found-cluster.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';

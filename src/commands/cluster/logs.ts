@@ -1,7 +1,6 @@
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { optionalNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { formatOutputLine } from '../../cli/node/output-line.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';

@@ -1,8 +1,7 @@
-import { BaseCommand } from '../../cli/base-command.ts';
-import { renderNetworkFaults } from '../../cli/cluster/network-lines.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { renderNetworkFaults } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { createUsageError } from '../../cli/flags/values.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { requiredNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { selectBlockedLinks, setLinkFaults } from '../../operate/local/link-faults.ts';

@@ -1,8 +1,6 @@
-import { BaseCommand } from '../../cli/base-command.ts';
-import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
-import { renderNetworkFaults } from '../../cli/cluster/network-lines.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
+import { renderClusterTable, renderNetworkFaults } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
 import { readClusterDocument } from '../../operate/local/cluster-status.ts';
 import { readLinkFaults } from '../../operate/local/link-faults.ts';

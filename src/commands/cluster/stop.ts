@@ -1,7 +1,6 @@
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { optionalNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { readClusterDocument } from '../../operate/local/cluster-status.ts';

@@ -4,11 +4,10 @@ import {
   loadSnapshotArgument,
   pointInTimeFlags,
 } from '../../cli/backup/snapshot-argument.ts';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/values.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { describeIgnoredFlags } from '../../cli/node/ignored-flags.ts';
 import { formatOutputLine } from '../../cli/node/output-line.ts';

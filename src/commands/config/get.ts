@@ -1,7 +1,6 @@
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags } from '../../cli/flags/flags.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { escapeLinesIfTty } from '../../cli/io/terminal.ts';
 import { buildConfigReport, renderConfigReport } from '../../cli/members/config-report.ts';
 import { fetchClusterView } from '../../client/admin/cluster-view.ts';

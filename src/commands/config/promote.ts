@@ -1,4 +1,4 @@
-import { prose } from '../../cli/io/prose.ts';
+import { prose } from '../../cli/base-command.ts';
 import { resolveMemberIds } from '../../cli/members/arguments.ts';
 import { MembershipCommand, membershipChangeFlags } from '../../cli/members/membership-command.ts';
 import { requiredNodesArgument } from '../../cli/node/arguments.ts';

@@ -1,6 +1,6 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { prose } from '../../cli/io/prose.ts';
+import { prose } from '../../cli/base-command.ts';
 import {
   rejectDuplicateMembers,
   resolveMemberAddress,

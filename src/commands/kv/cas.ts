@@ -1,12 +1,11 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { SEE_HELP } from '../../cli/failure.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { onceFlag } from '../../cli/flags/old-flags.ts';
 import { createUsageError } from '../../cli/flags/values.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument, readValueArgument, requireStringField, sendKv } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';

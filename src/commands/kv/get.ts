@@ -1,8 +1,7 @@
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { escapeLinesIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument, queryKv, requireNumberField, requireStringField } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';

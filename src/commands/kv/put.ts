@@ -1,10 +1,9 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { leaseTtlFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { onceFlag } from '../../cli/flags/old-flags.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { applyTransaction, keyArgument, readValueArgument, sendKv } from '../../cli/kv/kv.ts';
 import type { RaftClient } from '../../client/client-types.ts';

@@ -1,12 +1,11 @@
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { prose } from '../../cli/io/prose.ts';
+import { withProgressBar } from '../../cli/io/progress-bar.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { formatKvValue } from '../../cli/log/change-lines.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
-import { withProgressBar } from '../../cli/log/progress.ts';
 import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import {
   type BisectChange,

@@ -1,12 +1,11 @@
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { prose } from '../../cli/io/prose.ts';
+import { withProgressBar } from '../../cli/io/progress-bar.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument } from '../../cli/kv/kv.ts';
 import { formatKvValue, KeyChangeRenderer } from '../../cli/log/change-lines.ts';
 import { findLog, optionalLogArgument } from '../../cli/log/find-log.ts';
 import { findMostCommittedNode } from '../../cli/log/most-committed-node.ts';
-import { withProgressBar } from '../../cli/log/progress.ts';
 import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import { readKeyHistory } from '../../inspect/replay/blame.ts';
 import { toText } from '../../inspect/replay/key-state.ts';

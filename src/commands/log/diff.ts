@@ -1,15 +1,13 @@
 import { statSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { votersFlag } from '../../cli/flags/old-flags.ts';
 import { createUsageError } from '../../cli/flags/values.ts';
-import { prose } from '../../cli/io/prose.ts';
-import { renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
+import { withProgressBar } from '../../cli/io/progress-bar.ts';
+import { addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
 import { findLog, findNearbyCluster } from '../../cli/log/find-log.ts';
-import { addLegacyDiffKeys } from '../../cli/log/old-diff-keys.ts';
-import { withProgressBar } from '../../cli/log/progress.ts';
 import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import type { SecretMasker } from '../../inspect/entry/secrets.ts';
 import {

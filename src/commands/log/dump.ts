@@ -1,6 +1,5 @@
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import { createSecretsFromFlags, getSecretsWarning, maskFlag } from '../../cli/log/secrets.ts';
 import { describeNoMatch, selectionFlags } from '../../cli/log/selection.ts';

@@ -1,13 +1,12 @@
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { createUsageError, STDIO_PATH } from '../../cli/flags/values.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
-import { prose } from '../../cli/io/prose.ts';
+import { withProgressBar } from '../../cli/io/progress-bar.ts';
 import { requireRedirectedOutput } from '../../cli/io/standard-streams.ts';
 import { escapeLinesIfTty } from '../../cli/io/terminal.ts';
 import { findLog, findNativeLog, logArgument } from '../../cli/log/find-log.ts';
-import { withProgressBar } from '../../cli/log/progress.ts';
 import { createSecretsFromFlags, getSecretsWarning, maskFlag } from '../../cli/log/secrets.ts';
 import { createIndexFlag, describeSelection, selectionFlags } from '../../cli/log/selection.ts';
 import { resolveSelection } from '../../cli/log/selection-in.ts';

@@ -1,9 +1,8 @@
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { parseTimeNear } from '../../cli/flags/time-flag.ts';
 import { createUsageError, STDIO_PATH } from '../../cli/flags/values.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { canUseFullScreen } from '../../cli/io/terminal.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';

@@ -2,15 +2,14 @@ import { realpath } from 'node:fs/promises';
 import { basename } from 'node:path';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { planFlag } from '../../cli/flags/old-flags.ts';
 import { createUsageError, STDIO_PATH } from '../../cli/flags/values.ts';
-import { prose } from '../../cli/io/prose.ts';
+import { withProgressBar } from '../../cli/io/progress-bar.ts';
 import { type FoundLog, findNativeLog } from '../../cli/log/find-log.ts';
 import { formatInspectRow } from '../../cli/log/log-lines.ts';
 import { findMostCommittedPeer } from '../../cli/log/most-committed-node.ts';
-import { withProgressBar } from '../../cli/log/progress.ts';
 import {
   formatRepairedFile,
   formatRepairLoss,

@@ -1,12 +1,11 @@
 import { existsSync } from 'node:fs';
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { createUsageError } from '../../cli/flags/values.ts';
-import { prose } from '../../cli/io/prose.ts';
+import { withProgressBar } from '../../cli/io/progress-bar.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
-import { withProgressBar } from '../../cli/log/progress.ts';
 import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import { createIndexOrTimeFlag } from '../../cli/log/selection.ts';
 import { formatCommandPreview } from '../../inspect/entry/preview.ts';

@@ -1,11 +1,10 @@
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/values.ts';
-import { prose } from '../../cli/io/prose.ts';
+import { withProgressBar } from '../../cli/io/progress-bar.ts';
 import { getSeekableInputPath, requireRedirectedInput } from '../../cli/io/standard-streams.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
-import { withProgressBar } from '../../cli/log/progress.ts';
 import { createSecretsFromFlags, getSecretsWarning, secretsFlags } from '../../cli/log/secrets.ts';
 import { describeSelection, selectionFlags } from '../../cli/log/selection.ts';
 import { resolveSelection } from '../../cli/log/selection-in.ts';

@@ -1,8 +1,8 @@
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { threadsFlag } from '../../cli/flags/old-flags.ts';
 import { STDIO_PATH } from '../../cli/flags/values.ts';
-import { prose } from '../../cli/io/prose.ts';
+import { withProgressBar } from '../../cli/io/progress-bar.ts';
 import { getSeekableInputPath, requireRedirectedInput } from '../../cli/io/standard-streams.ts';
 import { findLog, logArgument } from '../../cli/log/find-log.ts';
 import {
@@ -13,7 +13,6 @@ import {
   toLogSummaryJson,
   toStateFileJson,
 } from '../../cli/log/log-lines.ts';
-import { withProgressBar } from '../../cli/log/progress.ts';
 import { checkStateFile } from '../../inspect/source/foreign/state-file.ts';
 import type { CheckedState } from '../../inspect/source/log-source.ts';
 import { createLogSource } from '../../inspect/source/source-of.ts';

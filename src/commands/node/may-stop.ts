@@ -1,9 +1,8 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { leaseTtlFlag, longDurationFlag, serverFlags } from '../../cli/flags/flags.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import { releaseStopReservations, requestStopPermit } from '../../operate/may-stop.ts';

@@ -1,11 +1,11 @@
 import { dirname, resolve } from 'node:path';
 import * as Args from '@oclif/core/args';
+import { prose } from '../../cli/base-command.ts';
 import type { ServerFlags } from '../../cli/cluster/cluster-flags.ts';
 import { renderClusterTable } from '../../cli/cluster/cluster-rows.ts';
 import { findCluster, loadCredentials } from '../../cli/cluster/find-cluster.ts';
 import { directoryFlag, serverFlags } from '../../cli/flags/flags.ts';
 import { createUsageError } from '../../cli/flags/values.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { suggestJoinCommand } from '../../cli/node/start.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';

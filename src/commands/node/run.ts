@@ -1,7 +1,7 @@
 import { writeSync } from 'node:fs';
 import { resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { createTlsFlag, directoryFlag, inferDefaultScheme, integerFlag } from '../../cli/flags/flags.ts';
 import {
   type HostPort,
@@ -11,7 +11,6 @@ import {
   parsePeers,
   requireNodeId,
 } from '../../cli/flags/values.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { notifySystemdReady } from '../../cli/node/notify-ready.ts';
 import { resolveNodeSettings } from '../../cli/node/options.ts';

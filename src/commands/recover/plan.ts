@@ -5,9 +5,8 @@ import {
   suggestRecoveryCommands,
   toRecoveryPlanJson,
 } from '../../cli/backup/recovery.ts';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { prose } from '../../cli/io/prose.ts';
 
 export class RecoverPlan extends BaseCommand {
   static override summary = 'Show what survives the loss of a majority, and which node to start from.';

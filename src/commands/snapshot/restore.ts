@@ -9,12 +9,11 @@ import {
   pointInTimeFlags,
   snapshotArgument,
 } from '../../cli/backup/snapshot-argument.ts';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { SEE_HELP } from '../../cli/failure.ts';
 import { directoryFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { createUsageError, parsePeers } from '../../cli/flags/values.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { suggestCertificateCommands, suggestStartCommand } from '../../cli/node/start.ts';
 import { createClient } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';

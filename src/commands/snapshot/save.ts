@@ -1,11 +1,10 @@
 import { stat } from 'node:fs/promises';
 import * as Args from '@oclif/core/args';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { createUsageError, STDIO_PATH } from '../../cli/flags/values.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { requireRedirectedOutput } from '../../cli/io/standard-streams.ts';
 import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
 import { verifySnapshotFile } from '../../inspect/source/snapshot-file.ts';

@@ -1,7 +1,6 @@
 import * as Args from '@oclif/core/args';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { parseDirectory } from '../../cli/flags/values.ts';
-import { prose } from '../../cli/io/prose.ts';
 import { DEFAULT_TLS_DIR } from '../../cli/node/certificates.ts';
 import { quoteShellArg } from '../../lib/text/shell-word.ts';
 import { CertificateAuthority } from '../../net/tls/authority.ts';

@@ -1,9 +1,8 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { BaseCommand } from '../../cli/base-command.ts';
+import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { directoryFlag, integerFlag } from '../../cli/flags/flags.ts';
 import { createUsageError, parseHosts, requireNodeId } from '../../cli/flags/values.ts';
-import { prose } from '../../cli/io/prose.ts';
 import {
   DEFAULT_VALIDITY_DAYS,
   readLeafCertificates,

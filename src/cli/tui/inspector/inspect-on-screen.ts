@@ -3,9 +3,10 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { type FoundTime, findRowByTime } from '../../../inspect/browse/find-time.ts';
-import type { Indexer, IndexOptions } from '../../../inspect/browse/log-indexer.ts';
+import type { Indexer, IndexOptions, IndexProgress } from '../../../inspect/browse/log-indexer.ts';
 import { findNearestMatch } from '../../../inspect/browse/search.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
+import { FOLLOW_POLL_MS } from '../../../inspect/source/follow.ts';
 import type { LogLocation } from '../../../inspect/source/locate.ts';
 import { createLogSource } from '../../../inspect/source/source-of.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
@@ -23,7 +24,6 @@ import {
   type TimeSearch,
 } from './inspector-state.ts';
 import { measureFrame, renderInspectorFrame } from './inspector-view.ts';
-import { keepIndexed } from './keep-indexed.ts';
 import { RowFilter } from './row-filter.ts';
 import { type InspectorData, readScreenContent, type ScreenContent } from './screen-content.ts';
 import { StateLoader } from './state-loader.ts';
@@ -53,6 +53,9 @@ const DRAW_WITHOUT_CONTENT_MS = 15;
 
 /** Interval between progress reports of a search. */
 const SEARCH_PROGRESS_MS = 100;
+
+/** Delay until the first progress event, so that the first rows of a long log appear quickly. */
+const FIRST_PROGRESS_MS = 10;
 
 /**
  * Shows a log on the full screen until the user quits. Standard input and output must be terminals; they are always
@@ -259,5 +262,34 @@ class Inspector {
       if (found !== undefined || wereRowsLoaded || signal.aborted) return found;
       await sleep(SEARCH_PROGRESS_MS, signal);
     }
+  }
+}
+
+/** Keeps the row index up to date until `signal` aborts. Indexing pauses while `onEvent` runs. */
+export async function keepIndexed(
+  indexer: Indexer,
+  onEvent: (event: InspectorEvent) => Promise<void>,
+  { signal, pollMs = FOLLOW_POLL_MS }: { readonly signal: AbortSignal; readonly pollMs?: number },
+): Promise<void> {
+  let nextMs = performance.now() + FIRST_PROGRESS_MS;
+  const onProgress = async (progress: IndexProgress) => {
+    if (performance.now() < nextMs) return;
+    await onEvent({ type: 'indexed', progress });
+    nextMs = performance.now() + pollMs;
+  };
+  let hasFailed = false;
+  while (!signal.aborted) {
+    try {
+      const isChanged = await indexer.update({ signal, onProgress });
+      if ((isChanged || hasFailed) && !signal.aborted)
+        await onEvent({ type: 'indexed', progress: undefined });
+      hasFailed = false;
+    } catch (error) {
+      // The error may be transient, such as a renamed file, so report it and keep polling.
+      if (!(error instanceof RaftError)) throw error;
+      hasFailed = true;
+      await onEvent({ type: 'failed', reason: error.message });
+    }
+    await sleep(pollMs, signal);
   }
 }

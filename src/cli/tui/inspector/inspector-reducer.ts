@@ -1,13 +1,15 @@
 // The inspector's pure reducer: computes the next state from a key press or from the result of background work.
 
 import type { RowLookup } from '../../../inspect/browse/log-index.ts';
+import type { SearchRequest } from '../../../inspect/browse/search.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import type { Key } from '../screen/keys.ts';
+import type { TerminalSize } from '../screen/line.ts';
 import { getPageTopMax, scrollPage } from '../screen/page-view.ts';
-import type { TerminalSize } from '../screen/size.ts';
 import {
   handleNavigationKey,
   jumpAndMark,
+  jumpIfFound,
   jumpTo,
   jumpToEnd,
   jumpToIndex,
@@ -15,9 +17,6 @@ import {
   scrollToCursor,
   setCursor,
 } from './inspector-moves.ts';
-import { getNextPane, scrollHorizontally, toggleStateView } from './inspector-panes.ts';
-import { handleKeySequence } from './inspector-prefix.ts';
-import { handlePromptKey, searchForPattern } from './inspector-prompt.ts';
 import {
   areRowsLoaded,
   computeInspectorLayout,
@@ -25,10 +24,23 @@ import {
   type InspectorEvent,
   type InspectorState,
   type ListFilter,
+  type Pane,
+  type Prompt,
   type RunningSearch,
   type SearchOutcome,
+  type TimeSearch,
 } from './inspector-state.ts';
 import { buildInspectorHelp } from './inspector-view.ts';
+import { addToPromptHistory, editPrompt } from './prompt-line.ts';
+
+const DIGIT = /^\d$/;
+const LETTER = /^\p{L}$/u;
+const INDEX_DIGITS_MAX = 19;
+
+const UINT64_MAX = 2n ** 64n - 1n;
+
+/** Matches a decimal number, or a hexadecimal one with the prefix `0x`. */
+const NUMBER_PATTERN = /^\s*(\d+|0x[0-9a-fA-F]+)\s*$/;
 
 /** Returns the inspector's state after an event. */
 export function reduceInspector(
@@ -266,4 +278,130 @@ function handleCharacterKey(state: InspectorState, character: string, log: RowLo
     default:
       return handleNavigationKey(state, character, log);
   }
+}
+
+/** Shows or hides the key-value state. If showing it switched the pane, hiding it restores the previous pane. */
+function toggleStateView(state: InspectorState, log: RowLookup): InspectorState {
+  const { pane, stateView } = state;
+  const hasRoom = computeInspectorLayout(state).detailRows > 0;
+  if (stateView !== undefined && hasRoom) {
+    const hidden = { ...state, stateView: undefined, pane: stateView.paneBefore ?? pane };
+    return scrollToCursor({ ...hidden, detailTop: 0 }, log);
+  }
+  const paneWithDetail =
+    computeInspectorLayout({ ...state, pane: 'split' }).pane === 'split' ? 'split' : 'detail';
+  const stateShown = { ...state, stateView: { paneBefore: hasRoom ? undefined : pane } };
+  return scrollToCursor({ ...stateShown, pane: hasRoom ? pane : paneWithDetail, detailTop: 0 }, log);
+}
+
+function getNextPane(state: InspectorState): Pane {
+  switch (computeInspectorLayout(state).pane) {
+    case 'split':
+      return 'detail';
+    case 'detail':
+      return 'list';
+    case 'list':
+      return computeInspectorLayout({ ...state, pane: 'split' }).pane === 'split' ? 'split' : 'detail';
+  }
+}
+
+/** Scrolls the command column by half a screen, as `less` does, but not past the end of the longest command. */
+function scrollHorizontally(state: InspectorState, direction: 1 | -1): InspectorState {
+  const left = Math.max(0, state.listLeft + direction * Math.floor(state.size.columns / 2));
+  return left > 0 && left >= state.drawn.commandColumns && direction > 0
+    ? state
+    : { ...state, listLeft: left };
+}
+
+/**
+ * Handles multi-key sequences as in `less`: `1000G`, `50%`, `ma`, `'a`, `''`. Returns undefined if the key is not
+ * part of one.
+ */
+function handleKeySequence(state: InspectorState, key: Key, log: RowLookup): InspectorState | undefined {
+  if (key.type !== 'text') return undefined;
+  const { character } = key;
+  // After `m`, only a letter names a mark. Any other key keeps its usual meaning.
+  const prefix = state.prefix === 'm' && !LETTER.test(character) ? '' : state.prefix;
+  const withoutPrefix = { ...state, prefix: '' };
+  if (prefix === 'm') return setMark(withoutPrefix, character, log);
+  if (prefix === "'") return jumpToMark(withoutPrefix, character === "'" ? '' : character, log);
+  if (DIGIT.test(character)) {
+    const digits = `${prefix}${character}`.slice(0, INDEX_DIGITS_MAX);
+    return {
+      ...state,
+      prefix: digits,
+      message: `${digits}: G goes to this index, % to this part of the log`,
+    };
+  }
+  if (prefix === '') {
+    if (character === 'm') return { ...setMark(withoutPrefix, '', log), prefix: 'm' };
+    return character === "'"
+      ? { ...withoutPrefix, prefix: "'", message: "Go back to which mark? ' or a letter" }
+      : undefined;
+  }
+  if (character === 'G' || character === 'g') return jumpToIndex(withoutPrefix, BigInt(prefix), log);
+  if (character !== '%') return undefined;
+  return jumpAndMark(withoutPrefix, Math.floor((log.rowCount * Math.min(100, Number(prefix))) / 100), log);
+}
+
+/** Marks the selected row. An empty `name` sets the unnamed mark, to which `''` returns. */
+function setMark(state: InspectorState, name: string, log: RowLookup): InspectorState {
+  const marks = new Map(state.marks).set(name, log.toUnfilteredRow(state.cursor));
+  if (name === '')
+    return { ...state, marks, message: "Row marked. '' returns to it. A letter now names the mark." };
+  marks.delete('');
+  return { ...state, marks, message: `Row marked. '${name} returns to it.` };
+}
+
+function jumpToMark(state: InspectorState, name: string, log: RowLookup): InspectorState {
+  const unfilteredRow = state.marks.get(name) ?? (name === '' ? state.before : undefined);
+  const row = unfilteredRow === undefined ? undefined : log.fromUnfilteredRow(unfilteredRow);
+  return jumpIfFound(state, row, `No row is marked. Press m${name} to mark one.`, log);
+}
+
+/** Handles a key while the prompt is open. */
+function handlePromptKey(state: InspectorState, prompt: Prompt, key: Key, log: RowLookup): InspectorState {
+  const closed = { ...state, prompt: undefined };
+  if (key.type === 'escape' || (key.type === 'backspace' && prompt.text === '')) return closed;
+  if (key.type !== 'enter') return { ...state, prompt: editPrompt(prompt, key, state.typed) };
+  const isJump = prompt.type === 'index' || prompt.type === 'offset';
+  if (prompt.text === '' && isJump) return closed;
+  return submitPrompt({ ...closed, typed: addToPromptHistory(state.typed, prompt) }, prompt, log);
+}
+
+function submitPrompt(state: InspectorState, { type, text }: Prompt, log: RowLookup): InspectorState {
+  if (type === 'search')
+    return searchForPattern({ ...state, pattern: text === '' ? state.pattern : text }, 'forward');
+  if (type === 'filter') return setFilter(state, text);
+  const number = parseUint64(text);
+  if (number === undefined && type === 'index' && !NUMBER_PATTERN.test(text))
+    return startSearch(state, { time: text.trim(), fromRow: state.cursor });
+  if (number === undefined) return { ...state, message: `"${text}" is not a number from 0 to 2^64-1.` };
+  if (type === 'index') return jumpToIndex(state, number, log);
+  return jumpIfFound(state, log.findRowByOffset(Number(number), state.cursor), 'The log is empty.', log);
+}
+
+function searchForPattern(state: InspectorState, direction: 'forward' | 'backward'): InspectorState {
+  const { pattern, cursor } = state;
+  if (pattern === undefined) return { ...state, message: 'No search yet. Press / to search.' };
+  return startSearch(state, { pattern, direction, fromRow: cursor });
+}
+
+function startSearch(state: InspectorState, request: SearchRequest | TimeSearch): InspectorState {
+  const number = state.searchCount + 1;
+  return { ...state, search: { ...request, number, atRow: request.fromRow }, searchCount: number };
+}
+
+/** Restricts the list to the rows that match `pattern`. An empty pattern removes the filter. */
+function setFilter(state: InspectorState, pattern: string): InspectorState {
+  const number = state.searchCount + 1;
+  const filter = pattern === '' ? undefined : { pattern, number, done: 0, isStopped: false };
+  return { ...state, filter, searchCount: number };
+}
+
+/** Returns undefined if the text is not a number from 0 to 2^64-1. */
+function parseUint64(text: string): bigint | undefined {
+  if (!NUMBER_PATTERN.test(text)) return undefined;
+  const value = BigInt(text.trim());
+  return value <= UINT64_MAX ? value : undefined;
 }

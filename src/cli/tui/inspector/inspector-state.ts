@@ -5,7 +5,7 @@ import type { IndexProgress } from '../../../inspect/browse/log-indexer.ts';
 import type { SearchRequest } from '../../../inspect/browse/search.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import type { Key } from '../screen/keys.ts';
-import { TERMINAL_SIZE_MIN, type TerminalSize } from '../screen/size.ts';
+import { TERMINAL_SIZE_MIN, type TerminalSize } from '../screen/line.ts';
 
 /** Which panes are visible: both the list and the detail (`split`), or one of them. */
 export type Pane = 'split' | 'detail' | 'list';

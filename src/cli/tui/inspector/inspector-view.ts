@@ -4,11 +4,18 @@ import type { RowLookup } from '../../../inspect/browse/log-index.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
 import { pluralizeNoun } from '../../../lib/text/counted.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
-import { buildHelpPage } from '../screen/help-view.ts';
 import { INSPECTOR_KEY_HELP } from '../screen/keys.ts';
-import { EMPTY_LINE, fitLines, justifyLine, type Line, line, span } from '../screen/line.ts';
-import { type Page, renderPage } from '../screen/page-view.ts';
-import { TERMINAL_SIZE_MIN, type TerminalSize } from '../screen/size.ts';
+import {
+  EMPTY_LINE,
+  fitLines,
+  justifyLine,
+  type Line,
+  line,
+  span,
+  TERMINAL_SIZE_MIN,
+  type TerminalSize,
+} from '../screen/line.ts';
+import { buildHelpPage, type Page, renderPage } from '../screen/page-view.ts';
 import { measureText, wrapParagraph } from '../screen/width.ts';
 import {
   areRowsLoaded,

@@ -1,4 +1,4 @@
-import type { TerminalSize } from './size.ts';
+import type { TerminalSize } from './line.ts';
 
 const ESCAPE = '\u001b';
 

@@ -29,6 +29,15 @@ export interface Span {
 /** One line of the screen. If it is wider than the screen, it is truncated when drawn. */
 export type Line = readonly Span[];
 
+/** The size of the terminal in characters. */
+export interface TerminalSize {
+  readonly columns: number;
+  readonly rows: number;
+}
+
+/** The smallest supported terminal. */
+export const TERMINAL_SIZE_MIN: TerminalSize = { columns: 40, rows: 10 };
+
 export function span(text: string, style: Style = 'plain'): Span {
   return { text, style };
 }

@@ -1,6 +1,7 @@
-import type { Key } from './keys.ts';
-import { justifyLine, type Line, line } from './line.ts';
-import type { TerminalSize } from './size.ts';
+import type { Key, KeyHelp } from './keys.ts';
+import type { TerminalSize } from './line.ts';
+import { justifyLine, type Line, line, span } from './line.ts';
+import { wrapParagraph } from './width.ts';
 
 /** A text that fills the screen, such as the help. It scrolls if it is too long. */
 export interface Page {
@@ -58,4 +59,19 @@ export function scrollPage(page: Page, size: TerminalSize, top: number, key: Key
 /** Counts the rows available for the text: all but the legend, the status line and the empty last row. */
 function countPageRows({ legend }: Page, { rows }: TerminalSize): number {
   return Math.max(1, rows - 2 - legend.length);
+}
+
+/** Builds a page that lists keys and their descriptions in two columns. */
+export function buildHelpPage(
+  keys: readonly KeyHelp[],
+  legend: readonly Line[],
+  { columns }: TerminalSize,
+): Page {
+  const keysWidth = Math.max(...keys.map(([names]) => names.length)) + 2;
+  const lines = keys.flatMap(([names, description]) =>
+    wrapParagraph(description, Math.max(1, columns - keysWidth)).map(
+      (piece, i): Line => [span((i === 0 ? names : '').padEnd(keysWidth), 'bold'), span(piece)],
+    ),
+  );
+  return { lines, legend, keys: { scroll: 'j k move', back: 'other keys go back' } };
 }

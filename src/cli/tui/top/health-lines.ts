@@ -10,10 +10,10 @@ import {
   getNodeLabelById,
   isVoter,
 } from '../../../operate/health/describe-overview.ts';
-import type { ClusterOverview, Problem } from '../../../operate/health/overview.ts';
+import type { ClusterEvent, ClusterOverview, Problem } from '../../../operate/health/overview.ts';
 import { describeUpgrade, isUpgrading } from '../../../operate/health/upgrade.ts';
 import { type Line, line, span, wrapSpans } from '../screen/line.ts';
-import { wrapCommand, wrapParagraph } from '../screen/width.ts';
+import { measureText, wrapCommand, wrapParagraph } from '../screen/width.ts';
 
 const INDENT = '  ';
 
@@ -145,4 +145,19 @@ export function renderUpgradeStatus(
   return describeUpgrade(overview).flatMap((text) =>
     wrapParagraph(text, columns).map((piece) => line(piece, 'note')),
   );
+}
+
+/** Renders one line per event, newest first: time, node and message. */
+export function renderClusterEvents(
+  events: readonly ClusterEvent[],
+  { atMs }: Pick<ClusterOverview, 'atMs'>,
+): readonly Line[] {
+  const times = events.map((event) => formatRecentTime(event.atMs, atMs));
+  const timeWidth = Math.max(0, ...times.map(({ length }) => length));
+  const nameWidth = Math.max(0, ...events.map(({ node }) => measureText(node)));
+  return events.map(({ node, message }, i) => [
+    span(`${(times[i] ?? '').padStart(timeWidth)}  `, 'dim'),
+    span(`${node}${' '.repeat(nameWidth - measureText(node))}  `),
+    span(message),
+  ]);
 }

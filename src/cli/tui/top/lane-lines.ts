@@ -22,7 +22,6 @@ import {
   truncateLine,
 } from '../screen/line.ts';
 import { measureText } from '../screen/width.ts';
-import { renderSparkline } from './sparkline.ts';
 
 /** The symbol, label and style of each phase. The symbols differ, so that lanes are readable without colour. */
 const PHASE_APPEARANCE: Readonly<Record<Phase, readonly [sign: string, words: string, style: Style]>> = {
@@ -60,6 +59,9 @@ export interface TimelineView {
   /** How many steps the scale is coarser than the one that fits the whole history. Negative values zoom in. */
   readonly zoom: number;
 }
+
+const BARS = ' ▁▂▃▄▅▆▇█';
+const LEVELS_PER_ROW = BARS.length - 1;
 
 /**
  * Renders one lane per node, with the charts below. A short screen drops the legend first, then the latency chart,
@@ -228,4 +230,41 @@ function renderLegend(visiblePhases: ReadonlySet<Phase | undefined>, columns: nu
     return [span(`${symbol.repeat(2)} `, style), span(`${label}   `, 'dim')];
   });
   return truncateLine([span(' '.repeat(MARKER_COLUMNS)), ...pieces], columns);
+}
+
+/**
+ * Renders the last `columns` values as a bar chart that is `rows` lines high, newest on the right. Only 0 gets the
+ * lowest bar, so that an outage stands out. Unknown values get no bar.
+ */
+export function renderSparkline(
+  values: readonly (number | null)[],
+  { columns, rows }: { readonly columns: number; readonly rows: number },
+): readonly string[] {
+  const shown = columns > 0 ? values.slice(-columns) : [];
+  const axisMax = roundUpAxisMax(Math.max(0, ...shown.map((value) => value ?? 0)));
+  const heights = shown.map((value) =>
+    value === null ? 0 : 1 + Math.ceil((value / axisMax) * (rows * LEVELS_PER_ROW - 1)),
+  );
+  return Array.from({ length: rows }, (_, row) => {
+    const below = (rows - 1 - row) * LEVELS_PER_ROW;
+    return heights
+      .map((height) => getBarCharacter(height - below))
+      .join('')
+      .padStart(columns);
+  });
+}
+
+/** Returns the block character that fills `eighths` eighths of a cell. */
+function getBarCharacter(eighths: number): string {
+  return BARS[Math.max(0, Math.min(eighths, LEVELS_PER_ROW))] ?? ' ';
+}
+
+/**
+ * Rounds up to 1, 2, 5, 10, 20, 50 and so on. An axis that tracked the exact maximum would rescale all bars every
+ * second.
+ */
+function roundUpAxisMax(value: number): number {
+  if (value === 0) return 1;
+  const power = 10 ** Math.floor(Math.log10(value));
+  return ([1, 2, 5].find((step) => value <= step * power) ?? 10) * power;
 }

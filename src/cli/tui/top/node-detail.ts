@@ -14,8 +14,7 @@ import type { ClusterOverview, NodeOverview } from '../../../operate/health/over
 import { findPhaseStart } from '../../../operate/monitor/timeline/phase.ts';
 import { EMPTY_LINE, fitLine, type Line, line, span } from '../screen/line.ts';
 import { wrapParagraph } from '../screen/width.ts';
-import { renderClusterEvents } from './event-lines.ts';
-import { renderAllProblems } from './health-lines.ts';
+import { renderAllProblems, renderClusterEvents } from './health-lines.ts';
 
 type Field = readonly [label: string, value: string];
 

@@ -6,14 +6,13 @@ import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { TopActions } from '../../../operate/local/node-actions.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
-import { type InspectorExit, runInspector } from '../inspector/inspect-on-screen.ts';
+import { type InspectorExit, type InspectRequest, runInspector } from '../inspector/inspect-on-screen.ts';
 import { getTerminalSize } from '../screen/full-screen.ts';
 import { type Line, line } from '../screen/line.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
 import { findSelectedNode } from './top-pages.ts';
 import { reduceTop } from './top-reducer.ts';
 import { type ActionRequest, createTopState, type TopEvent, type TopState } from './top-state.ts';
-import type { LocalNodeFiles } from './top-tools.ts';
 import { renderTopFrame } from './top-view.ts';
 
 export interface TopRequest {
@@ -51,6 +50,14 @@ const EMPTY_OVERVIEW: ClusterOverview = {
   events: [],
   history: { writesPerSecond: [], commitP99Ms: [] },
 };
+
+/** Gives `raft top` access to the files of a node in a local cluster. */
+export interface LocalNodeFiles {
+  /** Reads the last lines of the node's process output. */
+  output(name: string): Promise<readonly string[]>;
+  /** Locates the log of a node, for the inspector. */
+  log(name: string): Promise<Pick<InspectRequest, 'location' | 'writer' | 'timeNear'>>;
+}
 
 /**
  * Shows a cluster on the full screen until the user quits. Standard input and output must be terminals; they are

@@ -3,10 +3,10 @@
 import { assertNever } from '../../../lib/assert.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
-import { buildHelpPage } from '../screen/help-view.ts';
 import type { KeyHelp } from '../screen/keys.ts';
 import { line } from '../screen/line.ts';
 import type { Page } from '../screen/page-view.ts';
+import { buildHelpPage } from '../screen/page-view.ts';
 import { wrapParagraph } from '../screen/width.ts';
 import { renderAllProblems } from './health-lines.ts';
 import { renderNodeDetail } from './node-detail.ts';

@@ -1,6 +1,6 @@
 import type { TopActions } from '../../../operate/local/node-actions.ts';
 import type { Key } from '../screen/keys.ts';
-import type { TerminalSize } from '../screen/size.ts';
+import type { TerminalSize } from '../screen/line.ts';
 import type { SortKey } from './node-order.ts';
 
 /** An action to run, and the name of its target node. */

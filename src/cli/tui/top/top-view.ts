@@ -3,8 +3,10 @@
 import { formatRecentTime } from '../../../lib/sys/time-text.ts';
 import { pluralize } from '../../../lib/text/counted.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
+import { getNodeLabelById } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
+import { formatLockHolders, type LockHolder, parseReservationName } from '../../../raft/model/lock.ts';
 import {
   EMPTY_LINE,
   fitLines,
@@ -12,16 +14,16 @@ import {
   type Line,
   line,
   span,
+  TERMINAL_SIZE_MIN,
   toPlainText,
   truncateLine,
   wrapSpans,
 } from '../screen/line.ts';
 import { renderPage } from '../screen/page-view.ts';
-import { TERMINAL_SIZE_MIN } from '../screen/size.ts';
-import { renderClusterEvents } from './event-lines.ts';
 import {
   countHiddenProblems,
   type HeaderLayout,
+  renderClusterEvents,
   renderHealthSummary,
   renderMembershipChange,
   renderProblemSummary,
@@ -29,7 +31,6 @@ import {
   renderUpgradeStatus,
 } from './health-lines.ts';
 import { countTimelineRows, renderTimeline, selectVisibleNodes, type TimelineView } from './lane-lines.ts';
-import { renderLocks } from './lock-lines.ts';
 import { filterAndSortNodes, includesIgnoreCase } from './node-order.ts';
 import { renderNodeTable } from './node-table.ts';
 import { buildOpenPage, findSelectedNode } from './top-pages.ts';
@@ -233,4 +234,26 @@ function renderNotice(state: TopState, atMs: number): Line | undefined {
   const filtered = filter === '' ? '' : `Only ${JSON.stringify(filter)}: Esc shows all`;
   const text = [frozen, filtered].filter((part) => part !== '').join('   ');
   return text === '' ? undefined : line(text, 'note');
+}
+
+/** Renders each lock with its holder and the time it was acquired, in at most `rows` lines. */
+function renderLocks({ locks, atMs, nodes }: ClusterOverview, rows: number): readonly Line[] {
+  if (locks === undefined || rows < 1) return [];
+  const describeHolder = ({ owner, sinceMs, token }: LockHolder) =>
+    `${owner} since ${formatRecentTime(sinceMs, atMs)} (token ${token})`;
+  const formatLockName = (name: string) => {
+    const reserved = parseReservationName(name);
+    return reserved === undefined ? name : `to stop ${getNodeLabelById({ nodes }, reserved.id)}`;
+  };
+  const lines = locks.first
+    .slice(0, locks.count > rows ? rows - 1 : rows)
+    .map((lock) => [
+      span('Lock '),
+      span(formatLockName(lock.name), 'bold'),
+      span(
+        `: ${formatLockHolders(lock, describeHolder)}${lock.waiting === 0 ? '' : `, ${lock.waiting} waiting`}`,
+      ),
+    ]);
+  const totalLine = line(`${pluralize(locks.count, 'lock')} in all: raft lock --list`, 'dim');
+  return lines.length === locks.count ? lines : [...lines, totalLine];
 }
