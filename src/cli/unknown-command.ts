@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import type { Command } from '@oclif/core/command';
 import { distance as editDistance } from 'fastest-levenshtein';
 import { RaftError } from '../lib/errors.ts';
-import { quoteShellArg } from '../lib/text/shell-word.ts';
+import { quoteShellArg } from '../lib/text/quote.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { type Failure, SEE_HELP } from './failure.ts';
 

@@ -16,7 +16,7 @@ import {
   VIOLATION_EXIT_CODE,
 } from '../cli/trials/simulation-report.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
-import { quoteShellArg } from '../lib/text/shell-word.ts';
+import { quoteShellArg } from '../lib/text/quote.ts';
 
 const SEEDS_MAX = 1_000_000;
 const DEFAULT_NODES = 5;

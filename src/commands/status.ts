@@ -7,7 +7,7 @@ import { serverFlags } from '../cli/flags/flags.ts';
 import { createUsageError } from '../cli/flags/values.ts';
 import { escapeLinesIfTty } from '../cli/io/terminal.ts';
 import { getExitCode } from '../lib/errors.ts';
-import { quoteShellArg } from '../lib/text/shell-word.ts';
+import { quoteShellArg } from '../lib/text/quote.ts';
 import type { FoundCluster } from '../operate/found-cluster.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { renderRemovedNodes } from '../operate/local/cluster-status.ts';

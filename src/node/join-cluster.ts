@@ -10,7 +10,7 @@ import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import type { Logger } from '../lib/logger.ts';
 import { sleep } from '../lib/sys/sleep.ts';
-import { formatTlsFlag, quoteShellArg } from '../lib/text/shell-word.ts';
+import { formatTlsFlag, quoteShellArg } from '../lib/text/quote.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { MembershipRequest, MembershipResult } from '../raft/service.ts';

@@ -4,7 +4,7 @@ import { requirePresent } from '../lib/assert.ts';
 import type { RaftError } from '../lib/errors.ts';
 import { LINK_FAULTS_POLL_MS, NO_LINK_FAULTS, parseLinkFaults } from '../lib/link-faults.ts';
 import type { Logger } from '../lib/logger.ts';
-import { pluralize } from '../lib/text/counted.ts';
+import { pluralize } from '../lib/text/pluralize.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { Validity } from '../net/tls/validity.ts';
 import { systemClock } from '../raft/clock.ts';

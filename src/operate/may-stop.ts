@@ -15,7 +15,7 @@ import type { RaftClient } from '../client/client-types.ts';
 import { isOutage } from '../client/coordination/store.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
-import { quoteShellArg } from '../lib/text/shell-word.ts';
+import { quoteShellArg } from '../lib/text/quote.ts';
 import { nodeId } from '../raft/model/brands.ts';
 import type { LockHolder } from '../raft/model/lock.ts';
 import { parseReservationName, RESERVATION_PREFIX } from '../raft/model/lock.ts';

@@ -11,7 +11,7 @@ import type { Leader } from '../client/client-types.ts';
 import type { NodeStatus } from '../client/protocol/schema.ts';
 import { RaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
-import { quoteShellArg } from '../lib/text/shell-word.ts';
+import { quoteShellArg } from '../lib/text/quote.ts';
 import { nodeId } from '../raft/model/brands.ts';
 import type { FoundCluster } from './found-cluster.ts';
 

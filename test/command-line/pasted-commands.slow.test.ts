@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { mkdir, open, symlink } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { quoteShellArg } from '../../src/lib/text/shell-word.ts';
+import { quoteShellArg } from '../../src/lib/text/quote.ts';
 import { findFreePorts } from '../../src/operate/local/free-ports.ts';
 import { ROOT } from '../docs/markdown.ts';
 import { TestCluster } from './cluster-runner.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { withLocalTime } from '../../src/cli/node/output-line.ts';
-import { formatLocalTime } from '../../src/lib/sys/time-text.ts';
+import { formatLocalTime } from '../../src/lib/sys/format-time.ts';
 
 it('a line of output has the clock of raft top, unless it does not begin with a time', () => {
   const time = '2026-12-21T14:05:00.123Z';

@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { describeTimeFlags, parseTime } from '../../src/cli/flags/time-flag.ts';
-import { formatZonedTime } from '../../src/lib/sys/time-text.ts';
+import { formatZonedTime } from '../../src/lib/sys/format-time.ts';
 
 afterEach(() => vi.unstubAllEnvs());
 

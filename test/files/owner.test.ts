@@ -1,7 +1,7 @@
 import { chown, mkdir, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { writeFileAtomic } from '../../src/lib/sys/whole-file.ts';
+import { writeFileAtomic } from '../../src/lib/sys/atomic-write.ts';
 import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { createCluster } from '../../src/operate/local/cluster-file.ts';
 import { NodeDisk } from '../../src/raft/storage/node-disk.ts';

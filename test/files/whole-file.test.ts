@@ -1,7 +1,7 @@
 import { chmod, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { writeFileAtomic } from '../../src/lib/sys/whole-file.ts';
+import { writeFileAtomic } from '../../src/lib/sys/atomic-write.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 it('a file has its name only when it is whole, and the other one stays until then', async () => {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { compareLines } from '../../src/lib/text/difference.ts';
+import { compareLines } from '../../src/lib/text/line-diff.ts';
 
 describe('the lines of two texts', () => {
   it('that differ are marked, and the others stand once', () => {

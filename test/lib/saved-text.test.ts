@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { decodeTextFile } from '../../src/lib/text/saved-text.ts';
+import { decodeTextFile } from '../../src/lib/text/text-encoding.ts';
 
 const TEXT = 'Grüße,\r\n☃';
 const marked = Buffer.from(`\uFEFF${TEXT}`, 'utf16le');

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { renderSparkline } from '../../src/cli/tui/top/lane-lines.ts';
-import { formatRecentTime } from '../../src/lib/sys/time-text.ts';
+import { formatRecentTime } from '../../src/lib/sys/format-time.ts';
 import { formatBytes, formatCount, formatDuration } from '../../src/lib/text/format.ts';
 
 it.each([

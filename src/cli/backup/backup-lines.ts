@@ -2,9 +2,9 @@
 
 import { formatTextPreview } from '../../inspect/entry/preview.ts';
 import { assertNever } from '../../lib/assert.ts';
-import { formatZonedTime } from '../../lib/sys/time-text.ts';
-import { pluralize } from '../../lib/text/counted.ts';
+import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { formatBytes, formatDuration } from '../../lib/text/format.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import type { BackupContents, RestorePoint } from '../../operate/backup/contents.ts';
 import type { BackupEvent } from '../../operate/backup/events.ts';

@@ -3,7 +3,7 @@
 
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { formatTlsFlag, quoteShellArg } from '../../lib/text/shell-word.ts';
+import { formatTlsFlag, quoteShellArg } from '../../lib/text/quote.ts';
 import { COMMAND_START, formatDirFlag, TLS_DIR } from '../../operate/local/names.ts';
 import { parseTlsFiles } from '../flags/values.ts';
 

@@ -3,9 +3,9 @@
 import * as Flags from '@oclif/core/flags';
 import { RaftError } from '../../lib/errors.ts';
 import { getLocalZone } from '../../lib/sys/time-zone.ts';
-import { pluralize } from '../../lib/text/counted.ts';
 import { formatDuration } from '../../lib/text/format.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { tryParseJsonBytes } from '../../net/http/json.ts';
 import { VERSION } from '../../node/version.ts';
 import type { ClusterOverview } from '../../operate/health/overview.ts';

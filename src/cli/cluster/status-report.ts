@@ -1,5 +1,5 @@
 import type { MemberStatus } from '../../client/protocol/schema.ts';
-import { pluralize } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import {
   describeFaultTolerance,
   describeWriteAvailability,

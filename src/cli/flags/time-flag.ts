@@ -1,7 +1,7 @@
 // Parses the times that users type or paste from other logs, for flags such as `--since` and `--at`.
 
 import * as Flags from '@oclif/core/flags';
-import { formatLocalTime, formatUtcTime, formatZonedTime } from '../../lib/sys/time-text.ts';
+import { formatLocalTime, formatUtcTime, formatZonedTime } from '../../lib/sys/format-time.ts';
 import { getLocalZone } from '../../lib/sys/time-zone.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import { parseDurationMs } from './duration.ts';

@@ -1,6 +1,6 @@
 import { RaftError } from '../../lib/errors.ts';
 import { createWriteError, getSystemErrorCode } from '../../lib/fs-errors.ts';
-import { writeFileAtomic } from '../../lib/sys/whole-file.ts';
+import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 
 /**
  * Writes a new file atomically: it gets its final name only after it is complete and `check` has accepted it. Never

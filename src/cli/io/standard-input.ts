@@ -16,8 +16,8 @@ import { RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
 import { readLineBatches } from '../../lib/text/lines.ts';
-import { detectEncoding } from '../../lib/text/saved-text.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
+import { detectEncoding } from '../../lib/text/text-encoding.ts';
 import { SAVE_AS_UTF8 } from '../../raft/kv/typed-command.ts';
 import { createUsageError, STDIO_PATH } from '../flags/values.ts';
 

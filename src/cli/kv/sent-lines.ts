@@ -1,5 +1,5 @@
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { pluralize } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
 import { type InputLines, suggestTailCommand } from '../io/standard-input.ts';
 import type { CommandValidator } from './command-input.ts';

@@ -3,7 +3,7 @@
 import * as Flags from '@oclif/core/flags';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
-import { decodeTextFile } from '../../lib/text/saved-text.ts';
+import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 import { tryParseJsonBytes } from '../../net/http/json.ts';
 import { parseTxn } from '../../raft/kv/txn-command.ts';
 import type { Condition, Transaction, Write } from '../../raft/model/transaction.ts';

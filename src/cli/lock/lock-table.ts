@@ -1,4 +1,4 @@
-import { formatLocalTime } from '../../lib/sys/time-text.ts';
+import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import type { LockState } from '../../raft/model/lock.ts';
 import { type Column, renderTable } from '../io/table.ts';

@@ -4,8 +4,8 @@ import type { DiffEntry, DiffLogSummary, DiffRange, DiffSummary } from '../../in
 import type { DeposedEntries } from '../../inspect/report/diff-verdict.ts';
 import { readLogIdentity } from '../../inspect/source/identity-of.ts';
 import type { NamedLog } from '../../inspect/source/log-cursor.ts';
-import { maxBigInt } from '../../lib/sum.ts';
-import { pluralize, pluralizeNoun } from '../../lib/text/counted.ts';
+import { maxBigInt } from '../../lib/math.ts';
+import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 
 /** Renders one line for the index, and one for each version of the entry. */
 export function renderDiffEntry({ index, versions, ended, unreadable, isConflict }: DiffEntry): string {

@@ -10,7 +10,7 @@ import type { WriterStatus } from '../../inspect/source/read-log.ts';
 import { createLogSource } from '../../inspect/source/source-of.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
 import { LOCK_FILE } from '../../raft/storage/layout.ts';

@@ -6,9 +6,9 @@ import type { ForeignKeyChange } from '../../inspect/source/foreign/key-history.
 import type { LogSummary, StateFileReport, VerifySummary } from '../../inspect/source/log-source.ts';
 import type { SnapshotReport } from '../../inspect/source/snapshot-file.ts';
 import type { VerifyProblem, VerifyReport } from '../../inspect/source/verify.ts';
-import { sum } from '../../lib/sum.ts';
-import { formatLocalTime } from '../../lib/sys/time-text.ts';
-import { pluralize } from '../../lib/text/counted.ts';
+import { sum } from '../../lib/math.ts';
+import { formatLocalTime } from '../../lib/sys/format-time.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
 
 /** The fixed widths of all columns but the last. Rows are streamed, so a longer value shifts the rest of its line. */

@@ -2,7 +2,7 @@ import { dirname, resolve } from 'node:path';
 import { readCommitHint } from '../../inspect/source/commit-hint.ts';
 import { locateLog } from '../../inspect/source/locate.ts';
 import { requirePresent } from '../../lib/assert.ts';
-import { maxBigInt } from '../../lib/sum.ts';
+import { maxBigInt } from '../../lib/math.ts';
 import { readCluster, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { ClusterNode } from '../../operate/local/cluster-format.ts';
 

@@ -3,7 +3,7 @@
 import type { RepairedFile } from '../../inspect/repair/apply.ts';
 import type { ActionReport, PlanReport } from '../../inspect/repair/report.ts';
 import { assertNever } from '../../lib/assert.ts';
-import { pluralize } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 
 /** Renders a repair plan. `isInDataDirectory` is false for a standalone log file. */
 export function renderRepairPlan(report: PlanReport, isInDataDirectory: boolean): string {

@@ -2,8 +2,8 @@
 
 import * as Flags from '@oclif/core/flags';
 import type { MatchCount, SelectionLabel, SelectionRequest } from '../../inspect/entry/selection.ts';
-import { pluralize } from '../../lib/text/counted.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { createTimeFlag, parseTime } from '../flags/time-flag.ts';
 import { createUsageError } from '../flags/values.ts';

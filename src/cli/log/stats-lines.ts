@@ -4,10 +4,10 @@ import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/p
 import type { GroupStats, KeyStats, LogStats, PrefixStats } from '../../inspect/report/stats.ts';
 import type { Tally } from '../../inspect/report/tally.ts';
 import type { SpaceReport } from '../../inspect/source/log-source.ts';
-import { sum } from '../../lib/sum.ts';
-import { pluralize, pluralizeNoun } from '../../lib/text/counted.ts';
+import { sum } from '../../lib/math.ts';
 import { formatBytes } from '../../lib/text/format.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { withProgramName } from '../../operate/local/names.ts';
 import { formatFactName } from './log-lines.ts';

@@ -13,7 +13,7 @@ import type { Membership } from '../../client/protocol/membership-plan.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { CHANGE_TIMEOUT_MS, INDEX_MAX } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { pluralize } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import { getField } from '../../net/http/json.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import { BaseCommand } from '../base-command.ts';

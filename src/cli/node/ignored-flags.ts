@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { pluralize } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { isTlsNode } from '../../operate/local/cluster-tls.ts';
 import { formatDirFlag, formatDirFlagIfNeeded } from '../../operate/local/names.ts';

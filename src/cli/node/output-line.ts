@@ -1,5 +1,5 @@
 import { styleText } from 'node:util';
-import { formatLocalTime } from '../../lib/sys/time-text.ts';
+import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 
 const COLOURS = ['cyan', 'yellow', 'green', 'magenta', 'blue'] as const;

@@ -1,6 +1,6 @@
 // Output and progress of `raft bench`.
 
-import { pluralize } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import {
   type BenchmarkOptions,
   type BenchmarkResult,

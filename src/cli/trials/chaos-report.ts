@@ -1,7 +1,7 @@
 // The report of `raft chaos`, and the actions with which it injects faults into a local cluster.
 
 import { RaftError } from '../../lib/errors.ts';
-import { pluralize } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import { markEstablished } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { getCurrentProgramArgs, launchNodes } from '../../operate/local/launch.ts';

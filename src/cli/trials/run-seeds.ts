@@ -2,7 +2,7 @@
 
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { SimulationReport, Violation } from '../../testing/sim/report.ts';
 import type { SimulationOptions } from '../../testing/sim/simulation.ts';
 

@@ -1,6 +1,6 @@
 // Output and progress of `raft simulate`.
 
-import { pluralize } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
 import type { MachineModule } from './load-machine.ts';
 import { formatSimulateCommand, type Scenario, type SeedReport, type SeedsRequest } from './run-seeds.ts';

@@ -4,7 +4,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { RaftError } from '../../lib/errors.ts';
 import { findNode, type KnownNode } from '../../lib/find-node.ts';
-import { pluralize } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { fetchServerReports } from '../ask-statuses.ts';
 import type { ClientOptions } from '../client-types.ts';

@@ -5,7 +5,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { serverFlags } from '../../cli/flags/flags.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
-import { formatLocalTime } from '../../lib/sys/time-text.ts';
+import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { runBackup } from '../../operate/backup/follow.ts';
 
 export class BackupCommand extends BaseCommand {

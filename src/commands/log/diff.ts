@@ -22,7 +22,7 @@ import { createCombinedProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
 import { getExitCode, type RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogDiff extends BaseCommand {
   static override summary = 'Compare the logs of a cluster: where they diverge, and what is committed.';

@@ -18,8 +18,8 @@ import type { LogLocation } from '../../inspect/source/locate.ts';
 import { createLogProgress } from '../../inspect/source/progress.ts';
 import { requireLog } from '../../inspect/source/require-log.ts';
 import { assertNever } from '../../lib/assert.ts';
-import { pluralize } from '../../lib/text/counted.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 
 const FORMATS = ['ndjson', 'csv', 'parquet', 'original'] as const;
 

@@ -31,7 +31,7 @@ import { getDataDirectory, type LogLocation } from '../../inspect/source/locate.
 import { createLogProgress, type OnProgress } from '../../inspect/source/progress.ts';
 import { verifyLog } from '../../inspect/source/verify.ts';
 import { getExitCode, RaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { acquireLock } from '../../raft/storage/lock.ts';
 

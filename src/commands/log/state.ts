@@ -18,7 +18,7 @@ import { requireLog } from '../../inspect/source/require-log.ts';
 import { createLogSource } from '../../inspect/source/source-of.ts';
 import { toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { pluralize } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 
 export class LogState extends BaseCommand {
   static override summary = 'Show the key-value state after an entry.';

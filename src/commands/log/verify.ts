@@ -17,7 +17,7 @@ import { checkStateFile } from '../../inspect/source/foreign/state-file.ts';
 import type { CheckedState } from '../../inspect/source/log-source.ts';
 import { createLogSource } from '../../inspect/source/source-of.ts';
 import { getExitCode } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogVerify extends BaseCommand {
   static override summary = 'Check a log and report all damage.';

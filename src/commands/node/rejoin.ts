@@ -10,7 +10,7 @@ import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { suggestJoinCommand } from '../../cli/node/start.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';
 import { prepareRejoin, removeStoppedMember, requireCanRejoin } from '../../node/recovery/rejoin.ts';
 import { moveDataAside } from '../../node/recovery/set-aside.ts';

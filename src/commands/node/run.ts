@@ -18,7 +18,7 @@ import { checkTlsMismatch } from '../../cli/node/plain-address.ts';
 import { suggestRejoinCommand } from '../../cli/node/start.ts';
 import { createSafeLogger, type Logger } from '../../lib/logger.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { IdentityPeer } from '../../logfmt/identity.ts';
 import { checkClusterId } from '../../node/cluster-id.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';

@@ -6,8 +6,8 @@ import {
 import { BaseCommand } from '../../cli/base-command.ts';
 import { renderTable } from '../../cli/io/table.ts';
 import { computeSnapshotStats, type SnapshotStats } from '../../inspect/report/snapshot-stats.ts';
-import { pluralize } from '../../lib/text/counted.ts';
 import { formatBytes } from '../../lib/text/format.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 
 export class SnapshotInspect extends BaseCommand {
   static override summary = 'Check a snapshot and show its content.';

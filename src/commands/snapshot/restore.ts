@@ -18,7 +18,7 @@ import { suggestCertificateCommands, suggestStartCommand } from '../../cli/node/
 import { createClient } from '../../client/client.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
-import { pluralize } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import {
   buildRestoreTransaction,
   compareKeys,

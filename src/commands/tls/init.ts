@@ -2,7 +2,7 @@ import * as Args from '@oclif/core/args';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { parseDirectory } from '../../cli/flags/values.ts';
 import { DEFAULT_TLS_DIR } from '../../cli/node/certificates.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { CertificateAuthority } from '../../net/tls/authority.ts';
 
 export class TlsInit extends BaseCommand {

@@ -1,6 +1,6 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
-import { sum } from '../../lib/sum.ts';
+import { sum } from '../../lib/math.ts';
 import { BatchCrcChecker } from '../../logfmt/fold.ts';
 import { decodeFrameUnchecked, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import { type ScanVisitor, scanLog } from '../../logfmt/scan.ts';

@@ -1,8 +1,8 @@
 import { assertNever } from '../../lib/assert.ts';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { SEARCH_TEXT_CHARACTERS_MAX } from '../../lib/limits.ts';
-import { pluralize, pluralizeNoun } from '../../lib/text/counted.ts';
-import { quoteValue } from '../../lib/text/shell-word.ts';
+import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
+import { quoteValue } from '../../lib/text/quote.ts';
 import type { KvCommand } from '../../raft/kv/protocol.ts';
 import type { Configuration, Member } from '../../raft/model/configuration.ts';
 import { describeCondition, type Transaction } from '../../raft/model/transaction.ts';

@@ -1,6 +1,6 @@
 // Builds the rows that `raft log dump` and `raft log inspect` print.
 
-import { formatUtcTime } from '../../lib/sys/time-text.ts';
+import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import type { ProblemKind } from '../../logfmt/damage.ts';
 import type { Configuration } from '../../raft/model/configuration.ts';
 import type { PayloadKind } from '../../raft/model/entry.ts';

@@ -2,8 +2,8 @@
 // another node. The log is truncated at the first hole that cannot be filled.
 
 import { INDEX_MAX } from '../../lib/limits.ts';
-import { maxBigInt } from '../../lib/sum.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { maxBigInt } from '../../lib/math.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { FRAME_BYTES_MIN } from '../../logfmt/frame.ts';
 import { getDataDirectory, type SegmentFile } from '../source/locate.ts';
 import { hasSnapshotBefore } from '../source/read-log.ts';

@@ -1,4 +1,4 @@
-import { formatLocalTime } from '../../lib/sys/time-text.ts';
+import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import type { LeaseTable } from '../../raft/kv/lease-table.ts';
 import type { LockHolder } from '../../raft/model/lock.ts';
 

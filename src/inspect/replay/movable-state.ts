@@ -5,8 +5,8 @@ import {
   STATE_ITEMS_SHOWN_MAX,
   STATE_TEXT_CHARACTERS_MAX,
 } from '../../lib/limits.ts';
+import { sum } from '../../lib/math.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
-import { sum } from '../../lib/sum.ts';
 import type { ReplayedChange } from './replay.ts';
 
 /** A key and its value, truncated for display. */

@@ -1,6 +1,6 @@
 /** Adapts `Replay`, the key-value machine of a native log, to `LogReplay`. */
 
-import { formatUtcTime } from '../../lib/sys/time-text.ts';
+import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { TimeSlice } from '../browse/short-steps.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
 import { findEntryCaller, getPayloadTime } from '../entry/payload.ts';

@@ -5,7 +5,7 @@ import { assertNever, requirePresent } from '../../lib/assert.ts';
 import { concatBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { KvMachine } from '../../raft/kv/kv.ts';
 import { KvHistory } from '../../raft/kv/kv-history.ts';
 import { SessionMachine } from '../../raft/machine/sessions.ts';

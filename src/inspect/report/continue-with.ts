@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { requirePresent } from '../../lib/assert.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import { createServerFiles } from '../source/foreign/server-files.ts';
 import { getDataDirectory } from '../source/locate.ts';

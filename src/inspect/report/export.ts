@@ -1,5 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
 import { encodeRawFrame } from '../../logfmt/frame.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';

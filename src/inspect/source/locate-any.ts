@@ -3,7 +3,7 @@ import { readdir } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { isNotFoundError } from '../../lib/fs-errors.ts';
-import { maxBigInt } from '../../lib/sum.ts';
+import { maxBigInt } from '../../lib/math.ts';
 import { BOLT_HEAD_BYTES } from '../../logfmt/containers/bbolt-pages.ts';
 import { FOREIGN_FORMATS, MISSING_LOG_CASES } from '../systems/formats.ts';
 import type { ForeignFormat, LogFileLayout } from '../systems/log-format.ts';

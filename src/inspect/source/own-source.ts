@@ -1,5 +1,5 @@
 import { requirePresent } from '../../lib/assert.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { type IndexOptions, LogIndexer } from '../browse/log-indexer.ts';
 import { EntryValues } from '../entry/expression/entry-values.ts';
 import { findEntryCaller, getPayloadKind } from '../entry/payload.ts';

@@ -1,4 +1,4 @@
-import { sum } from '../../lib/sum.ts';
+import { sum } from '../../lib/math.ts';
 import type { LogLocation } from './locate.ts';
 import type { SegmentItem } from './log-file.ts';
 import { LogFile } from './log-file.ts';

@@ -1,5 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { checkStateFile, readStateFileKeys } from './foreign/state-file.ts';
 import type { LogLocation } from './locate.ts';
 import { createLogSource } from './source-of.ts';

@@ -1,7 +1,7 @@
 /** Formats durations, sizes and counts for people. A null amount is unknown, and is shown as `UNKNOWN`. */
 
 import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../time.ts';
-import { pluralize } from './counted.ts';
+import { pluralize } from './pluralize.ts';
 
 /** The placeholder for an unknown value. */
 export const UNKNOWN_VALUE = '-';

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { assert } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { createWriteError, isNotFoundError } from '../../lib/fs-errors.ts';
+import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
-import { writeFileAtomic } from '../../lib/sys/whole-file.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import type { CertificateContent, Issuer } from './certificate.ts';
 import {

@@ -10,7 +10,7 @@ import {
   type SecureContextOptions,
 } from 'node:tls';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import { findPemPrivateKey, isRootCertificate, parsePemCertificates, readPem } from './pem.ts';
 import { findPemMistake } from './pem-mistake.ts';

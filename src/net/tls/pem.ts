@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createReadError } from '../../lib/fs-errors.ts';
-import { decodeTextFile } from '../../lib/text/saved-text.ts';
+import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 
 /** A file that is expected to contain PEM certificates and keys. */
 export interface PemFile {

@@ -16,7 +16,7 @@ import {
   PEER_RESPONSE_BYTES_MAX,
   PEER_TIMEOUT_MS,
 } from '../../lib/limits.ts';
-import { pluralize } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import { IDENTITY_FORMAT_VERSION } from '../../logfmt/identity.ts';
 import { HttpAgents } from '../../net/http/agents.ts';
 import { parseErrorBody } from '../../net/http/error-body.ts';

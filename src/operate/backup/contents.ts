@@ -1,5 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
-import { formatUtcTime } from '../../lib/sys/time-text.ts';
+import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { type Backup, getLastBackupIndex, listRestoreChains, type RestoreChain } from './directory.ts';
 import { catchDamage, readBackupSnapshotInfo, readEntriesHeader } from './files.ts';
 import { sumFileSizes } from './upkeep.ts';

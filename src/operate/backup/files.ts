@@ -11,7 +11,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { createReadError, createWriteError, getSystemErrorCode } from '../../lib/fs-errors.ts';
-import { type AtomicWriteOptions, writeFileAtomic } from '../../lib/sys/whole-file.ts';
+import { type AtomicWriteOptions, writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { decodeEntries, encodeFrames } from '../../logfmt/frame.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { decodePayload, type Entry, getPayloadTime } from '../../raft/model/entry.ts';

@@ -4,7 +4,7 @@ import { createWriteError } from '../../lib/fs-errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { FoundCluster } from '../found-cluster.ts';
 import { buildRestoreChain, getLastBackupIndex, listBackup, requireBackupOrEmpty } from './directory.ts';
 import type { BackupReporter } from './events.ts';

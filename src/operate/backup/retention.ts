@@ -1,6 +1,6 @@
 import { rename, rm } from 'node:fs/promises';
 import { RaftError } from '../../lib/errors.ts';
-import { syncDirectory } from '../../lib/sys/whole-file.ts';
+import { syncDirectory } from '../../lib/sys/atomic-write.ts';
 import {
   type Backup,
   type BackupSnapshotFile,

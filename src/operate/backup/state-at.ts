@@ -2,8 +2,8 @@
 
 import { TimeSearch } from '../../inspect/replay/time-search.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { formatZonedTime } from '../../lib/sys/time-text.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { formatZonedTime } from '../../lib/sys/format-time.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import {
   type Backup,

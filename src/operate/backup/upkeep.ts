@@ -4,7 +4,7 @@
 import { rm, stat } from 'node:fs/promises';
 import { concatBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { sum } from '../../lib/sum.ts';
+import { sum } from '../../lib/math.ts';
 import { HOUR_MS } from '../../lib/time.ts';
 import {
   type Backup,

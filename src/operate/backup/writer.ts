@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isOutage, OUTAGE_RETRY_MS } from '../../client/coordination/store.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { LOG_PAGE_BYTES_MAX } from '../../lib/limits.ts';
-import { sum } from '../../lib/sum.ts';
+import { sum } from '../../lib/math.ts';
 import type { Entry } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 import { buildRestoreChain, getGapMarkerPath, getLastBackupIndex, listBackup } from './directory.ts';

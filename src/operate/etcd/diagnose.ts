@@ -1,4 +1,4 @@
-import { pluralize } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import { isDueForRenewal, type Validity } from '../../net/tls/validity.ts';
 import { type Finding, formatNodeNames } from '../health/finding.ts';

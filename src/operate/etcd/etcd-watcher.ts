@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Poller, type PollOptions } from '../../client/repeated-request.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
-import { pluralize } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { CERTIFICATE_REJECTED_REASON, needsLogin, pollMember, ROOT_ONLY_REASON } from './ask-member.ts';
 import { isDown } from './availability.ts';

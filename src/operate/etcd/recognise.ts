@@ -4,7 +4,7 @@ import { HTTP2_ONLY_CODE } from '../../client/http-call.ts';
 import { type HttpGet, identifyProgram } from '../../client/node-probe.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { MemberClient, type MemberTls } from './member-client.ts';
 import { parsePrometheusText } from './metrics.ts';

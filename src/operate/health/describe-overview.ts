@@ -2,7 +2,7 @@
 
 import { assertNever } from '../../lib/assert.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
-import { pluralize, pluralizeNoun } from '../../lib/text/counted.ts';
+import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 import type { ClusterOverview, NodeOverview } from './overview.ts';
 
 /** Returns the node's name, falling back to its id, then its address. */

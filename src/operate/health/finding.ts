@@ -2,7 +2,7 @@
 
 import type { Denial } from '../../lib/denial.ts';
 import { parseLegacyDenial } from '../../lib/text/legacy-messages.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Observation, ObservedNode, ProbeFailure } from './observation.ts';
 import type { Problem } from './overview.ts';
 

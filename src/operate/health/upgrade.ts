@@ -1,5 +1,5 @@
 import type { NodeStatus } from '../../client/protocol/schema.ts';
-import { pluralizeNoun } from '../../lib/text/counted.ts';
+import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { getNodeLabel } from './describe-overview.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import type { ClusterOverview, NodeOverview, UpgradeProgress } from './overview.ts';

@@ -8,8 +8,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { RaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
 import { describeSystemError, getSystemErrorCode, isPermissionError } from '../../lib/fs-errors.ts';
+import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
-import { writeFileAtomic } from '../../lib/sys/whole-file.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import {

@@ -2,7 +2,7 @@ import { join, relative, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { isObject } from '../../lib/json.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
-import { decodeTextFile } from '../../lib/text/saved-text.ts';
+import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
 import { CLUSTER_FILE } from './names.ts';

@@ -6,7 +6,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { describeSystemError, isPermissionError } from '../../lib/fs-errors.ts';
 import { createFileForOwner } from '../../lib/sys/owner.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { getLocalCertificatePath, isTlsNode } from './cluster-tls.ts';
 import { JOB_VARIABLE, NETWORK_FILE, NO_JOB } from './names.ts';

@@ -8,7 +8,7 @@ import {
   NO_LINK_FAULTS,
   parseLinkFaults,
 } from '../../lib/link-faults.ts';
-import { writeFileAtomic } from '../../lib/sys/whole-file.ts';
+import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { NETWORK_FILE } from './names.ts';
 

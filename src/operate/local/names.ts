@@ -2,7 +2,7 @@
 // user.
 
 import { resolve } from 'node:path';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 
 /** The cluster directory if `--dir` is not given. */
 export const DEFAULT_CLUSTER_DIR = 'raft-data';

@@ -5,7 +5,7 @@ import { fetchServerReports } from '../../client/ask-statuses.ts';
 import { findNewestLeader, findUnanimousLeader } from '../../client/protocol/leadership.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { ClusterNode } from './cluster-format.ts';
 import { describeExit, type LaunchedNode, type ProcessExit } from './launch.ts';
 import { NodeNames } from './node-names.ts';

@@ -2,7 +2,7 @@ import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view
 import { fetchNodeStatuses } from '../../client/ask-statuses.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { toFoundCluster } from '../found-cluster.ts';
 import { releaseStopPermit, requestStopPermit, type StopOptions, type StopPermit } from '../may-stop.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';

@@ -6,7 +6,7 @@ import { Poller } from '../../client/repeated-request.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { ClusterPoller, FoundCluster } from '../found-cluster.ts';
 import { buildOverview } from '../health/build-overview.ts';
 import { HealedLinkFilter } from '../health/healing-links.ts';

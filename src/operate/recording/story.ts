@@ -1,9 +1,9 @@
 // Turns a recording into a plain-language account of what happened: failures, leader changes and their effect on
 // writes.
 
-import { sum } from '../../lib/sum.ts';
-import { pluralize } from '../../lib/text/counted.ts';
+import { sum } from '../../lib/math.ts';
 import { formatDuration } from '../../lib/text/format.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import { describeWriteAvailability, getNodeLabel } from '../health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../health/overview.ts';
 import { classifyPhase } from '../monitor/timeline/phase.ts';

@@ -10,7 +10,7 @@ import {
 } from '../../inspect/source/snapshot-file.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { decodeIdentity, type NodeIdentity } from '../../logfmt/identity.ts';
 import { findOutdatedReporter } from '../../logfmt/outdated-record.ts';
 import { decodePeers, type PeerRecord } from '../../logfmt/peers-record.ts';

@@ -1,5 +1,5 @@
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { createDisk, openDataDirectory } from '../../node/data-directory.ts';
 import { buildRestoredState } from '../../raft/kv/kv-snapshot.ts';
 import { INDEX_ZERO, logIndex } from '../../raft/model/brands.ts';

@@ -4,7 +4,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { hashText } from '../../lib/hash.ts';
 import { LIST_BYTES_MAX, LIST_LOCKS_MAX } from '../../lib/limits.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
-import { pluralize } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import { ATTACH, type BuiltInMachine, type MachineHost, type MachineService } from '../built-in-machine.ts';
 import type { LogIndex } from '../model/brands.ts';
 import type { Condition } from '../model/transaction.ts';

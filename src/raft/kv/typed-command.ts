@@ -1,7 +1,7 @@
 // Normalizes key-value commands that were typed by hand or exported from other tools, before they enter the log.
 
 import { areBytesEqual, encodeUtf8 } from '../../lib/bytes.ts';
-import { decodeTextFile } from '../../lib/text/saved-text.ts';
+import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 import { parseKvCommand } from './kv-command.ts';
 
 /** The result of leniently parsing a key-value command from a user or another program. */

@@ -1,7 +1,7 @@
 // Converts the core's reasons for rejecting a request into errors for clients.
 
 import { RaftError } from '../../lib/errors.ts';
-import { pluralize } from '../../lib/text/counted.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import type { ChangeRefusal, RejectReason, TransferRefusal } from '../core/effects.ts';
 import type { LogIndex } from '../model/brands.ts';
 

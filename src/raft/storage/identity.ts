@@ -2,7 +2,7 @@
 
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import {
   decodeIdentity,
   encodeIdentity,

@@ -8,7 +8,7 @@ import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { tryParseJson } from '../../lib/json.ts';
 import { LOCK_HEARTBEAT_MS, LOCK_SILENCE_MS, LOCK_TRUST_MS } from '../../lib/limits.ts';
 import { createFileForOwner } from '../../lib/sys/owner.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { ProcessTable } from '../ports.ts';
 import { createDiskError } from './disk-error.ts';
 import { LOCK_FILE } from './layout.ts';

@@ -3,7 +3,7 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import { type ScanResult, type ScanVisitor, scanLog } from '../../logfmt/scan.ts';
 import type { LoggedConfiguration } from '../core/configuration.ts';

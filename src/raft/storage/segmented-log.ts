@@ -1,6 +1,6 @@
 import { assert, requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { decodeEntries, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import type { TermRun } from '../core/log.ts';
 import { type LogIndex, logIndex, type Term } from '../model/brands.ts';

@@ -3,7 +3,7 @@
 
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { isLoopbackUrl, isWildcardUrl } from '../../lib/node-url.ts';
-import { formatTlsFlag, quoteShellArg } from '../../lib/text/shell-word.ts';
+import { formatTlsFlag, quoteShellArg } from '../../lib/text/quote.ts';
 import type { NodeId } from '../model/brands.ts';
 import type { Member, PeerAddress } from '../model/configuration.ts';
 import type { Hello, KnownMembers } from '../ports.ts';

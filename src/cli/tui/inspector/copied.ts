@@ -6,7 +6,7 @@ import { renderIndentedJson } from '../../../inspect/entry/preview.ts';
 import { getLossyPayloadText } from '../../../inspect/entry/readable.ts';
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
-import { pluralizeNoun } from '../../../lib/text/counted.ts';
+import { pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import type { InspectorState } from './inspector-state.ts';
 import { listKeyOperations } from './story-loader.ts';

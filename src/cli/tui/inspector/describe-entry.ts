@@ -7,8 +7,8 @@ import { parseJsonContainer, renderIndentedJson, renderValueLines } from '../../
 import type { KeyChange } from '../../../inspect/systems/foreign-entry.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
-import { formatLocalTime, formatUtcTime } from '../../../lib/sys/time-text.ts';
-import { pluralize } from '../../../lib/text/counted.ts';
+import { formatLocalTime, formatUtcTime } from '../../../lib/sys/format-time.ts';
+import { pluralize } from '../../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import type { Configuration, Member } from '../../../raft/model/configuration.ts';
 import { type Line, line, type Span, span } from '../screen/line.ts';

@@ -14,7 +14,7 @@ import {
 } from '../../../inspect/browse/row-content.ts';
 import { decodeEntryPayload, findEntryCaller } from '../../../inspect/entry/payload.ts';
 import { SecretMasker } from '../../../inspect/entry/secrets.ts';
-import { pluralize } from '../../../lib/text/counted.ts';
+import { pluralize } from '../../../lib/text/pluralize.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import { FRAME_FIELDS } from '../../../logfmt/frame.ts';
 import { EMPTY_LINE, type Line, line, type Span, type Style, span, wrapSpans } from '../screen/line.ts';

@@ -2,7 +2,7 @@
 
 import type { RowLookup } from '../../../inspect/browse/log-index.ts';
 import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
-import { pluralizeNoun } from '../../../lib/text/counted.ts';
+import { pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { INSPECTOR_KEY_HELP } from '../screen/keys.ts';
 import {

@@ -9,8 +9,8 @@ import type {
 } from '../../../inspect/browse/log-index.ts';
 import type { RowContent } from '../../../inspect/browse/row-content.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
-import { formatLocalClock } from '../../../lib/sys/time-text.ts';
-import { pluralize } from '../../../lib/text/counted.ts';
+import { formatLocalClock } from '../../../lib/sys/format-time.ts';
+import { pluralize } from '../../../lib/text/pluralize.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import {
   dropLeadingColumns,

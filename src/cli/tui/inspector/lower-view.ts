@@ -2,7 +2,7 @@ import type { StateExcerpt } from '../../../inspect/replay/movable-state.ts';
 import type { ReplayedChange } from '../../../inspect/replay/replay.ts';
 import type { StateLookupResult } from '../../../inspect/replay/state-timeline.ts';
 import { assertNever } from '../../../lib/assert.ts';
-import { pluralizeNoun } from '../../../lib/text/counted.ts';
+import { pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { EMPTY_LINE, fitLine, type Line, line, span, truncateLine } from '../screen/line.ts';
 import { wrapParagraph } from '../screen/width.ts';

@@ -1,8 +1,8 @@
 // Renders the text sections of `raft top`: write availability, problems, membership changes, upgrades and events.
 
-import { formatRecentTime } from '../../../lib/sys/time-text.ts';
-import { pluralize, pluralizeNoun } from '../../../lib/text/counted.ts';
+import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
+import { pluralize, pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import {
   describeFaultTolerance,
   describeWriteAvailability,

@@ -1,7 +1,7 @@
 // Renders the timeline of `raft top`. Each node has a lane: one line that shows its phase (leader, follower, down, …)
 // over time. Charts of write rate and commit latency share the time axis.
 
-import { formatRecentTime } from '../../../lib/sys/time-text.ts';
+import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatCount, formatDuration } from '../../../lib/text/format.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';

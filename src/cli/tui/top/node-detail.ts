@@ -1,6 +1,6 @@
 // Renders the page of `raft top` that shows one node in detail.
 
-import { formatRecentTime } from '../../../lib/sys/time-text.ts';
+import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import {
   formatBytes,
   formatCount,

@@ -1,4 +1,4 @@
-import { formatRecentTime } from '../../../lib/sys/time-text.ts';
+import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';

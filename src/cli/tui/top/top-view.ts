@@ -1,7 +1,7 @@
 // Renders the screen of `raft top` by stacking its sections: health, problems, node table, locks, timeline and events.
 
-import { formatRecentTime } from '../../../lib/sys/time-text.ts';
-import { pluralize } from '../../../lib/text/counted.ts';
+import { formatRecentTime } from '../../../lib/sys/format-time.ts';
+import { pluralize } from '../../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { getNodeLabelById } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';

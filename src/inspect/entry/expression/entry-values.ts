@@ -1,6 +1,6 @@
 // The variables that a `--where` condition can use, and their values for a log entry.
 
-import { formatUtcTime } from '../../../lib/sys/time-text.ts';
+import { formatUtcTime } from '../../../lib/sys/format-time.ts';
 import { parseKvCommandAtLevel } from '../../../raft/kv/format-1-command.ts';
 import type { KvCommand } from '../../../raft/kv/protocol.ts';
 import { getPayloadLevel } from '../../../raft/model/entry.ts';

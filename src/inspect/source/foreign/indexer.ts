@@ -1,4 +1,4 @@
-import { sum } from '../../../lib/sum.ts';
+import { sum } from '../../../lib/math.ts';
 import { type RecordLocation, RowIndex } from '../../browse/log-index.ts';
 import type { Indexer, IndexOptions, UpdateOptions } from '../../browse/log-indexer.ts';
 import { Selector } from '../../entry/selection.ts';

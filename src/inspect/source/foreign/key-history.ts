@@ -1,5 +1,5 @@
 import { decodeUtf8 } from '../../../lib/bytes.ts';
-import { formatUtcTime } from '../../../lib/sys/time-text.ts';
+import { formatUtcTime } from '../../../lib/sys/format-time.ts';
 import type {
   ChangeRecorder,
   ChangeSink,

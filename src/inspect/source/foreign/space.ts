@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
-import { quoteShellArg } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import type { StateFormat } from '../../systems/log-format.ts';
 import type { LogLocation } from '../locate.ts';

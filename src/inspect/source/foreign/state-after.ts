@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
-import { quoteShellArg } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { LogReplay, ReplayedEntry, StateRequest } from '../../replay/log-replay.ts';
 import type { ForeignEffect, SavedReplay } from '../../systems/foreign-replay.ts';
 import type { ForeignFormat, ForeignReader } from '../../systems/log-format.ts';

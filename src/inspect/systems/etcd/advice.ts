@@ -1,6 +1,6 @@
 // Builds the `etcdctl` and `etcdutl` commands that are suggested for replacing or restoring a broken etcd member.
 
-import { quoteShellArg } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { ForeignMember } from '../foreign-entry.ts';
 import {
   type CheckedLog,

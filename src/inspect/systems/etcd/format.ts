@@ -1,6 +1,6 @@
 // Describes etcd's write-ahead log and database to the log inspector.
 
-import { quoteShellArg } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { ForeignFormat, QuorumLossRecovery, StateFormat } from '../log-format.ts';
 import { suggestOtherBackup, suggestRestoreWithoutHash } from './advice.ts';
 import { EtcdClock } from './clock.ts';

@@ -2,8 +2,8 @@
 // `getString` and the like are protobuf field numbers.
 
 import { areBytesEqual, compareBytes, decodeUtf8, encodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
-import { pluralize } from '../../../lib/text/counted.ts';
-import { quoteValue } from '../../../lib/text/shell-word.ts';
+import { pluralize } from '../../../lib/text/pluralize.ts';
+import { quoteValue } from '../../../lib/text/quote.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ForeignMember, ForeignPayload, KeyChange } from '../foreign-entry.ts';
 import { formatKubernetesValue, summarizeKubernetesValue } from './kubernetes/kubernetes.ts';

@@ -1,4 +1,4 @@
-import { quoteShellArg } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type {
   CheckedLog,
   RestorableState,

@@ -1,6 +1,6 @@
 // Builds the recovery instructions for a damaged Consul, Nomad or Vault server, using each program's own commands.
 
-import { quoteShellArg } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { findUnusedName, type QuorumLossRecovery } from '../log-format.ts';
 import { CONSUL_COMMANDS } from './consul/operator-commands.ts';
 import { NOMAD_COMMANDS } from './nomad/operator-commands.ts';

@@ -1,6 +1,6 @@
 import { encodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
-import { pluralize } from '../../../lib/text/counted.ts';
-import { quoteValue } from '../../../lib/text/shell-word.ts';
+import { pluralize } from '../../../lib/text/pluralize.ts';
+import { quoteValue } from '../../../lib/text/quote.ts';
 import type { KeyChange, LogEntry } from '../foreign-entry.ts';
 import type {
   ForeignChange,

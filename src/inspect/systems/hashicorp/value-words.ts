@@ -1,8 +1,8 @@
 // The summary of a command, and the value formatters shared by the Consul, Nomad and Vault decoders.
 
 import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
-import { pluralize } from '../../../lib/text/counted.ts';
-import { quoteValue } from '../../../lib/text/shell-word.ts';
+import { pluralize } from '../../../lib/text/pluralize.ts';
+import { quoteValue } from '../../../lib/text/quote.ts';
 import { isMsgpackMap, type MsgpackValue } from '../../../logfmt/containers/msgpack.ts';
 import type { ForeignPayload, KeyChange } from '../foreign-entry.ts';
 

@@ -1,5 +1,5 @@
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
-import { quoteShellArg } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { Reading } from '../../../logfmt/window.ts';
 import { type CheckedLog, findFact, type ServerFiles, type StartupDiagnosis } from '../log-format.ts';
 import { type ServerDetails, suggestServerReplacement } from './advice.ts';

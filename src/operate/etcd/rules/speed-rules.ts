@@ -1,7 +1,7 @@
 // Health rules for the performance of etcd: slow disks and links, lagging members and frequent elections. Also
 // reports learners that are ready for promotion, and mixed versions.
 
-import { pluralize } from '../../../lib/text/counted.ts';
+import { pluralize } from '../../../lib/text/pluralize.ts';
 import { type Finding, formatNodeNames } from '../../health/finding.ts';
 import {
   computeCounterIncrease,

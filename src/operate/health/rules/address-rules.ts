@@ -4,7 +4,7 @@
 import type { NodeReport } from '../../../client/protocol/schema.ts';
 import type { DenialCause } from '../../../lib/denial.ts';
 import { withoutScheme } from '../../../lib/node-url.ts';
-import { pluralize } from '../../../lib/text/counted.ts';
+import { pluralize } from '../../../lib/text/pluralize.ts';
 import { DAY_MS } from '../../../lib/time.ts';
 import { isDueForRenewal } from '../../../net/tls/validity.ts';
 import { type Finding, findDenial, formatNodeNames, type Suggestion } from '../finding.ts';

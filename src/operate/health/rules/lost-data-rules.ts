@@ -1,7 +1,7 @@
 // Health rules for lost or diverged data: nodes that run on an older copy of their data ("outdated"), logs deleted
 // under a running node, and state machines that differ.
 
-import { quoteShellArg } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
 import {
   type Finding,
   formatNodeNames,

@@ -3,8 +3,8 @@
 
 import type { NodeReport } from '../../../client/protocol/schema.ts';
 import { suggestLargerHeap } from '../../../lib/state-limit.ts';
-import { pluralize } from '../../../lib/text/counted.ts';
 import { formatBytes, formatDuration } from '../../../lib/text/format.ts';
+import { pluralize } from '../../../lib/text/pluralize.ts';
 import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
 import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
 import { isBusy, isCpuSaturated, isEventLoopDelayed, OVERLOAD_PROPOSALS } from '../process-load.ts';

@@ -1,4 +1,4 @@
-import { quoteShellArg } from '../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { Finding, Suggestion } from '../finding.ts';
 import type { ObservedNode } from '../observation.ts';
 import type { Problem } from '../overview.ts';

@@ -1,4 +1,4 @@
-import { sum } from '../../../lib/sum.ts';
+import { sum } from '../../../lib/math.ts';
 import { LATENCY_BOUNDS_MS, type Latency, type RecentLatency } from '../../stats.ts';
 
 /** The time windows that the recent statistics and the per-second history cover. */

@@ -2,7 +2,7 @@
 // types.
 
 import { tryDecodeUtf8 } from '../../../../lib/bytes.ts';
-import { pluralize } from '../../../../lib/text/counted.ts';
+import { pluralize } from '../../../../lib/text/pluralize.ts';
 import { ProtoMessage } from '../../../../logfmt/containers/protobuf.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { compareBytes } from '../../../../lib/bytes.ts';
+import { compareBigInts } from '../../../../lib/math.ts';
 import { SortedKeys } from '../../../../lib/sorted-keys.ts';
-import { compareBigInts } from '../../../../lib/sum.ts';
 import { copyOrFingerprint } from '../../foreign-replay.ts';
 import { type BinaryKey, type Compare, isKeyInRange, type KeyRange, NO_KEY } from '../request.ts';
 

@@ -1,7 +1,7 @@
 // Checks and reads `vault.db`, the bbolt database that holds the state of a Vault server.
 
 import { decodeUtf8, EMPTY_BYTES } from '../../../../lib/bytes.ts';
-import { quoteShellArg } from '../../../../lib/text/shell-word.ts';
+import { quoteShellArg } from '../../../../lib/text/quote.ts';
 import { readBucket, readBuckets } from '../../../../logfmt/containers/bbolt-buckets.ts';
 import { type BoltItem, readBoltMeta } from '../../../../logfmt/containers/bbolt-pages.ts';
 import { readPageUsage } from '../../../../logfmt/containers/bbolt-usage.ts';
