@@ -9,7 +9,7 @@ import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';
 import { HttpServer } from '../net/http/http-server.ts';
 import { HEADERS } from '../net/http/paths.ts';
 import { RateLimitedLog } from '../net/http/rate-limited-log.ts';
-import { isPlaintextForbidden, type TlsOptions } from '../net/http/tls-connections.ts';
+import { isPlaintextForbidden, type TlsOptions } from '../net/http/tls-acceptor.ts';
 import { isCertificateProblem } from '../net/http/tls-problem.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import { systemClock } from '../raft/clock.ts';

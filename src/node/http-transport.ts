@@ -1,7 +1,7 @@
 import { fetchNodeIdentity } from '../client/node-identity.ts';
 import type { Logger } from '../lib/logger.ts';
 import { getDefaultScheme, parseBaseUrl } from '../lib/node-url.ts';
-import type { TlsOptions } from '../net/http/tls-connections.ts';
+import type { TlsOptions } from '../net/http/tls-acceptor.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';

@@ -1,6 +1,6 @@
 import { RaftError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import type { TlsOptions } from '../net/http/tls-connections.ts';
+import type { TlsOptions } from '../net/http/tls-acceptor.ts';
 import { Credentials, type Identity } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 

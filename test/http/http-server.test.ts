@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { RaftError } from '../../src/lib/errors.ts';
 import { CONNECTIONS_MAX, DESCRIPTORS_RESERVED } from '../../src/lib/limits.ts';
-import { computeConnectionLimit } from '../../src/net/http/connections.ts';
+import { computeConnectionLimit } from '../../src/net/http/connection-limiter.ts';
 import { HttpServer } from '../../src/net/http/http-server.ts';
 import { type Route, TEXT_TYPE } from '../../src/net/http/route.ts';
 import { latch } from '../support/latch.ts';

@@ -1,6 +1,6 @@
 import type { LookupAddress } from 'node:dns';
 import { expect, it } from 'vitest';
-import { createCachingLookup } from '../../src/net/http/name-lookup.ts';
+import { createCachingLookup } from '../../src/net/http/dns-lookup.ts';
 
 type Answer = (error: NodeJS.ErrnoException | null, found: LookupAddress[]) => void;
 

@@ -1,7 +1,7 @@
 import { Agent, type AgentOptions, type IncomingHttpHeaders } from 'node:http';
 import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
 import type { Credentials } from '../tls/credentials.ts';
-import { lookUpHost } from './name-lookup.ts';
+import { lookUpHost } from './dns-lookup.ts';
 import { HEADERS } from './paths.ts';
 
 /** A client's connection pools to nodes: one for plain HTTP, and one for TLS if there are credentials. */

@@ -8,7 +8,7 @@ import { type TokenCaller, verifyBearerToken } from '../tls/token.ts';
 import { getCertificateValidity } from '../tls/validity.ts';
 import { DeniedError } from './error-body.ts';
 import type { AnyRoute, Route } from './route.ts';
-import type { TlsOptions } from './tls-connections.ts';
+import type { TlsOptions } from './tls-acceptor.ts';
 
 /** The cache of verified tokens is cleared when it reaches this size. */
 const CACHED_TOKENS_MAX = 1_000;

@@ -3,7 +3,7 @@
 import { STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { RaftError } from '../../lib/errors.ts';
-import { closeWithLinger } from './end-connection.ts';
+import { closeWithLinger } from './lingering-close.ts';
 import { buildErrorResponse, type RouteResponse } from './route.ts';
 
 /**

@@ -18,15 +18,15 @@ import type { Logger } from '../../lib/logger.ts';
 import type { Caller } from '../tls/roles.ts';
 import { type AccessTarget, Authorizer, TokenMissingError } from './authorizer.ts';
 import { refuseConnection, refuseTunnel, respondToClientError } from './client-error.ts';
-import { ConnectionLimiter, computeConnectionLimit } from './connections.ts';
-import { discardUnreadBody } from './end-connection.ts';
+import { ConnectionLimiter, computeConnectionLimit } from './connection-limiter.ts';
+import { FastPath } from './fast-path.ts';
+import { discardUnreadBody } from './lingering-close.ts';
 import { createListenError } from './listen-error.ts';
 import { STREAM_TARGET } from './paths.ts';
-import { PipelinedRequests } from './pipelines.ts';
-import { FastPath } from './quick-connections.ts';
+import { PipelinedRequests } from './pipelined-requests.ts';
 import { RateLimitedLog } from './rate-limited-log.ts';
-import { createExpectationError, validateRequestHeaders } from './refused-requests.ts';
 import { type Expectation, RequestBodies } from './request-bodies.ts';
+import { createExpectationError, validateRequestHeaders } from './request-validation.ts';
 import {
   type AnyRoute,
   buildErrorResponse,
@@ -36,7 +36,7 @@ import {
   type RouteStream,
   type StreamRequest,
 } from './route.ts';
-import { TlsAcceptor, type TlsOptions } from './tls-connections.ts';
+import { TlsAcceptor, type TlsOptions } from './tls-acceptor.ts';
 
 /** The access rule for the CONNECT request that opens a stream between nodes. */
 export const STREAM_ROUTE: AccessTarget = { method: 'CONNECT', path: STREAM_TARGET, role: 'peer' };

@@ -1,7 +1,7 @@
 import { buildConnector, Pool } from 'undici';
 import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import type { Credentials } from '../tls/credentials.ts';
-import { lookUpHost } from './name-lookup.ts';
+import { lookUpHost } from './dns-lookup.ts';
 
 /** Opens a connection pool to another node. Only connecting has a timeout here: each request brings its own. */
 export function openPool(url: string, connections: number, credentials: Credentials | undefined): Pool {

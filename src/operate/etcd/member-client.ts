@@ -3,8 +3,8 @@ import { Agent, type AgentOptions } from 'node:https';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { sendHttpRequest } from '../../client/http-call.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
+import { lookUpHost } from '../../net/http/dns-lookup.ts';
 import type { ExchangeResult } from '../../net/http/exchange.ts';
-import { lookUpHost } from '../../net/http/name-lookup.ts';
 import type { Validity } from '../../net/tls/validity.ts';
 import type { MemberRequest } from './requests.ts';
 

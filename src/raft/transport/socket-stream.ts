@@ -4,7 +4,7 @@ import { TLSSocket } from 'node:tls';
 import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import { HttpAgents } from '../../net/http/agents.ts';
 import { STREAM_TARGET } from '../../net/http/paths.ts';
-import { isPlaintextForbidden, type TlsOptions } from '../../net/http/tls-connections.ts';
+import { isPlaintextForbidden, type TlsOptions } from '../../net/http/tls-acceptor.ts';
 import { classifyTlsError, describeTlsError, type TlsCause } from '../../net/http/tls-problem.ts';
 import { parseCertificateSubject } from '../../net/tls/roles.ts';
 import type { Accept, Dial, Stream, StreamEvents } from './wire.ts';

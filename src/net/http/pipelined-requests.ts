@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { closeWithLinger } from './end-connection.ts';
+import { closeWithLinger } from './lingering-close.ts';
 
 /** A request whose response is not complete yet, or the final action that closes the connection. */
 interface QueuedRequest {

@@ -1,8 +1,8 @@
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { createRequestTimeoutError, respondToClientError } from './client-error.ts';
-import type { ConnectionLimiter } from './connections.ts';
-import { FastPathConnection, type FastPathOptions } from './quick-connection.ts';
+import type { ConnectionLimiter } from './connection-limiter.ts';
+import { FastPathConnection, type FastPathOptions } from './fast-path-connection.ts';
 
 export interface FastPathServerOptions extends Pick<FastPathOptions, 'find' | 'authorize' | 'refusal'> {
   readonly connections: ConnectionLimiter;
