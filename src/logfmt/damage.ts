@@ -10,8 +10,8 @@ import {
   isPlausiblePrefix,
   isPlausibleSize,
   type RawFrameHeader,
-} from './header.ts';
-import type { OrderViolation } from './run.ts';
+} from './frame-header.ts';
+import type { OrderViolation } from './frame-walker.ts';
 
 /** The kinds of damage. docs/FORMAT.md explains each kind and how a node handles it. */
 export type ProblemKind =

@@ -4,7 +4,7 @@ import { BATCH_BYTES_MAX, FRAME_COMMAND_BYTES_MAX, INDEX_MAX } from '../lib/limi
 import { crc32 } from './crc.ts';
 import type { DamageEvidence } from './damage.ts';
 import { FRAME_BYTES_MIN, FRAME_FIELDS, FRAME_HEADER_BYTES } from './frame.ts';
-import { countPlausibleFields, isPlausibleSize, isPlausibleTerm, readFrameHeader } from './header.ts';
+import { countPlausibleFields, isPlausibleSize, isPlausibleTerm, readFrameHeader } from './frame-header.ts';
 import type { FileWindow, Reading } from './window.ts';
 
 /** The next valid frame after damage. */

@@ -1,4 +1,5 @@
 import { BATCH_BYTES_MAX, PROBLEMS_KEPT_MAX, SCAN_CHUNK_BYTES } from '../lib/limits.ts';
+import type { BatchCrcChecker } from './batch-crc.ts';
 import { crc32 } from './crc.ts';
 import {
   classifyDamage,
@@ -8,11 +9,15 @@ import {
   getDeclaredFrameEnd,
   type Problem,
 } from './damage.ts';
-import type { BatchCrcChecker } from './fold.ts';
 import { FRAME_FIELDS, FRAME_HEADER_BYTES, type Position } from './frame.ts';
-import { countPlausibleFields, isPlausibleSize, type RawFrameHeader, readFrameHeader } from './header.ts';
+import {
+  countPlausibleFields,
+  isPlausibleSize,
+  type RawFrameHeader,
+  readFrameHeader,
+} from './frame-header.ts';
+import { type FrameCallback, FrameWalker, type OrderViolation } from './frame-walker.ts';
 import { findDataEnd, findNextFrame, WorkBudget } from './resync.ts';
-import { type FrameCallback, FrameWalker, type OrderViolation } from './run.ts';
 import { FileWindow, type Reading } from './window.ts';
 
 export interface ScanOptions {

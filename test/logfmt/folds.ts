@@ -1,4 +1,4 @@
-import { BatchCrcChecker } from '../../src/logfmt/fold.ts';
+import { BatchCrcChecker } from '../../src/logfmt/batch-crc.ts';
 
 /** A fold; the machines that run the tests have what it needs. */
 export function makeFold(): BatchCrcChecker {

@@ -1,7 +1,7 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
 import { sum } from '../../lib/math.ts';
-import { BatchCrcChecker } from '../../logfmt/fold.ts';
+import { BatchCrcChecker } from '../../logfmt/batch-crc.ts';
 import { decodeFrameUnchecked, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import { type ScanVisitor, scanLog } from '../../logfmt/scan.ts';
 import { type Selection, Selector } from '../entry/selection.ts';

@@ -1,8 +1,8 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { toRaftError } from '../../lib/errors.ts';
+import { BATCH_CRC_CHUNK_BYTES, type BatchCrcChecker } from '../../logfmt/batch-crc.ts';
 import type { Problem } from '../../logfmt/damage.ts';
-import { BATCH_CRC_CHUNK_BYTES, type BatchCrcChecker } from '../../logfmt/fold.ts';
 import { decodeFrameUnchecked } from '../../logfmt/frame.ts';
 import { type ScanOptions, type ScanResult, scanLog } from '../../logfmt/scan.ts';
 import type { LogEntry } from '../systems/foreign-entry.ts';

@@ -1,5 +1,5 @@
+import { BatchCrcChecker } from '../../logfmt/batch-crc.ts';
 import type { Problem, ProblemKind } from '../../logfmt/damage.ts';
-import { BatchCrcChecker } from '../../logfmt/fold.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
 import { applyCommitHint, findMissingCommitted } from './commit-hint.ts';

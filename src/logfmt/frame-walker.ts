@@ -1,6 +1,6 @@
 import { FRAME_COMMAND_BYTES_MAX } from '../lib/limits.ts';
+import type { BatchCrcChecker } from './batch-crc.ts';
 import { crc32 } from './crc.ts';
-import type { BatchCrcChecker } from './fold.ts';
 import { FRAME_FIELDS, FRAME_HEADER_BYTES, type Position } from './frame.ts';
 import type { FileWindow } from './window.ts';
 
