@@ -24,8 +24,8 @@ export { Credentials } from './net/tls/credentials.ts';
 export { type ApplyFunction, type CreateServerOptions, createServer } from './node/create-server.ts';
 export { type HttpTransportOptions, httpPeer, httpTransport, localPeer } from './node/http-transport.ts';
 export { LocalHub } from './node/local-hub.ts';
-export { KvMachine } from './raft/kv/kv.ts';
-export { EchoMachine } from './raft/machine/machines.ts';
+export { KvMachine } from './raft/kv/kv-machine.ts';
+export { EchoMachine } from './raft/machine/echo-machine.ts';
 export {
   type LogIndex,
   logIndex,

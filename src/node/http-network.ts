@@ -18,7 +18,7 @@ import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { Connection, IdentifiedNode, LocalIdentity, Network, NetworkNode } from '../raft/ports.ts';
 import type { Server } from '../raft/server.ts';
 import type { FaultyLinks } from '../raft/transport/faulty-links.ts';
-import { createFormat1PeerGuard } from '../raft/transport/first-release.ts';
+import { createFormat1PeerGuard } from '../raft/transport/format-1-peers.ts';
 import {
   createIdRoute,
   createPeerRoutes,

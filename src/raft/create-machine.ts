@@ -1,7 +1,7 @@
 import { RaftError } from '../lib/errors.ts';
 import type { BuiltInMachine } from './built-in-machine.ts';
-import { KvMachine } from './kv/kv.ts';
-import { EchoMachine } from './machine/machines.ts';
+import { KvMachine } from './kv/kv-machine.ts';
+import { EchoMachine } from './machine/echo-machine.ts';
 
 /** The built-in state machines, by the names that `--machine` accepts. The first is the default. */
 export const MACHINE_NAMES = ['kv', 'echo'] as const;

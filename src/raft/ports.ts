@@ -2,11 +2,11 @@
 // code and the simulator each implement them.
 
 import type { RaftError } from '../lib/errors.ts';
-import type { LoggedConfiguration } from './core/configuration.ts';
 import type { HardState, Persist } from './core/effects.ts';
 import type { Finding, FindingBasis } from './core/inputs.ts';
 import type { TermRun } from './core/log.ts';
 import type { Envelope, Request, Response } from './core/messages.ts';
+import type { LoggedConfiguration } from './core/quorum.ts';
 import type { LogIndex, NodeId, Term } from './model/brands.ts';
 import type { Member, PeerAddress, VoterGroups } from './model/configuration.ts';
 import type { Entry } from './model/entry.ts';

@@ -1,14 +1,13 @@
 import { assert } from '../lib/assert.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { createSafeLogger } from '../lib/logger.ts';
-import { isQuorum } from './core/configuration.ts';
 import { getLastTerm } from './core/log.ts';
-import { SessionMachine } from './machine/sessions.ts';
+import { isQuorum } from './core/quorum.ts';
+import { SessionMachine } from './machine/session-machine.ts';
 import { INDEX_ZERO, type LogIndex, type NodeId, TERM_ZERO, type Term } from './model/brands.ts';
 import { getVoterGroups, type PeerAddress } from './model/configuration.ts';
 import { LEVEL_MAX } from './model/level.ts';
 import type { Network, OpenedStore } from './ports.ts';
-import { createServerNotRunningError, validateInitialMembers } from './runtime/checks.ts';
 import { restoreCore } from './runtime/restore-core.ts';
 import { RunningServer } from './runtime/running-server.ts';
 import type { ServerOptions } from './runtime/server-options.ts';
@@ -16,9 +15,10 @@ import {
   buildNodeProgress,
   getKnownMembers,
   OUTDATED_DATA_WARNING,
-} from './runtime/telemetry/describe-server.ts';
-import { StatsRecorder } from './runtime/telemetry/recorder.ts';
+} from './runtime/telemetry/server-status.ts';
 import { StateHashes } from './runtime/telemetry/state-hashes.ts';
+import { StatsRecorder } from './runtime/telemetry/stats-recorder.ts';
+import { createServerNotRunningError, validateInitialMembers } from './runtime/validation.ts';
 import { toWaitLimits } from './runtime/waiting.ts';
 import type {
   ClientCommand,

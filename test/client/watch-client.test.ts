@@ -5,7 +5,7 @@ import type { WatchEvent } from '../../src/client/protocol/schema.ts';
 import type { WatchNotice, WatchOptions } from '../../src/client/watch.ts';
 import { assert } from '../../src/lib/assert.ts';
 import { WATCH_HEARTBEAT_MS } from '../../src/lib/limits.ts';
-import { EchoMachine } from '../../src/raft/machine/machines.ts';
+import { EchoMachine } from '../../src/raft/machine/echo-machine.ts';
 import { eventually } from '../support/eventually.ts';
 import { WatchedMachine } from '../support/watched-machine.ts';
 import { fakeService, identity, startNode, type TestNode } from '../transport/nodes.ts';

@@ -1,7 +1,7 @@
 import { requirePresent } from '../../src/lib/assert.ts';
-import type { LoggedConfiguration } from '../../src/raft/core/configuration.ts';
 import type { HardState, Persist } from '../../src/raft/core/effects.ts';
 import type { TermRun } from '../../src/raft/core/log.ts';
+import type { LoggedConfiguration } from '../../src/raft/core/quorum.ts';
 import { INDEX_ZERO, type LogIndex, TERM_ZERO, term } from '../../src/raft/model/brands.ts';
 import { decodeConfigurationEntry, type Entry } from '../../src/raft/model/entry.ts';
 import type { SnapshotInfo } from '../../src/raft/model/snapshot.ts';

@@ -4,8 +4,8 @@ import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts'
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
-import { KvMachine } from '../../src/raft/kv/kv.ts';
-import { SessionMachine } from '../../src/raft/machine/sessions.ts';
+import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
+import { SessionMachine } from '../../src/raft/machine/session-machine.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import { type Content, entriesOf, NOOP } from './entries.ts';

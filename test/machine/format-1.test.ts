@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
-import { KvMachine } from '../../src/raft/kv/kv.ts';
+import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
+import { type ApplyResult, SessionMachine } from '../../src/raft/machine/session-machine.ts';
 import { SESSION_LIMITS, type SessionLimits } from '../../src/raft/machine/session-table.ts';
-import { type ApplyResult, SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { logIndex, type SessionId, term } from '../../src/raft/model/brands.ts';
 import { decodePayload, ENTRY_MARK, encodePayload, getPayloadLevel } from '../../src/raft/model/entry.ts';
 import { FORMAT_1_LEVEL } from '../../src/raft/model/format-1.ts';

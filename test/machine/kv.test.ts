@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { KEY_BYTES_MAX, LIST_BYTES_MAX } from '../../src/lib/limits.ts';
-import { KvMachine } from '../../src/raft/kv/kv.ts';
+import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 import { scaled } from '../support/scale.ts';
 import { stateOf } from '../support/state-of.ts';

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
-import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { KvHistory } from '../../src/raft/kv/kv-history.ts';
+import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 import { LEASE_LEVEL } from '../../src/raft/model/level.ts';
 

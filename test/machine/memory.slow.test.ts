@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
-import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { KvHistory } from '../../src/raft/kv/kv-history.ts';
+import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 import { LEASE_LEVEL } from '../../src/raft/model/level.ts';
 import { measureHeap } from '../support/heap.ts';

@@ -1,6 +1,6 @@
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
+import { type ApplyResult, SessionMachine } from '../../src/raft/machine/session-machine.ts';
 import type { SessionLimits } from '../../src/raft/machine/session-table.ts';
-import { type ApplyResult, SessionMachine } from '../../src/raft/machine/sessions.ts';
 import { logIndex, type SessionId, term } from '../../src/raft/model/brands.ts';
 import { decodeSessionId } from '../../src/raft/model/session-command.ts';
 import type { StateMachine } from '../../src/raft/state-machine.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
-import { KvMachine } from '../../src/raft/kv/kv.ts';
-import { parseCommandInput } from '../../src/raft/kv/typed-command.ts';
+import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
+import { parseCommandInput } from '../../src/raft/kv/normalize-command.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 
 describe('a typed command', () => {

@@ -11,7 +11,7 @@ import { HEADERS, PATHS } from '../../src/net/http/paths.ts';
 import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
 import type { Role } from '../../src/net/tls/roles.ts';
-import { KvMachine } from '../../src/raft/kv/kv.ts';
+import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import type { Server } from '../../src/raft/server.ts';
 import { eventually } from '../support/eventually.ts';

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { compareKeys } from '../../src/operate/backup/restore-keys.ts';
-import { KvMachine } from '../../src/raft/kv/kv.ts';
-import { SessionMachine } from '../../src/raft/machine/sessions.ts';
+import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
+import { SessionMachine } from '../../src/raft/machine/session-machine.ts';
 import { INDEX_ZERO, logIndex, term } from '../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import type { Snapshot } from '../../src/raft/model/snapshot.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
-import { EchoMachine } from '../../src/raft/machine/machines.ts';
-import { SessionMachine } from '../../src/raft/machine/sessions.ts';
+import { EchoMachine } from '../../src/raft/machine/echo-machine.ts';
+import { SessionMachine } from '../../src/raft/machine/session-machine.ts';
 import { type LogIndex, logIndex, term } from '../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import { type Entry, encodePayload } from '../../src/raft/model/entry.ts';

@@ -6,7 +6,7 @@ import { type Envelope, isRequest, type Request } from '../../src/raft/core/mess
 import type { CoreState } from '../../src/raft/core/state.ts';
 import { type NodeId, nodeId } from '../../src/raft/model/brands.ts';
 import { CoreDriver } from '../../src/raft/runtime/core-driver.ts';
-import { StatsRecorder } from '../../src/raft/runtime/telemetry/recorder.ts';
+import { StatsRecorder } from '../../src/raft/runtime/telemetry/stats-recorder.ts';
 import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { describeMessage, describePersist } from '../core/describe.ts';
 import { bareAnswer, messageOf, optionsOf } from '../core/parse.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { logIndex } from '../../src/raft/model/brands.ts';
-import { LogMaintenance } from '../../src/raft/runtime/maintenance/log-upkeep.ts';
+import { LogMaintenance } from '../../src/raft/runtime/maintenance/log-maintenance.ts';
 import { unused } from '../support/unused-store.ts';
 
 it('the commit index is noted each time that it has moved, also after a failure', async () => {

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { SnapshotTransfer } from '../../src/raft/runtime/maintenance/snapshot-transfer.ts';
 import { PeerRequests } from '../../src/raft/runtime/peer-requests.ts';
-import { StatsRecorder } from '../../src/raft/runtime/telemetry/recorder.ts';
+import { StatsRecorder } from '../../src/raft/runtime/telemetry/stats-recorder.ts';
 import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { restoredCore } from '../support/restored-core.ts';
 import { UNUSED_SNAPSHOTS, unused } from '../support/unused-store.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { PeerRestarts } from '../../src/raft/runtime/telemetry/peer-starts.ts';
+import { PeerRestarts } from '../../src/raft/runtime/telemetry/peer-restarts.ts';
 import { helloOf } from '../transport/hellos.ts';
 
 const run = (startCount: number, incarnation = 'data') =>

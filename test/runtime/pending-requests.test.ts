@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 import { PendingRequests } from '../../src/raft/runtime/pending-requests.ts';
-import { StatsRecorder } from '../../src/raft/runtime/telemetry/recorder.ts';
+import { StatsRecorder } from '../../src/raft/runtime/telemetry/stats-recorder.ts';
 import { SimClock } from '../../src/testing/sim/world/clock.ts';
 
 /** A client that waits for one command, which was proposed. */

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { step } from '../../src/raft/core/step.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
-import { buildNodeProgress } from '../../src/raft/runtime/telemetry/describe-server.ts';
+import { buildNodeProgress } from '../../src/raft/runtime/telemetry/server-status.ts';
 import { restoredCore } from '../support/restored-core.ts';
 
 it('a node does not look like an older copy while a snapshot replaces its log', () => {

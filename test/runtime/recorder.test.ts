@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
-import { StatsRecorder } from '../../src/raft/runtime/telemetry/recorder.ts';
+import { StatsRecorder } from '../../src/raft/runtime/telemetry/stats-recorder.ts';
 import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { restoredCore } from '../support/restored-core.ts';
 

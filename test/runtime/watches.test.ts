@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { WATCHES_MAX } from '../../src/lib/limits.ts';
-import { EchoMachine } from '../../src/raft/machine/machines.ts';
+import { EchoMachine } from '../../src/raft/machine/echo-machine.ts';
 import { INDEX_ZERO, logIndex } from '../../src/raft/model/brands.ts';
 import type { Watch } from '../../src/raft/service.ts';
 import type { ChangeSelector } from '../../src/raft/state-machine.ts';

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { createPrng, nextInteger } from '../../src/lib/prng.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
-import { KvMachine } from '../../src/raft/kv/kv.ts';
+import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 import { type Entry, encodePayload } from '../../src/raft/model/entry.ts';
 import { getSegmentPath, parseSnapshotName, SNAPSHOT_DIRECTORY } from '../../src/raft/storage/layout.ts';

@@ -8,7 +8,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createSystemServer } from '../../src/node/create-server.ts';
 import { createDisk, openDataDirectory } from '../../src/node/data-directory.ts';
 import { HttpNetwork } from '../../src/node/http-network.ts';
-import { KvMachine } from '../../src/raft/kv/kv.ts';
+import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import type { Configuration } from '../../src/raft/model/configuration.ts';
 import { decodeConfigurationEntry, type Entry } from '../../src/raft/model/entry.ts';

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { type RaftErrorCode, toRaftError } from '../../src/lib/errors.ts';
 import { nextInteger, type Prng } from '../../src/lib/prng.ts';
-import { KvMachine } from '../../src/raft/kv/kv.ts';
+import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
 import type { Server } from '../../src/raft/server.ts';
 import { SimCluster, type SimClusterOptions } from '../../src/testing/sim/cluster.ts';
 import { getNodeStatus, type SimNode } from '../../src/testing/sim/node.ts';

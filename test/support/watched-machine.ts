@@ -1,8 +1,8 @@
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import type { LeaderHint } from '../../src/lib/errors.ts';
 import { systemClock } from '../../src/raft/clock.ts';
-import { KvMachine } from '../../src/raft/kv/kv.ts';
 import { type HistoryLimits, KvHistory } from '../../src/raft/kv/kv-history.ts';
+import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, nodeId } from '../../src/raft/model/brands.ts';
 import { Watches } from '../../src/raft/runtime/watches.ts';
 import type { StateMachine } from '../../src/raft/state-machine.ts';

@@ -8,7 +8,7 @@ import {
   decodeAppendSuccess,
   encodeAppendHeader,
   encodeAppendSuccess,
-} from '../../src/raft/transport/append-numbers.ts';
+} from '../../src/raft/transport/append-entries-codec.ts';
 
 const LEADER = nodeId('18446744073709551615');
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { RouteRequest } from '../../src/net/http/route.ts';
-import { createFormat1PeerGuard } from '../../src/raft/transport/first-release.ts';
+import { createFormat1PeerGuard } from '../../src/raft/transport/format-1-peers.ts';
 import { identity } from './nodes.ts';
 
 const HEADERS = { 'raft-cluster-id': 'cluster-a', 'raft-node-id': '2', 'raft-incarnation': 'incarnation-2' };

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import type { Member } from '../../src/raft/model/configuration.ts';
-import { ReachabilityTracker } from '../../src/raft/transport/links.ts';
+import { ReachabilityTracker } from '../../src/raft/transport/reachability.ts';
 import { SimClock } from '../../src/testing/sim/world/clock.ts';
 
 const two = nodeId('2');

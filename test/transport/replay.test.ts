@@ -8,7 +8,7 @@ import { decodeUtf8 } from '../../src/lib/bytes.ts';
 import { createServer } from '../../src/node/create-server.ts';
 import { httpTransport } from '../../src/node/http-transport.ts';
 import type { Request } from '../../src/raft/core/messages.ts';
-import { EchoMachine } from '../../src/raft/machine/machines.ts';
+import { EchoMachine } from '../../src/raft/machine/echo-machine.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { encodeHello } from '../../src/raft/transport/hello-header.ts';
 import { decodeResponse, encodeRequest } from '../../src/raft/transport/message-json.ts';

@@ -18,7 +18,7 @@ import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
 import { readLineBatches } from '../../lib/text/lines.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { detectEncoding } from '../../lib/text/text-encoding.ts';
-import { SAVE_AS_UTF8 } from '../../raft/kv/typed-command.ts';
+import { SAVE_AS_UTF8 } from '../../raft/kv/normalize-command.ts';
 import { createUsageError, STDIO_PATH } from '../flags/values.ts';
 
 const CARRIAGE_RETURN = 0x0d;

@@ -3,7 +3,7 @@ import type { RaftClient } from '../../client/client-types.ts';
 import { findClientRejection } from '../../client/survey.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
-import { parseCommandInput } from '../../raft/kv/typed-command.ts';
+import { parseCommandInput } from '../../raft/kv/normalize-command.ts';
 
 const POLL_MS = 100;
 

@@ -1,6 +1,6 @@
 import { STATS_GROUPS_MAX } from '../../lib/limits.ts';
-import { KvMachine } from '../../raft/kv/kv.ts';
-import { SessionMachine } from '../../raft/machine/sessions.ts';
+import { KvMachine } from '../../raft/kv/kv-machine.ts';
+import { SessionMachine } from '../../raft/machine/session-machine.ts';
 import { listAllMembers } from '../../raft/model/configuration.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { GroupStats } from './stats.ts';

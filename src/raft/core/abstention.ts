@@ -4,9 +4,9 @@
 
 import { INDEX_ZERO, type LogIndex, type NodeId } from '../model/brands.ts';
 import { hasMajorities } from '../model/configuration.ts';
-import { containsId, isQuorum } from './configuration.ts';
 import type { Draft } from './draft.ts';
 import type { Input } from './inputs.ts';
+import { containsId, isQuorum } from './quorum.ts';
 import { becomeFollower } from './roles.ts';
 import { type CoreState, hasOwnIncarnation, isMember } from './state.ts';
 

@@ -1,9 +1,9 @@
 import { type LogIndex, logIndex } from '../model/brands.ts';
-import { computeQuorumValue } from './configuration.ts';
 import { dropOldConfigurations } from './configuration-log.ts';
 import type { Draft } from './draft.ts';
 import { getTermAt } from './log.ts';
 import { settleProposals } from './outcomes.ts';
+import { computeQuorumValue } from './quorum.ts';
 import { advanceReads } from './reads.ts';
 
 /**

@@ -4,8 +4,8 @@
 import type { LogIndex, NodeId } from '../model/brands.ts';
 import { listAllMembers, type Member } from '../model/configuration.ts';
 import { decodeConfigurationEntry, type Entry } from '../model/entry.ts';
-import type { LoggedConfiguration } from './configuration.ts';
 import type { CoreEvent } from './effects.ts';
+import type { LoggedConfiguration } from './quorum.ts';
 import { type CoreState, isMember } from './state.ts';
 
 /** Returns the current configuration: the latest in the log, committed or not (§6). */

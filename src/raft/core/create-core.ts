@@ -2,9 +2,9 @@ import { assert } from '../../lib/assert.ts';
 import { createPrng } from '../../lib/prng.ts';
 import { INDEX_ZERO, type LogIndex } from '../model/brands.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
-import type { LoggedConfiguration } from './configuration.ts';
 import type { HardState } from './effects.ts';
 import { createLog, getLastTerm, type TermRun } from './log.ts';
+import type { LoggedConfiguration } from './quorum.ts';
 import { type CoreOptions, type CoreState, isMember, resetElectionTimer } from './state.ts';
 
 /** The durable state that a core starts from. */

@@ -4,7 +4,6 @@
 import { INDEX_ZERO, type LogIndex, type NodeId, type Term, term } from '../model/brands.ts';
 import { listAllMembers } from '../model/configuration.ts';
 import { hasCompleteData, mustAbstain } from './abstention.ts';
-import { containsId, getVoterIds, isQuorum } from './configuration.ts';
 import {
   findOwnRemovalIndex,
   getLatestConfiguration,
@@ -14,6 +13,7 @@ import { type Draft, reply } from './draft.ts';
 import { getLastTerm } from './log.ts';
 import type { PreVote, PreVoteResponse, RequestVote, RequestVoteResponse, TimeoutNow } from './messages.ts';
 import { hasRecentContact } from './peers.ts';
+import { containsId, getVoterIds, isQuorum } from './quorum.ts';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles.ts';
 import {
   allocateRequestId,

@@ -4,11 +4,11 @@ import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import { decodeLevelEntry, type Entry, findUnknownKind } from '../model/entry.ts';
 import { followCommitIndex } from './commit.ts';
 import { appendEntries, type Draft, reply, truncateLog } from './draft.ts';
-import { containsEntry } from './install-snapshot.ts';
 import { getRunFirstIndex, getTermAt } from './log.ts';
 import type { AppendEntries, AppendEntriesResponse, Conflict, InstallSnapshot } from './messages.ts';
 import { isLowOnSpace } from './proposals.ts';
 import { becomeFollower } from './roles.ts';
+import { containsEntry } from './snapshots.ts';
 import { type CoreState, resetElectionTimer } from './state.ts';
 
 /**

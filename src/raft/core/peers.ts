@@ -1,7 +1,7 @@
 // Maintains the leader's set of tracked peers (`state.peers`) across elections and membership changes.
 
 import { INDEX_ZERO, type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
-import { createFlowControl } from './flow.ts';
+import { createFlowControl } from './flow-control.ts';
 import { type CoreState, listOtherMemberIds, type PeerProgress } from './state.ts';
 
 /** How long the leader tries to inform a removed peer that does not respond, in election timeouts. */

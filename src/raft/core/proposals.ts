@@ -4,11 +4,11 @@
 import { assert } from '../../lib/assert.ts';
 import { logIndex } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
-import { isQuorum } from './configuration.ts';
 import { appendEntries, type Draft } from './draft.ts';
 import type { RejectReason } from './effects.ts';
 import type { Proposal } from './inputs.ts';
 import { hasRecentContact } from './peers.ts';
+import { isQuorum } from './quorum.ts';
 import { replicateToAll } from './replication.ts';
 import type { CoreState } from './state.ts';
 

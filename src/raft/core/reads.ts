@@ -2,8 +2,8 @@
 // index and confirms with a majority that it still leads. The read is served once the state machine has applied that
 // index.
 
-import { computeQuorumValue } from './configuration.ts';
 import type { Draft } from './draft.ts';
+import { computeQuorumValue } from './quorum.ts';
 import { confirmLeadership } from './replication.ts';
 import { hasCommittedInTerm } from './state.ts';
 

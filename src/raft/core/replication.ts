@@ -6,7 +6,7 @@ import { transferTimeoutMs } from '../../lib/limits.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 import type { Draft } from './draft.ts';
-import { captureDeliveryBaseline, computeSendableBytes, restartFlowMeasurement } from './flow.ts';
+import { captureDeliveryBaseline, computeSendableBytes, restartFlowMeasurement } from './flow-control.ts';
 import { getTermAt, getWindowBatch, isInWindow } from './log.ts';
 import { hasRecentContact } from './peers.ts';
 import { allocateRequestId, type CoreState, type InFlightRequest, type PeerProgress } from './state.ts';

@@ -4,12 +4,12 @@ import { nextInteger, type Prng } from '../../lib/prng.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../model/brands.ts';
 import { type Configuration, listAllMembers, type Member, type VoterGroups } from '../model/configuration.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
-import type { MembershipChange } from './change-state.ts';
-import { containsId, type LoggedConfiguration } from './configuration.ts';
 import type { Role } from './effects.ts';
-import type { DeliveryBaseline, FlowControl } from './flow.ts';
+import type { DeliveryBaseline, FlowControl } from './flow-control.ts';
 import type { Proposal } from './inputs.ts';
 import type { CoreLog } from './log.ts';
+import type { MembershipChange } from './membership-state.ts';
+import { containsId, type LoggedConfiguration } from './quorum.ts';
 
 /** The fixed settings of a core. Times are in milliseconds. */
 export interface CoreOptions {

@@ -4,7 +4,6 @@
 import { assertNever } from '../../lib/assert.ts';
 import { logIndex, type NodeId } from '../model/brands.ts';
 import { receiveComparison } from './abstention.ts';
-import { advanceChange, receiveChange } from './change.ts';
 import { advanceCommitIndex } from './commit.ts';
 import { buildEffects, createDraft, type Draft, reply } from './draft.ts';
 import type { Effects } from './effects.ts';
@@ -17,16 +16,17 @@ import {
 } from './election.ts';
 import { receiveAppendEntries, receiveInstallSnapshot } from './follower.ts';
 import type { Input } from './inputs.ts';
-import { installSnapshot, receiveSnapshotSaved } from './install-snapshot.ts';
 import { trimWindow } from './log.ts';
+import { advanceChange, receiveChange } from './membership-change.ts';
 import { isRequest, type Message, type Request, type TimeoutNowResponse } from './messages.ts';
 import { receiveProposals } from './proposals.ts';
 import { receiveReads } from './reads.ts';
 import { receiveLogRead, receiveLost } from './replication.ts';
-import { receiveFollowerResponse } from './responses.ts';
+import { receiveFollowerResponse } from './replication-responses.ts';
 import { becomeFollower } from './roles.ts';
+import { installSnapshot, receiveSnapshotSaved } from './snapshots.ts';
 import type { CoreState } from './state.ts';
-import { receiveTick } from './time.ts';
+import { receiveTick } from './tick.ts';
 import { receiveTransfer } from './transfer.ts';
 
 /**

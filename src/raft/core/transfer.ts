@@ -1,9 +1,9 @@
 import type { LogIndex, NodeId } from '../model/brands.ts';
-import { getVoterIds, isVoter } from './configuration.ts';
 import type { Draft } from './draft.ts';
 import type { TransferRefusal } from './effects.ts';
 import { hasRecentContact } from './peers.ts';
 import { appendProposals } from './proposals.ts';
+import { getVoterIds, isVoter } from './quorum.ts';
 import { replicateTo } from './replication.ts';
 import { allocateRequestId, type CoreState, type PeerProgress, type Transfer } from './state.ts';
 

@@ -1,7 +1,7 @@
 import type { MachineHost } from '../built-in-machine.ts';
 import type { CoreState } from '../core/state.ts';
 import type { LogIndex, Term } from '../model/brands.ts';
-import { createRejectionError } from '../runtime/refusals.ts';
+import { createRejectionError } from '../runtime/rejection-errors.ts';
 import type { LeaseRecord, LeaseStore } from './lease-table.ts';
 import { encodeKvRequest } from './protocol.ts';
 

@@ -4,8 +4,8 @@
 
 import { RaftError } from '../../lib/errors.ts';
 import type { MachineHost } from '../built-in-machine.ts';
-import { containsId, getVoterIds, isQuorum } from '../core/configuration.ts';
 import { hasRecentContact } from '../core/peers.ts';
+import { containsId, getVoterIds, isQuorum } from '../core/quorum.ts';
 import type { NodeId } from '../model/brands.ts';
 import { listAllMembers } from '../model/configuration.ts';
 import type { LockHolder } from '../model/lock.ts';
@@ -16,7 +16,7 @@ import {
   type ReservedNode,
   UNKNOWN_START_COUNT,
 } from '../model/lock.ts';
-import { createRejectionError } from '../runtime/refusals.ts';
+import { createRejectionError } from '../runtime/rejection-errors.ts';
 import { pollUntil } from '../runtime/waiting.ts';
 import type { RequestOptions, ReservationRequest, ReservationResult } from '../service.ts';
 import { parseKvCommand } from './kv-command.ts';

@@ -3,7 +3,7 @@ import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { PENDING_READS_MAX } from '../../lib/limits.ts';
 import type { Committed } from '../core/effects.ts';
-import type { ApplyResult, SessionMachine } from '../machine/sessions.ts';
+import type { ApplyResult, SessionMachine } from '../machine/session-machine.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, TERM_ZERO } from '../model/brands.ts';
 import type { Configuration } from '../model/configuration.ts';
 import { decodePayload, type Entry, getPayloadLevel, getPayloadTime } from '../model/entry.ts';

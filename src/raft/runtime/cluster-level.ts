@@ -1,7 +1,7 @@
 import { createNotUpgradedError, RaftError } from '../../lib/errors.ts';
 import { isConfigurationCommitted } from '../core/configuration-log.ts';
 import { type CoreState, hasCommittedInTerm } from '../core/state.ts';
-import type { SessionMachine } from '../machine/sessions.ts';
+import type { SessionMachine } from '../machine/session-machine.ts';
 import type { LogIndex, NodeId } from '../model/brands.ts';
 import { listAllMembers, type Member } from '../model/configuration.ts';
 import { encodePayload } from '../model/entry.ts';
@@ -10,7 +10,7 @@ import type { RequestOptions, UpgradeResult } from '../service.ts';
 import type { Applier } from './applier.ts';
 import type { CoreDriver } from './core-driver.ts';
 import type { PendingRequests } from './pending-requests.ts';
-import { createRejectionError } from './refusals.ts';
+import { createRejectionError } from './rejection-errors.ts';
 import { pollUntil, toWaitLimits, type WaitLimits } from './waiting.ts';
 
 /** How long a command that needs a higher feature level waits for a new cluster to raise its level. */

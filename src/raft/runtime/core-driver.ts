@@ -6,7 +6,7 @@ import { step } from '../core/step.ts';
 import type { Clock, LogStore } from '../ports.ts';
 import { createEffectsBatch, type EffectsBatch, mergeEffects, mergePersist } from './merge-effects.ts';
 import { Rounds } from './rounds.ts';
-import type { StatsRecorder } from './telemetry/recorder.ts';
+import type { StatsRecorder } from './telemetry/stats-recorder.ts';
 
 /** Callbacks for the core's effects that the driver does not handle itself. */
 export interface DriverHandlers {

@@ -10,8 +10,8 @@ import type { Hello, Transport, TransportHandlers } from '../ports.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 import type { CoreDriver } from './core-driver.ts';
 import type { SnapshotTransfer } from './maintenance/snapshot-transfer.ts';
-import type { StatsRecorder } from './telemetry/recorder.ts';
 import type { StateHashes } from './telemetry/state-hashes.ts';
+import type { StatsRecorder } from './telemetry/stats-recorder.ts';
 
 /** The maximum number of peer requests that wait for the core's response. */
 const PENDING_REPLIES_MAX = 1_024;

@@ -2,7 +2,7 @@ import { assertNever } from '../../lib/assert.ts';
 import { createApplyError, RaftError } from '../../lib/errors.ts';
 import type { Outcome } from '../core/effects.ts';
 import type { ApplyError } from '../machine/apply-error.ts';
-import { type ApplyResult, createSessionRefusalError } from '../machine/sessions.ts';
+import { type ApplyResult, createSessionRefusalError } from '../machine/session-machine.ts';
 import type { LogIndex } from '../model/brands.ts';
 import type { Clock } from '../ports.ts';
 import type { CommandResult, MembershipResult, TransferResult } from '../service.ts';
@@ -10,8 +10,8 @@ import {
   createChangeRejectionError,
   createRejectionError,
   createTransferRejectionError,
-} from './refusals.ts';
-import type { StatsRecorder } from './telemetry/recorder.ts';
+} from './rejection-errors.ts';
+import type { StatsRecorder } from './telemetry/stats-recorder.ts';
 import { Waiters, type WaitLimits } from './waiting.ts';
 
 interface CommittedCommand {

@@ -10,7 +10,7 @@ import { ATTACH, type MachineHost, type MachineService } from '../built-in-machi
 import type { Committed, CoreEvent, Outcome, Outgoing } from '../core/effects.ts';
 import type { CoreState } from '../core/state.ts';
 import { ApplyError } from '../machine/apply-error.ts';
-import type { ApplyResult, SessionMachine } from '../machine/sessions.ts';
+import type { ApplyResult, SessionMachine } from '../machine/session-machine.ts';
 import { type LogIndex, logIndex } from '../model/brands.ts';
 import { listAllMembers } from '../model/configuration.ts';
 import type { Entry } from '../model/entry.ts';
@@ -18,28 +18,28 @@ import type { Clock, Connection, LogStore, OpenedStore } from '../ports.ts';
 import type { LogPage, RequestOptions, ServiceStatus } from '../service.ts';
 import type { ServiceStats } from '../stats.ts';
 import { Applier, type ApplierHandlers, createInitialPosition } from './applier.ts';
-import { createNodeRemovedError } from './checks.ts';
+import { ClientRequests } from './client-requests.ts';
 import { ClusterLevel } from './cluster-level.ts';
 import { CoreDriver, type DriverHandlers } from './core-driver.ts';
 import { createDefaultService } from './default-service.ts';
 import { DiskCheck } from './maintenance/disk-check.ts';
 import { FreeSpace } from './maintenance/free-space.ts';
-import { LogMaintenance } from './maintenance/log-upkeep.ts';
+import { LogMaintenance } from './maintenance/log-maintenance.ts';
 import { Scrubber } from './maintenance/scrubber.ts';
 import { SnapshotTransfer } from './maintenance/snapshot-transfer.ts';
 import { Snapshotter } from './maintenance/snapshotter.ts';
 import { PeerRequests } from './peer-requests.ts';
 import { PendingRequests } from './pending-requests.ts';
-import { ClientRequests } from './requests.ts';
 import { getStateBytesMax, type ServerOptions } from './server-options.ts';
 import {
   buildServerStatus,
   describeCoreEvent,
   getLeaderHint,
   OUTDATED_DATA_WARNING,
-} from './telemetry/describe-server.ts';
-import type { StatsRecorder } from './telemetry/recorder.ts';
+} from './telemetry/server-status.ts';
 import type { StateHashes } from './telemetry/state-hashes.ts';
+import type { StatsRecorder } from './telemetry/stats-recorder.ts';
+import { createNodeRemovedError } from './validation.ts';
 import { toWaitLimits } from './waiting.ts';
 import { Watches } from './watches.ts';
 

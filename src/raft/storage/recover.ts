@@ -2,7 +2,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { decodeState, encodeState, type StateRecord } from '../../logfmt/records.ts';
-import type { LoggedConfiguration } from '../core/configuration.ts';
+import type { LoggedConfiguration } from '../core/quorum.ts';
 import { INDEX_ZERO, type LogIndex, logIndex } from '../model/brands.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { CommitHint } from './commit-hint.ts';

@@ -24,7 +24,7 @@ import type { NodeId } from '../model/brands.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import type { Hello } from '../ports.ts';
 import { ADMISSION_PROBLEMS } from './admission.ts';
-import type { Format1PeerGuard } from './first-release.ts';
+import type { Format1PeerGuard } from './format-1-peers.ts';
 import { encodeHello, parseHelloHeader } from './hello-header.ts';
 import {
   createEmptyResponse,

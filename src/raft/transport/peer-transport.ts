@@ -26,7 +26,6 @@ import {
 } from './admission.ts';
 import { DataFindings, describeDispute, findOwnComparison, toDataFinding } from './findings.ts';
 import { HELLO_TEXT_LENGTH_MAX, MEMBERS_TEXT_LENGTH_MAX } from './hello-header.ts';
-import { ReachabilityTracker } from './links.ts';
 import {
   collectOperatorMoves,
   describeUnconfirmedMove,
@@ -35,6 +34,7 @@ import {
   MemberAddresses,
 } from './member-addresses.ts';
 import { getSenderId } from './message-json.ts';
+import { ReachabilityTracker } from './reachability.ts';
 import type { Wire, WireMessage, WireReply } from './wire.ts';
 
 /** How often nodes exchange greetings: messages with only a hello, which reports their progress. */

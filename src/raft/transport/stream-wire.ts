@@ -19,7 +19,7 @@ import {
   encodeAppendHeader,
   encodeAppendSuccess,
   isPlainSuccess,
-} from './append-numbers.ts';
+} from './append-entries-codec.ts';
 import { encodeHello, parseHello } from './hello-header.ts';
 import {
   decodeRequest,

@@ -4,7 +4,7 @@ import { MACHINE_STATE_BYTES_MAX, SNAPSHOT_LOG_BYTES_MIN } from '../../lib/limit
 import { createPrng, nextChance, nextInteger, nextUint32, type Prng } from '../../lib/prng.ts';
 import type { BuiltInMachine } from '../../raft/built-in-machine.ts';
 import type { CoreLimits } from '../../raft/core/state.ts';
-import { SessionMachine } from '../../raft/machine/sessions.ts';
+import { SessionMachine } from '../../raft/machine/session-machine.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';

@@ -1,5 +1,5 @@
 import { createPrng } from '../../../src/lib/prng.ts';
-import { createFlowControl } from '../../../src/raft/core/flow.ts';
+import { createFlowControl } from '../../../src/raft/core/flow-control.ts';
 import type { CoreState } from '../../../src/raft/core/state.ts';
 import { INDEX_ZERO, TERM_ZERO } from '../../../src/raft/model/brands.ts';
 

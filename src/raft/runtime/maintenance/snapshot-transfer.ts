@@ -1,8 +1,8 @@
 import { createOtherVersionError, RaftError } from '../../../lib/errors.ts';
 import { SNAPSHOT_PART_BYTES } from '../../../lib/limits.ts';
 import type { Logger } from '../../../lib/logger.ts';
-import { containsEntry } from '../../core/install-snapshot.ts';
 import type { InstallSnapshot } from '../../core/messages.ts';
+import { containsEntry } from '../../core/snapshots.ts';
 import type { CoreState } from '../../core/state.ts';
 import type { SnapshotStore } from '../../ports.ts';
 import type { CoreDriver } from '../core-driver.ts';

@@ -1,5 +1,5 @@
 import type { Logger } from '../../../lib/logger.ts';
-import type { SessionMachine } from '../../machine/sessions.ts';
+import type { SessionMachine } from '../../machine/session-machine.ts';
 import { INDEX_ZERO, type LogIndex, type NodeId } from '../../model/brands.ts';
 import type { Hello, StateHash } from '../../ports.ts';
 import type { StateDifference } from '../../stats.ts';

@@ -1,7 +1,7 @@
 import { requirePresent } from '../../../lib/assert.ts';
-import type { LoggedConfiguration } from '../../../raft/core/configuration.ts';
 import type { HardState } from '../../../raft/core/effects.ts';
 import type { TermRun } from '../../../raft/core/log.ts';
+import type { LoggedConfiguration } from '../../../raft/core/quorum.ts';
 import { INDEX_ZERO, type NodeId } from '../../../raft/model/brands.ts';
 import { type Configuration, createConfiguration } from '../../../raft/model/configuration.ts';
 import { decodeConfigurationEntry, type Entry } from '../../../raft/model/entry.ts';

@@ -1,5 +1,5 @@
-import type { LoggedConfiguration } from '../../../raft/core/configuration.ts';
 import type { AppendEntries } from '../../../raft/core/messages.ts';
+import type { LoggedConfiguration } from '../../../raft/core/quorum.ts';
 import type { NodeId } from '../../../raft/model/brands.ts';
 import type { Entry } from '../../../raft/model/entry.ts';
 import { collectLoggedConfigurations, type DurableState, hasJointMajority } from './durable-state.ts';

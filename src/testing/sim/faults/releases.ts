@@ -1,9 +1,9 @@
 import { encodeUtf8, startsWith } from '../../../lib/bytes.ts';
 import { nextChance, nextInteger, type Prng } from '../../../lib/prng.ts';
 import type { BuiltInMachine } from '../../../raft/built-in-machine.ts';
-import { KvMachine } from '../../../raft/kv/kv.ts';
 import { getRequiredLevel } from '../../../raft/kv/kv-command.ts';
 import { type HistoryLimits, KvHistory } from '../../../raft/kv/kv-history.ts';
+import { KvMachine } from '../../../raft/kv/kv-machine.ts';
 import type { LogIndex } from '../../../raft/model/brands.ts';
 import { LEVEL_MAX } from '../../../raft/model/level.ts';
 

@@ -14,7 +14,7 @@ import type {
   ServiceStats,
 } from '../../stats.ts';
 import { HISTORY_SECONDS, Histogram, RECENT_SECONDS } from './histogram.ts';
-import { PeerRestarts } from './peer-starts.ts';
+import { PeerRestarts } from './peer-restarts.ts';
 
 /**
  * How many samples of the last log index are retained, one for each second with writes. They show how old the entries

@@ -3,15 +3,15 @@
 
 import type { LeaderHint } from '../../../lib/errors.ts';
 import { findMembershipIndex, isProven } from '../../core/abstention.ts';
-import { listBlockingVoters } from '../../core/change.ts';
-import { containsId } from '../../core/configuration.ts';
 import {
   getLatestConfiguration,
   isConfigurationCommitted,
   listKnownMembers,
 } from '../../core/configuration-log.ts';
 import type { CoreEvent } from '../../core/effects.ts';
+import { listBlockingVoters } from '../../core/membership-change.ts';
 import { hasRecentContact } from '../../core/peers.ts';
+import { containsId } from '../../core/quorum.ts';
 import { type CoreState, getApplicableIndex } from '../../core/state.ts';
 import { type LogIndex, logIndex, type NodeId } from '../../model/brands.ts';
 import { type Configuration, listAllMembers, type Member } from '../../model/configuration.ts';

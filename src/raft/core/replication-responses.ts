@@ -1,11 +1,11 @@
 // The receiving half of the leader's log replication (§5.3): updates a peer's progress from its responses.
 
 import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
-import { advanceChange } from './change.ts';
 import { advanceCommitIndex } from './commit.ts';
 import type { Draft } from './draft.ts';
-import { updateFlowControl } from './flow.ts';
+import { updateFlowControl } from './flow-control.ts';
 import { findLastIndexOfTerm } from './log.ts';
+import { advanceChange } from './membership-change.ts';
 import type { AppendEntriesResponse, Conflict, InstallSnapshotResponse } from './messages.ts';
 import { dropRemovedPeerIfInformed } from './peers.ts';
 import { advanceReads } from './reads.ts';

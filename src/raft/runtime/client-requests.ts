@@ -2,12 +2,12 @@ import { requirePresent } from '../../lib/assert.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CHANGE_WAIT_MS_MAX } from '../../lib/limits.ts';
 import type { MachineService } from '../built-in-machine.ts';
-import { previewChange } from '../core/change.ts';
-import { getVoterIds } from '../core/configuration.ts';
 import { getLatestConfiguration } from '../core/configuration-log.ts';
+import { previewChange } from '../core/membership-change.ts';
 import { isAnyNodeLowOnSpace } from '../core/proposals.ts';
+import { getVoterIds } from '../core/quorum.ts';
 import type { CoreState } from '../core/state.ts';
-import type { SessionMachine } from '../machine/sessions.ts';
+import type { SessionMachine } from '../machine/session-machine.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../model/brands.ts';
 import { encodePayload } from '../model/entry.ts';
 import type { Clock, Connection, LocalIdentity, PeerMemory } from '../ports.ts';
@@ -23,18 +23,18 @@ import type {
   TransferResult,
 } from '../service.ts';
 import type { Applier } from './applier.ts';
+import type { ClusterLevel } from './cluster-level.ts';
+import type { CoreDriver } from './core-driver.ts';
+import { identifyMembers, validateMembershipRequest } from './membership.ts';
+import type { PendingRequests } from './pending-requests.ts';
+import { createChangeRejectionError } from './rejection-errors.ts';
+import { getLeaderHint } from './telemetry/server-status.ts';
 import {
   createNoKnownLeaderError,
   createSnapshotUnsupportedError,
   createStateFullError,
   validateClientCommand,
-} from './checks.ts';
-import type { ClusterLevel } from './cluster-level.ts';
-import type { CoreDriver } from './core-driver.ts';
-import { identifyMembers, validateMembershipRequest } from './membership.ts';
-import type { PendingRequests } from './pending-requests.ts';
-import { createChangeRejectionError } from './refusals.ts';
-import { getLeaderHint } from './telemetry/describe-server.ts';
+} from './validation.ts';
 import { toWaitLimits, type WaitLimits, withDeadline } from './waiting.ts';
 
 export interface ClientRequestsParts {

@@ -16,6 +16,7 @@ import { KvHistory } from './kv-history.ts';
 import { createKvService } from './kv-service.ts';
 import { decodeKvSnapshot, encodeKvSnapshot, type KvItem } from './kv-snapshot.ts';
 import { type AppliedEntry, LeaseTable } from './lease-table.ts';
+import { type CommandInputProblem, normalizeCommand } from './normalize-command.ts';
 import type {
   KvAnswer,
   KvCommand,
@@ -27,7 +28,6 @@ import type {
   LockCommand,
   TxnCommand,
 } from './protocol.ts';
-import { type CommandInputProblem, normalizeCommand } from './typed-command.ts';
 
 /** The memory for an item apart from its key and value, as measured with a million items. */
 const ITEM_OVERHEAD_BYTES = 146;

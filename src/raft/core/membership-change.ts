@@ -9,13 +9,13 @@ import {
   type Member,
 } from '../model/configuration.ts';
 import { encodePayload } from '../model/entry.ts';
-import type { CatchUp, MembershipChange } from './change-state.ts';
-import { areSameIds, areSameMembers, containsId, getVoterIds } from './configuration.ts';
 import { getLatestConfiguration, isConfigurationCommitted } from './configuration-log.ts';
 import { appendEntries, type Draft } from './draft.ts';
 import type { ChangeRefusal } from './effects.ts';
 import type { ChangeRequest } from './inputs.ts';
+import type { CatchUp, MembershipChange } from './membership-state.ts';
 import { hasRecentContact, reconcilePeers } from './peers.ts';
+import { areSameIds, areSameMembers, containsId, getVoterIds } from './quorum.ts';
 import { replicateToAll } from './replication.ts';
 import { becomeFollower } from './roles.ts';
 import { type CoreState, hasCommittedInTerm, isVotingMember } from './state.ts';

@@ -1,11 +1,11 @@
 // Everything that a clock tick drives: election timeouts, heartbeats, request timeouts, and the leader's checks of
 // its quorum and its disk.
 
-import { advanceChange } from './change.ts';
-import { isQuorum } from './configuration.ts';
 import type { Draft } from './draft.ts';
 import { campaign } from './election.ts';
+import { advanceChange } from './membership-change.ts';
 import { dropUnresponsiveRemovedPeers, hasRecentContact } from './peers.ts';
+import { isQuorum } from './quorum.ts';
 import { expireInFlightRequests, sendDueHeartbeats } from './replication.ts';
 import { becomeFollower } from './roles.ts';
 import { type CoreState, resetElectionTimer } from './state.ts';
