@@ -30,14 +30,14 @@ import { batchCommands, type CommandBatch, type Commands, checkCommandLength } f
 import { Coordinator } from './coordination/coordinator.ts';
 import type { KvCallOptions } from './coordination/store.ts';
 import { type CallKind, Deadline, retryUntilDone } from './deadline.ts';
-import { type PostRequest, postToServer } from './http-call.ts';
+import { type PostRequest, postToServer } from './http-request.ts';
 import { buildSessionHeaders } from './protocol/command-headers.ts';
 import {
   parseIndexResponse,
   parseTransferResponse,
   parseUpgradeResponse,
   toMembershipJson,
-} from './protocol/membership.ts';
+} from './protocol/membership-json.ts';
 import { parseReservationResponse } from './protocol/reservation.ts';
 import type { NodeStatus, WatchEvent } from './protocol/schema.ts';
 import {

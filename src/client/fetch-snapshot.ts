@@ -3,9 +3,9 @@ import { WATCH_SILENCE_MS } from '../lib/limits.ts';
 import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import { parseErrorBody } from '../net/http/error-body.ts';
 import { PATHS } from '../net/http/paths.ts';
-import type { ClusterAccess } from './ask-statuses.ts';
 import { Deadline, retryUntilDone } from './deadline.ts';
-import { openStream } from './line-stream.ts';
+import type { ClusterAccess } from './fetch-statuses.ts';
+import { openStream } from './http-stream.ts';
 import {
   classifyReadError,
   createUnexpectedStatusError,

@@ -37,7 +37,7 @@ import {
   fitsOnOneLine,
   parseCommandsResponse,
 } from './protocol/command-lines.ts';
-import { parseIndexResponse, parseTransferResponse, toMembershipJson } from './protocol/membership.ts';
+import { parseIndexResponse, parseTransferResponse, toMembershipJson } from './protocol/membership-json.ts';
 
 export interface HttpForwardOptions {
   /** Returns the base URL of a member, if known. */

@@ -2,7 +2,7 @@ import { LIST_ITEMS_MAX } from '../lib/limits.ts';
 import { getField } from '../net/http/json.ts';
 import type { Consistency } from '../raft/service.ts';
 import type { RaftClient } from './client-types.ts';
-import { createNotKvStoreError, parseKvResponse } from './kv-answer.ts';
+import { createNotKvStoreError, parseKvResponse } from './kv-response.ts';
 
 export interface ListedItem {
   readonly key: string;

@@ -8,7 +8,7 @@ import { parseErrorBody } from '../net/http/error-body.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { PATHS } from '../net/http/paths.ts';
 import type { ResponseCounts } from './deadline.ts';
-import { sendHttpRequest } from './http-call.ts';
+import { sendHttpRequest } from './http-request.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
 import { findNewestConfiguration, findNewestLeader } from './protocol/leadership.ts';
 import type { NodeStatus } from './protocol/schema.ts';

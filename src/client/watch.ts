@@ -8,7 +8,7 @@ import { parseErrorBody } from '../net/http/error-body.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { PATHS } from '../net/http/paths.ts';
 import { createDeadlineError } from './deadline.ts';
-import { openStream, type StreamResponse } from './line-stream.ts';
+import { openStream, type StreamResponse } from './http-stream.ts';
 import { OtherClusterError } from './other-cluster-error.ts';
 import type { WatchEvent, WatchLine } from './protocol/schema.ts';
 import {

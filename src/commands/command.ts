@@ -11,7 +11,7 @@ import { escapeLinesIfTty } from '../cli/io/terminal.ts';
 import { CommandValidator } from '../cli/kv/command-input.ts';
 import { LineTracker } from '../cli/kv/sent-lines.ts';
 import type { RaftClient } from '../client/client-types.ts';
-import { findKvErrorMessage, throwIfKvError } from '../client/kv-answer.ts';
+import { findKvErrorMessage, throwIfKvError } from '../client/kv-response.ts';
 import { encodeUtf8, tryDecodeUtf8 } from '../lib/bytes.ts';
 import { toRaftError } from '../lib/errors.ts';
 import type { CommandResult } from '../raft/service.ts';

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { HttpForward } from '../client/forward.ts';
 import { fetchNodeIdentity } from '../client/node-identity.ts';
 import { NodeProbe } from '../client/node-probe.ts';
-import type { NodeProbeResult } from '../client/protocol/peer-answer.ts';
+import type { NodeProbeResult } from '../client/protocol/probe-result.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { MEMBERS_MAX } from '../lib/limits.ts';
 import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect as connectSecurely } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { sendHttpRequest } from '../../src/client/http-call.ts';
+import { sendHttpRequest } from '../../src/client/http-request.ts';
 import { NodeProbe } from '../../src/client/node-probe.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { HttpAgents } from '../../src/net/http/agents.ts';

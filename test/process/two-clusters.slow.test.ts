@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { fetchNodeStatuses } from '../../src/client/ask-statuses.ts';
+import { fetchNodeStatuses } from '../../src/client/fetch-statuses.ts';
 import { raft } from '../command-line/runner.ts';
 import { eventually } from '../support/eventually.ts';
 import { RealCluster } from '../support/real-cluster.ts';

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { fetchNodeStatuses } from '../../client/ask-statuses.ts';
+import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import type { OtherClusterError } from '../../client/other-cluster-error.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';

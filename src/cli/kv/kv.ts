@@ -2,7 +2,7 @@
 
 import * as Args from '@oclif/core/args';
 import type { RaftClient } from '../../client/client-types.ts';
-import { createNotKvStoreError, parseKvResponse } from '../../client/kv-answer.ts';
+import { createNotKvStoreError, parseKvResponse } from '../../client/kv-response.ts';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';

@@ -1,7 +1,7 @@
 // Resolves the node names, ids and addresses that users pass to membership commands.
 
 import { type ClusterView, getNodeNameOrId, requireKnownNode } from '../../client/admin/cluster-view.ts';
-import { fetchNodeStatuses } from '../../client/ask-statuses.ts';
+import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { fetchNodeIdentity } from '../../client/node-identity.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
 import { RaftError } from '../../lib/errors.ts';

@@ -6,8 +6,8 @@ import { RaftError } from '../../lib/errors.ts';
 import { findNode, type KnownNode } from '../../lib/find-node.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
-import { fetchServerReports } from '../ask-statuses.ts';
 import type { ClientOptions } from '../client-types.ts';
+import { fetchServerReports } from '../fetch-statuses.ts';
 import { compareNodes } from '../protocol/compare-nodes.ts';
 import {
   findLeaderNamedByQuorum,

@@ -9,7 +9,7 @@ import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import type { LockState } from '../../raft/model/lock.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
 import type { Clock } from '../../raft/ports.ts';
-import { findKvErrorMessage, parseKvResponse } from '../kv-answer.ts';
+import { findKvErrorMessage, parseKvResponse } from '../kv-response.ts';
 import { LeaseKeeper, startStopwatch } from './lease-keeper.ts';
 import { LockRequest } from './lock-request.ts';
 import {

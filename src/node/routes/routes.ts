@@ -5,7 +5,7 @@ import {
   parseSessionHeaders,
   toCommandClientError,
 } from '../../client/protocol/command-headers.ts';
-import type { NodeProbeResult } from '../../client/protocol/peer-answer.ts';
+import type { NodeProbeResult } from '../../client/protocol/probe-result.ts';
 import type { NodeReport, NodeStatus } from '../../client/protocol/schema.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';

@@ -2,7 +2,7 @@
 
 import type { RaftClient } from '../../client/client-types.ts';
 import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
-import { createNotKvStoreError } from '../../client/kv-answer.ts';
+import { createNotKvStoreError } from '../../client/kv-response.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';

@@ -1,4 +1,4 @@
-import { HTTP2_ONLY_CODE } from '../../client/http-call.ts';
+import { HTTP2_ONLY_CODE } from '../../client/http-request.ts';
 import { classifyProbeFailure } from '../../client/node-probe.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { withoutScheme } from '../../lib/node-url.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Poller, type PollOptions } from '../../client/repeated-request.ts';
+import { Poller, type PollOptions } from '../../client/poller.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { withoutScheme } from '../../lib/node-url.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';

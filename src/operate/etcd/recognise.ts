@@ -1,6 +1,6 @@
 // Detects which program listens at the given addresses: etcd, one of our own nodes, or Consul, Nomad or Vault.
 
-import { HTTP2_ONLY_CODE } from '../../client/http-call.ts';
+import { HTTP2_ONLY_CODE } from '../../client/http-request.ts';
 import { type HttpGet, identifyProgram } from '../../client/node-probe.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';

@@ -7,7 +7,7 @@ import {
   findLeaderWithQuorum,
   findNewestConfiguration,
 } from '../../client/protocol/leadership.ts';
-import type { NodeProbeFailure, NodeProbeResult } from '../../client/protocol/peer-answer.ts';
+import type { NodeProbeFailure, NodeProbeResult } from '../../client/protocol/probe-result.ts';
 import type { MemberStatus, NodeReport, NodeStatus } from '../../client/protocol/schema.ts';
 import type { Denial } from '../../lib/denial.ts';
 import type { KnownNode } from '../../lib/find-node.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { fetchNodeStatuses } from '../../client/ask-statuses.ts';
+import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { findLeaderWithQuorum } from '../../client/protocol/leadership.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { formatDirFlagIfNeeded } from './names.ts';

@@ -1,7 +1,7 @@
 // Waits until newly launched nodes respond, elect a leader or join the cluster, and explains why if they do not.
 
 import { dirname } from 'node:path';
-import { fetchServerReports } from '../../client/ask-statuses.ts';
+import { fetchServerReports } from '../../client/fetch-statuses.ts';
 import { findNewestLeader, findUnanimousLeader } from '../../client/protocol/leadership.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';

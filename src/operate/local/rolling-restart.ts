@@ -1,5 +1,5 @@
 import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
-import { fetchNodeStatuses } from '../../client/ask-statuses.ts';
+import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { NodeProbe } from '../../client/node-probe.ts';
-import { Poller } from '../../client/repeated-request.ts';
+import { Poller } from '../../client/poller.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
 import { sleep } from '../../lib/sys/sleep.ts';

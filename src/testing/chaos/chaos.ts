@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { changeMembers } from '../../client/admin/change-members.ts';
 import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
-import { fetchNodeStatuses } from '../../client/ask-statuses.ts';
 import { createClient } from '../../client/client.ts';
+import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { findUnanimousLeader } from '../../client/protocol/leadership.ts';
 import { getStableMembership, type Membership } from '../../client/protocol/membership-plan.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';

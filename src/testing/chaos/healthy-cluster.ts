@@ -1,5 +1,5 @@
 import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
-import { fetchNodeStatuses } from '../../client/ask-statuses.ts';
+import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { findUnanimousLeader } from '../../client/protocol/leadership.ts';
 import { getStableMembership } from '../../client/protocol/membership-plan.ts';
 import { RaftError } from '../../lib/errors.ts';

@@ -1,6 +1,6 @@
 // The OpenAPI schemas of the request and response bodies of the HTTP API.
 
-import type { NodeProbeFailure, NodeProbeResult } from '../../../client/protocol/peer-answer.ts';
+import type { NodeProbeFailure, NodeProbeResult } from '../../../client/protocol/probe-result.ts';
 import type {
   CommandLine,
   MemberStatus,
