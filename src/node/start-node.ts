@@ -23,7 +23,7 @@ import { createDisk, openDataDirectory, readNodeIdentity } from './data-director
 import { HttpNetwork } from './http-network.ts';
 import { fetchClusterId, joinCluster } from './join-cluster.ts';
 import { loadNodeTls } from './node-tls.ts';
-import { type StartupSettings, saveStartupSettings } from './startup.ts';
+import { type StartupSettings, saveStartupSettings } from './startup-settings.ts';
 import { VERSION } from './version.ts';
 
 export interface NodeOptions extends StartupSettings {

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { createServer, httpPeer, httpTransport, KvMachine } from '../../src/index.ts';
 import { startNode } from '../../src/node/start-node.ts';
-import { readStartupSettings } from '../../src/node/startup.ts';
+import { readStartupSettings } from '../../src/node/startup-settings.ts';
 import { INDEX_ZERO, nodeId } from '../../src/raft/model/brands.ts';
 import { DEFAULT_TIMING } from '../../src/raft/timing.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';

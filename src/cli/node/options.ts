@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { RaftError } from '../../lib/errors.ts';
 import { isWildcardUrl } from '../../lib/node-url.ts';
 import type { NodeOptions } from '../../node/start-node.ts';
-import type { StartupSettings } from '../../node/startup.ts';
+import type { StartupSettings } from '../../node/startup-settings.ts';
 import { MACHINE_NAMES } from '../../raft/create-machine.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';

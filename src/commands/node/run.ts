@@ -24,7 +24,7 @@ import { checkClusterId } from '../../node/cluster-id.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';
 import type { JoinOptions } from '../../node/join-cluster.ts';
 import type { NodeOptions } from '../../node/start-node.ts';
-import { readStartupSettings } from '../../node/startup.ts';
+import { readStartupSettings } from '../../node/startup-settings.ts';
 import { rotateOutputIfFull } from '../../operate/local/output.ts';
 import { MACHINE_NAMES } from '../../raft/create-machine.ts';
 import type { NodeId } from '../../raft/model/brands.ts';

@@ -8,7 +8,7 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { suggestJoinCommand } from '../../cli/node/start.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { moveDataAside } from '../../node/recovery/set-aside.ts';
+import { moveDataAside } from '../../node/recovery/move-data-aside.ts';
 import { editCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { findNodeProcess } from '../../operate/local/node-process.ts';

@@ -30,8 +30,8 @@ import type { HeldLock } from '../../raft/storage/lock.ts';
 import type { AdmissionProblem } from '../../raft/transport/admission.ts';
 import { encodeHello } from '../../raft/transport/hello-header.ts';
 import type { JoinOptions } from '../join-cluster.ts';
-import type { StartupSettings } from '../startup.ts';
-import { moveDataAside } from './set-aside.ts';
+import type { StartupSettings } from '../startup-settings.ts';
+import { moveDataAside } from './move-data-aside.ts';
 
 const LEADER_POLL_MS = 100;
 

@@ -1,8 +1,8 @@
 import { readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { makeDirectories } from '../../lib/sys/owner.ts';
-import { moveDataAside, STAGING_DIRECTORY } from '../../node/recovery/set-aside.ts';
-import { readStartupSettings } from '../../node/startup.ts';
+import { moveDataAside, STAGING_DIRECTORY } from '../../node/recovery/move-data-aside.ts';
+import { readStartupSettings } from '../../node/startup-settings.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { bootstrapFromSurvivor } from './begin-cluster.ts';
 import type { Survivor } from './read-survivor.ts';

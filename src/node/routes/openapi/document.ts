@@ -4,7 +4,7 @@ import { PATHS } from '../../../net/http/paths.ts';
 import type { AnyRoute } from '../../../net/http/route.ts';
 import { type Operation, toJsonContent } from './operation.ts';
 import { OPERATIONS } from './operations.ts';
-import { string } from './schema.ts';
+import { string } from './schema-builders.ts';
 import { errorBody, SCHEMAS } from './schemas.ts';
 
 const DESCRIPTION =

@@ -1,7 +1,7 @@
 import type { RaftErrorCode } from '../../../lib/errors.ts';
 import { HEADERS } from '../../../net/http/paths.ts';
 import { NDJSON_TYPE } from '../../../net/http/route.ts';
-import { bytes, enumeration, integer, type Schema, string } from './schema.ts';
+import { bytes, enumeration, integer, type Schema, string } from './schema-builders.ts';
 
 /** The OpenAPI description of one method and path. Other details, such as the required role, come from its route. */
 export interface Operation {

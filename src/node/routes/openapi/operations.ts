@@ -13,7 +13,7 @@ import {
   toJsonContent,
   toNdjsonContent,
 } from './operation.ts';
-import { integer, string } from './schema.ts';
+import { integer, string } from './schema-builders.ts';
 import {
   commandLine,
   itemPage,

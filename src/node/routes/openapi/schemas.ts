@@ -36,7 +36,7 @@ import {
   object,
   optional,
   string,
-} from './schema.ts';
+} from './schema-builders.ts';
 
 /** A node id. It is a string, because many ids exceed 2^53. */
 const id = annotate('An integer up to 2^64-1 in decimal.', string);

@@ -5,7 +5,7 @@ import { createSystemProcessTable } from '../../raft/processes.ts';
 import { LOCK_FILE, LOG_DIRECTORY, NODE_FILE } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import { createDisk } from '../data-directory.ts';
-import { STARTUP_FILE, type StartupSettings, saveStartupSettings } from '../startup.ts';
+import { STARTUP_FILE, type StartupSettings, saveStartupSettings } from '../startup-settings.ts';
 
 export interface MoveAsideOptions {
   /** Replaces the saved flags of the node. */
